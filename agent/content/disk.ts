@@ -1,4 +1,6 @@
+import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { databaseHeaderBytes, hasDatabaseHeader } from '../../proto/model/database-files.ts';
 import { fsyncPath, runOrThrow } from '../host/index.ts';
 
 /** Files up to this size are read and written synchronously: trips through the thread pool would cost more than the I/O. */
@@ -14,4 +16,14 @@ export async function flush(paths: readonly string[]): Promise<void> {
     return;
   }
   await Promise.all(paths.map(fsyncPath));
+}
+
+export function isDatabaseFile(path: string): boolean {
+  const file = openSync(path, constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  try {
+    const start = Buffer.alloc(databaseHeaderBytes);
+    return hasDatabaseHeader(start.subarray(0, readSync(file, start)));
+  } finally {
+    closeSync(file);
+  }
 }

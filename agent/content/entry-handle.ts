@@ -23,7 +23,7 @@ import { copyFile, open } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import type { ContentBlob, TreeEntry } from '../../proto/model/content.ts';
 import { digestOfStream, hasErrorCode } from '../host/index.ts';
-import { smallFileBytes } from './disk.ts';
+import { isDatabaseFile, smallFileBytes } from './disk.ts';
 
 export interface WriteOptions {
   readonly blobPath: (digest: string) => string;
@@ -84,6 +84,10 @@ export class EntryHandle implements Disposable {
     if (!stats.isFile() || stats.size !== entry.size) return false;
     await using file = await open(this.#path, O_NOFOLLOW | O_NONBLOCK);
     return (await digestOfStream(file.createReadStream({ end: entry.size }))) === entry.digest;
+  }
+
+  isDatabaseFile(): boolean {
+    return this.stats?.isFile() === true && isDatabaseFile(this.#path);
   }
 
   /** False if the entry changed since the handle was opened, or is a directory that is not empty. */

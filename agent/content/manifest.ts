@@ -22,7 +22,12 @@ const schema = z.discriminatedUnion('kind', [
     config: z.object(blob),
     layers: z.array(z.object({ ...blob, mediaType: z.string() })),
   }),
-  z.object({ kind: z.literal('tree'), entries: z.array(entry).min(1).max(treeEntriesMax) }),
+  z.object({
+    kind: z.literal('tree'),
+    entries: z.array(entry).min(1).max(treeEntriesMax),
+    deletions: z.array(z.string()).optional(),
+    databaseFiles: z.array(z.string()).optional(),
+  }),
 ]);
 
 /** The file name for a digest. Throws `invalid` for anything else, so the result is safe in a path. */

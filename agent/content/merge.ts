@@ -1,7 +1,7 @@
 import type { Stats } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
-import { isWithin, type TreeEntry } from '../../proto/model/content.ts';
+import { isWithin, type FileChange, type TreeEntry } from '../../proto/model/content.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { fileBatchMax } from './disk.ts';
 import { EntryHandle, type WriteOptions } from './entry-handle.ts';
@@ -16,15 +16,23 @@ export interface MergeRequest extends TreeLocation {
   /** What earlier merges delivered. */
   readonly base: readonly TreeEntry[];
   readonly wanted: readonly TreeEntry[];
+  /** The only paths that may be deleted. */
+  readonly deletions?: readonly string[] | undefined;
+  /** Paths for which this holds are left as they are. */
+  readonly isDatabase?: ((path: string) => boolean) | undefined;
   /** Absent for a dry run. */
-  readonly write?: WriteOptions;
+  readonly write?: WriteOptions | undefined;
 }
 
 export interface MergeResult {
-  /** The base for the next merge. Conflicting paths keep their old entry. */
+  /** The base for the next merge. Paths that were held back keep their old entry. */
   readonly base: readonly TreeEntry[];
-  readonly conflicts: readonly string[];
+  /** Sorted by path. */
+  readonly changes: readonly FileChange[];
 }
+
+/** Undefined when the disk is as wanted already. */
+type Outcome = FileChange['action'] | undefined;
 
 /**
  * A three-way merge by whole files: applies the changes from `base` to `wanted`, except where the file on disk has changed too.
@@ -33,15 +41,22 @@ export interface MergeResult {
 export async function mergeTree(request: MergeRequest): Promise<MergeResult> {
   const base = new Map(request.base.map((entry) => [entry.path, entry]));
   const wanted = new Map(request.wanted.map((entry) => [entry.path, entry]));
-  const conflicts: string[] = [];
-  // A dry run leaves in place the files that new directories replace, and must not take them for obstacles.
-  const replaced: string[] = [];
+  const deletions = new Set(request.deletions);
+  const changes: FileChange[] = [];
+  // Files that are still where a directory is wanted: held back, or left in place by a dry run.
+  const obstacles: FileChange[] = [];
   const merge = async (path: string): Promise<void> => {
-    const entry = wanted.get(path);
-    if (request.write === undefined && replaced.some((parent) => isWithin(path, parent))) return;
-    if (entry?.type === 'directory' && (base.get(path) ?? entry).type !== 'directory') replaced.push(path);
-    if (!(await mergeEntry(request, path, base.get(path), entry))) conflicts.push(path);
-    else if (entry === undefined) base.delete(path);
+    const [before, entry] = [base.get(path), wanted.get(path)];
+    const obstacle = obstacles.find((parent) => isWithin(path, parent.path));
+    const below = obstacle?.action === 'change' ? 'add' : obstacle?.action;
+    const action = below ?? (await mergeEntry(request, { path, before, entry, mayDelete: deletions.has(path) }));
+    const isHeld = action === 'keep' || action === 'database' || action === 'conflict';
+    if (action !== undefined) changes.push({ path, action });
+    const replacesFile = entry?.type === 'directory' && (before ?? entry).type !== 'directory';
+    if (replacesFile && action !== undefined && (isHeld || request.write === undefined))
+      obstacles.push({ path, action });
+    if (isHeld) return;
+    if (entry === undefined) base.delete(path);
     else base.set(path, entry);
   };
   const removed = [...base.keys()].filter((path) => !wanted.has(path));
@@ -54,28 +69,56 @@ export async function mergeTree(request: MergeRequest): Promise<MergeResult> {
     await Promise.all(files.splice(-fileBatchMax).map(({ path }) => merge(path)));
     await yieldToEvents();
   }
-  return { base: [...base.values()], conflicts: conflicts.toSorted() };
+  return { base: [...base.values()], changes: changes.toSorted((a, b) => (a.path < b.path ? -1 : 1)) };
 }
 
-/** False for a conflict. */
-async function mergeEntry(
-  { anchor, path: root, write }: MergeRequest,
-  path: string,
-  base: TreeEntry | undefined,
-  wanted: TreeEntry | undefined,
-): Promise<boolean> {
-  const opened = EntryHandle.open(anchor, join(root, path), write !== undefined && wanted !== undefined);
-  if (typeof opened === 'string') return opened === 'missing' || wanted === undefined;
+interface EntryChange {
+  readonly path: string;
+  readonly before: TreeEntry | undefined;
+  readonly entry: TreeEntry | undefined;
+  readonly mayDelete: boolean;
+}
+
+async function mergeEntry(request: MergeRequest, change: EntryChange): Promise<Outcome> {
+  const { anchor, path: root, write, isDatabase } = request;
+  const { path, before, entry, mayDelete } = change;
+  if (isDatabase?.(path) === true) return 'database';
+  const opened = EntryHandle.open(anchor, join(root, path), write !== undefined && entry !== undefined);
+  if (typeof opened === 'string') return entry && (opened === 'missing' ? 'add' : 'conflict');
   using handle = opened;
-  const isCurrent = await handle.matches(wanted);
-  if (!isCurrent && handle.stats !== undefined && !(await handle.matches(base))) return hasSameContent(base, wanted);
-  if (write === undefined) return true;
-  // A directory stays for as long as it holds files of a container.
-  if (wanted === undefined) return handle.remove() || base?.type === 'directory';
-  const entry = mergeAttributes(base, wanted, handle.stats);
-  if (!isCurrent) return hasSameContent(base, wanted) || (await handle.replace(entry, write));
-  if (base !== undefined || isUnclaimed(handle.stats)) await handle.setAttributes(entry);
-  return true;
+  const { stats } = handle;
+  const isCurrent = await handle.matches(entry);
+  if (!isCurrent && hasSameContent(before, entry)) return undefined;
+  if (!isCurrent && stats !== undefined) {
+    const deletes = entry === undefined || stats.isDirectory() !== (entry.type === 'directory');
+    if (deletes && before !== undefined && !mayDelete) return 'keep';
+    if (!(await handle.matches(before))) return 'conflict';
+  }
+  if (entry === undefined) {
+    if (stats === undefined) return undefined;
+    if (write === undefined || handle.remove()) return 'delete';
+    // A directory stays for as long as it holds files of a container.
+    return stats.isDirectory() ? undefined : 'conflict';
+  }
+  const next = mergeAttributes(before, entry, stats);
+  if (!isCurrent) {
+    if (write !== undefined && !(await handle.replace(next, write))) return 'conflict';
+    return stats === undefined ? 'add' : 'change';
+  }
+  if (before === undefined && !isUnclaimed(stats)) return undefined;
+  if (write !== undefined) await handle.setAttributes(next);
+  return before === undefined ? undefined : 'change';
+}
+
+/** What replacing one read-only snapshot with another changes. */
+export function compareTrees(base: readonly TreeEntry[], wanted: readonly TreeEntry[]): FileChange[] {
+  const left = new Map(base.map((entry) => [entry.path, entry]));
+  const changes = wanted.flatMap((entry): FileChange[] => {
+    const before = left.get(entry.path);
+    left.delete(entry.path);
+    return isEqual(before, entry) ? [] : [{ path: entry.path, action: before === undefined ? 'add' : 'change' }];
+  });
+  return [...changes, ...[...left.keys()].map((path) => ({ path, action: 'delete' as const }))];
 }
 
 function hasSameContent(base: TreeEntry | undefined, wanted: TreeEntry | undefined): boolean {

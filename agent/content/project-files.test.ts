@@ -38,7 +38,9 @@ describe('project files on a node (needs root)', () => {
     assert.ok(mount);
     return files.resolve(mount, { nodeId: 'here', fetch: async () => undefined });
   }
-  const sync = (tree: Tree): Promise<string> => resolve(tree, { dataRoot: source });
+  const sync = async (tree: Tree, deletions?: string[]): Promise<string> =>
+    resolve(tree, { dataRoot: source, digest: await storeTree(store, tree, deletions) });
+  const listing = (): string[] => readdirSync(source, { recursive: true, encoding: 'utf8' }).toSorted();
 
   beforeEach(async () => {
     root = mkdtempSync(join(tmpdir(), 'project-files-'));
@@ -83,9 +85,14 @@ describe('project files on a node (needs root)', () => {
     rmSync(join(source, 'deleted'));
     chownSync(join(source, 'edited'), 33, 33);
     const next = { edited: '2', both: '2', added: '2', deleted: '1' };
-    assert.deepEqual((await files.preview(source, entriesOf(next))).conflicts, ['added', 'both', 'kept']);
+    const deletions = ['gone', 'kept', 'old', 'old/a', 'old/own', 'own'];
+    assert.deepEqual((await files.preview(source, entriesOf(next), { deletions })).conflicts, [
+      'added',
+      'both',
+      'kept',
+    ]);
     assert.equal(read(source, 'edited'), '1');
-    await sync(next);
+    await sync(next, deletions);
     assert.deepEqual([read(source, 'edited'), statSync(join(source, 'edited')).uid], ['2', 33]);
     for (const name of written) assert.equal(read(source, name), 'c', name);
     for (const name of ['gone', 'deleted', 'old/a']) assert.equal(existsSync(join(source, name)), false, name);
@@ -99,7 +106,7 @@ describe('project files on a node (needs root)', () => {
     for (const [name, text] of Object.entries(live)) writeFileSync(join(source, name), text);
     await resolve(live, { nodeId: 'here', dataRoot: source });
     await sync({ ...live, sent: '1' });
-    await sync({ page: '2' });
+    await sync({ page: '2' }, ['sent']);
     assert.deepEqual([readdirSync(source), read(source, 'page')], [['page', 'photo'], '2']);
   });
 
@@ -124,11 +131,80 @@ describe('project files on a node (needs root)', () => {
     }
   });
 
+  it('deletes only the files that a snapshot names, also in a later deploy', async () => {
+    await sync({ '.gitkeep': '', a: '1', b: '1' });
+    const clean = { '.gitkeep': '' };
+    const { changes, equivalentDigest } = await files.preview(source, entriesOf(clean));
+    assert.deepEqual(
+      changes,
+      ['a', 'b'].map((path) => ({ path, action: 'keep' })),
+    );
+    assert.ok(equivalentDigest);
+    await sync(clean);
+    assert.deepEqual(listing(), ['.gitkeep', 'a', 'b']);
+    await sync(clean, ['a']);
+    assert.deepEqual(listing(), ['.gitkeep', 'b']);
+  });
+
+  const sqlite = 'SQLite format 3\0';
+  const directories = { a: '/', 'a/b': '/', 'a/b/c': '/' };
+  const databases: Record<string, readonly [Tree, Tree, Tree]> = {
+    'the log of an SQLite file of any name': [
+      { store: sqlite },
+      {},
+      { store: sqlite, 'store-wal': 'w', 'store-shm': 's' },
+    ],
+    'an SQLite file that nothing has written to yet': [{ store: sqlite }, {}, { store: `${sqlite}2` }],
+    'a journal for a database that only the node has': [{}, { store: sqlite }, { 'store-journal': 'j' }],
+    'a database that only the project has': [{}, {}, { store: sqlite, 'store-wal': 'w' }],
+    'the log of an encrypted database': [{ store: 'x' }, {}, { store: 'x', 'store-wal': 'w' }],
+    'a deletion of a log': [{ store: sqlite, 'store-wal': 'w' }, {}, {}],
+    'a deep data directory on the node': [
+      directories,
+      { 'a/b/c/PG_VERSION': '16' },
+      { ...directories, 'a/b/c/1': 't' },
+    ],
+    'a deep data directory in the project': [directories, {}, { ...directories, 'a/b/c/ibdata1': '', 'a/b/c/1': 't' }],
+    "Redis's log": [{}, {}, { appendonlydir: '/', 'appendonlydir/1.aof': 'x' }],
+  };
+  for (const [name, [first, written, second]] of Object.entries(databases)) {
+    it(`holds back ${name}, and applies other edits`, async () => {
+      await sync({ page: '1', ...first });
+      for (const [path, text] of Object.entries(written)) writeFileSync(join(source, path), text);
+      const before = listing();
+      await sync({ page: '2', ...second }, Object.keys(first));
+      assert.deepEqual([listing(), read(source, 'page')], [before, '2']);
+      if (first['store'] !== undefined) assert.equal(read(source, 'store'), first['store']);
+    });
+  }
+
+  it('remembers that a directory is for containers to fill, whatever a later mount says', async () => {
+    await resolve({ '.keep': '' }, { dataRoot: source, seedOnly: true });
+    writeFileSync(join(source, 'segment-1'), 'c');
+    assert.equal((await files.preview(source, entriesOf({ 'segment-2': '1' }))).isSeedOnly, true);
+    await sync({ 'segment-2': '1' });
+    assert.deepEqual(listing(), ['.keep', 'segment-1']);
+  });
+
+  it('takes a live file that changed in place for written, even after it was deployed', async () => {
+    mkdirSync(join(source, '..'));
+    for (const text of ['1', 'c']) {
+      writeFileSync(source, text);
+      await files.recordOrigin('shop/site', await storeTree(store, { '': text }));
+      await resolve({ '': text }, { nodeId: 'here' });
+      assert.equal((await files.preview(source, entriesOf({ '': '2' }))).wasWritten ?? false, text === 'c');
+    }
+    assert.equal(read(await sync({ '': '2' })), 'c');
+  });
+
   it('turns files into directories and back', async () => {
     await sync({ a: '1', b: '/', 'b/c': '1' });
     const next = { a: '/', 'a/c': '2', b: '2' };
-    assert.deepEqual((await files.preview(source, entriesOf(next))).conflicts, []);
     await sync(next);
+    assert.deepEqual(listing(), ['a', 'b', 'b/c']);
+    const deletions = ['a', 'b', 'b/c'];
+    assert.deepEqual((await files.preview(source, entriesOf(next), { deletions })).conflicts, []);
+    await sync(next, deletions);
     assert.deepEqual([read(source, 'a/c'), read(source, 'b')], ['2', '2']);
   });
 
@@ -155,6 +231,7 @@ describe('project files on a node (needs root)', () => {
       isEmpty: false,
       isModifiedFile: true,
       conflicts: [''],
+      changes: [{ path: '', action: 'conflict' }],
     });
     assert.equal(read(await resolve({ '': '3' })), 'c');
   });

@@ -5,16 +5,28 @@ import type { Log } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { ProjectSource } from '../../proto/gen/tallship/v1/ProjectSource.ts';
-import { isWithin, managedPathOf, type SyncPreview, type TreeEntry } from '../../proto/model/content.ts';
+import {
+  blobsOf,
+  isBlank,
+  isPlaceholder,
+  isWithin,
+  managedPathOf,
+  type FileChange,
+  type SyncPreview,
+  type TreeEntry,
+  type TreeManifest,
+} from '../../proto/model/content.ts';
 import { isWritableProjectFile } from '../../proto/model/data-mounts.ts';
+import { isEqual } from '../../proto/model/index.ts';
 import type { SyncRecords } from '../../proto/model/volume-move.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { digestOf, writeFileAtomic } from '../host/index.ts';
-import { flush } from './disk.ts';
+import { databasesIn } from './databases.ts';
+import { flush, isDatabaseFile } from './disk.ts';
 import { fileNameOf, requireTree } from './manifest.ts';
-import { mergeTree, type TreeLocation } from './merge.ts';
+import { compareTrees, mergeTree, type MergeRequest, type TreeLocation } from './merge.ts';
 import type { ContentStore } from './store.ts';
-import { foundPaths, mergeBase, type SyncState } from './sync-state.ts';
+import { isSeedOnly, mergeBase, type SyncState } from './sync-state.ts';
 
 export interface ProjectFilesOptions {
   readonly stateDirectory: string;
@@ -28,6 +40,10 @@ export interface ResolveContext {
   readonly nodeId: string;
   /** Brings the content into the store. */
   readonly fetch: (digest: string) => Promise<void>;
+}
+
+export interface PreviewOptions extends Pick<TreeManifest, 'deletions' | 'databaseFiles'> {
+  readonly root?: string;
 }
 
 const noState: SyncState = { digest: '', base: [] };
@@ -86,6 +102,8 @@ export class ProjectFiles {
     const { project, source } = mount;
     if (project === undefined || project.key === '') return source;
     if (project.digest === '') {
+      if (project.seedOnly && project.dataRoot !== '' && (await this.#state(source)) === noState)
+        await this.#save(source, { ...noState, isSeedOnly: true });
       if (mount.createHostPath || existsSync(source)) return source;
       throw new AppError(
         'notFound',
@@ -97,7 +115,7 @@ export class ProjectFiles {
     const isData = project.dataRoot !== '';
     // After a rollback the project's own path holds newer content than the task is to see.
     if (isOrigin && (isData || (await this.#read('origins', project.key)) === project.digest)) {
-      if (isData || !mount.readOnly) await this.#recordBase(source, project.digest);
+      if (isData || !mount.readOnly) await this.#recordBase(source, project);
       return source;
     }
     if (!isData && mount.readOnly) return this.#unpack(project.digest, context);
@@ -106,14 +124,31 @@ export class ProjectFiles {
     return path;
   }
 
-  /** What a merge into `path` would find. Changes nothing. */
-  async preview(path: string, wanted: readonly TreeEntry[]): Promise<SyncPreview> {
-    if (isEmpty(path)) return { isEmpty: true, isModifiedFile: false, conflicts: [] };
-    const base = mergeBase(await this.#state(path), wanted);
-    const conflictsOf = async (entries: readonly TreeEntry[]): Promise<readonly string[]> =>
-      (await mergeTree({ ...this.#locate(path, path), base, wanted: entries })).conflicts;
-    const isModifiedFile = base[0]?.type === 'file' && (await conflictsOf([])).length > 0;
-    return { isEmpty: false, isModifiedFile, conflicts: await conflictsOf(wanted) };
+  /** What a merge into `path` would find, below the data directory `root`. Changes nothing. */
+  async preview(path: string, wanted: readonly TreeEntry[], options: PreviewOptions = {}): Promise<SyncPreview> {
+    const { root = path, deletions, databaseFiles } = options;
+    const nothing = { isEmpty: false, isModifiedFile: false, conflicts: [], changes: [] };
+    if (isEmpty(path))
+      return { ...nothing, isEmpty: true, isMissing: !existsSync(path), changes: compareTrees([], wanted) };
+    const state = await this.#state(path);
+    if (isSeedOnly(state)) return { ...nothing, isSeedOnly: true };
+    const headers = new Set(databaseFiles);
+    const request = this.#mergeRequest(path, root, state, wanted, (entry) => headers.has(entry.path));
+    const { base, changes } = await mergeTree({ ...request, deletions });
+    const conflicts = conflictsOf(changes);
+    const removal = { ...this.#locate(path, root), base: state.base, wanted: [], deletions: [''] };
+    const isModifiedFile = state.base[0]?.type === 'file' && conflictsOf((await mergeTree(removal)).changes).length > 0;
+    const isEquivalent = conflicts.length === 0 && state.isLive !== true && isEqual(base, state.base);
+    const details = {
+      ...(isEquivalent && { equivalentDigest: state.digest }),
+      ...(state.wasWritten && { wasWritten: true }),
+    };
+    return { isEmpty: false, isModifiedFile, conflicts, changes, ...details };
+  }
+
+  /** How a snapshot differs from a stored one. */
+  compare(digest: string, wanted: readonly TreeEntry[]): FileChange[] {
+    return compareTrees(requireTree(this.#options.store.manifest(digest)).entries, wanted);
   }
 
   /** Deletes the read-only copy of a snapshot. */
@@ -160,30 +195,50 @@ export class ProjectFiles {
     await this.#lock.run(root, async () => {
       const state = await this.#state(path);
       const isSeeding = state.isSeeding === true || isEmpty(path);
-      if (state.digest === digest || (seedOnly && !isSeeding)) return;
+      if (state.digest === digest || ((seedOnly || isSeedOnly(state)) && !isSeeding)) return;
       await fetch(digest);
       const location = this.#locate(path, root);
       if (!existsSync(location.anchor)) await this.#makePrivate(location.anchor);
       if (isSeeding) await this.#save(path, { ...noState, isSeeding });
-      const { entries: wanted } = requireTree(store.manifest(digest));
-      const found = isSeeding ? [] : foundPaths(path, state, wanted);
-      const { base, conflicts } = await mergeTree({
-        ...location,
-        base: isSeeding ? [] : mergeBase(state, wanted),
-        wanted,
+      const { entries: wanted, deletions } = requireTree(store.manifest(digest));
+      const hasHeader = (entry: TreeEntry): boolean =>
+        entry.type === 'file' && isDatabaseFile(store.blobPath(entry.digest));
+      const { base, changes } = await mergeTree({
+        ...(isSeeding ? { ...location, base: [], wanted } : this.#mergeRequest(path, root, state, wanted, hasHeader)),
+        deletions,
         write: { blobPath: (blob) => store.blobPath(blob) },
       });
-      await this.#save(path, { digest: conflicts.length === 0 ? digest : '', base, found });
+      const conflicts = conflictsOf(changes);
+      const isForContainers = isSeeding && wanted[0]?.type === 'directory' && (seedOnly || isBlank(wanted));
+      await this.#save(path, { digest: conflicts.length === 0 ? digest : '', base, isSeedOnly: isForContainers });
       if (conflicts.length > 0) log.warn({ path, conflicts }, 'kept files that changed both here and in the project');
     });
   }
 
+  /** For a path that has files already, which may be a database. */
+  #mergeRequest(
+    path: string,
+    root: string,
+    state: SyncState,
+    wanted: readonly TreeEntry[],
+    hasHeader: (entry: TreeEntry) => boolean,
+  ): MergeRequest {
+    const isDatabase = databasesIn(this.#locate(root, root), relative(root, path), wanted, hasHeader);
+    return { ...this.#locate(path, root), base: mergeBase(state, wanted), wanted, isDatabase };
+  }
+
   /** Lets a later deploy from another machine tell which files of a live bind are untouched. */
-  async #recordBase(path: string, digest: string): Promise<void> {
+  async #recordBase(path: string, { digest, seedOnly }: ProjectSource): Promise<void> {
     const { store } = this.#options;
-    if (!store.has(digest) || (await this.#state(path)).digest === digest) return;
-    const { entries: base } = requireTree(store.manifest(digest));
-    await this.#save(path, { digest, base, found: base.flatMap((entry) => entry.path || []), isLive: true });
+    const state = await this.#state(path);
+    if (!store.has(digest) || state.digest === digest) return;
+    const manifest = requireTree(store.manifest(digest));
+    const base = manifest.entries;
+    if (base[0]?.type !== 'file') return this.#save(path, { digest, base, isLive: true, isSeedOnly: seedOnly });
+    const inode = statSync(path).ino;
+    const isChanged = !isEqual(blobsOf(manifest), blobsOf({ kind: 'tree', entries: state.base }));
+    const wasWritten = state.wasWritten === true || (state.inode === inode && isChanged);
+    await this.#save(path, { digest, base, isLive: true, inode, wasWritten });
   }
 
   /** Symlinks down to the outermost mount are the administrator's; those below it may be a container's. */
@@ -221,9 +276,16 @@ export class ProjectFiles {
   }
 }
 
+function conflictsOf(changes: readonly FileChange[]): string[] {
+  return changes.filter(({ action }) => action === 'conflict').map(({ path }) => path);
+}
+
+/** Missing, or a directory with nothing but placeholders. */
 function isEmpty(path: string): boolean {
   const stats = statSync(path, { throwIfNoEntry: false });
   if (stats?.isDirectory() !== true) return stats === undefined;
   using directory = opendirSync(path);
-  return directory.readSync() === null;
+  for (let entry = directory.readSync(); entry !== null; entry = directory.readSync())
+    if (!isPlaceholder(entry.name)) return false;
+  return true;
 }

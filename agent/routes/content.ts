@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import * as z from 'zod';
 import { ByteReader } from '../../proto/base/byte-reader.ts';
-import { blobsOf, manifestBytesMax, type ContentHost } from '../../proto/model/content.ts';
+import { blobsOf, isWithin, manifestBytesMax, type ContentHost, type TreeManifest } from '../../proto/model/content.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { isReadOnly } from '../../proto/rpc/read-only.ts';
 import { parseManifest, requireTree, type Content } from '../content/index.ts';
@@ -34,10 +34,19 @@ export function contentRoutes(parts: ContentParts): AgentRoute[] {
       return content.replicate(digests, exchange.text('leaving'));
     }),
     jsonRoute('admin', 'POST', 'preview', async (exchange) => {
-      const { entries } = requireTree(parseManifest(await new ByteReader(exchange.body).read(manifestBytesMax)));
-      return content.files.preview(exchange.text('path'), entries);
+      const tree = await readTree(exchange);
+      const path = exchange.text('path');
+      const root = exchange.text('root');
+      return content.files.preview(path, tree.entries, { ...tree, root: isWithin(path, root) ? root : path });
     }),
+    jsonRoute('admin', 'POST', 'compare', async (exchange) =>
+      content.files.compare(exchange.text('digest'), (await readTree(exchange)).entries),
+    ),
   ];
+}
+
+async function readTree({ body }: Exchange): Promise<TreeManifest> {
+  return requireTree(parseManifest(await new ByteReader(body).read(manifestBytesMax)));
 }
 
 function jsonRoute(

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { batchBytes } from '../../proto/base/batch-bytes.ts';
 import { sleep, systemClock } from '../../proto/base/clock.ts';
 import type { ReplicationStatus } from '../../proto/gen/tallship/v1/ReplicationStatus.ts';
-import { blobsOf, type ContentHost, type SyncPreview } from '../../proto/model/content.ts';
+import { blobsOf, type ContentHost, type FileChange, type SyncPreview } from '../../proto/model/content.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Engine } from '../client/engine.ts';
@@ -12,6 +12,7 @@ import { retry } from '../client/retry.ts';
 import { settingsOf } from '../client/settings.ts';
 import type { Context } from '../context.ts';
 import { ifRouteExists, isVersion1 } from '../legacy/agents.ts';
+import type { Location } from './history.ts';
 import type { Snapshot } from './snapshot.ts';
 
 const bootIdPath = '/proc/sys/kernel/random/boot_id';
@@ -75,9 +76,17 @@ export class ContentClient {
     this.#added.add(digest);
   }
 
-  async preview(nodeId: string, path: string, { body }: Snapshot): Promise<SyncPreview> {
+  async preview(nodeId: string, { source, dataRoot }: Location, snapshot: Snapshot): Promise<SyncPreview> {
+    const { manifest, databaseFiles } = snapshot;
+    const stream = Readable.from([Buffer.from(JSON.stringify({ ...manifest, databaseFiles }))]);
     const engine = await this.#engineOf(nodeId);
-    return engine.json('POST', '/content/preview', { query: { path }, stream: Readable.from([body]) });
+    return engine.json('POST', '/content/preview', { query: { path: source, root: dataRoot }, stream });
+  }
+
+  /** How a snapshot differs from one that the node holds. */
+  async compare(nodeId: string, digest: string, { body }: Snapshot): Promise<FileChange[]> {
+    const engine = await this.#engineOf(nodeId);
+    return engine.json('POST', '/content/compare', { query: { digest }, stream: Readable.from([body]) });
   }
 
   /** Waits until everything that was added is on two nodes, where the cluster has two. */

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, it } from 'node:test';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import { treeBytesMax, type SyncPreview } from '../../proto/model/content.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { FilePlanner } from './file-planner.ts';
+import { FilePlanner, type FileFlags } from './file-planner.ts';
 import type { History } from './history.ts';
 import type { Snapshot } from './snapshot.ts';
 import { findSources } from './sources.ts';
@@ -17,10 +17,13 @@ const nodes = ['n1', 'n2'].flatMap(
 const laptop = '';
 
 describe('planning project files', () => {
+  let root: string;
   let directory: string;
   let history: History;
   let warnings: string[];
-  let uploads: Map<string, Snapshot>;
+  let uploads: ReadonlyMap<string, Snapshot>;
+  let lines: readonly string[];
+  let flags: FileFlags;
   let onNode: SyncPreview;
 
   function write(name: string, text = 'text', size = text.length): void {
@@ -46,26 +49,29 @@ describe('planning project files', () => {
     });
     const spec = decode('ServiceSpec', encode('ServiceSpec', { name: 'shop_web', task: { container: { mounts } } }));
     warnings = [];
-    uploads = await new FilePlanner({
+    ({ uploads, lines } = await new FilePlanner({
+      flags,
       directory,
       history,
       nodes,
       originId,
       sources: findSources('shop', directory, [spec]),
       projectsDirectory: '/projects',
-      preview: async () => onNode,
+      client: { preview: async () => onNode, compare: async () => [{ path: 'index', action: 'change' }] },
       warn: (message) => warnings.push(message),
-    }).plan();
+    }).plan());
     history = { ...history, services: [{ spec, nodeIds: ['n1'] }] };
     return spec.task.container.mounts;
   }
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'file-planner-'));
+    root = mkdtempSync(join(tmpdir(), 'file-planner-'));
+    directory = root;
     history = { services: [], copies: [] };
-    onNode = { isEmpty: false, isModifiedFile: false, conflicts: [] };
+    onNode = { isEmpty: false, isModifiedFile: false, conflicts: [], changes: [] };
+    flags = {};
   });
-  afterEach(() => rmSync(directory, { recursive: true }));
+  afterEach(() => rmSync(root, { recursive: true }));
 
   it('changes a mount when its files change, and not when the deploying machine does', async () => {
     write('html/index');
@@ -132,13 +138,103 @@ describe('planning project files', () => {
     for (const { project } of mounts.slice(0, 3)) assert.equal(project?.dataRoot, '/projects/shop');
   });
 
-  it('pins a writable file once a container has written to it', async () => {
-    write('state');
-    assert.equal((await deploy('n2', 'state:/state'))[0]?.project?.dataRoot, '');
-    onNode = { ...onNode, isModifiedFile: true };
-    const pinned = await deploy('n2', 'state:/state');
-    assert.deepEqual([pinned[0]?.project?.dataRoot, pinned[0]?.project?.nodeId], ['/projects/shop/state', 'n1']);
-    assert.deepEqual(await deploy('n2', 'state:/state'), pinned);
+  /** Continues in a second checkout on the same machine. */
+  function checkOut(): void {
+    directory = join(directory, 'second');
+    mkdirSync(directory);
+  }
+
+  function removeStack(source: string, key: string): void {
+    history = { services: [], copies: [{ source, nodeId: 'n1', projectKey: `shop/${key}` }] };
+  }
+
+  for (const from of ['n1', 'n2', laptop]) {
+    for (const [name, file] of [
+      ['data', 'data/README'],
+      ['state.json', 'state.json'],
+    ] as const) {
+      it(`keeps the path of ./${name} from another checkout on ${from || 'a laptop'}, with :ro and after stack rm`, async () => {
+        write(file);
+        const path = (await deploy('n1', `${name}:/data`))[0]?.source ?? '';
+        history = { ...history, copies: [{ source: path, nodeId: 'n1', projectKey: `shop/${name}` }] };
+        checkOut();
+        write(file, 'other');
+        for (const isRemoved of [false, true]) {
+          for (const mode of ['rw', 'ro']) {
+            if (isRemoved) removeStack(path, name);
+            const [mount] = await deploy(from, `${name}:/data:${mode}`);
+            assert.deepEqual([mount?.source, mount?.project?.nodeId], [path, '']);
+            if (mode === 'ro') assert.equal(mount?.project?.dataRoot, path);
+          }
+        }
+      });
+    }
+  }
+
+  it('finds recorded data when the mount becomes wider or narrower', async () => {
+    write('data/db/README');
+    write('data/db/state.json');
+    for (const path of ['data', 'data/db/sub', 'data/db/state.json']) {
+      removeStack('/srv/data/db', 'data/db');
+      assert.equal((await deploy(laptop, `${path}:/data`))[0]?.source, `/srv/${path}`);
+    }
+  });
+
+  it('relocates only to a copy that has files, on a node', async () => {
+    write('data/rows');
+    const old = (await deploy('n1', 'data:/data'))[0]?.source ?? '';
+    history = { ...history, copies: [{ source: old, nodeId: 'n1', projectKey: 'shop/data' }] };
+    checkOut();
+    flags = { relocate: ['./data'] };
+    await assert.rejects(deploy('n1', 'data:/data'), /is missing or empty/);
+    write('data/rows');
+    await assert.rejects(deploy(laptop, 'data:/data'), /deploy on the node/);
+    flags = {};
+    onNode = { ...onNode, isEmpty: true, isMissing: true };
+    await assert.rejects(deploy('n1', 'data:/data'), /--relocate \.\/data/);
+    flags = { relocate: ['./data'] };
+    const [mount] = await deploy('n1', 'data:/data');
+    assert.deepEqual([mount?.source, mount?.project?.replaces], [join(directory, 'data'), [old]]);
+  });
+
+  it('makes data into content again when it is relocated with :ro', async () => {
+    write('html/index');
+    await deploy(laptop, 'html:/html');
+    flags = { relocate: ['html'] };
+    const [mount] = await deploy(laptop, 'html:/html:ro');
+    assert.deepEqual([mount?.project?.dataRoot, mount?.project?.replaces], ['', ['/projects/shop/html']]);
+  });
+
+  it('asks for the deletion of exactly the files below the named path', async () => {
+    write('site/page');
+    await deploy(laptop, 'site:/site');
+    onNode = { ...onNode, changes: ['old/a', 'older', 'photo'].map((path) => ({ path, action: 'keep' })) };
+    flags = { deleteFiles: ['./site/old'] };
+    await deploy(laptop, 'site:/site');
+    assert.deepEqual(uploads.get('shop/site')?.manifest.deletions, ['old/a']);
+    flags = { deleteFiles: ['./sites'] };
+    await assert.rejects(deploy(laptop, 'site:/site'), /no service mounts this path/);
+  });
+
+  it('lists files in the plan, five of each kind', async () => {
+    for (const name of 'abcdefg') write(`html/sub/${name}`);
+    await deploy(laptop, 'html:/html:ro');
+    assert.deepEqual(lines, ['  * files ./html', '      add: sub/a, sub/b, sub/c, sub/d, sub/e and 2 more']);
+    write('html/index');
+    await deploy(laptop, 'html:/html:ro');
+    assert.deepEqual(lines, ['  * files ./html', '      change: index']);
+  });
+
+  it('restarts nothing for changes that are all held back, or that an old agent would merge into a database', async () => {
+    write('data/store', 'SQLite format 3\0');
+    const first = await deploy(laptop, 'data:/data');
+    write('data/store-wal');
+    const changes = [{ path: 'store-wal', action: 'database' } as const];
+    onNode = { ...onNode, changes, equivalentDigest: first[0]?.project?.digest ?? '' };
+    assert.deepEqual(await deploy(laptop, 'data:/data'), first);
+    assert.deepEqual(lines, ['  * files ./data on node n1', '      held back (database): store-wal']);
+    onNode = { isEmpty: false, isModifiedFile: false, conflicts: [] };
+    assert.deepEqual(await deploy(laptop, 'data:/data'), first);
   });
 
   it('keeps a live file that a container has written to when another machine deploys', async () => {
@@ -177,7 +273,7 @@ describe('planning project files', () => {
     for (const volume of ['db:/db', 'db/inner:/db'])
       await assert.rejects(deploy(laptop, volume), /\/a\/db, \/b\/db.*volume forget/);
     history = { services: [], copies: [copyAt('/a/db'), copyAt(join(directory, 'db'))] };
-    assert.equal((await deploy('n1', 'db:/db'))[0]?.source, join(directory, 'db'));
+    await assert.rejects(deploy('n1', 'db:/db'), /several paths/);
   });
 
   it('refuses a missing file, and announces a new directory', async () => {
@@ -206,7 +302,7 @@ describe('planning project files', () => {
     history = { ...history, copies: [{ source, nodeId: 'n2', projectKey: 'shop/state.json' }] };
     write('state.json', 'edited');
     const [mount] = await deploy(laptop, 'state.json:/state.json');
-    assert.deepEqual([mount?.source, mount?.project?.dataRoot], [source, source]);
+    assert.deepEqual([mount?.source, mount?.project?.nodeId], [source, '']);
   });
 
   it('returns to recorded data when a read-only directory becomes writable again', async () => {

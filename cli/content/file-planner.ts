@@ -1,45 +1,73 @@
-import { join, relative } from 'node:path/posix';
-import { isWithin, managedPathOf, type SyncPreview } from '../../proto/model/content.ts';
+import { existsSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path/posix';
+import { isBlank, isWithin, managedPathOf, type FileChange, type SyncPreview } from '../../proto/model/content.ts';
 import { isGlobal, unmetConstraints, type Node } from '../../proto/model/index.ts';
+import { recordedLocations } from '../../proto/model/project-data.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Parsed } from '../values/parsed.ts';
-import { previousOf, type Delivery, type History, type Previous } from './history.ts';
-import { isBlank, isDatabase, takeSnapshot, type Snapshot } from './snapshot.ts';
+import type { ContentClient } from './client.ts';
+import { deployedOf, nothingSent, recordedLocation, type Delivery, type History, type Location } from './history.ts';
+import { fileLines } from './plan-lines.ts';
+import { databasePaths, takeSnapshot, withManifest, type Snapshot } from './snapshot.ts';
 import { looksLikeFile, shadowedPaths, type Source } from './sources.ts';
+
+/** Paths, absolute or relative to the project directory. */
+export interface FileFlags {
+  readonly deleteFiles?: readonly string[];
+  readonly relocate?: readonly string[];
+}
 
 export interface FilePlannerOptions {
   /** The project directory on this machine. */
   readonly directory: string;
   readonly sources: readonly Source[];
   readonly history: History;
+  readonly flags: FileFlags;
   readonly nodes: readonly Node[];
   /** See `ContentClient`. */
   readonly originId: string;
   readonly projectsDirectory: string;
-  readonly preview: (nodeId: string, path: string, snapshot: Snapshot) => Promise<SyncPreview>;
+  readonly client: Pick<ContentClient, 'preview' | 'compare'>;
   readonly warn: (message: string) => void;
 }
 
-type Location = Pick<Delivery, 'source' | 'nodeId' | 'dataRoot'>;
+export interface FilePlan {
+  /** By key. */
+  readonly uploads: ReadonlyMap<string, Snapshot>;
+  readonly lines: readonly string[];
+}
+
+type Previews = ReadonlyMap<string, SyncPreview>;
 
 const conflictsShownMax = 10;
 
-/** Decides what is sent for each relative bind source, and where it lives on the nodes. deploy/docs/project-files.md has the rules. */
+/**
+ * Decides what is sent for each relative bind source, and where it lives on the nodes. deploy/docs/project-files.md has the rules.
+ * The local files decide the kind only of a source that the cluster has no data for.
+ */
 export class FilePlanner {
   readonly #options: FilePlannerOptions;
-  readonly #previous: ReadonlyMap<Source, Previous | undefined>;
   readonly #snapshots = new Map<Source, Parsed<Snapshot>>();
   readonly #planned = new Map<Source, Delivery>();
+  readonly #lines: string[] = [];
 
   constructor(options: FilePlannerOptions) {
     this.#options = options;
-    this.#previous = new Map(options.sources.map((source) => [source, previousOf(source, options.history)]));
   }
 
-  /** Completes the sources' mounts in place, and returns the snapshots to upload by key. */
-  async plan(): Promise<Map<string, Snapshot>> {
+  /** Completes the sources' mounts in place. */
+  async plan(): Promise<FilePlan> {
+    const { sources, flags, directory } = this.#options;
+    for (const name of flags.relocate ?? []) {
+      if (!sources.some(({ path }) => isWithin(path, resolve(directory, name))))
+        throw new AppError('invalid', `--relocate ${name}: no service mounts this path of the project`);
+    }
+    for (const name of flags.deleteFiles ?? []) {
+      if (!sources.some(({ path }) => overlaps(path, resolve(directory, name))))
+        throw new AppError('invalid', `--delete-files ${name}: no service mounts this path of the project`);
+    }
     const uploads = new Map<string, Snapshot>();
-    for (const source of this.#options.sources) {
+    for (const source of sources) {
       const delivery = await this.#decide(source);
       this.#planned.set(source, delivery);
       const { source: path, createHostPath, ...project } = delivery;
@@ -48,78 +76,134 @@ export class FilePlanner {
       const snapshot = this.#snapshots.get(source);
       if (snapshot?.ok && snapshot.value.digest === project.digest) uploads.set(source.key, snapshot.value);
     }
-    return uploads;
+    return { uploads, lines: this.#lines };
   }
 
   async #decide(source: Source): Promise<Delivery> {
-    const data = this.#previousData(source);
-    if (data !== undefined) return this.#redeployData(source, data);
+    if (this.#isNamed('relocate', source.path)) return this.#relocate(source);
+    const data = this.#recordedData(source);
+    return data === undefined ? this.#unrecorded(source) : this.#redeployData(source, data);
+  }
+
+  async #unrecorded(source: Source): Promise<Delivery> {
     if (source.type === 'missing') return this.#missing(source);
     const snapshot = this.#snapshot(source);
     if (!snapshot.ok) return this.#unsent(source, snapshot.reason);
-    const isData = source.type === 'file' && source.isWritable ? this.#holdsState(source) : this.#isWritten(source);
-    return isData ? this.#seed(source, snapshot.value) : this.#content(source, snapshot.value);
+    if (!this.#startsAsData(source)) return this.#content(source, snapshot.value);
+    const location = this.#dataLocation(source);
+    const isEmpty = isBlank(snapshot.value.manifest.entries);
+    if (location.nodeId === '' && !isEmpty) this.#report(source, '', additions(snapshot.value));
+    return {
+      ...nothingSent,
+      ...location,
+      digest: snapshot.value.digest,
+      seedOnly: source.isWritable && (isEmpty || databasePaths(snapshot.value).includes('')),
+      createHostPath: source.type === 'directory' && isEmpty,
+    };
+  }
+
+  /** The data that the cluster has for a source, as a mount of it. */
+  #recordedData(source: Source): Delivery | undefined {
+    const { history } = this.#options;
+    const { delivery, isWritable } = deployedOf(source, history);
+    if (delivery !== undefined && delivery.dataRoot !== '') {
+      // A file has replaced the directory that was created while the source was missing.
+      return source.type === 'file' && delivery.seedOnly && delivery.createHostPath ? undefined : delivery;
+    }
+    const isData = this.#startsAsData(source);
+    // The cluster finds the written copies of a writable file. Content that was read-only has none.
+    if (!isData && (source.isWritable || (delivery !== undefined && !isWritable))) return undefined;
+    const location = recordedLocation(source, history, isData || (source.type !== 'file' && !this.#isProject(source)));
+    if (location === undefined) return undefined;
+    const createHostPath = source.type !== 'file' && !looksLikeFile(source);
+    return { ...nothingSent, source: location.source, dataRoot: location.dataRoot, createHostPath };
+  }
+
+  /** Gives up the recorded data for the directory that the user has moved it to, or for read-only content. */
+  async #relocate(source: Source): Promise<Delivery> {
+    const { history, originId, directory } = this.#options;
+    const { delivery } = deployedOf(source, history);
+    const recorded = recordedLocations(source.key, history.copies, true);
+    const old = [...(delivery?.dataRoot ? [delivery] : []), ...recorded].filter((one) => one.source !== source.path);
+    if (old.length === 0) return this.#recordedData(source) ?? this.#unrecorded(source);
+    const refuse = (reason: string): never => {
+      throw new AppError('failedPrecondition', `cannot relocate ${source.name}: ${reason}`);
+    };
+    for (const { source: path, dataRoot } of old) {
+      const outer = resolve(source.path, relative(path, dataRoot));
+      if (isWithin(path, dataRoot) && !this.#isNamed('relocate', outer))
+        refuse(`it is part of the data in ${dataRoot}; relocate ./${relative(directory, outer)}`);
+    }
+    const snapshot = this.#snapshot(source);
+    const isInner = old.some(({ source: path, dataRoot }) => path !== dataRoot);
+    if (!isInner && (source.type === 'missing' || (snapshot.ok && isBlank(snapshot.value.manifest.entries))))
+      refuse(`${source.path} is missing or empty; move the data there first`);
+    if (originId === '' && this.#startsAsData(source)) refuse('deploy on the node that has the data at its new path');
+    const replaces = [...new Set(old.map(({ dataRoot }) => dataRoot))];
+    this.#lines.push(`  * files ${source.name}: relocate; ${replaces.join(', ')} is no longer used`);
+    const isData = this.#startsAsData(source);
+    if (!isData && snapshot.ok) return { ...this.#ownContent(source, snapshot.value), replaces };
+    const { seedOnly = false } = delivery ?? {};
+    return { ...nothingSent, ...this.#dataLocation(source), seedOnly, replaces };
+  }
+
+  #ownContent(source: Source, { digest }: Snapshot): Delivery {
+    return { ...nothingSent, ...this.#ownLocation(source), dataRoot: '', digest };
   }
 
   async #content(source: Source, snapshot: Snapshot): Promise<Delivery> {
-    const previous = this.#previous.get(source);
-    const fresh = {
-      ...this.#ownLocation(source),
-      dataRoot: '',
-      digest: snapshot.digest,
-      seedOnly: false,
-      createHostPath: false,
-    };
-    if (previous === undefined) return fresh;
-    const before = previous.delivery;
-    const delivery =
-      before.digest === fresh.digest && before.dataRoot === '' && before.nodeId !== fresh.nodeId ? before : fresh;
-    return source.isWritable ? this.#pinIfWritten(source, snapshot, previous, delivery) : delivery;
+    const { delivery: before, nodeIds } = deployedOf(source, this.#options.history);
+    const fresh = this.#ownContent(source, snapshot);
+    const isUnchanged = before?.digest === fresh.digest && before.dataRoot === '';
+    const delivery = isUnchanged && before.nodeId !== fresh.nodeId ? before : fresh;
+    if (source.isWritable) return this.#writableFile(source, snapshot, delivery);
+    if (isUnchanged) return delivery;
+    const [nodeId = ''] = nodeIds;
+    const { client } = this.#options;
+    // The list is only for display, and the node may be down, too old, or closed to this credential.
+    const changes = before?.digest
+      ? await client.compare(nodeId, before.digest, snapshot).catch(() => [{ path: '', action: 'change' } as const])
+      : additions(snapshot);
+    this.#report(source, '', changes);
+    return fresh;
   }
 
-  /** A file that a container has written to is data from now on. */
-  async #pinIfWritten(
-    source: Source,
-    snapshot: Snapshot,
-    { delivery: before, nodeIds }: Previous,
-    delivery: Delivery,
-  ): Promise<Delivery> {
-    const findWriter = async (ids: readonly string[], path: string): Promise<string | undefined> => {
-      const previews = await this.#previews(source, ids, path, snapshot);
-      this.#reportConflicts(source, path, previews);
-      return ids.find((id) => previews.get(id)?.isModifiedFile);
-    };
-    const liveElsewhere = nodeIds.filter((id) => id === before.nodeId && id !== this.#options.originId);
-    if ((await findWriter(liveElsewhere, before.source)) !== undefined) return { ...before, dataRoot: before.source };
-    const dataRoot = this.#managedPath(source);
-    // The written copy may have been moved, or its node may be down. A new path would lose track of it.
-    const { history, originId, warn } = this.#options;
-    const written = history.copies.find((copy) => copy.source === before.source && copy.nodeId !== originId);
-    if (written !== undefined && ![dataRoot, delivery.source].includes(written.source)) {
-      warn(`${source.name} was written on node ${this.#hostname(written.nodeId)}; the local copy is not sent`);
-      return { ...before, dataRoot: before.source };
-    }
-    const nodeId = await findWriter(nodeIds, dataRoot);
-    return nodeId === undefined ? delivery : { ...delivery, dataRoot, nodeId };
-  }
-
-  #seed(source: Source, snapshot: Snapshot): Delivery {
-    const createHostPath = source.type === 'directory' && isBlank(snapshot);
-    return {
-      ...this.#dataLocation(source),
-      digest: snapshot.digest,
-      seedOnly: this.#holdsState(source),
-      createHostPath,
-    };
+  /** Each node has its own copy of the file, at the mount's source or at the managed path. So the source must never change. */
+  async #writableFile(source: Source, snapshot: Snapshot, wanted: Delivery): Promise<Delivery> {
+    const { history, originId } = this.#options;
+    const { delivery: before, isWritable, nodeIds } = deployedOf(source, history);
+    const managed = this.#managedPath(source);
+    const copies = history.copies.filter((copy) => copy.source !== managed);
+    const written = recordedLocation(source, { ...history, copies }, false);
+    const path = (isWritable ? before?.source : undefined) ?? written?.source ?? wanted.source;
+    const isLive = originId !== '' && path === source.path;
+    const liveId = before?.nodeId ?? '';
+    const [live, others] = await Promise.all([
+      this.#previews(source, { source: path, dataRoot: path }, snapshot, isLive || path === managed ? [] : [liveId]),
+      this.#previews(
+        source,
+        { source: managed, dataRoot: managed },
+        snapshot,
+        nodeIds.filter((id) => id !== liveId),
+      ),
+    ]);
+    this.#reportPreviews(source, path, live);
+    this.#reportPreviews(source, managed, others);
+    if (before === undefined && written === undefined) this.#report(source, '', additions(snapshot));
+    // Deploying it from its own path has released the pin, although the change may have been a container's.
+    const isWritten = [...live.values()].some((one) => one.isModifiedFile || one.wasWritten);
+    if (before !== undefined && isWritten) return { ...before, dataRoot: path };
+    if (path === wanted.source) return wanted;
+    return before?.digest === wanted.digest && !isLive ? before : { ...wanted, source: path, nodeId: '' };
   }
 
   #missing(source: Source): Delivery {
     const { name, path, uses } = source;
     const users = [...new Set(uses.map(({ service }) => service.name))].join(', ');
-    const wasSent = (this.#previous.get(source)?.delivery.digest ?? '') !== '';
+    const wasSent = Boolean(deployedOf(source, this.#options.history).delivery?.digest);
     if (!wasSent && looksLikeFile(source) && this.#isSharedFile(source)) {
       this.#options.warn(`${name} does not exist; ${users} cannot start until a container creates it`);
-      return { ...this.#dataLocation(source), digest: '', seedOnly: true, createHostPath: false };
+      return { ...nothingSent, ...this.#dataLocation(source), seedOnly: true };
     }
     if (wasSent || looksLikeFile(source) || uses.some(({ mount }) => !mount.createHostPath)) {
       throw new AppError(
@@ -131,7 +215,7 @@ export class FilePlanner {
     const location = this.#isWritten(source)
       ? this.#dataLocation(source)
       : { ...this.#ownLocation(source), dataRoot: '' };
-    return { ...location, digest: '', seedOnly: true, createHostPath: true };
+    return { ...nothingSent, ...location, seedOnly: true, createHostPath: true };
   }
 
   #unsent(source: Source, reason: string): Delivery {
@@ -143,52 +227,85 @@ export class FilePlanner {
       );
     }
     this.#options.warn(`${problem}; its services can run only on this node`);
-    return { ...this.#dataLocation(source), digest: '', seedOnly: false, createHostPath: false };
+    return { ...nothingSent, ...this.#dataLocation(source) };
   }
 
   /** Data stays where it is. Only the digest may change, and only to send local edits. */
-  async #redeployData(source: Source, { delivery, nodeIds }: Previous): Promise<Delivery> {
-    const { originId, warn } = this.#options;
+  async #redeployData(source: Source, delivery: Delivery): Promise<Delivery> {
+    const { originId, history, projectsDirectory, warn } = this.#options;
     if (source.type === 'missing') return delivery;
-    const path = delivery.dataRoot === this.#managedPath(source) ? delivery.dataRoot : delivery.source;
-    const isLive = originId !== '' && path === source.path;
+    const { dataRoot } = delivery;
+    const location = { source: isWithin(delivery.source, dataRoot) ? delivery.source : dataRoot, dataRoot };
+    const holders = history.copies.filter((copy) => overlaps(copy.source, dataRoot)).map(({ nodeId }) => nodeId);
+    const nodeIds = [...new Set([...holders, ...deployedOf(source, history).nodeIds])];
+    // Without tasks, the cluster may have no trace of a project directory that was moved away.
+    if (nodeIds.length === 0 && originId !== '' && !isWithin(dataRoot, projectsDirectory)) nodeIds.push(originId);
+    const isLive = originId !== '' && location.source === source.path;
     // Edits and the containers' writes look alike in a live bind, and its tasks see both already.
     if (isLive && this.#staysOnOrigin(source, nodeIds)) return { ...delivery, nodeId: originId };
-    if (this.#hasMoved(source, path, nodeIds)) {
-      warn(`${source.name} is now ${source.path}; whatever containers wrote to ${path} stays there`);
-      return { ...delivery, ...this.#dataLocation(source) };
-    }
-    const snapshot = this.#snapshot(source);
-    if (!snapshot.ok) {
+    const taken = this.#snapshot(source);
+    if (!taken.ok) {
       if (!delivery.seedOnly)
-        warn(`cannot send edits of ${source.name}: ${snapshot.reason}; the deployed copy stays as it is`);
+        warn(`cannot send edits of ${source.name}: ${taken.reason}; the deployed copy stays as it is`);
       return delivery;
     }
     const remote = nodeIds.filter((id) => !isLive || id !== originId);
-    const next = {
-      ...delivery,
-      digest: snapshot.value.digest,
-      seedOnly: this.#isDatabase(snapshot.value),
-      nodeId: isLive ? originId : '',
-    };
-    const isUnchanged = next.digest === delivery.digest;
-    if (delivery.seedOnly || next.seedOnly || (delivery.digest === '' && isBlank(snapshot.value))) {
-      const isWrittenHere = remote.length < nodeIds.length;
-      if (isUnchanged || isWrittenHere || isBlank(snapshot.value)) return delivery;
-      return (await this.#isEmptyOn(source, remote, path, snapshot.value)) ? next : delivery;
+    const { snapshot, previews } = await this.#previewMerge(source, location, taken.value, remote);
+    const isEverywhere = (test: (preview: SyncPreview) => boolean): boolean =>
+      previews.size === remote.length && [...previews.values()].every(test);
+    const isEmpty = isBlank(snapshot.manifest.entries);
+    const isMoved = !isEmpty && !isWithin(dataRoot, projectsDirectory) && previews.get(originId)?.isMissing === true;
+    if (isMoved && location.source === dataRoot && (holders.length === 0 || holders.includes(originId))) {
+      throw new AppError(
+        'failedPrecondition',
+        `the data of ${source.name} is no longer in ${dataRoot}; if you moved it to ${source.path}, deploy with --relocate ${source.name}`,
+      );
     }
-    this.#reportConflicts(source, path, await this.#previews(source, remote, path, snapshot.value));
-    return isUnchanged ? delivery : next;
+    const databases = databasePaths(snapshot);
+    const isClosed =
+      delivery.seedOnly || databases.includes('') || [...previews.values()].some((one) => one.isSeedOnly);
+    // An agent of an earlier release would merge into a database.
+    const isUnguarded = databases.length > 0 && !isEverywhere(({ changes }) => changes !== undefined);
+    if (isClosed || isUnguarded || (delivery.digest === '' && isEmpty)) {
+      if (isEmpty || snapshot.digest === delivery.digest || remote.length < nodeIds.length) return delivery;
+      if (!isEverywhere((one) => one.isEmpty)) {
+        const reason = databases.length > 0 ? 'database' : 'containers fill this path';
+        this.#lines.push(
+          `  * files ${source.name}`,
+          `      held back (${reason}): all; ${location.source} stays as it is`,
+        );
+        return delivery;
+      }
+    }
+    this.#reportPreviews(source, location.source, previews);
+    const isEquivalent = remote.length > 0 && isEverywhere((one) => one.equivalentDigest === delivery.digest);
+    if (snapshot.digest === delivery.digest || isEquivalent) return delivery;
+    return { ...delivery, digest: snapshot.digest, seedOnly: databases.includes(''), nodeId: isLive ? originId : '' };
   }
 
-  async #isEmptyOn(source: Source, nodeIds: readonly string[], path: string, snapshot: Snapshot): Promise<boolean> {
-    const previews = await this.#previews(source, nodeIds, path, snapshot);
-    const nodeId = nodeIds.find((id) => previews.get(id)?.isEmpty !== true);
-    if (nodeId === undefined) return true;
-    this.#options.warn(
-      `${source.name} holds data on node ${this.#hostname(nodeId)} (${path}); the local copy is not sent`,
-    );
-    return false;
+  /** Adds the deletions that `--delete-files` names to the snapshot, as exact paths: a rollback to it must delete no others. */
+  async #previewMerge(
+    source: Source,
+    location: Location,
+    taken: Snapshot,
+    nodeIds: readonly string[],
+  ): Promise<{ snapshot: Snapshot; previews: Previews }> {
+    const previews = await this.#previews(source, location, taken, nodeIds);
+    const sent = new Set(taken.manifest.entries.map(({ path }) => path));
+    // A file that is only left out of the snapshot belongs to another mount.
+    const isRemoved = (path: string): boolean => sent.has(path) || !existsSync(join(source.path, path));
+    const deletions = [...previews.values()]
+      .flatMap(({ changes = [] }) => changes.filter(({ action }) => action === 'keep').map(({ path }) => path))
+      .filter((path) => this.#isNamed('deleteFiles', join(source.path, path)) && isRemoved(path));
+    if (deletions.length === 0) return { snapshot: taken, previews };
+    const snapshot = withManifest(taken, { ...taken.manifest, deletions: [...new Set(deletions)] });
+    this.#snapshots.set(source, { ok: true, value: snapshot });
+    return { snapshot, previews: await this.#previews(source, location, snapshot, nodeIds) };
+  }
+
+  #isNamed(flag: keyof FileFlags, path: string): boolean {
+    const { flags, directory } = this.#options;
+    return (flags[flag] ?? []).some((name) => isWithin(path, resolve(directory, name)));
   }
 
   #staysOnOrigin({ uses }: Source, nodeIds: readonly string[]): boolean {
@@ -212,32 +329,25 @@ export class FilePlanner {
     );
   }
 
-  /** Whether the project, with its files, now has another path on the node that holds the data. */
-  #hasMoved(source: Source, path: string, nodeIds: readonly string[]): boolean {
-    if (
-      path === source.path ||
-      isWithin(path, this.#options.projectsDirectory) ||
-      !this.#staysOnOrigin(source, nodeIds)
-    )
-      return false;
-    const snapshot = this.#snapshot(source);
-    return !snapshot.ok || !isBlank(snapshot.value);
+  #startsAsData(source: Source): boolean {
+    if (source.type !== 'file' || !source.isWritable) return this.#isWritten(source);
+    const { copies } = this.#options.history;
+    const isInData = recordedLocations(source.key, copies, true).some(
+      ({ rootKey }) => rootKey !== source.key && rootKey.includes('/'),
+    );
+    const isNew = deployedOf(source, this.#options.history).delivery === undefined;
+    return (isInData && isNew) || this.#holdsState(source);
   }
 
-  #previousData(source: Source): Previous | undefined {
-    const previous = this.#previous.get(source);
-    if (previous === undefined || previous.delivery.dataRoot === '') return undefined;
-    // A file has replaced the directory that was created while the source was missing.
-    if (source.type === 'file' && previous.delivery.seedOnly && previous.delivery.createHostPath) return undefined;
-    return previous.delivery.seedOnly || source.type === 'missing' || this.#isWritten(source) ? previous : undefined;
+  #isProject({ path }: Source): boolean {
+    return isWithin(this.#options.directory, path);
   }
 
   /** Whether a container can write to the source, through any mount that overlaps it. */
   #isWritten(source: Source): boolean {
     if (source.isWritable || source.type === 'file') return source.isWritable || this.#isSharedFile(source);
     return this.#options.sources.some(
-      ({ path, type, isWritable }) =>
-        isWritable && type !== 'file' && (isWithin(path, source.path) || isWithin(source.path, path)),
+      ({ path, type, isWritable }) => isWritable && type !== 'file' && overlaps(path, source.path),
     );
   }
 
@@ -246,51 +356,44 @@ export class FilePlanner {
    * would pin every configuration file. Nor does a database, which would not be seeded if the file arrived first.
    */
   #isSharedFile(file: Source): boolean {
-    const { sources, directory } = this.#options;
     if (file.isWritable) return false;
-    return sources.some((outer) => {
-      if (!outer.isWritable || !isWithin(file.path, outer.path) || isWithin(directory, outer.path)) return false;
+    return this.#options.sources.some((outer) => {
+      if (!outer.isWritable || !isWithin(file.path, outer.path) || this.#isProject(outer)) return false;
       if (file.type === 'missing') return true;
       const snapshot = this.#snapshot(outer);
-      return !snapshot.ok || !this.#isDatabase(snapshot.value);
+      return !snapshot.ok || !databasePaths(snapshot.value).includes('');
     });
   }
 
   /** Whether the source is there for containers to fill, rather than for the user to edit. */
   #holdsState(source: Source): boolean {
     if (!source.isWritable) return false;
-    if (source.type === 'missing' || this.#previousData(source)?.delivery.seedOnly === true) return true;
+    if (source.type === 'missing' || deployedOf(source, this.#options.history).delivery?.seedOnly === true) return true;
     const snapshot = this.#snapshot(source);
-    if (!snapshot.ok) return true;
-    return isBlank(snapshot.value) || this.#isDatabase(snapshot.value);
-  }
-
-  #isDatabase(snapshot: Snapshot): boolean {
-    return isDatabase(snapshot) && !isWithin(this.#options.directory, snapshot.root);
+    return !snapshot.ok || isBlank(snapshot.value.manifest.entries) || databasePaths(snapshot.value).length > 0;
   }
 
   #snapshot(source: Source): Parsed<Snapshot> {
     const known = this.#snapshots.get(source);
     if (known !== undefined) return known;
-    const { sources, directory } = this.#options;
-    const nestedState = sources.filter(
+    const nestedState = this.#options.sources.filter(
       (other) => other !== source && isWithin(other.path, source.path) && this.#holdsState(other),
     );
     const omitted = nestedState.map(({ path }) => relative(source.path, path));
     // Git rewrites its directory even on `git status`, which would make every deploy an update.
-    if (isWithin(directory, source.path)) omitted.push('.git');
+    if (this.#isProject(source)) omitted.push('.git');
     const snapshot = takeSnapshot(source.path, { omitted, shadowed: shadowedPaths(source) });
     this.#snapshots.set(source, snapshot);
     return snapshot;
   }
 
-  #ownLocation(source: Source): Omit<Location, 'dataRoot'> {
+  #ownLocation(source: Source): Pick<Delivery, 'source' | 'nodeId'> {
     const { originId } = this.#options;
     return { source: originId === '' ? this.#managedPath(source) : source.path, nodeId: originId };
   }
 
   /** A directory inside another data directory stays inside it. */
-  #dataLocation(source: Source): Location {
+  #dataLocation(source: Source): Location & Pick<Delivery, 'nodeId'> {
     for (const [outer, { source: path, nodeId, dataRoot }] of this.#planned) {
       if (dataRoot !== '' && isWithin(source.path, outer.path))
         return { source: join(path, relative(outer.path, source.path)), nodeId, dataRoot };
@@ -305,14 +408,14 @@ export class FilePlanner {
 
   async #previews(
     source: Source,
-    nodeIds: readonly string[],
-    path: string,
+    location: Location,
     snapshot: Snapshot,
-  ): Promise<Map<string, SyncPreview>> {
-    const { preview, warn } = this.#options;
+    nodeIds: readonly string[],
+  ): Promise<Previews> {
+    const { client, warn } = this.#options;
     const previewOn = async (nodeId: string): Promise<[string, SyncPreview][]> => {
       try {
-        return [[nodeId, await preview(nodeId, path, snapshot)]];
+        return [[nodeId, await client.preview(nodeId, location, snapshot)]];
       } catch (error) {
         warn(
           `cannot compare ${source.name} with its copy on node ${this.#hostname(nodeId)}: ${toAppError(error).message}`,
@@ -320,13 +423,19 @@ export class FilePlanner {
         return [];
       }
     };
-    return new Map((await Promise.all(nodeIds.map(previewOn))).flat());
+    return new Map((await Promise.all([...new Set(nodeIds)].filter(Boolean).map(previewOn))).flat());
   }
 
-  #reportConflicts({ name }: Source, root: string, previews: ReadonlyMap<string, SyncPreview>): void {
+  #report({ name }: Source, place: string, changes: readonly FileChange[]): void {
+    this.#lines.push(...fileLines(name, place, changes));
+  }
+
+  #reportPreviews(source: Source, root: string, previews: Previews): void {
+    const { name } = source;
     const { warn } = this.#options;
-    for (const [nodeId, { conflicts }] of previews) {
+    for (const [nodeId, { conflicts, changes = [] }] of previews) {
       const node = `node ${this.#hostname(nodeId)}`;
+      this.#report(source, ` on ${node}`, changes);
       for (const path of conflicts.slice(0, conflictsShownMax)) {
         warn(
           `conflict: ${join(name, path)} changed both here and on ${node}; the node keeps its version, ${join(root, path)}`,
@@ -340,4 +449,12 @@ export class FilePlanner {
   #hostname(nodeId: string): string {
     return this.#options.nodes.find(({ id }) => id === nodeId)?.description.hostname ?? nodeId;
   }
+}
+
+function overlaps(a: string, b: string): boolean {
+  return isWithin(a, b) || isWithin(b, a);
+}
+
+function additions({ manifest }: Snapshot): FileChange[] {
+  return manifest.entries.map(({ path }) => ({ path, action: 'add' }));
 }

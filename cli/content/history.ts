@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { ProjectSource } from '../../proto/gen/tallship/v1/ProjectSource.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isWithin } from '../../proto/model/content.ts';
+import { recordedLocations, type DataLocation, type DataRecord } from '../../proto/model/project-data.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Source } from './sources.ts';
 
@@ -13,34 +13,61 @@ export interface Delivery extends Omit<ProjectSource, 'key'> {
   readonly createHostPath: boolean;
 }
 
+export type Location = Pick<Delivery, 'source' | 'dataRoot'>;
+
 /** What the cluster remembers of earlier deploys of a stack. */
 export interface History {
   /** With the nodes of their current tasks. */
   readonly services: readonly { readonly spec: ServiceSpec; readonly nodeIds: readonly string[] }[];
   /** Data locations, which outlive the stack. */
-  readonly copies: readonly { readonly source: string; readonly nodeId: string; readonly projectKey: string }[];
+  readonly copies: readonly (DataRecord & { readonly nodeId: string })[];
 }
 
-export interface Previous {
-  readonly delivery: Delivery;
-  /** The nodes that have the source's files. */
+export const nothingSent: Omit<Delivery, keyof Location> = {
+  digest: '',
+  nodeId: '',
+  seedOnly: false,
+  createHostPath: false,
+  replaces: [],
+};
+
+export interface Deployed {
+  readonly delivery: Delivery | undefined;
+  readonly isWritable: boolean;
+  /** The nodes of the tasks that mount it. */
   readonly nodeIds: readonly string[];
 }
 
-const plainBind = { digest: '', nodeId: '', seedOnly: false, createHostPath: true } as const;
+/** How the stack's services mount a source now, wherever the project was checked out when they were deployed. */
+export function deployedOf(source: Source, { services }: History): Deployed {
+  const mounts = services.flatMap(({ spec, nodeIds }) => {
+    const isUser = source.uses.some(({ service }) => service.name === spec.name);
+    const own = spec.task.container.mounts.filter((mount) => isMountOf(source, spec, mount));
+    return own.map((mount) => ({ mount, nodeIds, rank: (mount.project?.dataRoot === '' ? 2 : 0) + Number(!isUser) }));
+  });
+  const [first] = mounts.toSorted((a, b) => a.rank - b.rank);
+  return {
+    delivery: first && deliveryOf(source, first.mount),
+    isWritable: mounts.some(({ mount }) => !mount.readOnly),
+    nodeIds: mounts.flatMap(({ nodeIds }) => nodeIds),
+  };
+}
 
-/** How a source was last deployed, wherever the project was checked out then. */
-export function previousOf(source: Source, { services, copies }: History): Previous | undefined {
-  const mounts = services.flatMap(({ spec, nodeIds }) =>
-    spec.task.container.mounts.filter((mount) => isMountOf(source, spec, mount)).map((mount) => ({ mount, nodeIds })),
+/** See `recordedLocations`. Never guesses between several. */
+export function recordedLocation(source: Source, { copies }: History, inherits: boolean): DataLocation | undefined {
+  // Before it had a key, data was recorded by its path alone.
+  const records = copies.map((copy) =>
+    copy.projectKey === '' && copy.source === source.path && source.isWritable
+      ? { ...copy, projectKey: source.key }
+      : copy,
   );
-  const deployed = mounts[0] && deliveryOf(source, mounts[0].mount);
-  // A directory that is deployed read-only may have been data before.
-  const isSettled = deployed !== undefined && (deployed.dataRoot !== '' || source.type === 'file');
-  const delivery = isSettled ? deployed : (recordedDelivery(source, copies) ?? deployed);
-  if (delivery === undefined) return undefined;
-  const recorded = copies.filter((copy) => copy.source === delivery.dataRoot).map(({ nodeId }) => nodeId);
-  return { delivery, nodeIds: [...new Set([...recorded, ...mounts.flatMap(({ nodeIds }) => nodeIds)])] };
+  const locations = recordedLocations(source.key, records, inherits);
+  if (locations.length <= 1) return locations[0];
+  const paths = locations.map(({ dataRoot }) => dataRoot).join(', ');
+  throw new AppError(
+    'failedPrecondition',
+    `${source.name} has data at several paths: ${paths}; find their nodes with \`tsctl volume ls --cluster\`, and give up the outdated ones with \`tsctl volume forget PATH NODE\``,
+  );
 }
 
 function isMountOf({ key, path, uses }: Source, service: ServiceSpec, mount: Mount): boolean {
@@ -54,29 +81,7 @@ function isMountOf({ key, path, uses }: Source, service: ServiceSpec, mount: Mou
 
 function deliveryOf({ isWritable, type }: Source, { source, createHostPath, project }: Mount): Delivery {
   if (project === undefined)
-    return { ...plainBind, source, createHostPath, dataRoot: isWritable && type !== 'file' ? source : '' };
-  const { digest, nodeId, dataRoot, seedOnly } = project;
-  return { source, createHostPath, digest, nodeId, dataRoot, seedOnly };
-}
-
-function recordedDelivery(wanted: Source, copies: History['copies']): Delivery | undefined {
-  const { key, path, isWritable, type } = wanted;
-  if (!isWritable) return undefined;
-  const own = copies.some(({ source }) => source === path) ? path : recordedPath(wanted, key, copies);
-  if (own !== undefined) return { ...plainBind, source: own, dataRoot: own };
-  const outer = copies.find(({ projectKey }) => isWithin(key, projectKey) && !isWithin(key, `${projectKey}/..`));
-  if (outer === undefined || type === 'file') return undefined;
-  const dataRoot = recordedPath(wanted, outer.projectKey, copies) ?? outer.source;
-  return { ...plainBind, source: `${dataRoot}${key.slice(outer.projectKey.length)}`, dataRoot };
-}
-
-/** A project that was moved has a record for each of its paths. */
-function recordedPath({ name, path }: Source, key: string, copies: History['copies']): string | undefined {
-  const paths = [...new Set(copies.filter(({ projectKey }) => projectKey === key).map(({ source }) => source))];
-  const local = paths.find((root) => isWithin(path, root));
-  if (local !== undefined || paths.length <= 1) return local ?? paths[0];
-  throw new AppError(
-    'failedPrecondition',
-    `${name} has data at several paths: ${paths.join(', ')}; find their nodes with \`tsctl volume ls --cluster\`, and give up the outdated ones with \`tsctl volume forget PATH NODE\``,
-  );
+    return { ...nothingSent, source, createHostPath, dataRoot: isWritable && type !== 'file' ? source : '' };
+  const { key: _key, ...rest } = project;
+  return { ...rest, source, createHostPath };
 }

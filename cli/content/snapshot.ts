@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync, type Stats } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import {
   manifestBytesMax,
   treeBytesMax,
@@ -8,6 +8,7 @@ import {
   type TreeEntry,
   type TreeManifest,
 } from '../../proto/model/content.ts';
+import { databaseTest, hasDatabaseHeader } from '../../proto/model/database-files.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import { bad, good, type Parsed } from '../values/parsed.ts';
 
@@ -17,6 +18,8 @@ export interface Snapshot {
   readonly manifest: TreeManifest;
   readonly body: Buffer;
   readonly digest: string;
+  /** The files that are databases by their header. */
+  readonly databaseFiles: readonly string[];
 }
 
 /** Paths below the root. */
@@ -31,35 +34,28 @@ export interface Exclusions {
 export function takeSnapshot(root: string, exclusions: Exclusions = {}): Parsed<Snapshot> {
   try {
     // Listing comes first, so that nothing is hashed when the source is too large.
-    const entries = list(root, exclusions).flatMap(([path, stats]) => entryOf(root, path, stats) ?? []);
-    const manifest: TreeManifest = { kind: 'tree', entries };
-    const body = Buffer.from(JSON.stringify(manifest));
-    if (body.length > manifestBytesMax) return bad(`its file list exceeds the limit of ${manifestBytesMax >> 20} MiB`);
-    return good({ root, manifest, body, digest: digestOf(body) });
+    const databaseFiles: string[] = [];
+    const entries = list(root, exclusions).flatMap(([path, stats]) => entryOf(root, path, stats, databaseFiles) ?? []);
+    const snapshot = withManifest({ root, databaseFiles }, { kind: 'tree', entries });
+    if (snapshot.body.length <= manifestBytesMax) return good(snapshot);
+    return bad(`its file list exceeds the limit of ${manifestBytesMax >> 20} MiB`);
   } catch (error) {
     return bad(toAppError(error).message);
   }
 }
 
-const placeholders: ReadonlySet<string> = new Set(['.gitkeep', '.keep', '.gitignore', '.DS_Store']);
-
-/** An empty file, or a directory with nothing but the placeholders that keep it in version control. */
-export function isBlank({ manifest }: Snapshot): boolean {
-  return manifest.entries.every(
-    (entry) =>
-      entry.type === 'directory' ||
-      placeholders.has(basename(entry.path)) ||
-      (entry.type === 'file' && entry.path === '' && entry.size === 0),
-  );
+export function withManifest(files: Pick<Snapshot, 'root' | 'databaseFiles'>, manifest: TreeManifest): Snapshot {
+  const body = Buffer.from(JSON.stringify(manifest));
+  return { ...files, manifest, body, digest: digestOf(body) };
 }
 
-/** PostgreSQL, MySQL and MariaDB, MongoDB, Redis. */
-const databaseMarker = /^(?:[^/]+\/){0,2}(?:PG_VERSION|ibdata1|WiredTiger)$|^(?:dump\.rdb|appendonlydir)$/;
-
-/** The files of a database belong together: merging some of them into another copy would corrupt it. */
-export function isDatabase({ root, manifest: { entries } }: Snapshot): boolean {
-  if (entries[0]?.type === 'file') return /\.(?:db|sqlite3?|rdb)$/.test(root);
-  return entries.some(({ path }) => databaseMarker.test(path));
+/** The paths that are part of a database. The empty path is among them if the whole source is one. */
+export function databasePaths({ root, manifest: { entries }, databaseFiles }: Snapshot): string[] {
+  if (entries[0]?.type === 'file' && /\.(?:db|sqlite3?|rdb)$|-(?:wal|shm|journal)$/.test(root)) return [''];
+  const [paths, headers] = [new Set(entries.map(({ path }) => path)), new Set(databaseFiles)];
+  return [...paths].filter(
+    databaseTest({ has: (path) => paths.has(path), isDatabaseFile: (path) => headers.has(path) }),
+  );
 }
 
 function list(root: string, { omitted = [], shadowed = [] }: Exclusions): (readonly [string, Stats])[] {
@@ -81,7 +77,7 @@ function list(root: string, { omitted = [], shadowed = [] }: Exclusions): (reado
 }
 
 /** Undefined for sockets, FIFOs and devices, which mean nothing on another host. */
-function entryOf(root: string, path: string, stats: Stats): TreeEntry | undefined {
+function entryOf(root: string, path: string, stats: Stats, databaseFiles: string[]): TreeEntry | undefined {
   // Windows reports no execute bits, even for directories.
   const mode = process.platform === 'win32' ? 0o755 : stats.mode & 0o7777;
   const attributes = { path, mode, uid: stats.uid, gid: stats.gid };
@@ -90,6 +86,7 @@ function entryOf(root: string, path: string, stats: Stats): TreeEntry | undefine
     return { type: 'symlink', ...attributes, mode: 0o777, target: readlinkSync(join(root, path)) };
   if (!stats.isFile()) return undefined;
   const data = readFileSync(join(root, path));
+  if (hasDatabaseHeader(data)) databaseFiles.push(path);
   return { type: 'file', ...attributes, digest: digestOf(data), size: data.length };
 }
 

@@ -5,6 +5,7 @@ import { dockerHub, registryOf } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { problemsOfSchedule, rollbackTarget } from '../orchestrator/index.ts';
 import type { Transaction } from '../store/index.ts';
+import { followProjectData, keepProjectData } from '../volumes/index.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 import { problemsOfReloadLabel, reloadTasks } from './reload-tasks.ts';
 import type { References } from './resolve.ts';
@@ -51,6 +52,7 @@ function problemsOfNetworks(spec: ServiceSpec, networks: readonly Network[]): st
 
 export function createService(tx: Transaction, { object }: ObjectChange<'SERVICE'>, references: References): Service {
   const spec = prepare(object.spec, references);
+  keepProjectData(tx, spec);
   return tx.create('SERVICE', { spec, ...planRuns(tx, spec) });
 }
 
@@ -85,6 +87,7 @@ export function updateService(
     ]);
   }
   if (isEqual(spec, service.spec)) return;
+  keepProjectData(tx, spec, service.spec);
   // Scaling must not end the monitoring of an update.
   const continues = service.update.state === 'UPDATING' && isEqual(spec.task, service.spec.task);
   replaceSpec(tx, service, { spec, update: continues ? { ...service.update, specVersion: 0 } : noUpdate });
@@ -96,7 +99,8 @@ export function rollBackService(tx: Transaction, service: Service, references: R
   if (previousSpec === undefined || service.removing) {
     throw new AppError('failedPrecondition', `service ${service.spec.name} has no previous spec to roll back to`);
   }
-  replaceSpec(tx, service, { spec: prepare(previousSpec, references), update: rollbackStatus(previousSpec) });
+  const spec = followProjectData(tx.view, prepare(previousSpec, references), service.spec);
+  replaceSpec(tx, service, { spec, update: rollbackStatus(spec) });
 }
 
 export const noUpdate: UpdateStatus = {
@@ -125,7 +129,7 @@ export function replaceSpec(tx: Transaction, service: Service, { spec, update, s
   tx.patch('SERVICE', service.id, {
     spec,
     specVersion: 0,
-    previousSpec: rollbackTarget(tx.view, service, tx.nowMs),
+    previousSpec: followProjectData(tx.view, rollbackTarget(tx.view, service, tx.nowMs), spec),
     update,
     ...planRuns(tx, spec),
   });

@@ -97,7 +97,7 @@ test("a rollback stops an added global service that has its image's anonymous vo
 });
 
 test('a rollback to the spec of an earlier release follows a moved project, but not another directory', async () => {
-  const mount = { type: 'BIND', target: '/db' } as const;
+  const mount = { type: 'BIND', target: '/db', createHostPath: true } as const;
   for (const source of ['/mnt/other', '/old/db']) await deploy({ image: 'v1', mounts: [{ ...mount, source }] });
   await deploy({
     image: 'v2',

@@ -1,6 +1,4 @@
-import { basename } from 'node:path/posix';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
-import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { RestoreStackRevisionRequest } from '../../proto/gen/tallship/v1/RestoreStackRevisionRequest.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -8,7 +6,7 @@ import { isGlobal, type Service } from '../../proto/model/index.ts';
 import { registryOf } from '../../proto/model/registry.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
-import { announceServices, hasAnonymousVolumes } from '../volumes/index.ts';
+import { announceServices, followProjectData, hasAnonymousVolumes } from '../volumes/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { planChanges } from './change.ts';
 import { rollbackStatus } from './change-service.ts';
@@ -55,22 +53,12 @@ export function restoreRevision(
 
 function restoringChanges(view: View, { networks, services }: Revision, live: readonly Service[]): ChangeInput[] {
   const byName = new Map(live.map((service) => [service.spec.name, service]));
-  const dataMounts = new Map(
-    live
-      .flatMap(({ spec }) => spec.task.container.mounts)
-      .flatMap((mount) => (mount.project?.dataRoot ? [[mount.project.key, mount] as const] : [])),
-  );
   const missing = networks.filter(({ name }) => view.byName('NETWORK', name) === undefined);
   return [
     ...missing.map((spec): ChangeInput => ({ action: 'CREATE', object: { network: { spec } } })),
     ...services.map(({ task, ...rest }): ChangeInput => {
       const current = byName.get(rest.name);
-      const container = {
-        ...task.container,
-        mounts: task.container.mounts.map((mount) =>
-          mount.project === undefined ? followPlainBind(mount, current) : followData(mount, dataMounts),
-        ),
-      };
+      const container = { ...followProjectData(view, { ...rest, task }, current?.spec).task.container };
       // Tokens expire, so the newest credentials for a registry are the best.
       const { image, registryAuth } = current?.spec.task.container ?? container;
       if (registryAuth !== '' && registryOf(image) === registryOf(container.image))
@@ -79,30 +67,6 @@ function restoringChanges(view: View, { networks, services }: Revision, live: re
       return { action: current === undefined ? 'CREATE' : 'UPDATE', object: { service } };
     }),
   ];
-}
-
-/** A project source that has become data since the revision, or has moved, stays where its data is now. */
-function followData(mount: Mount, dataMounts: ReadonlyMap<string, Mount>): Mount {
-  const old = mount.project;
-  const current = old && dataMounts.get(old.key);
-  if (old === undefined || current?.project === undefined) return mount;
-  const revertsEdits = !old.seedOnly && !current.project.seedOnly && old.digest !== '';
-  const { digest } = revertsEdits ? old : current.project;
-  return {
-    ...mount,
-    source: current.source,
-    createHostPath: current.createHostPath,
-    project: { ...current.project, digest },
-  };
-}
-
-/** Earlier releases stored only the absolute path of a project source. A deploy recognizes it in the same way. */
-function followPlainBind(mount: Mount, service: Service | undefined): Mount {
-  const current = service?.spec.task.container.mounts.find(({ target }) => target === mount.target);
-  if (mount.type !== 'BIND' || !current?.project?.dataRoot) return mount;
-  const { source, createHostPath, project } = current;
-  const hasMoved = source !== mount.source && basename(source) === basename(mount.source);
-  return hasMoved ? { ...mount, source, createHostPath, project } : mount;
 }
 
 /** Removing a service deletes its anonymous volumes. Only agents know of those that an image declares. */

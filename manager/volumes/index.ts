@@ -5,5 +5,6 @@ export { startMover } from './move/mover.ts';
 export { applyMoveRequest, moveStatusOf } from './move/request.ts';
 export { reasonsToStay } from './placement.ts';
 export { DataPreview } from './preview.ts';
+export { followProjectData, keepProjectData } from './project-data.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './upcoming.ts';

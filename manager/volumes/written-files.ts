@@ -32,7 +32,7 @@ function writtenPath({ serviceId, serviceName, slot, nodeId }: Owner, paths: str
   return (claimed ?? (view.get('SERVICE', serviceId)?.spec.replicas === 1 ? volumes[0] : undefined))?.id;
 }
 
-function projectsDirectories(view: View): readonly string[] {
+export function projectsDirectories(view: View): readonly string[] {
   const found = directories.get(view) ?? [
     ...new Set(view.list('NODE').flatMap(({ description }) => description.storage?.projectsDirectory || [])),
   ];

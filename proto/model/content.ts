@@ -22,6 +22,10 @@ export interface TreeManifest {
   readonly kind: 'tree';
   /** The root has the empty path and comes first; every directory precedes its entries. */
   readonly entries: readonly TreeEntry[];
+  /** Paths that the user gave up by name. A merge deletes no others. */
+  readonly deletions?: readonly string[] | undefined;
+  /** The files that are databases by their header. Only for a preview, where the node does not have the blobs. */
+  readonly databaseFiles?: readonly string[] | undefined;
 }
 
 export type TreeEntry = {
@@ -83,6 +87,38 @@ export interface SyncPreview {
   readonly isModifiedFile: boolean;
   /** Paths that changed both in the project and on the node. */
   readonly conflicts: readonly string[];
+  /** Absent if the agent is too old to hold anything back. */
+  readonly changes?: readonly FileChange[];
+  readonly isMissing?: boolean;
+  /** The source is a file in the project's own path, which was changed in place before a deploy from there. */
+  readonly wasWritten?: boolean;
+  /** The source began empty and containers have filled it, so it receives nothing. */
+  readonly isSeedOnly?: boolean;
+  /** The snapshot that was last applied, if this one would add nothing to it. */
+  readonly equivalentDigest?: string;
+}
+
+export interface FileChange {
+  readonly path: string;
+  /** The last three are held back: a deletion that nobody named, a part of a database, and a file that changed on the node too. */
+  readonly action: 'add' | 'change' | 'delete' | 'keep' | 'database' | 'conflict';
+}
+
+const placeholders: ReadonlySet<string> = new Set(['.gitkeep', '.keep', '.gitignore', '.DS_Store']);
+
+/** Whether a file is only there to keep its directory in version control. */
+export function isPlaceholder(path: string): boolean {
+  return placeholders.has(path.slice(path.lastIndexOf('/') + 1));
+}
+
+/** An empty file, or a directory with nothing but placeholders. */
+export function isBlank(entries: readonly TreeEntry[]): boolean {
+  return entries.every(
+    (entry) =>
+      entry.type === 'directory' ||
+      isPlaceholder(entry.path) ||
+      (entry.type === 'file' && entry.path === '' && entry.size === 0),
+  );
 }
 
 /** Where a node keeps the writable copy of a project source. No key leads out of `projectsDirectory`. */

@@ -18,6 +18,53 @@ let cluster: Cluster;
 before(async () => (cluster = await openCluster()));
 after(() => closeCluster(cluster));
 
+test('project data survives other checkouts, and moves only when it is named', async () => {
+  const stack = `data${process.pid}`;
+  const root = `/var/lib/${stack}`;
+  const shell = (script: string): Promise<string> => onHost(cluster, 'h1', ['sh', '-ec', `cd ${root}; ${script}`]);
+  const deploy = async (checkout: string, ...flags: string[]): Promise<string> => {
+    const args = ['stack', 'deploy', '-c', `${root}/${checkout}/compose.yaml`, ...flags, stack];
+    const { stdout, stderr } = await tryTsctl(cluster, args, { on: 'h1' });
+    return stdout + stderr;
+  };
+  const run = async (script: string): Promise<string> => {
+    const [replica] = await converged(cluster, `${stack}_app`, 1);
+    assert.ok(replica);
+    return (await inTask(cluster, replica, ['sh', '-c', `cd /data; ${script}`])).trim();
+  };
+  const app = {
+    image: cluster.image,
+    init: true,
+    volumes: ['./data:/data'],
+    deploy: { update_config: { monitor: '100ms' } },
+  };
+  await onHost(cluster, 'h1', ['mkdir', '-p', `${root}/one/data`]);
+  await shell(
+    `echo '${JSON.stringify({ services: { app } })}' >one/compose.yaml; touch one/data/README; cp -a one two`,
+  );
+  await deploy('one');
+  await run("printf 'SQLite format 3\\000' >store");
+  await shell('touch two/data/page two/data/store-wal');
+  assert.match(await deploy('two'), /add: page\n +held back \(database\): store-wal/);
+  assert.equal(await run('echo *'), 'README page store');
+
+  await shell('rm two/data/page');
+  assert.match(await deploy('two', '--dry-run'), /not deleted \(see --delete-files\): page/);
+  assert.match(await deploy('two', '--delete-files', './data'), /delete: page/);
+  assert.equal(await run('echo *'), 'README store');
+
+  assert.match(await deploy('two', '--relocate', './data'), /is in use on h1/);
+  await tsctl(cluster, ['service', 'scale', `${stack}_app=0`]);
+  await shell('mv one three');
+  assert.match(await deploy('three'), /no longer in .*--relocate \.\/data/);
+  await eventually('the task has stopped', async () => !/in use/.test(await deploy('three', '--relocate', './data')));
+  assert.equal(await run('touch new; echo *'), 'README new store');
+  await tsctl(cluster, ['stack', 'rm', stack]);
+  await deploy('two');
+  assert.equal(await run('echo *'), 'README new store');
+  await tsctl(cluster, ['stack', 'rm', stack]);
+});
+
 test('a built image and project files reach other hosts, and outlive the host that deployed them', async () => {
   const followers = (await listNodes(cluster)).filter(({ manager }) => manager?.leader === false);
   const [builder = '', other = ''] = followers.map(({ description }) => description.hostname);

@@ -16,13 +16,13 @@ export function entriesOf(tree: Tree): TreeEntry[] {
   });
 }
 
-export function manifestOf(tree: Tree): Buffer {
-  return Buffer.from(JSON.stringify({ kind: 'tree', entries: entriesOf(tree) }));
+export function manifestOf(tree: Tree, deletions?: readonly string[]): Buffer {
+  return Buffer.from(JSON.stringify({ kind: 'tree', entries: entriesOf(tree), deletions }));
 }
 
 /** Returns the manifest's digest. */
-export async function storeTree(store: ContentStore, tree: Tree): Promise<string> {
-  await using ingest = store.ingest(manifestOf(tree));
+export async function storeTree(store: ContentStore, tree: Tree, deletions?: readonly string[]): Promise<string> {
+  await using ingest = store.ingest(manifestOf(tree, deletions));
   const texts = new Map(Object.values(tree).map((text) => [digestOf(text), Buffer.from(text)]));
   const missing = ingest.missing();
   await store.receive(missing, new ByteReader(Readable.from(missing.map(({ digest }) => texts.get(digest)))));

@@ -1,29 +1,41 @@
+import type { Command } from 'commander';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { compareTaskStates, type Service } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import type { LoadedCompose } from '../../compose/load.ts';
 import { ContentClient } from '../../content/client.ts';
-import { FilePlanner } from '../../content/file-planner.ts';
+import { FilePlanner, type FileFlags, type FilePlan, type FilePlannerOptions } from '../../content/file-planner.ts';
 import type { History } from '../../content/history.ts';
-import type { Snapshot } from '../../content/snapshot.ts';
-import { findSources, type Source } from '../../content/sources.ts';
+import { findSources } from '../../content/sources.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../base/io.ts';
 import { isVersion1 } from '../../legacy/agents.ts';
+import { repeated } from '../shared/repeated.ts';
 import { listVolumeCopies } from '../volume/cluster.ts';
 import { prepareImages, type ImageFlags } from './images.ts';
 
+export type ContentFlags = ImageFlags & FileFlags;
+
+export function withFileFlags(command: Command): Command {
+  return command
+    .addOption(
+      repeated('--delete-files <path>', 'delete deployed files below this project path that the project no longer has'),
+    )
+    .addOption(repeated('--relocate <path>', "give up the data of this project path for this checkout's copy"));
+}
+
 /**
  * Builds images, sends project files, and completes the specs in place with their digests. Returns once both are safe from the loss
- * of any one node. A dry run only completes the specs.
+ * of any one node. A dry run only completes the specs. Returns the plan's lines about files.
  */
 export async function prepareContent(
   context: Context,
   { project, directory }: LoadedCompose,
   services: readonly ServiceSpec[],
-  flags: ImageFlags & { readonly timeoutMs: number },
-): Promise<void> {
+  flags: ContentFlags & { readonly timeoutMs: number },
+): Promise<readonly string[]> {
   const control = await context.control();
   const deployed = await control.list('SERVICE', { labels: [`${stackLabel}=${project.name}`] });
   const sources = findSources(project.name, directory, services);
@@ -32,7 +44,7 @@ export async function prepareContent(
   const client = opened?.isSupportedByLeader ? opened : undefined;
   const history = sources.length > 0 ? await loadHistory(control, deployed) : { services: [], copies: [] };
   // Before the builds, so that a missing file is reported at once.
-  const uploads = await planFiles(context, client, { directory, sources, history });
+  const { uploads, lines } = await planFiles(context, client, { directory, sources, history, flags });
   if (!flags.dryRun) for (const [key, snapshot] of uploads) await client?.addFiles(key, snapshot);
   await prepareImages(context, {
     project,
@@ -44,13 +56,14 @@ export async function prepareContent(
     pushesShortNames: opened?.host.hasDefaultRegistry ?? true,
   });
   await client?.waitForCopies(flags.timeoutMs);
+  return lines;
 }
 
 async function planFiles(
   { io }: Context,
   client: ContentClient | undefined,
-  project: { readonly directory: string; readonly sources: readonly Source[]; readonly history: History },
-): Promise<ReadonlyMap<string, Snapshot>> {
+  project: Pick<FilePlannerOptions, 'directory' | 'sources' | 'history' | 'flags'>,
+): Promise<FilePlan> {
   const warn = (message: string): void => note(io, `warning: ${message}`);
   if (client !== undefined) {
     const {
@@ -66,15 +79,17 @@ async function planFiles(
       nodes,
       originId,
       projectsDirectory,
-      preview: client.preview.bind(client),
+      client,
       warn,
     }).plan();
   }
+  const [named] = [...(project.flags.deleteFiles ?? []), ...(project.flags.relocate ?? [])];
+  if (named !== undefined) throw new AppError('invalid', `${named} is not among the project files that are deployed`);
   for (const { name, path, uses } of project.sources) {
     warn(`${name} is not sent until the managers are upgraded; each node mounts its own ${path}`);
     for (const { mount } of uses) delete mount.project;
   }
-  return new Map();
+  return { uploads: new Map(), lines: [] };
 }
 
 async function loadHistory(control: Control, services: readonly Service[]): Promise<History> {

@@ -6,6 +6,7 @@ import { note } from '../../base/io.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { optionalServicesOf, StackApplier } from './apply.ts';
 import { prune, removeUnusedData } from './clean-up.ts';
+import { withFileFlags } from './content.ts';
 import { diffStack } from './diff.ts';
 import { prepareStack, type PlanFlags } from './prepare.ts';
 import { withComposeFlags } from './read.ts';
@@ -28,7 +29,7 @@ export function deployCommand(context: Context): Command {
     .option('--no-build', 'do not build images; use the deployed or existing ones')
     .option('--dry-run', 'print the plan without changing anything')
     .option('--rollback-on-failure', 'if the deploy fails, restore the last healthy revision of the stack');
-  return withResolveFlags(withAuthFlag(withRevisionFlags(withComposeFlags(command)))).action(
+  return withResolveFlags(withAuthFlag(withRevisionFlags(withComposeFlags(withFileFlags(command))))).action(
     (stack: string | undefined, flags: DeployFlags) =>
       reporting(context, stack, flags, (report) => (flags.dryRun ? diffStack : deploy)(context, flags, report)),
   );

@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../base/exit-codes.ts';
+import { withFileFlags } from './content.ts';
 import { prepareStack, type PlanFlags } from './prepare.ts';
 import { withComposeFlags } from './read.ts';
 import { reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
@@ -17,7 +18,7 @@ export function diffCommand(context: Context): Command {
     .option('--prune', 'count services and networks that are not in the file as removed')
     .option('--no-build', 'assume that built images are unchanged')
     .option('--exit-code', `exit with ${exitCodes.changed} if there are changes`);
-  return withReportFlag(withResolveFlags(withComposeFlags(command))).action(
+  return withReportFlag(withResolveFlags(withComposeFlags(withFileFlags(command)))).action(
     (stack: string | undefined, flags: DiffFlags) =>
       reporting(context, stack, flags, (report) => diffStack(context, flags, report)),
   );

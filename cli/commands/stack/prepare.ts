@@ -8,14 +8,13 @@ import { adaptToCluster } from './adapt.ts';
 import { waitOptionsOf } from './apply.ts';
 import { listChanges, loadStack, planLines, specsOf, type PlannedChange } from './changes.ts';
 import { keepInactive } from './clean-up.ts';
-import { prepareContent } from './content.ts';
-import type { ImageFlags } from './images.ts';
+import { prepareContent, type ContentFlags } from './content.ts';
 import { checkImplicitName } from './implicit-name.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import type { Report } from './report.ts';
 import { planVolumes } from './volume-plan.ts';
 
-export interface PlanFlags extends ComposeFlags, WaitFlags, ImageFlags {
+export interface PlanFlags extends ComposeFlags, WaitFlags, ContentFlags {
   readonly prune?: boolean;
 }
 
@@ -36,7 +35,10 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const control = await context.control();
   if (!isNamed) await checkImplicitName(control, loaded);
   const specs = specsOf(project);
-  await prepareContent(context, loaded, specs.services, { ...flags, timeoutMs: waitOptionsOf(flags).timeoutMs });
+  const fileLines = await prepareContent(context, loaded, specs.services, {
+    ...flags,
+    timeoutMs: waitOptionsOf(flags).timeoutMs,
+  });
   await adaptToCluster(context.io, control, project, specs);
   const planned = async (): Promise<StackPlan> =>
     keepInactive(planStack(specs, await loadStack(control, project.name)), inactiveServices);
@@ -50,7 +52,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   report.changes = [...builds, ...listChanges(plan, prune)];
   print(context.io, `stack ${project.name}`);
   for (const { name } of builds) print(context.io, `  * image ${name}: build; its services are updated if it changes`);
-  for (const line of planLines(plan, prune)) print(context.io, line);
+  for (const line of [...planLines(plan, prune), ...fileLines]) print(context.io, line);
   warnOfRotatedData(context, plan);
   await planVolumes(context, project.name, specs.services, dryRun);
   return { project, specs, planned };

@@ -26,6 +26,10 @@ export interface ProjectSourceInput {
    * The files only initialize a missing or empty source. Later local edits are not sent.
    */
   'seedOnly'?: (boolean);
+  /**
+   * Data roots that the user gave up for this location. Without them, a change of location is refused.
+   */
+  'replaces'?: (string)[];
 }
 
 /**
@@ -52,4 +56,8 @@ export interface ProjectSource {
    * The files only initialize a missing or empty source. Later local edits are not sent.
    */
   'seedOnly': (boolean);
+  /**
+   * Data roots that the user gave up for this location. Without them, a change of location is refused.
+   */
+  'replaces': (string)[];
 }

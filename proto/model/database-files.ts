@@ -1,0 +1,56 @@
+/** The files of a project source, on a node's disk or in a snapshot. The root has the empty path. */
+export interface FileTree {
+  readonly has: (path: string) => boolean;
+  /** Whether it is a regular file for which `hasDatabaseHeader` holds. */
+  readonly isDatabaseFile: (path: string) => boolean;
+}
+
+export const databaseHeaderBytes = 16;
+
+/** Files that mark the data directory of PostgreSQL, MySQL, MariaDB, MongoDB, LevelDB or RocksDB, and etcd. */
+const markers = [
+  ['PG_VERSION'],
+  ['ibdata1'],
+  ['mysql.ibd'],
+  ['aria_log_control'],
+  ['WiredTiger'],
+  ['CURRENT', 'LOCK'],
+  ['member/snap', 'member/wal'],
+];
+const redisName = /^(?:appendonlydir|appendonly\.aof|dump\.rdb)$/;
+const sidecars = ['-wal', '-shm', '-journal'];
+
+/** An SQLite database, its two kinds of write-ahead log and its rollback journal, and a Redis snapshot. */
+const headers = ['SQLite format 3\0', '7\x7f\x06\x82', '7\x7f\x06\x83', '\xd9\xd5\x05\xf9 \xa1c\xd7', 'REDIS00'];
+
+export function hasDatabaseHeader(start: Buffer): boolean {
+  const text = start.toString('latin1', 0, databaseHeaderBytes);
+  return headers.some((header) => text.startsWith(header));
+}
+
+/**
+ * Returns a test for whether a path is part of a database in any of the trees. The files of a database belong together: merging
+ * some of them into another copy would corrupt it.
+ */
+export function databaseTest(...trees: readonly FileTree[]): (path: string) => boolean {
+  const has = (path: string): boolean => trees.some((tree) => tree.has(path));
+  const known = new Map<string, boolean>();
+  const isInDataDirectory = (path: string): boolean => {
+    const slash = path.lastIndexOf('/');
+    const prefix = path === '' ? '' : `${path}/`;
+    const result =
+      known.get(path) ??
+      ((path !== '' && isInDataDirectory(path.slice(0, Math.max(slash, 0)))) ||
+        redisName.test(path.slice(slash + 1)) ||
+        trees.some((tree) => markers.some((names) => names.every((name) => tree.has(prefix + name)))));
+    known.set(path, result);
+    return result;
+  };
+  // A database that is new or encrypted has no header, but its log gives it away.
+  const isDatabaseFile = (path: string): boolean =>
+    trees.some((tree) => tree.isDatabaseFile(path)) || (has(path) && sidecars.some((suffix) => has(path + suffix)));
+  return (path) =>
+    isInDataDirectory(path) ||
+    isDatabaseFile(path) ||
+    sidecars.some((suffix) => path.endsWith(suffix) && isDatabaseFile(path.slice(0, -suffix.length)));
+}
