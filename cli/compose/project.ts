@@ -6,9 +6,6 @@ import type { Variables } from './interpolate.ts';
 import type { SourcePosition, Report } from './tree.ts';
 import type { Parsed } from '../values/parsed.ts';
 
-/** Compose's label for the image ID. It makes a rebuilt image change the spec even though its name has no digest. */
-export const imageLabel = 'com.docker.compose.image';
-
 /** A Compose project as specs with their final names. */
 export interface Project {
   readonly name: string;

@@ -1,7 +1,7 @@
 import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
 import { isEqual, parseCidr, sizeOf } from '../../proto/model/index.ts';
 import { startOrder } from './convert/project.ts';
-import { planStack, type StackSpecs, type StoredStack } from './diff.ts';
+import { planStack, type StackSpecs, type StoredStack } from '../../proto/model/stack-plan.ts';
 import type { Project } from './project.ts';
 import { freeRange } from '../values/free-range.ts';
 

@@ -6,7 +6,7 @@ import type { Control } from '../client/control.ts';
 import { watchLive, type Live } from '../client/live.ts';
 import { note, type Io } from '../base/io.ts';
 import { LiveLines } from '../output/live-lines.ts';
-import { judge, restartingAfterSuccess, type Goal, type Progress } from './judge.ts';
+import { judge, restartingAfterSuccess, type Goal, type Progress } from '../../proto/model/judge.ts';
 
 export interface WaitOptions {
   /** How long services must stay converged. Even a program that exits immediately is briefly running. */

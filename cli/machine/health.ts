@@ -1,5 +1,5 @@
 import type { Node, Task } from '../../proto/model/index.ts';
-import { isServing } from '../base/tasks.ts';
+import { isServing } from '../../proto/model/task-status.ts';
 
 export function nodeProblem({ description: { hostname }, status, spec, manager }: Node): string | undefined {
   if (status.state !== 'READY') return `${hostname} is not ready${status.message && ` (${status.message})`}`;

@@ -1,4 +1,4 @@
-import { isServing } from '../base/tasks.ts';
+import { isServing } from '../../proto/model/task-status.ts';
 import { shortName } from './model.ts';
 import type { TraceEndpoint } from './trace-path.ts';
 import { isRollingOut, type Workloads } from './workloads.ts';

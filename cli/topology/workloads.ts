@@ -1,5 +1,5 @@
 import { isFinal, type Network, type Service, type Task } from '../../proto/model/index.ts';
-import { hasFailed, isServing } from '../base/tasks.ts';
+import { hasFailed, isServing } from '../../proto/model/task-status.ts';
 
 /** PURE. What the managers know about services, which tells a fault from a rollout. All lists are empty outside of a cluster. */
 export interface Workloads {

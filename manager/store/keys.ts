@@ -27,6 +27,10 @@ const lookupKeys: KeysOfKind = {
   ],
   CREDENTIAL: ({ details }) => [joinKey('fingerprint', details.fingerprint)],
   REVISION: ({ stack, summary }) => [joinKey('stack', stack, String(summary.revision).padStart(10, '0'))],
+  DEPLOYMENT: ({ status }) => [
+    joinKey('stack', status.stack, String(status.number).padStart(10, '0')),
+    ...(status.state === 'DEPLOYMENT_RUNNING' ? [joinKey('running')] : []),
+  ],
   VOLUME: ({ copies }) => copies.map(({ nodeId }) => joinKey('node', nodeId)),
   UPCOMING_SERVICE: ({ stack }) => [joinKey('stack', stack)],
   NODE: (node) => [

@@ -1,11 +1,12 @@
 import type { ContainerSpec } from '../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { View } from './view.ts';
 
-/** The containers of all services, and of every spec that a rollback can restore. What they need must not be collected. */
+/** The containers of all services, and of every spec that a deployment or a rollback can write. What they need must not be collected. */
 export function retainedContainers(view: View): ContainerSpec[] {
   const specs = [
     ...view.list('SERVICE').flatMap(({ spec, previousSpec }) => [spec, previousSpec ?? spec]),
     ...view.list('REVISION').flatMap(({ services }) => services),
+    ...view.lookup('DEPLOYMENT', 'running').flatMap(({ steps }) => steps.flatMap(({ services }) => services)),
   ];
   return specs.map(({ task }) => task.container);
 }

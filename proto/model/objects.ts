@@ -4,6 +4,7 @@ import type { Kind } from '../gen/tallship/v1/Kind.ts';
 export type { Cluster } from '../gen/tallship/v1/Cluster.ts';
 export type { Config } from '../gen/tallship/v1/Config.ts';
 export type { Copy } from '../gen/tallship/v1/Copy.ts';
+export type { Deployment } from '../gen/tallship/v1/Deployment.ts';
 export type { Endpoint } from '../gen/tallship/v1/Endpoint.ts';
 export type { Network } from '../gen/tallship/v1/Network.ts';
 export type { Node } from '../gen/tallship/v1/Node.ts';
@@ -37,6 +38,7 @@ export const fieldOfStoredKind = {
   VOLUME_MOVE: 'volumeMove',
   UPCOMING_SERVICE: 'upcomingService',
   NODE_STORAGE: 'nodeStorage',
+  DEPLOYMENT: 'deployment',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

@@ -3,6 +3,14 @@ import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 /** Names the stack that an object belongs to. It is Docker's label, so that `docker stack` and `tsctl stack` see the same stacks. */
 export const stackLabel = 'com.docker.stack.namespace';
 
+/** Compose's label for the image ID. It makes a rebuilt image change the spec even though its name has no digest. */
+export const imageLabel = 'com.docker.compose.image';
+
+/** Registry credentials never leave the managers, and renewing them is no change. */
+export function withoutRegistryAuth(spec: ServiceSpec): ServiceSpec {
+  return { ...spec, task: { ...spec.task, container: { ...spec.task.container, registryAuth: '' } } };
+}
+
 /** A stored spec names networks, secrets and configs by id; this gives them back the names that users know. */
 export function withNames(spec: ServiceSpec, names: Pick<ReadonlyMap<string, string>, 'get'>): ServiceSpec {
   const rename = <T extends { source: string }>(file: T): T => ({

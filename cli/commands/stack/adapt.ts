@@ -1,9 +1,9 @@
 import { cgroupV2Capability, v1LimitWarnings } from '../../../proto/model/cgroup-limits.ts';
 import type { Control } from '../../client/control.ts';
-import type { StackSpecs } from '../../compose/diff.ts';
+import type { StackSpecs } from '../../../proto/model/stack-plan.ts';
 import type { Project } from '../../compose/project.ts';
 import { adaptNetworks, forceRestarts } from '../../compose/redeploy.ts';
-import { hasStoppedByFailure } from '../../converge/judge.ts';
+import { hasStoppedByFailure } from '../../../proto/model/judge.ts';
 import { note, type Io } from '../../base/io.ts';
 import { loadStack } from './changes.ts';
 

@@ -1,27 +1,9 @@
-import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import type { StackPlan, Step } from '../../compose/diff.ts';
+import { extrasOf, filesOf } from '../../../proto/model/stack-changes.ts';
+import type { StackPlan } from '../../../proto/model/stack-plan.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../base/io.ts';
 import { removeObjects, waitUntilGone } from './remove.ts';
 import { listRevisions } from './revisions.ts';
-
-/** Takes services whose profile is off, and what they use, out of the objects that a plan would remove. */
-export function keepInactive(plan: StackPlan, inactiveServices: readonly string[]): StackPlan {
-  const specs = plan.services.flatMap((step) =>
-    step.action === 'extra' && inactiveServices.includes(step.name) ? [step.stored.spec] : [],
-  );
-  const without = <Spec>(steps: readonly Step<Spec>[], names: readonly string[]): Step<Spec>[] =>
-    steps.filter(({ action, name }) => action !== 'extra' || !names.includes(name));
-  return {
-    services: without(plan.services, inactiveServices),
-    networks: without(
-      plan.networks,
-      specs.flatMap(({ task }) => task.networks.map(({ network }) => network)),
-    ),
-    secrets: without(plan.secrets, specs.flatMap(filesOf)),
-    configs: without(plan.configs, specs.flatMap(filesOf)),
-  };
-}
 
 /** Removes the services and networks that the file no longer names. */
 export async function prune(context: Context, { services, networks }: StackPlan, detach: boolean): Promise<void> {
@@ -46,12 +28,4 @@ export async function removeUnusedData(context: Context, stack: string, plan: St
   };
   await removeObjects(control, 'SECRET', unused('secrets'));
   await removeObjects(control, 'CONFIG', unused('configs'));
-}
-
-function extrasOf(steps: readonly Step<unknown>[]): string[] {
-  return steps.flatMap((step) => (step.action === 'extra' ? [step.stored.id] : []));
-}
-
-function filesOf({ task: { container } }: ServiceSpec): string[] {
-  return [...container.secrets, ...container.configs].map(({ source }) => source);
 }

@@ -1,13 +1,13 @@
+import { keepInactive, listChanges, planLines, type PlannedChange } from '../../../proto/model/stack-changes.ts';
 import { buildOrder } from '../../compose/build-order.ts';
-import { planStack, type StackPlan, type StackSpecs } from '../../compose/diff.ts';
+import { planStack, type StackPlan, type StackSpecs } from '../../../proto/model/stack-plan.ts';
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import type { WaitFlags } from '../service/create.ts';
 import { adaptToCluster } from './adapt.ts';
 import { waitOptionsOf } from './apply.ts';
-import { listChanges, loadStack, planLines, specsOf, type PlannedChange } from './changes.ts';
-import { keepInactive } from './clean-up.ts';
+import { loadStack, specsOf } from './changes.ts';
 import { prepareContent } from './content.ts';
 import type { ImageFlags } from './images.ts';
 import { checkImplicitName } from './implicit-name.ts';

@@ -3,7 +3,7 @@ import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodeOf, exitCodes } from '../../base/exit-codes.ts';
 import { print } from '../../base/io.ts';
-import type { PlannedChange } from './changes.ts';
+import type { PlannedChange } from '../../../proto/model/stack-changes.ts';
 
 /** What `--output json` prints. A command fills it in as it goes; deploy/docs/continuous-deployment.md describes the fields. */
 export interface Report {

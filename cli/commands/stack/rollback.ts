@@ -1,14 +1,15 @@
 import { Command } from 'commander';
 import type { StackRevision } from '../../../proto/gen/tallship/v1/StackRevision.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { planStack } from '../../compose/diff.ts';
+import { planStack } from '../../../proto/model/stack-plan.ts';
 import type { Context } from '../../context.ts';
 import { waitForServices } from '../../converge/wait.ts';
 import { exitCodes } from '../../base/exit-codes.ts';
 import { note, print } from '../../base/io.ts';
 import { withWaitFlags, type WaitFlags } from '../service/create.ts';
 import { waitOptionsOf } from './apply.ts';
-import { listChanges, loadStack, planLines } from './changes.ts';
+import { listChanges, planLines } from '../../../proto/model/stack-changes.ts';
+import { loadStack } from './changes.ts';
 import { noStack, waitUntilGone } from './remove.ts';
 import { reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
 import { defaultTarget, recordRevision, requireHistory, tryRecordRevision } from './revisions.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { problemsOfService } from '../../../proto/model/index.ts';
 import { specsOf } from '../../commands/stack/changes.ts';
-import { planStack, type StackSpecs, type StoredStack } from '../diff.ts';
+import { planStack, type StackSpecs, type StoredStack } from '../../../proto/model/stack-plan.ts';
 import type { Project } from '../project.ts';
 import { adaptNetworks, forceRestarts } from '../redeploy.ts';
 import { good } from '../../values/parsed.ts';

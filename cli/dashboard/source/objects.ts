@@ -2,7 +2,7 @@ import { isEncrypted } from '../../../proto/model/encryption.ts';
 import { isFinal, isGlobal, isJob } from '../../../proto/model/index.ts';
 import type { Cluster, Endpoint, Network, Node, Service, Task } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
-import { hasFailed, isActive, isUnplaced, slotOf } from '../../base/tasks.ts';
+import { hasFailed, isActive, isUnplaced, slotOf } from '../../../proto/model/task-status.ts';
 import { pairLines, shortId } from '../../output/units.ts';
 import type * as api from '../api.ts';
 import { isFaulty } from '../view/health.ts';

@@ -17,6 +17,7 @@ import type { VolumeInput as _tallship_v1_VolumeInput, Volume as _tallship_v1_Vo
 import type { VolumeMoveInput as _tallship_v1_VolumeMoveInput, VolumeMove as _tallship_v1_VolumeMove } from '../../tallship/v1/VolumeMove.ts';
 import type { UpcomingServiceInput as _tallship_v1_UpcomingServiceInput, UpcomingService as _tallship_v1_UpcomingService } from '../../tallship/v1/UpcomingService.ts';
 import type { NodeStorageInput as _tallship_v1_NodeStorageInput, NodeStorage as _tallship_v1_NodeStorage } from '../../tallship/v1/NodeStorage.ts';
+import type { DeploymentInput as _tallship_v1_DeploymentInput, Deployment as _tallship_v1_Deployment } from '../../tallship/v1/Deployment.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -41,6 +42,7 @@ export interface ObjectInput {
   'volumeMove'?: (_tallship_v1_VolumeMoveInput);
   'upcomingService'?: (_tallship_v1_UpcomingServiceInput);
   'nodeStorage'?: (_tallship_v1_NodeStorageInput);
+  'deployment'?: (_tallship_v1_DeploymentInput);
 }
 
 /**
@@ -66,4 +68,5 @@ export interface Object {
   'volumeMove'?: (_tallship_v1_VolumeMove);
   'upcomingService'?: (_tallship_v1_UpcomingService);
   'nodeStorage'?: (_tallship_v1_NodeStorage);
+  'deployment'?: (_tallship_v1_Deployment);
 }

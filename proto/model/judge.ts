@@ -1,6 +1,6 @@
-import { isFinal, isGlobal, isJob, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
-import { stackLabel } from '../../proto/model/stack.ts';
-import { hasFailed, isActive, isUnplaced, slotOf } from '../base/tasks.ts';
+import { isFinal, isGlobal, isJob, isUpToDate, type Service, type Task } from './index.ts';
+import { stackLabel } from './stack.ts';
+import { hasFailed, isActive, isUnplaced, slotOf } from './task-status.ts';
 
 /** How far a service has converged. */
 export interface Progress {

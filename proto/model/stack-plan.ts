@@ -1,9 +1,9 @@
-import { isEqual } from '../../proto/model/index.ts';
-import type { DataSpec } from '../../proto/gen/tallship/v1/DataSpec.ts';
-import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import type { TaskSpec } from '../../proto/gen/tallship/v1/TaskSpec.ts';
-import { imageLabel } from './project.ts';
+import { isEqual } from './index.ts';
+import type { DataSpec } from '../gen/tallship/v1/DataSpec.ts';
+import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
+import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
+import { imageLabel } from './stack.ts';
 
 /** Specs of a stack with all their defaults filled in, so that they can be compared with stored ones. */
 export interface StackSpecs {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Service, Task } from '../../proto/model/index.ts';
-import { decode, encode } from '../../proto/rpc/index.ts';
+import type { Service, Task } from './index.ts';
+import { decode, encode } from '../rpc/index.ts';
 import { hasStoppedByFailure, judge, restartingAfterSuccess } from './judge.ts';
 
 type TaskFields = Parameters<typeof encode<'Task'>>[1];

@@ -1,4 +1,4 @@
-import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
+import { compareTaskStates, isFinal, type Task } from './index.ts';
 
 /** Whether the task has not ended, and the orchestrator still wants it to run. */
 export function isActive({ desiredState, status }: Task): boolean {

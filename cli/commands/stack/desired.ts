@@ -1,0 +1,30 @@
+import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { StackSpecs } from '../../../proto/model/stack-plan.ts';
+import { withDefaults } from '../../client/defaults.ts';
+import { startOrder } from '../../compose/convert/project.ts';
+import type { Project } from '../../compose/project.ts';
+
+const goals = { started: 'UNTIL_STARTED', healthy: 'UNTIL_HEALTHY', completed: 'UNTIL_COMPLETED' } as const;
+
+/** A project as the managers take it. `specs` are its completed specs. */
+export function desiredStack(
+  project: Project,
+  specs: StackSpecs,
+  { prune, inactiveServices }: { readonly prune: boolean; readonly inactiveServices: readonly string[] },
+): DesiredStack {
+  const groups = (startOrder(project.services) ?? []).map((group) => ({
+    services: group.map(({ spec }) => spec.name ?? ''),
+    dependencies: group
+      .flatMap(({ dependsOn }) => dependsOn)
+      .map(({ service, condition, optional = false }) => ({ name: service, until: goals[condition], optional })),
+  }));
+  return withDefaults('DesiredStack', {
+    services: [...specs.services],
+    networks: [...specs.networks],
+    secrets: [...specs.secrets],
+    configs: [...specs.configs],
+    groups,
+    prune,
+    inactiveServices: [...inactiveServices],
+  });
+}

@@ -1,0 +1,122 @@
+import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
+import { isEqual, isGlobal, mountsOf, type Service } from '../../proto/model/index.ts';
+
+const noNode = 'node.id==none';
+
+/** A spec that runs no task and holds no port. A global service cannot be scaled, so it gets a constraint that no node meets. */
+export function stopped(spec: ServiceSpec): ServiceSpec {
+  if (!isGlobal(spec.mode)) return { ...spec, ports: [], replicas: 0 };
+  const placement = { ...spec.task.placement, constraints: [noNode] };
+  return { ...spec, ports: [], task: { ...spec.task, placement } };
+}
+
+function isStopped({ mode, replicas, task }: ServiceSpec): boolean {
+  return isGlobal(mode) ? task.placement.constraints.includes(noNode) : replicas === 0;
+}
+
+/** What must happen before some services are written: interim specs for others, and the wait for their effect. */
+export interface Handover {
+  readonly specs: readonly ServiceSpec[];
+  readonly conditions: readonly WaitConditionInput[];
+}
+
+/**
+ * Follows which service of a stack holds which port, volume and fixed address while a deployment writes one group after another.
+ * A service that is going away is stopped rather than removed, so that a rollback finds its anonymous volumes.
+ */
+export class Handovers {
+  readonly #services: readonly Service[];
+  /** The final specs by name. */
+  readonly #wanted: ReadonlyMap<string, ServiceSpec>;
+  readonly #leavingIds: readonly string[];
+  /** By ID, the specs that the steps so far have written. */
+  readonly #written = new Map<string, ServiceSpec>();
+
+  /** `services` include those that are being removed, and refer to other objects by name. */
+  constructor(services: readonly Service[], wanted: readonly ServiceSpec[], leavingIds: readonly string[]) {
+    this.#services = services;
+    this.#wanted = new Map(wanted.map((spec) => [spec.name, spec]));
+    this.#leavingIds = leavingIds;
+  }
+
+  /** Call it once for each group, in order. */
+  before(group: readonly ServiceSpec[]): Handover {
+    const live = new Map(this.#services.filter(({ removing }) => !removing).map((one) => [one.spec.name, one]));
+    const ports = new Set(group.flatMap((spec) => gained(spec, live.get(spec.name)?.spec, portsOf)));
+    const running = group.filter((spec) => !isStopped(spec));
+    const resources = new Set(
+      running.flatMap((spec) => {
+        const before = live.get(spec.name)?.spec;
+        return gained(spec, before && !isStopped(before) ? before : undefined, resourcesOf);
+      }),
+    );
+    const parts = this.#services.map((service) => this.#release(service, ports, resources));
+    for (const spec of group) this.#written.set(live.get(spec.name)?.id ?? '', spec);
+    return { specs: parts.flatMap(({ specs }) => specs), conditions: parts.flatMap(({ conditions }) => conditions) };
+  }
+
+  #release(service: Service, ports: ReadonlySet<string>, resources: ReadonlySet<string>): Handover {
+    const { id, spec: original } = service;
+    const { name } = original;
+    const holdsResource = resourcesOf(original).some((key) => resources.has(key));
+    if (service.removing) return { specs: [], conditions: holdsResource ? [{ id, name, until: 'UNTIL_STOPPED' }] : [] };
+    const held = [...original.ports, ...service.ports].filter((port) => ports.has(portKey(port)));
+    const spec = this.#written.get(id) ?? original;
+    if (this.#leavingIds.includes(id)) {
+      const mustEnd = holdsResource || held.some(({ mode }) => mode === 'HOST');
+      if (!mustEnd && held.length === 0) return { specs: [], conditions: [] };
+      const until = mustEnd ? 'UNTIL_STOPPED' : 'UNTIL_PORTS_RELEASED';
+      return { specs: this.#write(id, spec, stopped(spec)), conditions: [{ id, name, until }] };
+    }
+    const kept = portsOf(this.#wanted.get(name) ?? original);
+    const moving = new Set(held.map(portKey).filter((key) => !kept.includes(key)));
+    if (moving.size === 0) return { specs: [], conditions: [] };
+    const interim = { ...spec, ports: spec.ports.filter((port) => !moving.has(portKey(port))) };
+    return { specs: this.#write(id, spec, interim), conditions: [{ id, name, until: 'UNTIL_PORTS_RELEASED' }] };
+  }
+
+  #write(id: string, before: ServiceSpec, spec: ServiceSpec): ServiceSpec[] {
+    this.#written.set(id, spec);
+    return isEqual(before, spec) ? [] : [spec];
+  }
+}
+
+/** Whether the allocator has yet to free a port that the spec no longer has. */
+export function holdsOldPort({ ports, spec }: Service): boolean {
+  const asksFor = (port: PublishedPort, own: PublishedPort): boolean =>
+    own.mode === port.mode &&
+    own.protocol === port.protocol &&
+    (own.publishedPort === 0 ? own.targetPort === port.targetPort : own.publishedPort === port.publishedPort);
+  return ports.some((port) => port.mode === 'INGRESS' && !spec.ports.some((own) => asksFor(port, own)));
+}
+
+function gained(spec: ServiceSpec, before: ServiceSpec | undefined, keysOf: (spec: ServiceSpec) => string[]): string[] {
+  const had = before === undefined ? [] : keysOf(before);
+  return keysOf(spec).filter((key) => !had.includes(key));
+}
+
+function portKey({ publishedPort, protocol }: PublishedPort): string {
+  return `${publishedPort}/${protocol}`;
+}
+
+function portsOf({ ports }: ServiceSpec): string[] {
+  return ports.filter(({ publishedPort }) => publishedPort !== 0).map(portKey);
+}
+
+/** What a service holds until its tasks have ended: the data that it writes to, and its fixed addresses. */
+function resourcesOf(spec: ServiceSpec): string[] {
+  const { container, networks } = spec.task;
+  const local = mountsOf({ id: spec.name, spec }, 1).filter(({ mount }) => !mount.readOnly);
+  // These include volumes on network file systems, which tie no task to a node.
+  const volumes = container.mounts.filter(
+    ({ type, source, readOnly }) => type === 'VOLUME' && !readOnly && source !== '' && !source.includes('{{'),
+  );
+  return [
+    ...[...local, ...volumes].map(({ source }) => `data ${source}`),
+    ...networks.flatMap(({ network, ipv4, ipv6 }) =>
+      [ipv4, ipv6].filter(Boolean).map((ip) => `address ${network} ${ip}`),
+    ),
+  ];
+}

@@ -1,0 +1,234 @@
+import type { Change, ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
+import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
+import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
+import { isJob, subnetsOverlap, type Network } from '../../proto/model/index.ts';
+import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/stack-changes.ts';
+import { planStack, type StackPlan, type Step } from '../../proto/model/stack-plan.ts';
+import { withoutRegistryAuth } from '../../proto/model/stack.ts';
+import { decode, encode } from '../../proto/rpc/index.ts';
+import type { View } from '../store/index.ts';
+import { Handovers, type Handover } from './handover.ts';
+import { storedStack, type ViewedStack } from './stored-stack.ts';
+
+/** Even a program that exits immediately is briefly running. */
+const settleMs = 2000;
+
+const nothing = { services: [], networks: [], secrets: [], configs: [] };
+
+export interface StepOptions {
+  readonly detach: boolean;
+  /** Services whose present spec has not been seen to work. They count even if they do not change. */
+  readonly unverified: readonly string[];
+}
+
+export interface Steps {
+  readonly plan: StackPlan;
+  /** Secrets and configs. They are stored on submission, so that a Deployment never holds their data. */
+  readonly data: readonly Change[];
+  readonly steps: readonly DeploymentStep[];
+  readonly optionalServices: readonly string[];
+}
+
+/** Pure. The steps that turn the stored stack into the desired one. */
+export function deploySteps(view: View, stack: string, desired: DesiredStack, options: StepOptions): Steps {
+  const stored = storedStack(view, stack);
+  const specs = { ...desired, services: desired.services.map(withoutRegistryAuth) };
+  const plan = keepInactive(planStack(specs, stored), desired.inactiveServices);
+  const changed = new Set(plan.services.filter(isWritten).map(({ name }) => name));
+  // New credentials are stored too, and any write runs a job again.
+  const written = desired.services.filter(({ name, task }) => changed.has(name) || task.container.registryAuth !== '');
+  for (const { name, mode } of written) if (isJob(mode)) changed.add(name);
+  const prunedIds = desired.prune ? extrasOf(plan.services) : [];
+  const optionalServices = optionalServicesOf(desired);
+  const verify = verifyStep(desired.services, new Set([...changed, ...options.unverified]), optionalServices);
+  const prune = pruneSteps(prunedIds);
+  const steps = [
+    ...networkSteps(view, plan.networks),
+    ...groupSteps(desired, written, new Handovers([...stored.services, ...stored.removing], specs.services, prunedIds)),
+    ...(options.detach ? [...prune, recordStep('unverified'), verify] : [verify, ...prune]),
+    recordStep('healthy'),
+    ...removalSteps(stored, prunedIds),
+    ...pruneSteps(desired.prune ? extrasOf(plan.networks) : []),
+    { action: 'STEP_CLEAN_UP', ids: extrasOf([...plan.secrets, ...plan.configs]) } as const,
+  ];
+  const data = changesOf({ ...nothing, secrets: plan.secrets, configs: plan.configs }).map(completeChange);
+  return { plan, data, steps: steps.map(completeStep), optionalServices };
+}
+
+/** Pure. The steps that restore a revision. Services are written together, without the order of `depends_on`. */
+export function rollbackSteps(
+  view: View,
+  { stack, services, networks, summary }: Revision,
+  options: StepOptions,
+): Steps {
+  const stored = storedStack(view, stack);
+  const specs = services.map(withoutRegistryAuth);
+  const plan = planStack({ ...nothing, services: specs }, { ...nothing, services: stored.services });
+  const addedIds = extrasOf(plan.services);
+  const missing = networks.filter(({ name }) => view.byName('NETWORK', name) === undefined);
+  const { optionalServices } = summary;
+  const steps = [
+    ...waitSteps(blockingNetworks(view, missing)),
+    ...handoverSteps(new Handovers([...stored.services, ...stored.removing], specs, addedIds).before(specs)),
+    { action: 'STEP_RESTORE' } as const,
+    ...(options.detach ? [recordStep('unverified')] : []),
+    // The restore adds the services that it changes.
+    { ...verifyStep(specs, new Set(options.unverified), optionalServices), settleMs },
+    recordStep('healthy'),
+    ...removalSteps(stored, addedIds),
+  ];
+  return { plan, data: [], steps: steps.map(completeStep), optionalServices };
+}
+
+/** Pure. The transactions of a whole deploy, in order. Between them, the allocator frees ports and removed objects disappear. */
+export function deployChanges(view: View, stack: string, desired: DesiredStack): Change[][] {
+  const { data, steps } = deploySteps(view, stack, desired, { detach: false, unverified: [] });
+  const all = steps.filter(({ action }) => action !== 'STEP_CLEAN_UP').map((step) => changesOfStep(view, stack, step));
+  return [[...data], ...all].filter((changes) => changes.length > 0);
+}
+
+/** What a step writes, given the state in `view`. An update names no version, because the step has just read the object. */
+export function changesOfStep(view: View, stack: string, step: DeploymentStep): Change[] {
+  return changeInputsOf(view, stack, step).map(completeChange);
+}
+
+function changeInputsOf(view: View, stack: string, { action, services, networks, ids }: DeploymentStep): ChangeInput[] {
+  switch (action) {
+    case 'STEP_APPLY': {
+      const stored = storedStack(view, stack);
+      const unversioned = stored.services.map((service) => ({ ...service, version: 0 }));
+      return changesOf(planStack({ ...nothing, services, networks }, { ...stored, services: unversioned }));
+    }
+    case 'STEP_RELEASE':
+      return services.flatMap((spec): ChangeInput[] => {
+        const id = view.byName('SERVICE', spec.name)?.id;
+        return id === undefined ? [] : [{ action: 'UPDATE', object: { service: { id, spec } } }];
+      });
+    case 'STEP_PRUNE':
+      return ids.flatMap((id): ChangeInput[] => {
+        if (view.get('SERVICE', id)?.removing === false) return [{ action: 'DELETE', object: { service: { id } } }];
+        return view.get('NETWORK', id)?.removing === false ? [{ action: 'DELETE', object: { network: { id } } }] : [];
+      });
+    case 'STEP_CLEAN_UP':
+      return unusedData(view, stack, ids);
+    case 'STEP_WAIT':
+    case 'STEP_RESTORE':
+    case 'STEP_RECORD':
+      return [];
+  }
+}
+
+function unusedData(view: View, stack: string, ids: readonly string[]): ChangeInput[] {
+  if (ids.length === 0) return [];
+  const specs = view.list('SERVICE').flatMap(({ spec, previousSpec }) => [spec, previousSpec ?? spec]);
+  // Services refer to IDs, and revisions to names.
+  const revisions = view.lookup('REVISION', 'stack', stack).flatMap(({ services }) => services);
+  const used = new Set([...specs, ...revisions].flatMap(filesOf));
+  return ids.flatMap((id): ChangeInput[] => {
+    const secret = view.get('SECRET', id);
+    const name = (secret ?? view.get('CONFIG', id))?.spec.name;
+    if (name === undefined || used.has(id) || used.has(name)) return [];
+    return [{ action: 'DELETE', object: secret === undefined ? { config: { id } } : { secret: { id } } }];
+  });
+}
+
+function networkSteps(view: View, plan: StackPlan['networks']): DeploymentStepInput[] {
+  const created = plan.flatMap((step) => (step.action === 'create' ? [step.spec] : []));
+  const networks = plan.flatMap((step) => ('spec' in step ? [step.spec] : []));
+  if (networks.length === 0) return [];
+  return [...waitSteps(blockingNetworks(view, created)), { action: 'STEP_APPLY', networks }];
+}
+
+/** Networks that are being removed, and still have the name or a subnet of a new one on the nodes. */
+function blockingNetworks(view: View, created: readonly NetworkSpec[]): WaitConditionInput[] {
+  const blocks = (old: Network, { name, subnets }: NetworkSpec): boolean =>
+    old.spec.name === name || subnets.some(({ cidr }) => old.subnets.some((other) => subnetsOverlap(cidr, other.cidr)));
+  return view
+    .list('NETWORK')
+    .filter((old) => old.removing && created.some((spec) => blocks(old, spec)))
+    .map(({ id, spec }) => ({ id, name: spec.name, until: 'UNTIL_NETWORK_REMOVED' }));
+}
+
+function groupSteps(
+  { groups }: DesiredStack,
+  written: readonly ServiceSpec[],
+  handovers: Handovers,
+): DeploymentStepInput[] {
+  const indexes = new Map(groups.flatMap(({ services }, index) => services.map((name) => [name, index] as const)));
+  const byGroup = Map.groupBy(written, ({ name }) => indexes.get(name) ?? -1);
+  return [...byGroup]
+    .toSorted(([a], [b]) => a - b)
+    .flatMap(([index, services]): DeploymentStepInput[] => {
+      const dependencies = groups[index]?.dependencies ?? [];
+      const distinct = new Map(
+        dependencies.map(({ name, until, optional }) => [`${name} ${until} ${optional}`, { name, until, optional }]),
+      );
+      return [
+        ...waitSteps([...distinct.values()]),
+        ...handoverSteps(handovers.before(services)),
+        { action: 'STEP_APPLY', services },
+      ];
+    });
+}
+
+function handoverSteps({ specs, conditions }: Handover): DeploymentStepInput[] {
+  return [
+    ...(specs.length === 0 ? [] : [{ action: 'STEP_RELEASE' as const, services: [...specs] }]),
+    ...waitSteps(conditions),
+  ];
+}
+
+function verifyStep(
+  specs: readonly ServiceSpec[],
+  judged: ReadonlySet<string>,
+  optional: readonly string[],
+): DeploymentStepInput {
+  const conditions = specs.map(({ name }) => ({
+    name,
+    optional: optional.includes(name),
+    unchanged: !judged.has(name),
+  }));
+  return { action: 'STEP_WAIT', conditions, settleMs: conditions.some(({ unchanged }) => !unchanged) ? settleMs : 0 };
+}
+
+function removalSteps({ services }: ViewedStack, ids: readonly string[]): DeploymentStepInput[] {
+  const removed = services.filter(({ id }) => ids.includes(id));
+  return waitSteps(removed.map(({ id, spec }) => ({ id, name: spec.name, until: 'UNTIL_REMOVED' })));
+}
+
+function waitSteps(conditions: readonly WaitConditionInput[]): DeploymentStepInput[] {
+  return conditions.length === 0 ? [] : [{ action: 'STEP_WAIT', conditions: [...conditions] }];
+}
+
+function pruneSteps(ids: string[]): DeploymentStepInput[] {
+  return ids.length === 0 ? [] : [{ action: 'STEP_PRUNE', ids }];
+}
+
+function recordStep(status: 'healthy' | 'unverified'): DeploymentStepInput {
+  return { action: 'STEP_RECORD', status };
+}
+
+/** The services that others depend on only with `required: false`. */
+function optionalServicesOf({ groups }: DesiredStack): string[] {
+  const byName = Map.groupBy(
+    groups.flatMap(({ dependencies }) => dependencies),
+    ({ name }) => name,
+  );
+  return [...byName].filter(([, uses]) => uses.every(({ optional }) => optional)).map(([name]) => name);
+}
+
+function isWritten({ action }: Step<unknown>): boolean {
+  return action === 'create' || action === 'update';
+}
+
+function completeStep(step: DeploymentStepInput): DeploymentStep {
+  return decode('DeploymentStep', encode('DeploymentStep', step));
+}
+
+function completeChange(change: ChangeInput): Change {
+  return decode('Change', encode('Change', change));
+}

@@ -1,0 +1,78 @@
+// @ts-nocheck
+// Original file: deployments.proto
+
+import type { DeploymentStatusInput as _tallship_v1_DeploymentStatusInput, DeploymentStatus as _tallship_v1_DeploymentStatus } from '../../tallship/v1/DeploymentStatus.ts';
+import type { DeploymentOptionsInput as _tallship_v1_DeploymentOptionsInput, DeploymentOptions as _tallship_v1_DeploymentOptions } from '../../tallship/v1/DeploymentOptions.ts';
+import type { DeploymentStepInput as _tallship_v1_DeploymentStepInput, DeploymentStep as _tallship_v1_DeploymentStep } from '../../tallship/v1/DeploymentStep.ts';
+import type { DeployedServiceInput as _tallship_v1_DeployedServiceInput, DeployedService as _tallship_v1_DeployedService } from '../../tallship/v1/DeployedService.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * Stored. Its ID is `STACK/NUMBER`. Clients see only the status.
+ */
+export interface DeploymentInput {
+  'id'?: (string);
+  'version'?: (number | string | Long);
+  'createdAtMs'?: (number | string | Long);
+  'updatedAtMs'?: (number | string | Long);
+  'status'?: (_tallship_v1_DeploymentStatusInput);
+  'requestId'?: (string);
+  'options'?: (_tallship_v1_DeploymentOptionsInput);
+  /**
+   * What remains to be done. Empty once it has ended, like `services`.
+   */
+  'steps'?: (_tallship_v1_DeploymentStepInput)[];
+  'stepStartedAtMs'?: (number | string | Long);
+  'services'?: (_tallship_v1_DeployedServiceInput)[];
+  /**
+   * As in StackRevision.
+   */
+  'optionalServices'?: (string)[];
+  /**
+   * The optional services that are no longer waited for.
+   */
+  'failedServices'?: (string)[];
+  /**
+   * The status with which the current specs are in the history; empty while they are not.
+   */
+  'recorded'?: (string);
+  /**
+   * The revision that a rollback restores; 0 during a deploy.
+   */
+  'targetRevision'?: (number);
+}
+
+/**
+ * Stored. Its ID is `STACK/NUMBER`. Clients see only the status.
+ */
+export interface Deployment {
+  'id': (string);
+  'version': (number);
+  'createdAtMs': (number);
+  'updatedAtMs': (number);
+  'status': (_tallship_v1_DeploymentStatus);
+  'requestId': (string);
+  'options': (_tallship_v1_DeploymentOptions);
+  /**
+   * What remains to be done. Empty once it has ended, like `services`.
+   */
+  'steps': (_tallship_v1_DeploymentStep)[];
+  'stepStartedAtMs': (number);
+  'services': (_tallship_v1_DeployedService)[];
+  /**
+   * As in StackRevision.
+   */
+  'optionalServices': (string)[];
+  /**
+   * The optional services that are no longer waited for.
+   */
+  'failedServices': (string)[];
+  /**
+   * The status with which the current specs are in the history; empty while they are not.
+   */
+  'recorded': (string);
+  /**
+   * The revision that a rollback restores; 0 during a deploy.
+   */
+  'targetRevision': (number);
+}

@@ -1,0 +1,46 @@
+// @ts-nocheck
+// Original file: deployments.proto
+
+import type { StepActionInput as _tallship_v1_StepActionInput, StepAction as _tallship_v1_StepAction } from '../../tallship/v1/StepAction.ts';
+import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from '../../tallship/v1/ServiceSpec.ts';
+import type { NetworkSpecInput as _tallship_v1_NetworkSpecInput, NetworkSpec as _tallship_v1_NetworkSpec } from '../../tallship/v1/NetworkSpec.ts';
+import type { WaitConditionInput as _tallship_v1_WaitConditionInput, WaitCondition as _tallship_v1_WaitCondition } from '../../tallship/v1/WaitCondition.ts';
+import type { Long } from '@grpc/proto-loader';
+
+export interface DeploymentStepInput {
+  'action'?: (_tallship_v1_StepActionInput);
+  'services'?: (_tallship_v1_ServiceSpecInput)[];
+  'networks'?: (_tallship_v1_NetworkSpecInput)[];
+  'conditions'?: (_tallship_v1_WaitConditionInput)[];
+  /**
+   * How long the conditions must hold.
+   */
+  'settleMs'?: (number | string | Long);
+  /**
+   * The objects to remove.
+   */
+  'ids'?: (string)[];
+  /**
+   * The revision's status, for STEP_RECORD.
+   */
+  'status'?: (string);
+}
+
+export interface DeploymentStep {
+  'action': (_tallship_v1_StepAction);
+  'services': (_tallship_v1_ServiceSpec)[];
+  'networks': (_tallship_v1_NetworkSpec)[];
+  'conditions': (_tallship_v1_WaitCondition)[];
+  /**
+   * How long the conditions must hold.
+   */
+  'settleMs': (number);
+  /**
+   * The objects to remove.
+   */
+  'ids': (string)[];
+  /**
+   * The revision's status, for STEP_RECORD.
+   */
+  'status': (string);
+}

@@ -1,0 +1,51 @@
+// @ts-nocheck
+// Original file: deployments.proto
+
+import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from '../../tallship/v1/ServiceSpec.ts';
+import type { NetworkSpecInput as _tallship_v1_NetworkSpecInput, NetworkSpec as _tallship_v1_NetworkSpec } from '../../tallship/v1/NetworkSpec.ts';
+import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from '../../tallship/v1/DataSpec.ts';
+import type { StartGroupInput as _tallship_v1_StartGroupInput, StartGroup as _tallship_v1_StartGroup } from '../../tallship/v1/StartGroup.ts';
+
+/**
+ * Everything that a stack should consist of. References inside specs are names.
+ */
+export interface DesiredStackInput {
+  'services'?: (_tallship_v1_ServiceSpecInput)[];
+  'networks'?: (_tallship_v1_NetworkSpecInput)[];
+  'secrets'?: (_tallship_v1_DataSpecInput)[];
+  'configs'?: (_tallship_v1_DataSpecInput)[];
+  /**
+   * The order of `depends_on`. Services that are in no group are written first.
+   */
+  'groups'?: (_tallship_v1_StartGroupInput)[];
+  /**
+   * Removes the stack's other services and networks.
+   */
+  'prune'?: (boolean);
+  /**
+   * Services whose profile is off. They and what they use are not pruned.
+   */
+  'inactiveServices'?: (string)[];
+}
+
+/**
+ * Everything that a stack should consist of. References inside specs are names.
+ */
+export interface DesiredStack {
+  'services': (_tallship_v1_ServiceSpec)[];
+  'networks': (_tallship_v1_NetworkSpec)[];
+  'secrets': (_tallship_v1_DataSpec)[];
+  'configs': (_tallship_v1_DataSpec)[];
+  /**
+   * The order of `depends_on`. Services that are in no group are written first.
+   */
+  'groups': (_tallship_v1_StartGroup)[];
+  /**
+   * Removes the stack's other services and networks.
+   */
+  'prune': (boolean);
+  /**
+   * Services whose profile is off. They and what they use are not pruned.
+   */
+  'inactiveServices': (string)[];
+}

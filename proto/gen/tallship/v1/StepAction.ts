@@ -1,0 +1,60 @@
+// @ts-nocheck
+// Original file: deployments.proto
+
+export const StepAction = {
+  STEP_WAIT: 'STEP_WAIT',
+  /**
+   * Creates or updates `networks` and `services`.
+   */
+  STEP_APPLY: 'STEP_APPLY',
+  /**
+   * Gives existing services the interim specs in `services`, which free what others are about to take.
+   */
+  STEP_RELEASE: 'STEP_RELEASE',
+  /**
+   * Restores `target_revision`.
+   */
+  STEP_RESTORE: 'STEP_RESTORE',
+  /**
+   * Removes services and networks.
+   */
+  STEP_PRUNE: 'STEP_PRUNE',
+  STEP_RECORD: 'STEP_RECORD',
+  /**
+   * Removes secrets and configs, unless a service or a rollback needs them.
+   */
+  STEP_CLEAN_UP: 'STEP_CLEAN_UP',
+} as const;
+
+export type StepActionInput =
+  | 'STEP_WAIT'
+  | 0
+  /**
+   * Creates or updates `networks` and `services`.
+   */
+  | 'STEP_APPLY'
+  | 1
+  /**
+   * Gives existing services the interim specs in `services`, which free what others are about to take.
+   */
+  | 'STEP_RELEASE'
+  | 2
+  /**
+   * Restores `target_revision`.
+   */
+  | 'STEP_RESTORE'
+  | 3
+  /**
+   * Removes services and networks.
+   */
+  | 'STEP_PRUNE'
+  | 4
+  | 'STEP_RECORD'
+  | 5
+  /**
+   * Removes secrets and configs, unless a service or a rollback needs them.
+   */
+  | 'STEP_CLEAN_UP'
+  | 6
+
+export type StepAction = typeof StepAction[keyof typeof StepAction]

@@ -1,0 +1,39 @@
+// @ts-nocheck
+// Original file: deployments.proto
+
+import type { DeploymentOptionsInput as _tallship_v1_DeploymentOptionsInput, DeploymentOptions as _tallship_v1_DeploymentOptions } from '../../tallship/v1/DeploymentOptions.ts';
+import type { DesiredStackInput as _tallship_v1_DesiredStackInput, DesiredStack as _tallship_v1_DesiredStack } from '../../tallship/v1/DesiredStack.ts';
+
+export interface SubmitDeploymentRequestInput {
+  'stack'?: (string);
+  /**
+   * Chosen by the client. Repeating a request returns the deployment that it started.
+   */
+  'requestId'?: (string);
+  'options'?: (_tallship_v1_DeploymentOptionsInput);
+  /**
+   * Exactly one of these two is set.
+   */
+  'desired'?: (_tallship_v1_DesiredStackInput);
+  /**
+   * 0: the last earlier revision that worked.
+   */
+  'rollbackTo'?: (number);
+}
+
+export interface SubmitDeploymentRequest {
+  'stack': (string);
+  /**
+   * Chosen by the client. Repeating a request returns the deployment that it started.
+   */
+  'requestId': (string);
+  'options': (_tallship_v1_DeploymentOptions);
+  /**
+   * Exactly one of these two is set.
+   */
+  'desired'?: (_tallship_v1_DesiredStack);
+  /**
+   * 0: the last earlier revision that worked.
+   */
+  'rollbackTo'?: (number);
+}

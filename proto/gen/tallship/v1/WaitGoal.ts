@@ -1,0 +1,42 @@
+// @ts-nocheck
+// Original file: deployments.proto
+
+export const WaitGoal = {
+  UNTIL_HEALTHY: 'UNTIL_HEALTHY',
+  UNTIL_STARTED: 'UNTIL_STARTED',
+  UNTIL_COMPLETED: 'UNTIL_COMPLETED',
+  /**
+   * The allocator has freed the ports that are no longer in the spec.
+   */
+  UNTIL_PORTS_RELEASED: 'UNTIL_PORTS_RELEASED',
+  /**
+   * Its tasks have ended too.
+   */
+  UNTIL_STOPPED: 'UNTIL_STOPPED',
+  UNTIL_REMOVED: 'UNTIL_REMOVED',
+  UNTIL_NETWORK_REMOVED: 'UNTIL_NETWORK_REMOVED',
+} as const;
+
+export type WaitGoalInput =
+  | 'UNTIL_HEALTHY'
+  | 0
+  | 'UNTIL_STARTED'
+  | 1
+  | 'UNTIL_COMPLETED'
+  | 2
+  /**
+   * The allocator has freed the ports that are no longer in the spec.
+   */
+  | 'UNTIL_PORTS_RELEASED'
+  | 3
+  /**
+   * Its tasks have ended too.
+   */
+  | 'UNTIL_STOPPED'
+  | 4
+  | 'UNTIL_REMOVED'
+  | 5
+  | 'UNTIL_NETWORK_REMOVED'
+  | 6
+
+export type WaitGoal = typeof WaitGoal[keyof typeof WaitGoal]

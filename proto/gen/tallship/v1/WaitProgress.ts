@@ -1,0 +1,27 @@
+// @ts-nocheck
+// Original file: deployments.proto
+
+
+export interface WaitProgressInput {
+  /**
+   * `shop_web: 1/2 running`
+   */
+  'summary'?: (string);
+  /**
+   * What its tasks are doing.
+   */
+  'detail'?: (string);
+  'warning'?: (string);
+}
+
+export interface WaitProgress {
+  /**
+   * `shop_web: 1/2 running`
+   */
+  'summary': (string);
+  /**
+   * What its tasks are doing.
+   */
+  'detail': (string);
+  'warning': (string);
+}

@@ -1,0 +1,85 @@
+import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
+import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+import type { StackPlan, Step } from './stack-plan.ts';
+
+const fields = { networks: 'network', secrets: 'secret', configs: 'config', services: 'service' } as const;
+type Section = keyof typeof fields;
+const sections = Object.keys(fields) as Section[];
+
+/** A plan's creations and updates, ordered so that referenced objects come first. */
+export function changesOf(plan: StackPlan): ChangeInput[] {
+  return sections.flatMap((section) => plan[section].flatMap((step) => changeOf(fields[section], step)));
+}
+
+function changeOf(field: (typeof fields)[Section], step: Step<unknown>): ChangeInput[] {
+  if (step.action === 'create') return [{ action: 'CREATE', object: { [field]: { spec: step.spec } } }];
+  if (step.action !== 'update') return [];
+  const { id, version } = step.stored;
+  return [{ action: 'UPDATE', object: { [field]: { id, version, spec: step.spec } } }];
+}
+
+export interface PlannedChange {
+  readonly kind: (typeof fields)[Section] | 'image';
+  readonly name: string;
+  readonly action: 'create' | 'update' | 'remove' | 'build';
+  readonly differences: readonly string[];
+}
+
+/** The plan for scripts. Old versions of secrets and configs are left out: they stay for as long as the history needs them. */
+export function listChanges(plan: StackPlan, prunes: boolean): PlannedChange[] {
+  return sections.flatMap((section) =>
+    plan[section].flatMap((step): PlannedChange[] => {
+      const common = { kind: fields[section], name: step.name };
+      if (step.action === 'update') return [{ ...common, action: 'update', differences: step.differences }];
+      if (step.action === 'create') return [{ ...common, action: 'create', differences: [] }];
+      const isRemoved = step.action === 'extra' && prunes && (section === 'services' || section === 'networks');
+      return isRemoved ? [{ ...common, action: 'remove', differences: [] }] : [];
+    }),
+  );
+}
+
+const signs = { create: '+', update: '~', unchanged: '=', extra: '-' } as const;
+
+/** The plan for display. With `prunes`, extra objects are removed. */
+export function planLines(plan: StackPlan, prunes: boolean): string[] {
+  return sections.flatMap((section) =>
+    plan[section].flatMap((step) => {
+      const kind = fields[section];
+      const isOldData = kind === 'secret' || kind === 'config';
+      const extra = isOldData
+        ? 'remove once no rollback needs it'
+        : prunes
+          ? 'remove'
+          : 'keep (not in the file; --prune removes it)';
+      const words = { create: 'create', update: 'update', unchanged: 'unchanged', extra }[step.action];
+      const differences = step.action === 'update' ? step.differences.map((line) => `      ${line}`) : [];
+      return [`  ${signs[step.action]} ${kind} ${step.name}: ${words}`, ...differences];
+    }),
+  );
+}
+
+/** Takes services whose profile is off, and what they use, out of the objects that a plan would remove. */
+export function keepInactive(plan: StackPlan, inactiveServices: readonly string[]): StackPlan {
+  const specs = plan.services.flatMap((step) =>
+    step.action === 'extra' && inactiveServices.includes(step.name) ? [step.stored.spec] : [],
+  );
+  const without = <Spec>(steps: readonly Step<Spec>[], names: readonly string[]): Step<Spec>[] =>
+    steps.filter(({ action, name }) => action !== 'extra' || !names.includes(name));
+  return {
+    services: without(plan.services, inactiveServices),
+    networks: without(
+      plan.networks,
+      specs.flatMap(({ task }) => task.networks.map(({ network }) => network)),
+    ),
+    secrets: without(plan.secrets, specs.flatMap(filesOf)),
+    configs: without(plan.configs, specs.flatMap(filesOf)),
+  };
+}
+
+export function extrasOf(steps: readonly Step<unknown>[]): string[] {
+  return steps.flatMap((step) => (step.action === 'extra' ? [step.stored.id] : []));
+}
+
+export function filesOf({ task: { container } }: ServiceSpec): string[] {
+  return [...container.secrets, ...container.configs].map(({ source }) => source);
+}
