@@ -1,9 +1,10 @@
 import { createLog, createRandom, systemClock, type Running } from '../proto/base/index.ts';
 import type { RunMoveSteps } from '../proto/model/volume-move.ts';
 import { startAllocator } from './allocator/index.ts';
-import { startEvents, startSweeper, startVersionCollector } from './api/index.ts';
+import { stackWriter, startEvents, startSweeper, startVersionCollector } from './api/index.ts';
 import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
+import { startDeployer } from './deployments/index.ts';
 import { startDispatcher, type Dispatcher } from './dispatcher/index.ts';
 import { relayMoveSteps } from './dispatcher/move-relay.ts';
 import { startMembers } from './members.ts';
@@ -55,6 +56,7 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
     allocator,
     startOrchestrator(common('orchestrator')),
     startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
+    startDeployer({ ...common('deployer'), writer: stackWriter(raft) }),
     startSweeper(common('sweeper')),
     startVersionCollector(common('sweeper')),
     startRootRotation(common('ca')),

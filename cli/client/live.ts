@@ -19,17 +19,18 @@ const waitLimitMs = 60_000;
  * Yields once all objects are known, and after each change. A lost stream is reopened on any manager, so a change of leader is only a
  * pause. The same tables are yielded each time, updated in place.
  */
-export async function* watchLive(
-  control: Control,
-  request: WatchRequestInput,
-  signal: AbortSignal,
-): AsyncGenerator<Live> {
+export function watchLive(control: Control, request: WatchRequestInput, signal: AbortSignal): AsyncGenerator<Live> {
+  return reopening(control, () => applyEvents(control.api.watch(request, { signal })), signal);
+}
+
+/** Opens a stream again whenever it ends or its manager is lost, until the signal is aborted. */
+export async function* reopening<Item>(control: Control, open: () => AsyncIterable<Item>, signal: AbortSignal): AsyncGenerator<Item> {
   let lostAt: number | undefined;
   while (!signal.aborted) {
     try {
-      for await (const tables of applyEvents(control.api.watch(request, { signal }))) {
+      for await (const item of open()) {
         lostAt = undefined;
-        yield tables;
+        yield item;
       }
     } catch (error) {
       if (signal.aborted) break;

@@ -1,12 +1,11 @@
 import { systemClock } from '../../proto/base/clock.ts';
-import { isJob, type Service, type Task } from '../../proto/model/index.ts';
-import { stackLabel } from '../../proto/model/stack.ts';
+import type { Service, Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
 import { watchLive, type Live } from '../client/live.ts';
 import { note, type Io } from '../base/io.ts';
 import { LiveLines } from '../output/live-lines.ts';
-import { judge, restartingAfterSuccess, type Goal, type Progress } from '../../proto/model/judge.ts';
+import { judge, progressLine, progressProblem, restartWarning, stuckMs, type Goal, type Progress } from '../../proto/model/judge.ts';
 
 export interface WaitOptions {
   /** How long services must stay converged. Even a program that exits immediately is briefly running. */
@@ -17,9 +16,6 @@ export interface WaitOptions {
   /** Shows no progress. */
   readonly quiet?: boolean;
 }
-
-/** The wait fails if a task lacks a node or address and nothing progresses for this long. */
-const stuckMs = 15_000;
 
 export const defaultWait: WaitOptions = { settleMs: 2000, timeoutMs: 600_000 };
 
@@ -58,13 +54,10 @@ const warnedServices = new WeakMap<Io, Set<string>>();
 /** Returns whether it printed anything. */
 function warnOfRestart(io: Io, service: Service, tasks: readonly Task[]): boolean {
   const warned = warnedServices.get(io) ?? new Set<string>();
-  if (warned.has(service.id) || restartingAfterSuccess(service, tasks).size === 0) return false;
+  const warning = warned.has(service.id) ? undefined : restartWarning(service, tasks);
+  if (warning === undefined) return false;
   warnedServices.set(io, warned.add(service.id));
-  const remedy =
-    stackLabel in service.spec.labels
-      ? 'set restart: "no" or restart: on-failure'
-      : 'use --restart-condition on-failure';
-  note(io, `warning: ${service.spec.name} exited with code 0 and will be restarted; to run it once, ${remedy}`);
+  note(io, `warning: ${warning}`);
   return true;
 }
 
@@ -79,15 +72,15 @@ function judgeIn(live: Live, before: Service, tasks: readonly Task[], goal?: Goa
 /** Logs get a line when the task count changes. Terminals also show intermediate states. */
 function lineOf({ spec }: Service, progress: Progress | undefined, withDetail: boolean): string {
   if (progress === undefined) return spec.name;
-  const { running, wanted, state, detail } = progress;
-  return `${spec.name}: ${running}/${wanted} ${isJob(spec.mode) ? 'completed' : 'running'}${withDetail && state === 'working' && detail !== '' ? ` (${detail})` : ''}`;
+  const { state, detail } = progress;
+  return `${progressLine(spec, progress)}${withDetail && state === 'working' && detail !== '' ? ` (${detail})` : ''}`;
 }
 
 const lastLinesMax = 10;
 const logsMsMax = 3000;
 
 /** A task's last log lines usually explain its failure. */
-async function showLastLogLines(io: Io, control: Control, { id, serviceName }: Task): Promise<void> {
+export async function showLastLogLines(io: Io, control: Control, { id, serviceName }: Pick<Task, 'id' | 'serviceName'>): Promise<void> {
   const signal = AbortSignal.any([io.signal, AbortSignal.timeout(logsMsMax)]);
   try {
     let title = `last log lines of ${serviceName}:\n`;
@@ -121,10 +114,9 @@ class Outcome {
   }
 
   consider(services: readonly Service[], progress: readonly Progress[], settleMs: number): void {
-    const open = progress.flatMap(({ state, detail, running, wanted, isUnplaced }, index) => {
-      const name = services[index]?.spec.name ?? '';
-      const text = `${name} has ${running} of ${wanted} tasks running; ${detail}`;
-      return state === 'done' ? [] : [{ state, text, isUnplaced }];
+    const open = services.flatMap(({ spec }, index) => {
+      const own = progress[index];
+      return own === undefined || own.state === 'done' ? [] : [{ ...own, text: progressProblem(spec, own) }];
     });
     const failed = open.find(({ state }) => state === 'failed');
     if (failed !== undefined) {

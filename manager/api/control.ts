@@ -1,4 +1,4 @@
-import { systemClock } from '../../proto/base/index.ts';
+import { SerialQueue, systemClock } from '../../proto/base/index.ts';
 import type { Kind } from '../../proto/gen/tallship/v1/Kind.ts';
 import { fieldOfKind, type KnownKind, type StoredObject } from '../../proto/model/index.ts';
 import { AppError, type Implementation } from '../../proto/rpc/index.ts';
@@ -11,6 +11,7 @@ import type { Store, View } from '../store/index.ts';
 import { listCopies, reasonsToStay } from '../volumes/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
+import { submitDeployment, watchDeployment } from './deployments.ts';
 import { intercept } from './intercept.ts';
 import { ListPages } from './list-pages.ts';
 import { present } from './present.ts';
@@ -130,10 +131,14 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
 }
 
 function stackAndVolumeMethods({ store, raft }: ControlOptions) {
+  // Two submissions for a new stack write no common object, so the store would not order them.
+  const submissions = new SerialQueue();
   return {
+    SubmitDeployment: (request, context) => submissions.run(() => submitDeployment(store, raft, request, actorOf(context))),
+    WatchDeployment: (request, { signal }) => watchDeployment(store, request, systemClock, signal),
     ListStackRevisions: async ({ stack }) => listRevisions(store.view(), stack),
     async RecordStackRevision(request, context) {
-      await store.update((tx) => recordRevision(tx, request, actorOf(context)));
+      await store.update((tx) => void recordRevision(tx, request, actorOf(context)));
       return listRevisions(store.view(), request.stack);
     },
     async RestoreStackRevision(request, context) {

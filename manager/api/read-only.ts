@@ -23,6 +23,7 @@ export function readOnlyControl(control: Control, findNode?: (reference: string)
     Metrics: (request, context) => control.Metrics(request, context),
     ListVolumes: (request, context) => control.ListVolumes(request, context),
     ListStackRevisions: (request, context) => control.ListStackRevisions(request, context),
+    WatchDeployment: (request, context) => control.WatchDeployment(request, context),
     PlanVolumes: (request, context) => control.PlanVolumes(requireDryRun(request), context),
     Rebalance: (request, context) => control.Rebalance(requireDryRun(request), context),
     Tunnel: async (stream, context) => control.Tunnel(await readOnlyTunnel(stream, findNode), context),

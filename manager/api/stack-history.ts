@@ -1,10 +1,10 @@
 import type { RecordStackRevisionRequest } from '../../proto/gen/tallship/v1/RecordStackRevisionRequest.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StackHistory } from '../../proto/gen/tallship/v1/StackHistory.ts';
-import { isEqual, type Service } from '../../proto/model/index.ts';
-import { stackLabel, withNames } from '../../proto/model/stack.ts';
+import { isEqual, optionsOf, type Service } from '../../proto/model/index.ts';
+import { stackLabel, withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
+import { namesIn } from '../deployments/index.ts';
 import { hasWorked, isScaledToZero } from '../orchestrator/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 
@@ -22,9 +22,9 @@ export function revisionsOf(view: View, stack: string): Revision[] {
   return view.lookup('REVISION', 'stack', stack);
 }
 
-export function listRevisions(view: View, stack: string): StackHistory {
+export function listRevisions(view: View, stack: string, records = revisionsOf(view, stack)): StackHistory {
   const live = liveSpecs(view, stack);
-  const revisions = revisionsOf(view, stack).map((record) => {
+  const revisions = records.map((record) => {
     const { services } = record;
     const namesOf = (kind: 'secrets' | 'configs'): string[] => [
       ...new Set(services.flatMap(({ task }) => task.container[kind].map(({ source }) => source))),
@@ -40,23 +40,46 @@ export function listRevisions(view: View, stack: string): StackHistory {
   return { revisions };
 }
 
-/** Idempotent. A stack without services has no history. */
-export function recordRevision(tx: Transaction, request: RecordStackRevisionRequest, actor: string): void {
+/**
+ * Returns the new history. Idempotent. A stack without services has no history. `amends` is an unverified revision of the same
+ * deployment, which gets the outcome instead of a new one.
+ */
+export function recordRevision(tx: Transaction, request: RecordStackRevisionRequest, actor: string, amends = 0): Revision[] {
   const { stack, keep } = request;
   const records = revisionsOf(tx.view, stack);
   const last = records.at(-1);
   const summary = summaryOf(tx, request, actor, last);
   const live = liveSpecs(tx.view, stack);
-  if (live.services.length === 0) return;
-  if (last !== undefined && matches(last, live) && !isNewOutcome(summary, last.summary)) {
-    if (last.summary.status === 'unverified' && summary.status === 'healthy')
-      tx.patch('REVISION', last.id, { summary: { ...last.summary, status: 'healthy' } });
-    return;
+  if (live.services.length === 0) return records;
+  const remaining = (): Revision[] => records.flatMap(({ id }) => tx.get('REVISION', id) ?? []);
+  if (last !== undefined && matches(last, live)) {
+    const { status, error } = summary;
+    const isAmended = last.summary.status === 'unverified' && last.summary.revision === amends;
+    if (isAmended || !isNewOutcome(summary, last.summary)) {
+      if (isAmended || (last.summary.status === 'unverified' && status === 'healthy'))
+        tx.patch('REVISION', last.id, { summary: { ...last.summary, status, error } });
+      return remaining();
+    }
   }
   const added = tx.create('REVISION', { id: `${stack}/${summary.revision}`, stack, summary, ...live });
   const healthy = [...records, added].filter((one) => one.summary.status === 'healthy').slice(-healthyRevisionsMin);
   const expendable = records.filter((one) => !healthy.includes(one) && one.summary.revision !== keep);
   for (const old of expendable.slice(0, Math.max(0, records.length + 1 - revisionsMax))) tx.remove('REVISION', old.id);
+  return [...remaining(), added];
+}
+
+/** The services whose present spec was neither part of a healthy revision nor has been seen to work since. */
+export function unverifiedServices(view: View, stack: string, nowMs: number): string[] {
+  const healthy = revisionsOf(view, stack).findLast(({ summary }) => summary.status === 'healthy');
+  const isVerified = (service: Service): boolean => {
+    const { spec, specVersion, update } = service;
+    if (specVersion <= (healthy?.version ?? 0) && healthy?.summary.optionalServices.includes(spec.name) === false) return true;
+    // Each scheduled run has a new spec version.
+    if (optionsOf(spec).schedule !== undefined) return true;
+    const isAtRest = ['UPDATE_NONE', 'UPDATE_COMPLETED', 'ROLLBACK_COMPLETED'].includes(update.state);
+    return isAtRest && hasWorked(view, service, nowMs);
+  };
+  return servicesOfStack(view, stack).flatMap((service) => (isVerified(service) ? [] : [service.spec.name]));
 }
 
 /** Deletes the history of each stack that loses its last service. `changed` are the transaction's services, as it leaves them. */
@@ -116,11 +139,8 @@ function liveSpecs(view: View, stack: string): RevisionSpecs {
   const specs = servicesOfStack(view, stack).map(({ spec }) => spec);
   const networkIds = new Set(specs.flatMap(({ task }) => task.networks.map(({ network }) => network)));
   const networks = [...networkIds].flatMap((id) => view.get('NETWORK', id)?.spec ?? []);
-  const names = {
-    get: (id: string) => (view.get('NETWORK', id) ?? view.get('SECRET', id) ?? view.get('CONFIG', id))?.spec.name,
-  };
   return {
-    services: specs.map((spec) => withNames(spec, names)).toSorted(byName),
+    services: specs.map((spec) => withNames(spec, namesIn(view))).toSorted(byName),
     networks: networks.filter(({ labels }) => labels[stackLabel] === stack).toSorted(byName),
   };
 }
@@ -131,9 +151,5 @@ function byName(a: { readonly name: string }, b: { readonly name: string }): num
 
 /** Renewed registry credentials make no new revision. */
 function matches(record: Revision, live: RevisionSpecs): boolean {
-  const comparable = ({ task, ...spec }: ServiceSpec): ServiceSpec => ({
-    ...spec,
-    task: { ...task, container: { ...task.container, registryAuth: '' } },
-  });
-  return isEqual(record.services.map(comparable), live.services.map(comparable));
+  return isEqual(record.services.map(withoutRegistryAuth), live.services.map(withoutRegistryAuth));
 }

@@ -1,3 +1,7 @@
+export { changesFor, DeploymentUpdate, expectationOf } from './apply.ts';
 export { stopped } from './handover.ts';
-export { changesOfStep, deployChanges, deploySteps, rollbackSteps } from './steps.ts';
+export { startDeployer } from './loop.ts';
+export { statusOf } from './progress.ts';
+export { changesOfStep, deployChanges, deploySteps } from './steps.ts';
 export { namesIn, storedStack } from './stored-stack.ts';
+export type { StackWriter } from './writer.ts';

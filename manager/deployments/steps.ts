@@ -68,6 +68,7 @@ export function rollbackSteps(
   const stored = storedStack(view, stack);
   const specs = services.map(withoutRegistryAuth);
   const plan = planStack({ ...nothing, services: specs }, { ...nothing, services: stored.services });
+  const changed = plan.services.filter(isWritten).map(({ name }) => name);
   const addedIds = extrasOf(plan.services);
   const missing = networks.filter(({ name }) => view.byName('NETWORK', name) === undefined);
   const { optionalServices } = summary;
@@ -76,8 +77,7 @@ export function rollbackSteps(
     ...handoverSteps(new Handovers([...stored.services, ...stored.removing], specs, addedIds).before(specs)),
     { action: 'STEP_RESTORE' } as const,
     ...(options.detach ? [recordStep('unverified')] : []),
-    // The restore adds the services that it changes.
-    { ...verifyStep(specs, new Set(options.unverified), optionalServices), settleMs },
+    { ...verifyStep(specs, new Set([...changed, ...options.unverified]), optionalServices), settleMs },
     recordStep('healthy'),
     ...removalSteps(stored, addedIds),
   ];

@@ -46,6 +46,12 @@ export class Transaction {
     return planned.action === 'STORE_REMOVE' ? undefined : (planned.object as ObjectOfKind[K]);
   }
 
+  /** The objects that this transaction has created so far. */
+  created<K extends StoredKind>(kind: K): ObjectOfKind[K][] {
+    const own = [...this.#planned.values()].filter((one) => one.kind === kind && one.action === 'STORE_CREATE');
+    return own.map(({ object }) => object as ObjectOfKind[K]);
+  }
+
   /** Gives the new object, with an id (unless it brings one) and times. */
   create<K extends StoredKind>(kind: K, content: NewObject<K>): ObjectOfKind[K] {
     const nowMs = this.#context.now();

@@ -426,6 +426,8 @@ export interface ServiceTypes {
     ListStackRevisions: { kind: 'unary'; request: 'ListStackRevisionsRequest'; response: 'StackHistory' };
     RecordStackRevision: { kind: 'unary'; request: 'RecordStackRevisionRequest'; response: 'StackHistory' };
     RestoreStackRevision: { kind: 'unary'; request: 'RestoreStackRevisionRequest'; response: 'RestoreStackRevisionResponse' };
+    SubmitDeployment: { kind: 'unary'; request: 'SubmitDeploymentRequest'; response: 'DeploymentStatus' };
+    WatchDeployment: { kind: 'serverStream'; request: 'WatchDeploymentRequest'; response: 'DeploymentStatus' };
     ListVolumes: { kind: 'unary'; request: 'ListVolumesRequest'; response: 'VolumeList' };
     PlanVolumes: { kind: 'unary'; request: 'PlanVolumesRequest'; response: 'VolumePlan' };
     ForgetVolume: { kind: 'unary'; request: 'VolumeCopyRequest'; response: 'VolumeList' };

@@ -1,3 +1,4 @@
+import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { isFinal, isGlobal, isJob, isUpToDate, type Service, type Task } from './index.ts';
 import { stackLabel } from './stack.ts';
 import { hasFailed, isActive, isUnplaced, slotOf } from './task-status.ts';
@@ -130,4 +131,27 @@ function waitingFor(waiting: Task): string {
   const label = state === 'RUNNING' ? 'waiting until healthy' : state.toLowerCase().replace('task_', '');
   const why = error === '' ? message : error;
   return why === '' || why === label ? label : `${label}: ${why}`;
+}
+
+/** A wait fails if its tasks lack a node or an address and nothing progresses for this long. */
+export const stuckMs = 15_000;
+
+/** `shop_web: 1/2 running` */
+export function progressLine({ name, mode }: ServiceSpec, { running, wanted }: Progress): string {
+  return `${name}: ${running}/${wanted} ${isJob(mode) ? 'completed' : 'running'}`;
+}
+
+/** Why a service is not done. */
+export function progressProblem({ name }: ServiceSpec, { running, wanted, detail }: Progress): string {
+  return `${name} has ${running} of ${wanted} tasks running; ${detail}`;
+}
+
+/** For a service that exits with code 0 and is started again, which is rarely intended. */
+export function restartWarning(service: Service, own: readonly Task[]): string | undefined {
+  if (restartingAfterSuccess(service, own).size === 0) return undefined;
+  const remedy =
+    stackLabel in service.spec.labels
+      ? 'set restart: "no" or restart: on-failure'
+      : 'use --restart-condition on-failure';
+  return `${service.spec.name} exited with code 0 and will be restarted; to run it once, ${remedy}`;
 }

@@ -17,6 +17,7 @@ import { diffCommand } from './diff.ts';
 import { historyCommand } from './history.ts';
 import { rollbackCommand } from './rollback.ts';
 import { noStack, removeCommand } from './remove.ts';
+import { waitCommand } from './wait.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
 
 interface StackRow {
@@ -36,6 +37,7 @@ export function stackCommand(context: Context): Command {
   const command = new Command('stack')
     .description('Deploy and manage Compose stacks')
     .addCommand(deployCommand(context))
+    .addCommand(waitCommand(context))
     .addCommand(diffCommand(context))
     .addCommand(historyCommand(context))
     .addCommand(rollbackCommand(context))

@@ -6,7 +6,7 @@ import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import type { WaitFlags } from '../service/create.ts';
 import { adaptToCluster } from './adapt.ts';
-import { waitOptionsOf } from './apply.ts';
+import { waitOptionsOf } from './flags.ts';
 import { loadStack, specsOf } from './changes.ts';
 import { prepareContent } from './content.ts';
 import type { ImageFlags } from './images.ts';
@@ -22,6 +22,7 @@ export interface PlanFlags extends ComposeFlags, WaitFlags, ImageFlags {
 export interface PreparedStack {
   readonly project: Project;
   readonly specs: StackSpecs;
+  readonly inactiveServices: readonly string[];
   /** Compares the specs with the cluster's current state. */
   readonly planned: () => Promise<StackPlan>;
 }
@@ -53,7 +54,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   for (const line of planLines(plan, prune)) print(context.io, line);
   warnOfRotatedData(context, plan);
   await planVolumes(context, project.name, specs.services, dryRun);
-  return { project, specs, planned };
+  return { project, specs, inactiveServices, planned };
 }
 
 function warnOfRotatedData({ io }: Context, { secrets, configs }: StackPlan): void {

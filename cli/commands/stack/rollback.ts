@@ -1,26 +1,11 @@
 import { Command } from 'commander';
-import type { StackRevision } from '../../../proto/gen/tallship/v1/StackRevision.ts';
-import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { planStack } from '../../../proto/model/stack-plan.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { waitForServices } from '../../converge/wait.ts';
-import { exitCodes } from '../../base/exit-codes.ts';
-import { note, print } from '../../base/io.ts';
-import { withWaitFlags, type WaitFlags } from '../service/create.ts';
-import { waitOptionsOf } from './apply.ts';
-import { listChanges, planLines } from '../../../proto/model/stack-changes.ts';
-import { loadStack } from './changes.ts';
-import { noStack, waitUntilGone } from './remove.ts';
-import { reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
-import { defaultTarget, recordRevision, requireHistory, tryRecordRevision } from './revisions.ts';
-
-export interface RevisionFlags extends WaitFlags, ReportFlags {
-  readonly message?: string;
-}
-
-export function withRevisionFlags(command: Command): Command {
-  return withReportFlag(withWaitFlags(command)).option('-m, --message <text>', 'note for `tsctl stack history`');
-}
+import { deploymentOptionsOf, withRevisionFlags, type RevisionFlags } from './flags.ts';
+import { followDeployment, submit } from './follow.ts';
+import { chooseTarget, rollBack } from './legacy/rollback.ts';
+import { runsDeployments } from './legacy/version.ts';
+import { reporting } from './report.ts';
 
 export function rollbackCommand(context: Context): Command {
   const command = new Command('rollback')
@@ -29,89 +14,16 @@ export function rollbackCommand(context: Context): Command {
     .argument('[revision]', 'number from `tsctl stack history` (default: the last earlier one that was healthy)');
   return withRevisionFlags(command).action((stack: string, revision: string | undefined, flags: RevisionFlags) =>
     reporting(context, stack, flags, async (report) => {
-      await rollBack(context, { stack, target: await chooseTarget(context, stack, revision) }, flags, report);
+      const rollbackTo = parseRevision(stack, revision);
+      if (!(await runsDeployments(context)))
+        return rollBack(context, { stack, target: await chooseTarget(context, stack, rollbackTo) }, flags, report);
+      const status = await submit(context, { stack, rollbackTo, options: deploymentOptionsOf(flags) });
+      return followDeployment(context, status, flags, report);
     }),
   );
 }
 
-async function chooseTarget(context: Context, stack: string, text: string | undefined): Promise<StackRevision> {
-  const hint = `see \`tsctl stack history ${stack}\``;
-  if (text !== undefined && !/^[1-9]\d{0,8}$/.test(text))
-    throw new AppError('invalid', `'${text}' is not a revision number; ${hint}`);
-  const keep = Number(text ?? 0);
-  const revisions = requireHistory(await recordRevision(context, { stack, action: 'untracked', keep }));
-  if (revisions.length === 0) throw noStack(stack);
-  const target = text === undefined ? defaultTarget(revisions) : revisions.find(({ revision }) => revision === keep);
-  if (target !== undefined) return target;
-  if (text !== undefined) throw new AppError('notFound', `stack ${stack} has no revision ${text}; ${hint}`);
-  throw new AppError('failedPrecondition', `stack ${stack} has no earlier revision that worked; ${hint}`);
-}
-
-interface Rollback {
-  readonly stack: string;
-  readonly target: StackRevision;
-}
-
-/** Restores a revision, waits for its services and records the result. */
-export async function rollBack(
-  context: Context,
-  { stack, target }: Rollback,
-  flags: RevisionFlags,
-  report: Report,
-): Promise<void> {
-  const { revision: restored, optionalServices, images } = target;
-  const options = waitOptionsOf(flags);
-  const control = await context.control();
-  const record = async (status: string, error = ''): Promise<void> => {
-    const request = {
-      stack,
-      action: 'rollback',
-      status,
-      error,
-      restored,
-      optionalServices,
-      message: flags.message ?? '',
-    };
-    report.revision = (await tryRecordRevision(context, request))?.at(-1)?.revision ?? null;
-  };
-  // Until the last line, so that every error counts as a failed rollback.
-  report.outcome = 'rollback-failed';
-  context.exitCode = exitCodes.rollbackFailed;
-  const removedIds = await restore(context, { stack, target }, report);
-  if (!flags.detach) {
-    try {
-      const names = Object.keys(images).filter((name) => !optionalServices.includes(name));
-      const { services } = await loadStack(control, stack);
-      await waitForServices(
-        context.io,
-        control,
-        services.filter(({ spec }) => names.includes(spec.name)),
-        options,
-      );
-      await waitUntilGone(context, removedIds);
-    } catch (error) {
-      if (!context.io.signal.aborted) await record('failed', toAppError(error).message);
-      throw error;
-    }
-  }
-  await record(flags.detach ? 'unverified' : 'healthy');
-  report.outcome = flags.detach ? 'submitted' : 'rolled-back';
-  context.exitCode = exitCodes.done;
-}
-
-/** Prints what changed, and returns the IDs of the removed services. */
-async function restore(context: Context, { stack, target: { revision } }: Rollback, report: Report): Promise<string[]> {
-  const control = await context.control();
-  const before = await loadStack(control, stack);
-  const { warnings } = await control.call((api, options) => api.restoreStackRevision({ stack, revision }, options));
-  report.restored = revision;
-  const after = await loadStack(control, stack);
-  const others = { networks: [], secrets: [], configs: [] };
-  const plan = planStack({ ...others, services: after.services.map(({ spec }) => spec) }, { ...before, ...others });
-  // After a failed deploy, the report keeps the changes that failed.
-  if (report.error === null) report.changes = listChanges(plan, true);
-  print(context.io, `stack ${stack}: rolling back to revision ${revision}`);
-  for (const line of planLines(plan, true)) print(context.io, line);
-  for (const warning of warnings) note(context.io, `warning: ${warning}`);
-  return plan.services.flatMap((step) => (step.action === 'extra' ? [step.stored.id] : []));
+function parseRevision(stack: string, text: string | undefined): number {
+  if (text === undefined || /^[1-9]\d{0,8}$/.test(text)) return Number(text ?? 0);
+  throw new AppError('invalid', `'${text}' is not a revision number; see \`tsctl stack history ${stack}\``);
 }

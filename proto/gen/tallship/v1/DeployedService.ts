@@ -11,7 +11,7 @@ export interface DeployedServiceInput {
   'id'?: (string);
   'name'?: (string);
   /**
-   * As stored, without credentials. Absent while a later step is still to write it.
+   * As stored, without credentials.
    */
   'spec'?: (_tallship_v1_ServiceSpecInput);
   /**
@@ -31,9 +31,9 @@ export interface DeployedService {
   'id': (string);
   'name': (string);
   /**
-   * As stored, without credentials. Absent while a later step is still to write it.
+   * As stored, without credentials.
    */
-  'spec'?: (_tallship_v1_ServiceSpec);
+  'spec': (_tallship_v1_ServiceSpec);
   /**
    * For both, 0 stands for the version of the Deployment: it was written in the same transaction.
    */

@@ -40,6 +40,10 @@ export interface DeploymentInput {
    * The revision that a rollback restores; 0 during a deploy.
    */
   'targetRevision'?: (number);
+  /**
+   * The store's version when the deploy or the rollback began.
+   */
+  'startVersion'?: (number | string | Long);
 }
 
 /**
@@ -75,4 +79,8 @@ export interface Deployment {
    * The revision that a rollback restores; 0 during a deploy.
    */
   'targetRevision': (number);
+  /**
+   * The store's version when the deploy or the rollback began.
+   */
+  'startVersion': (number);
 }

@@ -37,9 +37,13 @@ export interface DeploymentStatusInput {
    */
   'workingRevision'?: (number);
   /**
-   * Never stored: what the current step waits for. Empty unless it is a wait.
+   * Of the current wait, or else of the last wait for services.
    */
   'progress'?: (_tallship_v1_WaitProgressInput)[];
+  /**
+   * Never stored: the current step waits for something that has yet to happen.
+   */
+  'waiting'?: (boolean);
 }
 
 /**
@@ -72,7 +76,11 @@ export interface DeploymentStatus {
    */
   'workingRevision': (number);
   /**
-   * Never stored: what the current step waits for. Empty unless it is a wait.
+   * Of the current wait, or else of the last wait for services.
    */
   'progress': (_tallship_v1_WaitProgress)[];
+  /**
+   * Never stored: the current step waits for something that has yet to happen.
+   */
+  'waiting': (boolean);
 }

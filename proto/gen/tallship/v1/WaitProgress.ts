@@ -12,6 +12,7 @@ export interface WaitProgressInput {
    */
   'detail'?: (string);
   'warning'?: (string);
+  'name'?: (string);
 }
 
 export interface WaitProgress {
@@ -24,4 +25,5 @@ export interface WaitProgress {
    */
   'detail': (string);
   'warning': (string);
+  'name': (string);
 }

@@ -1,20 +1,15 @@
-import type { Service } from '../../../proto/model/index.ts';
-import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { startOrder } from '../../compose/convert/project.ts';
-import { planStack, type StackPlan, type StackSpecs } from '../../../proto/model/stack-plan.ts';
-import type { Project, ProjectService } from '../../compose/project.ts';
-import { parseDuration } from '../../values/quantity.ts';
-import type { Context } from '../../context.ts';
-import { defaultWait, waitForServices, type WaitOptions } from '../../converge/wait.ts';
-import { note } from '../../base/io.ts';
-import { take } from '../shared/flags.ts';
-import type { WaitFlags } from '../service/create.ts';
-import { changesOf } from '../../../proto/model/stack-changes.ts';
-import { loadStack } from './changes.ts';
-
-export function waitOptionsOf({ timeout = '10m', quiet = false }: WaitFlags): WaitOptions {
-  return { ...defaultWait, timeoutMs: take('--timeout', parseDuration(timeout)), quiet };
-}
+import type { Service } from '../../../../proto/model/index.ts';
+import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
+import { startOrder } from '../../../compose/convert/project.ts';
+import { planStack, type StackPlan, type StackSpecs } from '../../../../proto/model/stack-plan.ts';
+import type { Project, ProjectService } from '../../../compose/project.ts';
+import type { Context } from '../../../context.ts';
+import { waitForServices, type WaitOptions } from '../../../converge/wait.ts';
+import { note } from '../../../base/io.ts';
+import { waitOptionsOf } from '../flags.ts';
+import type { WaitFlags } from '../../service/create.ts';
+import { changesOf } from '../../../../proto/model/stack-changes.ts';
+import { loadStack } from '../changes.ts';
 
 /** The services that others depend on only with `required: false`. */
 export function optionalServicesOf({ services }: Project): string[] {

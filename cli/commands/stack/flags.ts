@@ -1,0 +1,27 @@
+import type { Command } from 'commander';
+import type { DeploymentOptionsInput } from '../../../proto/gen/tallship/v1/DeploymentOptions.ts';
+import { defaultWait, type WaitOptions } from '../../converge/wait.ts';
+import { parseDuration } from '../../values/quantity.ts';
+import { withWaitFlags, type WaitFlags } from '../service/create.ts';
+import { take } from '../shared/flags.ts';
+import { withReportFlag, type ReportFlags } from './report.ts';
+
+/** The flags that `deploy` and `rollback` share. */
+export interface RevisionFlags extends WaitFlags, ReportFlags {
+  readonly message?: string;
+  readonly rollbackOnFailure?: boolean;
+}
+
+export function withRevisionFlags(command: Command): Command {
+  return withReportFlag(withWaitFlags(command)).option('-m, --message <text>', 'note for `tsctl stack history`');
+}
+
+export function waitOptionsOf({ timeout = '10m', quiet = false }: WaitFlags): WaitOptions {
+  return { ...defaultWait, timeoutMs: take('--timeout', parseDuration(timeout)), quiet };
+}
+
+export function deploymentOptionsOf(flags: RevisionFlags): DeploymentOptionsInput {
+  const { detach = false, rollbackOnFailure = false, message = '' } = flags;
+  // The managers read 0 as their default.
+  return { detach, rollbackOnFailure, message, timeoutMs: Math.max(1, Math.ceil(waitOptionsOf(flags).timeoutMs)) };
+}

@@ -1,0 +1,148 @@
+import { newId } from '../../../proto/base/id.ts';
+import type { DeploymentError } from '../../../proto/gen/tallship/v1/DeploymentError.ts';
+import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
+import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import type { PlannedChange } from '../../../proto/model/stack-changes.ts';
+import { AppError, errorCodes, toAppError, type ErrorCode } from '../../../proto/rpc/error.ts';
+import { exitCodes } from '../../base/exit-codes.ts';
+import { note, print, type Io } from '../../base/io.ts';
+import { reopening } from '../../client/live.ts';
+import type { Context } from '../../context.ts';
+import { showLastLogLines } from '../../converge/wait.ts';
+import { LiveLines } from '../../output/live-lines.ts';
+import type { Report } from './report.ts';
+
+export interface FollowFlags {
+  readonly detach?: boolean;
+  readonly quiet?: boolean;
+}
+
+/** Hands a deploy or a rollback to the leader. The request ID makes a retry after a lost response harmless. */
+export async function submit(context: Context, request: SubmitDeploymentRequestInput): Promise<DeploymentStatus> {
+  const identified = { ...request, requestId: newId() };
+  return (await context.control()).call((api, options) => api.submitDeployment(identified, options));
+}
+
+/** Shows a deployment until it has ended, fills in the report, and throws unless it succeeded. `detach` returns at its first wait. */
+export async function followDeployment(context: Context, first: DeploymentStatus, flags: FollowFlags, report: Report): Promise<void> {
+  const control = await context.control();
+  const { stack, number } = first;
+  const display = new Display(context, flags);
+  let status = first;
+  const isOver = (): boolean => status.state !== 'DEPLOYMENT_RUNNING' || (flags.detach === true && status.waiting);
+  const see = async (next: DeploymentStatus): Promise<void> => {
+    status = next;
+    fillReport(report, status);
+    await display.show(status);
+  };
+  await see(first);
+  const attach = `\`tsctl stack wait ${stack}\``;
+  try {
+    const { signal } = context.io;
+    const watch = reopening(control, () => control.api.watchDeployment({ stack, number }, { signal }), signal);
+    if (!isOver()) {
+      for await (const next of watch) {
+        await see(next);
+        if (isOver()) break;
+      }
+    }
+  } catch (error) {
+    const { code, message } = toAppError(error);
+    throw new AppError(code, `${message}; the deployment may still be running, see ${attach}`, error);
+  }
+  if (!isOver()) throw new AppError('cancelled', `interrupted; the deployment continues, follow it with ${attach}`);
+  if (status.state === 'DEPLOYMENT_RUNNING' && status.revision === 0)
+    note(context.io, `the remaining steps continue in the cluster; follow them with ${attach}`);
+  conclude(context, status, flags, report);
+}
+
+/** With the outcome that holds if the command ends here. */
+function fillReport(report: Report, { revision, error, rollback, changes }: DeploymentStatus): void {
+  report.outcome = rollback === undefined ? 'failed' : 'rollback-failed';
+  report.revision = revision || null;
+  report.restored = rollback?.restored ? rollback.revision : null;
+  report.error = error?.message ?? null;
+  report.rollbackError = (error && rollback?.error?.message) ?? null;
+  report.changes = changes.map(({ kind, name, action, differences }) => ({ kind, name, action, differences }) as PlannedChange);
+}
+
+function conclude(context: Context, status: DeploymentStatus, { detach = false }: FollowFlags, report: Report): void {
+  const { stack, error, rollback, workingRevision } = status;
+  if (rollback?.error !== undefined) {
+    context.exitCode = exitCodes.rollbackFailed;
+    throw errorOf(rollback.error, error ? `the rollback to revision ${rollback.revision} failed too: ` : '');
+  }
+  if (error === undefined) {
+    const deployed = status.changes.length > 0 ? 'deployed' : 'unchanged';
+    report.outcome = detach ? 'submitted' : rollback === undefined ? deployed : 'rolled-back';
+    return;
+  }
+  if (rollback === undefined) {
+    if (workingRevision !== 0) note(context.io, `to roll back, run: tsctl stack rollback ${stack} ${workingRevision}`);
+    throw errorOf(error, '');
+  }
+  report.outcome = 'rolled-back';
+  context.exitCode = exitCodes.rolledBack;
+  throw new AppError('failedPrecondition', `the deploy failed; stack ${stack} was rolled back to revision ${rollback.revision}`);
+}
+
+function errorOf({ code, message }: DeploymentError, prefix: string): AppError {
+  return new AppError(Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : 'internal', prefix + message);
+}
+
+/** Prints what is new in each status. */
+class Display {
+  readonly #context: Context;
+  readonly #io: Io;
+  readonly #isQuiet: boolean;
+  readonly #shown = new Set<string>();
+  #lines: LiveLines;
+  #names = '';
+
+  constructor(context: Context, { quiet = false, detach = false }: FollowFlags) {
+    this.#context = context;
+    this.#io = context.io;
+    this.#isQuiet = quiet || detach;
+    this.#lines = new LiveLines(context.io);
+  }
+
+  async show(status: DeploymentStatus): Promise<void> {
+    const { stack, error, rollback, progress, warnings } = status;
+    if (rollback === undefined) this.#showProgress(status);
+    if (error !== undefined && this.#isNew('error')) {
+      await this.#showLog(error);
+      if (rollback !== undefined) note(this.#io, `the deploy failed: ${error.message}`);
+    }
+    if (rollback?.restored && this.#isNew('restored')) {
+      print(this.#io, `stack ${stack}: rolling back to revision ${rollback.revision}`);
+      for (const line of rollback.plan) print(this.#io, line);
+    }
+    for (const warning of [...warnings, ...progress.map((one) => one.warning)]) {
+      if (warning !== '' && this.#isNew(`warning ${warning}`)) note(this.#io, `warning: ${warning}`);
+    }
+    if (rollback !== undefined) this.#showProgress(status);
+    if (rollback?.error !== undefined) await this.#showLog(rollback.error);
+  }
+
+  #showProgress({ progress }: DeploymentStatus): void {
+    if (this.#isQuiet || progress.length === 0) return;
+    const names = progress.map(({ name }) => name).join(' ');
+    if (names !== this.#names) this.#lines = new LiveLines(this.#io);
+    this.#names = names;
+    // Logs get a line when the task count changes. Terminals also show intermediate states.
+    const { isLive } = this.#lines;
+    this.#lines.show(progress.map(({ summary, detail }) => (isLive && detail !== '' ? `${summary} (${detail})` : summary)));
+  }
+
+  async #showLog({ taskId, serviceName }: DeploymentError): Promise<void> {
+    if (taskId !== '') await showLastLogLines(this.#io, await this.#context.control(), { id: taskId, serviceName });
+  }
+
+  #isNew(key: string): boolean {
+    if (this.#shown.has(key)) return false;
+    this.#shown.add(key);
+    // A terminal's progress lines start again below the message.
+    if (this.#lines.isLive) this.#names = '';
+    return true;
+  }
+}

@@ -1,0 +1,90 @@
+import type { StackRevision } from '../../../../proto/gen/tallship/v1/StackRevision.ts';
+import { chooseRevision } from '../../../../proto/model/revisions.ts';
+import { listChanges, planLines } from '../../../../proto/model/stack-changes.ts';
+import { planStack } from '../../../../proto/model/stack-plan.ts';
+import { toAppError } from '../../../../proto/rpc/error.ts';
+import { exitCodes } from '../../../base/exit-codes.ts';
+import { note, print } from '../../../base/io.ts';
+import type { Context } from '../../../context.ts';
+import { waitForServices } from '../../../converge/wait.ts';
+import { loadStack } from '../changes.ts';
+import { waitOptionsOf, type RevisionFlags } from '../flags.ts';
+import { waitUntilGone } from '../remove.ts';
+import type { Report } from '../report.ts';
+import { requireHistory } from '../revisions.ts';
+import { recordRevision, tryRecordRevision } from './record.ts';
+
+/** `number` 0 selects the default. */
+export async function chooseTarget(context: Context, stack: string, number: number): Promise<StackRevision> {
+  const revisions = requireHistory(await recordRevision(context, { stack, action: 'untracked', keep: number }));
+  return chooseRevision(stack, revisions, number);
+}
+
+interface Rollback {
+  readonly stack: string;
+  readonly target: StackRevision;
+}
+
+/** Restores a revision, waits for its services and records the result. */
+export async function rollBack(
+  context: Context,
+  { stack, target }: Rollback,
+  flags: RevisionFlags,
+  report: Report,
+): Promise<void> {
+  const { revision: restored, optionalServices, images } = target;
+  const options = waitOptionsOf(flags);
+  const control = await context.control();
+  const record = async (status: string, error = ''): Promise<void> => {
+    const request = {
+      stack,
+      action: 'rollback',
+      status,
+      error,
+      restored,
+      optionalServices,
+      message: flags.message ?? '',
+    };
+    report.revision = (await tryRecordRevision(context, request))?.at(-1)?.revision ?? null;
+  };
+  // Until the last line, so that every error counts as a failed rollback.
+  report.outcome = 'rollback-failed';
+  context.exitCode = exitCodes.rollbackFailed;
+  const removedIds = await restore(context, { stack, target }, report);
+  if (!flags.detach) {
+    try {
+      const names = Object.keys(images).filter((name) => !optionalServices.includes(name));
+      const { services } = await loadStack(control, stack);
+      await waitForServices(
+        context.io,
+        control,
+        services.filter(({ spec }) => names.includes(spec.name)),
+        options,
+      );
+      await waitUntilGone(context, removedIds);
+    } catch (error) {
+      if (!context.io.signal.aborted) await record('failed', toAppError(error).message);
+      throw error;
+    }
+  }
+  await record(flags.detach ? 'unverified' : 'healthy');
+  report.outcome = flags.detach ? 'submitted' : 'rolled-back';
+  context.exitCode = exitCodes.done;
+}
+
+/** Prints what changed, and returns the IDs of the removed services. */
+async function restore(context: Context, { stack, target: { revision } }: Rollback, report: Report): Promise<string[]> {
+  const control = await context.control();
+  const before = await loadStack(control, stack);
+  const { warnings } = await control.call((api, options) => api.restoreStackRevision({ stack, revision }, options));
+  report.restored = revision;
+  const after = await loadStack(control, stack);
+  const others = { networks: [], secrets: [], configs: [] };
+  const plan = planStack({ ...others, services: after.services.map(({ spec }) => spec) }, { ...before, ...others });
+  // After a failed deploy, the report keeps the changes that failed.
+  if (report.error === null) report.changes = listChanges(plan, true);
+  print(context.io, `stack ${stack}: rolling back to revision ${revision}`);
+  for (const line of planLines(plan, true)) print(context.io, line);
+  for (const warning of warnings) note(context.io, `warning: ${warning}`);
+  return plan.services.flatMap((step) => (step.action === 'extra' ? [step.stored.id] : []));
+}

@@ -1,0 +1,27 @@
+import { Command } from 'commander';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Context } from '../../context.ts';
+import { followDeployment, type FollowFlags } from './follow.ts';
+import { runsDeployments } from './legacy/version.ts';
+import { reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
+
+export function waitCommand(context: Context): Command {
+  const command = new Command('wait')
+    .description("Follow a stack's latest deploy or rollback, and exit with its outcome")
+    .argument('<stack>')
+    .option('-q, --quiet', 'do not print progress');
+  return withReportFlag(command).action((stack: string, flags: FollowFlags & ReportFlags) =>
+    reporting(context, stack, flags, (report) => wait(context, stack, flags, report)),
+  );
+}
+
+async function wait(context: Context, stack: string, flags: FollowFlags, report: Report): Promise<void> {
+  if (!(await runsDeployments(context)))
+    throw new AppError('failedPrecondition', 'the managers are too old to carry out deploys; upgrade all of them');
+  const control = await context.control();
+  const status = await control.call(async (api, options) => {
+    for await (const first of api.watchDeployment({ stack }, options)) return first;
+    throw new AppError('unavailable', 'the manager closed the connection');
+  });
+  await followDeployment(context, status, flags, report);
+}

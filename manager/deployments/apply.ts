@@ -1,0 +1,208 @@
+import type { DeployedService } from '../../proto/gen/tallship/v1/DeployedService.ts';
+import type { DeploymentError } from '../../proto/gen/tallship/v1/DeploymentError.ts';
+import type { DeploymentState } from '../../proto/gen/tallship/v1/DeploymentState.ts';
+import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
+import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
+import type { Deployment, Service } from '../../proto/model/index.ts';
+import { lastWorking } from '../../proto/model/revisions.ts';
+import { listChanges, planLines } from '../../proto/model/stack-changes.ts';
+import { planStack } from '../../proto/model/stack-plan.ts';
+import { withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import type { Transaction } from '../store/index.ts';
+import { errorOf, type Decision } from './plan.ts';
+import { changesOfStep, rollbackSteps } from './steps.ts';
+import { namesIn, storedStack } from './stored-stack.ts';
+import type { StackWriter } from './writer.ts';
+
+/** The transitions of one deployment within one transaction. A step and its effects are stored together, so each happens once. */
+export class DeploymentUpdate {
+  readonly #tx: Transaction;
+  readonly #writer: StackWriter;
+  #deployment: Deployment;
+
+  constructor(tx: Transaction, writer: StackWriter, deployment: Deployment) {
+    this.#tx = tx;
+    this.#writer = writer;
+    // This write changes the version for which 0 stands.
+    const services = deployment.services.map((one) => ({
+      ...one,
+      specVersion: one.specVersion || deployment.version,
+      sinceVersion: one.sinceVersion || deployment.version,
+    }));
+    this.#deployment = { ...deployment, services };
+  }
+
+  get deployment(): Deployment {
+    return this.#deployment;
+  }
+
+  apply(decision: Exclude<Decision, { type: 'wait' }>): void {
+    switch (decision.type) {
+      case 'perform':
+        this.#perform(decision.step);
+        return this.#next();
+      case 'pass':
+        this.#setStatus({ progress: [...decision.progress] });
+        this.#warn(decision.warnings);
+        return this.#next();
+      case 'skipOptional':
+        this.#set({ failedServices: [...this.#deployment.failedServices, ...decision.names] });
+        return this.#warn(decision.warnings);
+      case 'fail':
+        this.#setStatus({ progress: [...decision.progress] });
+        return this.#fail(decision.error);
+      case 'superseded':
+        return this.#abandon(decision.message);
+      case 'finish':
+        return this.#end('DEPLOYMENT_SUCCEEDED');
+    }
+  }
+
+  /** Gives way to a later deployment. Returns the history if it recorded what it had written. */
+  supersede(message: string, isStackRecorded: boolean, keep: number): Revision[] | undefined {
+    const { recorded } = this.#deployment;
+    const history = recorded === '' && !isStackRecorded ? this.#record('unverified', message, keep) : undefined;
+    // Only the removal of leftovers remained.
+    if (recorded === 'healthy') this.#end('DEPLOYMENT_SUCCEEDED');
+    else this.#abandon(message);
+    return history;
+  }
+
+  /** Replaces the remaining steps with those that restore `target`. Ends as failed if they would be refused. */
+  beginRollback(target: Revision): void {
+    const { view, nowMs } = this.#tx;
+    const { revision } = target.summary;
+    const unverified = this.#writer.unverified(view, target.stack, nowMs);
+    const { steps, optionalServices } = rollbackSteps(view, target, { detach: this.#deployment.options.detach, unverified });
+    this.#set({
+      steps: [...steps],
+      stepStartedAtMs: nowMs,
+      startVersion: view.version,
+      services: [],
+      optionalServices: [...optionalServices],
+      failedServices: [],
+      recorded: '',
+      targetRevision: revision,
+    });
+    this.#setStatus({ rollback: { revision, restored: false, plan: [] } });
+    try {
+      this.#writer.checkRollback(view, target, steps);
+    } catch (error) {
+      if (!(error instanceof AppError)) throw error;
+      this.#fail(errorOf(error.code, error.message));
+    }
+  }
+
+  #perform(step: DeploymentStep): void {
+    if (step.action === 'STEP_RESTORE') return this.#restore();
+    if (step.action === 'STEP_RECORD') return void this.#record(step.status);
+    const { view } = this.#tx;
+    const written = this.#writer.change(this.#tx, changesOfStep(view, this.#deployment.status.stack, step));
+    if (step.action === 'STEP_APPLY') {
+      const byName = new Map(written.map((service) => [service.spec.name, service]));
+      this.#expect(step.services.flatMap(({ name }) => byName.get(name) ?? view.byName('SERVICE', name) ?? []));
+    } else this.#expect(written.filter(({ id }) => this.#deployment.services.some((one) => one.id === id)));
+  }
+
+  #restore(): void {
+    const { targetRevision: revision, status } = this.#deployment;
+    const { services, warnings } = this.#writer.restore(this.#tx, status.stack, revision);
+    const others = { networks: [], secrets: [], configs: [] };
+    const specs = services.map(({ spec }) => withoutRegistryAuth(withNames(spec, namesIn(this.#tx))));
+    const plan = planStack({ ...others, services: specs }, { ...storedStack(this.#tx.view, status.stack), ...others });
+    this.#expect(services);
+    this.#setStatus({ rollback: { revision, restored: true, plan: planLines(plan, true) }, progress: [] });
+    // After a failed deploy, the status keeps the changes that failed.
+    if (status.error === undefined) this.#setStatus({ changes: changesFor(plan, true) });
+    this.#warn(warnings);
+  }
+
+  #expect(services: readonly Service[]): void {
+    const ids = new Set(services.map(({ id }) => id));
+    const others = this.#deployment.services.filter(({ id }) => !ids.has(id));
+    this.#set({ services: [...others, ...services.map((service) => expectationOf(service, 0))] });
+  }
+
+  #record(status: string, error = '', keep = 0): Revision[] {
+    const { targetRevision: restored, optionalServices, options, recorded, status: own } = this.#deployment;
+    const request = {
+      stack: own.stack,
+      action: restored === 0 ? 'deploy' : 'rollback',
+      // The message describes the deploy, not its rollback.
+      message: restored !== 0 && own.error !== undefined ? '' : options.message,
+      status,
+      error,
+      restored,
+      optionalServices,
+      keep: keep || lastWorkingOf(this.#tx.view.lookup('REVISION', 'stack', own.stack))?.summary.revision || 0,
+    };
+    const history = this.#writer.record(this.#tx, request, own.actor, recorded === 'unverified' ? own.revision : 0);
+    this.#set({ recorded: status });
+    // The verdict stands, whatever happens to the services from now on.
+    if (status === 'healthy') this.#set({ services: [] });
+    this.#setStatus({ revision: history.at(-1)?.summary.revision ?? 0 });
+    return history;
+  }
+
+  #fail(error: DeploymentError): void {
+    const { options, recorded, status } = this.#deployment;
+    this.#setError(error);
+    if (recorded === 'healthy' || status.rollback?.restored === false) return this.#end('DEPLOYMENT_FAILED');
+    const working = lastWorkingOf(this.#record('failed', error.message));
+    if (status.rollback !== undefined) return this.#end('DEPLOYMENT_FAILED');
+    this.#setStatus({ workingRevision: working?.summary.revision ?? 0 });
+    if (!options.rollbackOnFailure) return this.#end('DEPLOYMENT_FAILED');
+    if (working !== undefined) return this.beginRollback(working);
+    this.#warn([`stack ${status.stack} has no earlier revision that worked; it is left as it is`]);
+    this.#end('DEPLOYMENT_FAILED');
+  }
+
+  /** Nothing is rolled back, because that would undo the other change too. */
+  #abandon(message: string): void {
+    this.#setError(errorOf('conflict', message));
+    this.#end('DEPLOYMENT_SUPERSEDED');
+  }
+
+  #setError(error: DeploymentError): void {
+    const { rollback } = this.#deployment.status;
+    this.#setStatus(rollback === undefined ? { error } : { rollback: { ...rollback, error } });
+  }
+
+  #next(): void {
+    this.#set({ steps: this.#deployment.steps.slice(1), stepStartedAtMs: this.#tx.nowMs });
+    if (this.#deployment.steps.length === 0) this.#end('DEPLOYMENT_SUCCEEDED');
+  }
+
+  #end(state: DeploymentState): void {
+    this.#set({ steps: [], services: [] });
+    this.#setStatus({ state });
+  }
+
+  #warn(warnings: readonly string[]): void {
+    this.#setStatus({ warnings: [...this.#deployment.status.warnings, ...warnings] });
+  }
+
+  #setStatus(fields: Partial<DeploymentStatus>): void {
+    this.#set({ status: { ...this.#deployment.status, ...fields } });
+  }
+
+  #set(fields: Partial<Deployment>): void {
+    this.#deployment = { ...this.#deployment, ...fields };
+    this.#tx.update('DEPLOYMENT', this.#deployment);
+  }
+}
+
+export function expectationOf({ id, spec, specVersion }: Service, sinceVersion: number): DeployedService {
+  return { id, name: spec.name, spec: withoutRegistryAuth(spec), specVersion, sinceVersion };
+}
+
+export function changesFor(...plan: Parameters<typeof listChanges>): DeploymentStatus['changes'] {
+  return listChanges(...plan).map(({ kind, name, action, differences }) => ({ kind, name, action, differences: [...differences] }));
+}
+
+function lastWorkingOf(history: readonly Revision[]): Revision | undefined {
+  const working = lastWorking(history.map(({ summary }) => summary));
+  return history.find(({ summary }) => summary === working);
+}

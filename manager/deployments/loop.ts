@@ -1,0 +1,93 @@
+import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import type { Deployment } from '../../proto/model/index.ts';
+import { toAppError, type ErrorCode } from '../../proto/rpc/error.ts';
+import type { Store } from '../store/index.ts';
+import { DeploymentUpdate } from './apply.ts';
+import { deadlineOf, decide, errorOf, type Decision, type Stable } from './plan.ts';
+import type { StackWriter } from './writer.ts';
+
+export interface DeployerOptions {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly writer: StackWriter;
+}
+
+/** Judging reads every task of a stack, so a burst of task updates is judged once. */
+const pauseMs = 50;
+const retryDelayMs = 500;
+/** A step that fails with one of these is refused. After any other error it is tried again until it times out. */
+const refusals: readonly ErrorCode[] = ['invalid', 'notFound', 'alreadyExists', 'failedPrecondition', 'unsupported'];
+
+/** Carries out running deployments. Runs on the leader, for one term. */
+export function startDeployer(options: DeployerOptions): Running {
+  const { store, clock, log } = options;
+  const deployer = new Deployer(options);
+  return follow({
+    source: store.watch(),
+    clock,
+    onError: (error) => log.warn({ err: error }, 'cannot advance the deployments; retrying'),
+    follower: { observe: () => undefined, work: () => deployer.work() },
+  });
+}
+
+class Deployer {
+  readonly #options: DeployerOptions;
+  readonly #leaderSinceMs: number;
+  readonly #stable = new Map<string, Stable>();
+  #notBeforeMs = 0;
+
+  constructor(options: DeployerOptions) {
+    this.#options = options;
+    this.#leaderSinceMs = options.clock.now();
+  }
+
+  /** Takes each deployment one step further. Its write causes the next call. */
+  async work(): Promise<number | undefined> {
+    const { store, clock } = this.#options;
+    const running = store.view().lookup('DEPLOYMENT', 'running');
+    for (const id of this.#stable.keys()) if (!running.some((one) => one.id === id)) this.#stable.delete(id);
+    if (running.length === 0) return undefined;
+    const waitMs = this.#notBeforeMs - clock.now();
+    // A longer wait means that the clock was set back.
+    if (waitMs > 0 && waitMs <= pauseMs) return this.#notBeforeMs;
+    const times = await Promise.all(running.map((deployment) => this.#advance(deployment)));
+    const dueMs = times.filter((atMs) => atMs !== undefined);
+    if (dueMs.length === times.length) this.#notBeforeMs = clock.now() + pauseMs;
+    return dueMs.length === 0 ? undefined : Math.min(...dueMs);
+  }
+
+  /** Returns when to look again; undefined after a write. */
+  async #advance(deployment: Deployment): Promise<number | undefined> {
+    const { store, clock, log } = this.#options;
+    const { id } = deployment;
+    const moment = { nowMs: clock.now(), leaderSinceMs: this.#leaderSinceMs, stable: this.#stable.get(id) };
+    const decision = decide(store.view(), deployment, moment);
+    if (decision.type === 'wait') {
+      this.#stable.set(id, decision.stable);
+      return decision.untilMs;
+    }
+    try {
+      // After a conflict, another client may have changed a service.
+      await this.#write(deployment, () => decide(store.view(), deployment, moment));
+    } catch (cause) {
+      const { code, message } = toAppError(cause);
+      if (!refusals.includes(code) && clock.now() < deadlineOf(deployment, this.#leaderSinceMs)) {
+        log.warn({ err: cause, deployment: id }, 'cannot carry out a step of a deployment; retrying');
+        return clock.now() + retryDelayMs;
+      }
+      await this.#write(deployment, () => ({ type: 'fail', error: errorOf(code, message), progress: [] }));
+    }
+    return undefined;
+  }
+
+  async #write(deployment: Deployment, decideNow: () => Decision): Promise<void> {
+    const { store, writer } = this.#options;
+    await store.update((tx) => {
+      // A later submission has superseded it, or a write with an unknown outcome has arrived.
+      if (tx.get('DEPLOYMENT', deployment.id)?.version !== deployment.version) return;
+      const decision = decideNow();
+      if (decision.type !== 'wait') new DeploymentUpdate(tx, writer, deployment).apply(decision);
+    }, deployment.status.actor);
+  }
+}

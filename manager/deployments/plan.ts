@@ -1,0 +1,134 @@
+import type { DeploymentError } from '../../proto/gen/tallship/v1/DeploymentError.ts';
+import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
+import { compareTaskStates, isEqual, type Deployment, type Service } from '../../proto/model/index.ts';
+import { stuckMs } from '../../proto/model/judge.ts';
+import { stackLabel, withoutRegistryAuth } from '../../proto/model/stack.ts';
+import type { ErrorCode } from '../../proto/rpc/error.ts';
+import type { View } from '../store/index.ts';
+import { assess, isOpen, type Assessment } from './progress.ts';
+
+const defaultTimeoutMs = 600_000;
+/** Agents need this long to report to a new leader. */
+const leaderGraceMs = 30_000;
+
+/** Since when a wait has looked the same. Only the leader's memory holds it, so a new leader counts again. */
+export interface Stable {
+  readonly key: string;
+  readonly sinceMs: number;
+}
+
+export interface Moment {
+  readonly nowMs: number;
+  readonly leaderSinceMs: number;
+  readonly stable: Stable | undefined;
+}
+
+export type Decision =
+  | { readonly type: 'wait'; readonly untilMs: number; readonly stable: Stable }
+  | { readonly type: 'perform'; readonly step: DeploymentStep }
+  | { readonly type: 'pass'; readonly warnings: readonly string[]; readonly progress: readonly WaitProgress[] }
+  | { readonly type: 'skipOptional'; readonly names: readonly string[]; readonly warnings: readonly string[] }
+  | { readonly type: 'fail'; readonly error: DeploymentError; readonly progress: readonly WaitProgress[] }
+  | { readonly type: 'superseded'; readonly message: string }
+  | { readonly type: 'finish' };
+
+/** What a running deployment does next. */
+export function decide(view: View, deployment: Deployment, moment: Moment): Decision {
+  const [step] = deployment.steps;
+  if (step === undefined) return { type: 'finish' };
+  const message = foreignChange(view, deployment);
+  if (message !== undefined) return { type: 'superseded', message };
+  return step.action === 'STEP_WAIT' ? decideWait(view, deployment, step, moment) : { type: 'perform', step };
+}
+
+/** When the current step times out. */
+export function deadlineOf({ options, stepStartedAtMs, recorded }: Deployment, leaderSinceMs: number): number {
+  const timeoutMs = options.timeoutMs || defaultTimeoutMs;
+  // The timeout is for becoming healthy, not for stopping what was pruned afterwards.
+  const limitMs = recorded === 'healthy' ? Math.max(timeoutMs, defaultTimeoutMs) : timeoutMs;
+  return Math.max(stepStartedAtMs + limitMs, leaderSinceMs + Math.min(limitMs, leaderGraceMs));
+}
+
+export function errorOf(code: ErrorCode, message: string): DeploymentError {
+  return { code, message, taskId: '', serviceName: '' };
+}
+
+function decideWait(view: View, deployment: Deployment, step: DeploymentStep, moment: Moment): Decision {
+  const { nowMs } = moment;
+  const all = assess(view, deployment);
+  const open = all.filter(isOpen);
+  const progress = all.map(({ shown }) => shown);
+  const failed = open.filter(({ state }) => state === 'failed');
+  if (failed.length > 0) return giveUp([failed.find(isRequired) ?? failed].flat(), 'failedPrecondition', progress);
+  const key = JSON.stringify([
+    deployment.stepStartedAtMs,
+    deployment.steps.length,
+    open.map(({ problem }) => problem),
+    all.map(({ condition, failedTask }) => condition.unchanged || failedTask?.id),
+  ]);
+  const stable = moment.stable?.key === key ? moment.stable : { key, sinceMs: nowMs };
+  if (open.length === 0) {
+    const untilMs = stable.sinceMs + step.settleMs;
+    if (nowMs < untilMs) return { type: 'wait', untilMs, stable };
+    const unwell = all.filter(({ state }) => state !== 'done');
+    return { type: 'pass', progress, warnings: unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`) };
+  }
+  const deadlineMs = deadlineOf(deployment, moment.leaderSinceMs);
+  if (nowMs >= deadlineMs) return giveUp(open, 'timeout', progress);
+  if (!open.every(({ isUnplaced }) => isUnplaced)) return { type: 'wait', untilMs: deadlineMs, stable };
+  if (nowMs < stable.sinceMs + stuckMs) return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
+  if (!isStopping(view, deployment.status.stack)) return giveUp(open, 'failedPrecondition', progress);
+  return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { key, sinceMs: nowMs } };
+}
+
+function isRequired({ condition }: Assessment): boolean {
+  return !condition.optional;
+}
+
+function giveUp(open: readonly Assessment[], code: 'timeout' | 'failedPrecondition', progress: readonly WaitProgress[]): Decision {
+  const prefix = code === 'timeout' ? 'not converged: ' : '';
+  const required = open.filter(isRequired);
+  if (required.length === 0) {
+    const warnings = open.map(({ problem }) => `optional dependency failed: ${prefix}${problem}`);
+    return { type: 'skipOptional', names: open.map(({ condition }) => condition.name), warnings };
+  }
+  const error = errorOf(code, prefix + required.map(({ problem }) => problem).join('; '));
+  const task = required.find(({ state }) => state === 'failed')?.failedTask;
+  return { type: 'fail', progress, error: task ? { ...error, taskId: task.id, serviceName: task.serviceName } : error };
+}
+
+/** A task of the stack that is still stopping may hold the place, port or volume that an unplaced one needs. */
+function isStopping(view: View, stack: string): boolean {
+  return view
+    .list('SERVICE')
+    .filter(({ spec }) => spec.labels[stackLabel] === stack)
+    .flatMap(({ id }) => view.tasksOfService(id))
+    .some(
+      ({ desiredState, status, nodeId }) =>
+        compareTaskStates(desiredState, 'RUNNING') > 0 &&
+        status.state === 'RUNNING' &&
+        view.get('NODE', nodeId)?.status.state === 'READY',
+    );
+}
+
+/** What another client has done to the deployment's services, if anything. */
+function foreignChange(view: View, deployment: Deployment): string | undefined {
+  for (const { id, name, spec, specVersion } of deployment.services) {
+    const service = view.get('SERVICE', id);
+    if (service === undefined || service.removing) return `${name} was removed by another client during the deployment`;
+    if (service.specVersion === (specVersion || deployment.version) || isEqual(withoutRegistryAuth(service.spec), spec)) continue;
+    if (!isExpectedRollback(service, deployment)) return `${name} was changed by another client during the deployment`;
+  }
+  return undefined;
+}
+
+/** A service can roll itself back. A later step then overwrites that or reports it as a failure, unless the service is optional. */
+function isExpectedRollback({ spec: { name }, update }: Service, { steps, optionalServices, failedServices }: Deployment): boolean {
+  if (!['ROLLING_BACK', 'ROLLBACK_PAUSED', 'ROLLBACK_COMPLETED'].includes(update.state)) return false;
+  if (optionalServices.includes(name) || failedServices.includes(name)) return true;
+  return steps.some(
+    ({ services, conditions }) =>
+      services.some((spec) => spec.name === name) || conditions.some((one) => one.name === name && !one.unchanged),
+  );
+}

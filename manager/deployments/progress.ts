@@ -1,0 +1,118 @@
+import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
+import type { WaitCondition } from '../../proto/gen/tallship/v1/WaitCondition.ts';
+import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
+import { compareTaskStates, isFinal, type Deployment, type Task } from '../../proto/model/index.ts';
+import { judge, progressLine, progressProblem, restartWarning, type Goal } from '../../proto/model/judge.ts';
+import { hasFailed } from '../../proto/model/task-status.ts';
+import type { View } from '../store/index.ts';
+import { holdsOldPort } from './handover.ts';
+
+/** How far one condition of a wait has come. */
+export interface Assessment {
+  readonly condition: WaitCondition;
+  readonly state: 'working' | 'done' | 'failed';
+  /** Why it is not done. */
+  readonly problem: string;
+  readonly shown: WaitProgress;
+  readonly isUnplaced?: boolean | undefined;
+  readonly failedTask?: Task | undefined;
+}
+
+/** The conditions of the current step, without optional services that have failed already. */
+export function assess(view: View, deployment: Deployment): Assessment[] {
+  const conditions = deployment.steps[0]?.conditions ?? [];
+  return conditions
+    .filter(({ name, optional }) => !optional || !deployment.failedServices.includes(name))
+    .map((condition) => assessOne(view, deployment, condition));
+}
+
+/** Whether the wait cannot end while this is so. */
+export function isOpen({ condition, state }: Assessment): boolean {
+  return state !== 'done' && !condition.unchanged;
+}
+
+/** A deployment as clients see it. It holds no spec, and so no credentials. */
+export function statusOf(view: View, deployment: Deployment): DeploymentStatus {
+  const assessments = assess(view, deployment);
+  if (assessments.length === 0) return deployment.status;
+  return { ...deployment.status, progress: assessments.map(({ shown }) => shown), waiting: assessments.some(isOpen) };
+}
+
+function assessOne(view: View, deployment: Deployment, condition: WaitCondition): Assessment {
+  const { id } = condition;
+  switch (condition.until) {
+    case 'UNTIL_STARTED':
+      return assessService(view, deployment, condition, 'started');
+    case 'UNTIL_HEALTHY':
+      return assessService(view, deployment, condition, 'healthy');
+    case 'UNTIL_COMPLETED':
+      return assessService(view, deployment, condition, 'completed');
+    case 'UNTIL_PORTS_RELEASED':
+      return simple(condition, hasReleasedPorts(view, id), ['releasing its ports', 'ports released']);
+    case 'UNTIL_STOPPED': {
+      const running = view.tasksOfService(id).find((task) => !hasEnded(task));
+      const isDone = running === undefined && hasReleasedPorts(view, id);
+      return simple(condition, isDone, ['stopping before its successor starts', 'stopped'], whereIs(view, running));
+    }
+    case 'UNTIL_REMOVED': {
+      const running = view.tasksOfService(id).find((task) => !hasEnded(task));
+      // A rollback only stops a service that has anonymous volumes.
+      return simple(condition, view.get('SERVICE', id)?.removing !== true, ['being removed', 'removed'], whereIs(view, running));
+    }
+    case 'UNTIL_NETWORK_REMOVED':
+      return simple(condition, view.get('NETWORK', id) === undefined, ['being removed', 'removed']);
+  }
+}
+
+function assessService(view: View, deployment: Deployment, condition: WaitCondition, goal: Goal): Assessment {
+  const { name } = condition;
+  const expected = deployment.services.find((one) => one.name === name);
+  const service = view.get('SERVICE', expected?.id ?? '');
+  if (expected === undefined || service === undefined)
+    return { ...simple(condition, false, ['missing', '']), state: 'failed', problem: `${name} was removed` };
+  const tasks = view.tasksOfService(service.id);
+  const { startVersion } = deployment;
+  // Failures from before the deployment add to a new one, but decide nothing alone: their cause may have been fixed.
+  const hasNewFailure = tasks.some((task) => hasFailed(task) && task.version > startVersion);
+  const since = expected.sinceVersion || deployment.version;
+  const before = {
+    ...service,
+    version: hasNewFailure ? since : Math.max(since, startVersion),
+    specVersion: expected.specVersion || deployment.version,
+  };
+  const progress = judge(service, tasks, before, goal);
+  const { state, detail, isUnplaced, failedTask } = progress;
+  const shown = {
+    name,
+    summary: progressLine(service.spec, progress),
+    detail: state === 'working' ? detail : '',
+    warning: restartWarning(service, tasks) ?? '',
+  };
+  return { condition, state, problem: progressProblem(service.spec, progress), shown, isUnplaced, failedTask };
+}
+
+function simple(condition: WaitCondition, isDone: boolean, [working, done]: readonly [string, string], detail = ''): Assessment {
+  const { name } = condition;
+  return {
+    condition,
+    state: isDone ? 'done' : 'working',
+    problem: `${name} is still ${working}${detail === '' ? '' : `: ${detail}`}`,
+    shown: { name, summary: `${name}: ${isDone ? done : working}`, detail, warning: '' },
+  };
+}
+
+function hasReleasedPorts(view: View, serviceId: string): boolean {
+  const service = view.get('SERVICE', serviceId);
+  return service === undefined || service.removing || !holdsOldPort(service);
+}
+
+/** A task that was told to stop before it had a node never starts. */
+function hasEnded({ status, nodeId, desiredState }: Task): boolean {
+  return isFinal(status.state) || (nodeId === '' && compareTaskStates(desiredState, 'RUNNING') > 0);
+}
+
+function whereIs(view: View, task: Task | undefined): string {
+  const node = view.get('NODE', task?.nodeId ?? '');
+  if (node === undefined) return '';
+  return `a task is on node ${node.description.hostname}${node.status.state === 'DOWN' ? ', which is down' : ''}`;
+}

@@ -1,0 +1,20 @@
+import type { Change } from '../../proto/gen/tallship/v1/Change.ts';
+import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { RecordStackRevisionRequest } from '../../proto/gen/tallship/v1/RecordStackRevisionRequest.ts';
+import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
+import type { Service } from '../../proto/model/index.ts';
+import type { Transaction, View } from '../store/index.ts';
+
+/** The control API's operations on stacks. A deployment writes through them, and so passes the checks of any other change. */
+export interface StackWriter {
+  /** Returns the services that the changes name, as the transaction leaves them. */
+  change(tx: Transaction, changes: readonly Change[]): Service[];
+  /** Returns the stack's services as the transaction leaves them. */
+  restore(tx: Transaction, stack: string, revision: number): { readonly services: readonly Service[]; readonly warnings: readonly string[] };
+  /** Returns the new history. */
+  record(tx: Transaction, request: RecordStackRevisionRequest, actor: string, amends: number): Revision[];
+  /** The names of the services whose present spec has not been seen to work. */
+  unverified(view: View, stack: string, nowMs: number): string[];
+  /** Throws what one of these steps would be refused with. */
+  checkRollback(view: View, target: Revision, steps: readonly DeploymentStep[]): void;
+}

@@ -1,0 +1,36 @@
+import type { StackRevision } from '../gen/tallship/v1/StackRevision.ts';
+import { AppError } from '../rpc/error.ts';
+
+/** Oldest first. */
+export type Revisions = readonly StackRevision[];
+
+/** The newest healthy revision, or else the newest that is not known to have failed. */
+export function lastWorking(revisions: Revisions): StackRevision | undefined {
+  return (
+    revisions.findLast(({ status }) => status === 'healthy') ??
+    revisions.findLast(({ status }) => status === 'unverified')
+  );
+}
+
+/** What `stack rollback` restores by default. The last revision describes the stack as it is. */
+function defaultTarget(revisions: Revisions): StackRevision | undefined {
+  const last = revisions.at(-1);
+  // Services may have rolled themselves back from a failed deploy; the stack must not go back a second step then.
+  const mustDiffer = last?.status !== 'failed' && last?.action !== 'untracked';
+  const isRedundant = ({ current, revision }: StackRevision): boolean => current || revision === last?.restored;
+  return lastWorking(revisions.slice(0, -1).filter((one) => !mustDiffer || !isRedundant(one)));
+}
+
+export function noStack(name: string): AppError {
+  return new AppError('notFound', `no such stack: ${name}; see \`tsctl stack ls\``);
+}
+
+/** The revision that `stack rollback` restores; `number` 0 selects the default. Throws if there is none. */
+export function chooseRevision(stack: string, revisions: Revisions, number: number): StackRevision {
+  if (revisions.length === 0) throw noStack(stack);
+  const target = number === 0 ? defaultTarget(revisions) : revisions.find(({ revision }) => revision === number);
+  if (target !== undefined) return target;
+  const hint = `see \`tsctl stack history ${stack}\``;
+  if (number !== 0) throw new AppError('notFound', `stack ${stack} has no revision ${number}; ${hint}`);
+  throw new AppError('failedPrecondition', `stack ${stack} has no earlier revision that worked; ${hint}`);
+}
