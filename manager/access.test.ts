@@ -37,6 +37,8 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Control.ListStackRevisions': readers,
   'Control.RecordStackRevision': admins,
   'Control.RestoreStackRevision': admins,
+  'Control.SubmitDeployment': admins,
+  'Control.WatchDeployment': readers,
   'Control.Change': admins,
   'Control.RotateToken': admins,
   'Control.Rebalance': admins,

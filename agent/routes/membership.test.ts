@@ -90,7 +90,13 @@ describe('the recovery of a cluster', () => {
     const listener = new TlsListener({ key, certificate, root: root.certificate });
     const never = (): never => assert.fail('nothing else was to be asked');
     const others = { List: never, Change: never, Watch: never, Logs: never, Tunnel: never, Snapshot: never };
-    const stacks = { ListStackRevisions: never, RecordStackRevision: never, RestoreStackRevision: never };
+    const stacks = {
+      ListStackRevisions: never,
+      RecordStackRevision: never,
+      RestoreStackRevision: never,
+      SubmitDeployment: never,
+      WatchDeployment: never,
+    };
     const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never };
     const volumes = {
       ListVolumes: never,

@@ -24,7 +24,11 @@ export function watchLive(control: Control, request: WatchRequestInput, signal: 
 }
 
 /** Opens a stream again whenever it ends or its manager is lost, until the signal is aborted. */
-export async function* reopening<Item>(control: Control, open: () => AsyncIterable<Item>, signal: AbortSignal): AsyncGenerator<Item> {
+export async function* reopening<Item>(
+  control: Control,
+  open: () => AsyncIterable<Item>,
+  signal: AbortSignal,
+): AsyncGenerator<Item> {
   let lostAt: number | undefined;
   while (!signal.aborted) {
     try {

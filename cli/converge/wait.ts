@@ -5,7 +5,15 @@ import type { Control } from '../client/control.ts';
 import { watchLive, type Live } from '../client/live.ts';
 import { note, type Io } from '../base/io.ts';
 import { LiveLines } from '../output/live-lines.ts';
-import { judge, progressLine, progressProblem, restartWarning, stuckMs, type Goal, type Progress } from '../../proto/model/judge.ts';
+import {
+  judge,
+  progressLine,
+  progressProblem,
+  restartWarning,
+  stuckMs,
+  type Goal,
+  type Progress,
+} from '../../proto/model/judge.ts';
 
 export interface WaitOptions {
   /** How long services must stay converged. Even a program that exits immediately is briefly running. */
@@ -80,7 +88,11 @@ const lastLinesMax = 10;
 const logsMsMax = 3000;
 
 /** A task's last log lines usually explain its failure. */
-export async function showLastLogLines(io: Io, control: Control, { id, serviceName }: Pick<Task, 'id' | 'serviceName'>): Promise<void> {
+export async function showLastLogLines(
+  io: Io,
+  control: Control,
+  { id, serviceName }: Pick<Task, 'id' | 'serviceName'>,
+): Promise<void> {
   const signal = AbortSignal.any([io.signal, AbortSignal.timeout(logsMsMax)]);
   try {
     let title = `last log lines of ${serviceName}:\n`;

@@ -192,6 +192,8 @@ export class FakeManager {
       ListStackRevisions: unsupported,
       RecordStackRevision: unsupported,
       RestoreStackRevision: unsupported,
+      SubmitDeployment: unsupported,
+      WatchDeployment: unsupported,
       ListVolumes: async () => ({}),
       PlanVolumes: async () => ({}),
       ForgetVolume: async () => ({}),

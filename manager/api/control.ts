@@ -1,4 +1,5 @@
-import { SerialQueue, systemClock } from '../../proto/base/index.ts';
+import { systemClock } from '../../proto/base/index.ts';
+import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { Kind } from '../../proto/gen/tallship/v1/Kind.ts';
 import { fieldOfKind, type KnownKind, type StoredObject } from '../../proto/model/index.ts';
 import { AppError, type Implementation } from '../../proto/rpc/index.ts';
@@ -11,7 +12,7 @@ import type { Store, View } from '../store/index.ts';
 import { listCopies, reasonsToStay } from '../volumes/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
-import { submitDeployment, watchDeployment } from './deployments.ts';
+import { submitDeployment } from './deployments.ts';
 import { intercept } from './intercept.ts';
 import { ListPages } from './list-pages.ts';
 import { present } from './present.ts';
@@ -21,6 +22,7 @@ import { listRevisions, recordRevision } from './stack-history.ts';
 import { restoreRevision } from './stack-restore.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
 import { adoptVolume, forgetVolume, moveVolume, planVolumes } from './volumes.ts';
+import { watchDeployment } from './watch-deployment.ts';
 import { watchObjects } from './watch.ts';
 import { parseChange } from './object-change.ts';
 
@@ -132,10 +134,11 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
 
 function stackAndVolumeMethods({ store, raft }: ControlOptions) {
   // Two submissions for a new stack write no common object, so the store would not order them.
-  const submissions = new SerialQueue();
+  const submissions = new KeyedLock();
   return {
-    SubmitDeployment: (request, context) => submissions.run(() => submitDeployment(store, raft, request, actorOf(context))),
-    WatchDeployment: (request, { signal }) => watchDeployment(store, request, systemClock, signal),
+    SubmitDeployment: (request, context) =>
+      submissions.run(request.stack, () => submitDeployment(store, raft, request, actorOf(context))),
+    WatchDeployment: (request, { signal }) => watchDeployment({ store, raft, clock: systemClock }, request, signal),
     ListStackRevisions: async ({ stack }) => listRevisions(store.view(), stack),
     async RecordStackRevision(request, context) {
       await store.update((tx) => void recordRevision(tx, request, actorOf(context)));

@@ -1,15 +1,20 @@
-import { sleep, type Clock } from '../../proto/base/index.ts';
 import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { SubmitDeploymentRequest } from '../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
-import type { WatchDeploymentRequest } from '../../proto/gen/tallship/v1/WatchDeploymentRequest.ts';
-import { isEqual, type Deployment } from '../../proto/model/index.ts';
+import type { Deployment } from '../../proto/model/index.ts';
 import { chooseRevision } from '../../proto/model/revisions.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import { repeated } from '../../proto/model/validate-name.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { changesFor, deployChanges, DeploymentUpdate, deploySteps, expectationOf, statusOf } from '../deployments/index.ts';
+import {
+  changesFor,
+  deployChanges,
+  DeploymentUpdate,
+  deploySteps,
+  expectationOf,
+  statusOf,
+} from '../deployments/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { clusterVersion, type NewObject, type Store, type Transaction, type View } from '../store/index.ts';
 import { requireUpgraded } from './feature-gate.ts';
@@ -22,7 +27,6 @@ import { stackWriter } from './stack-writer.ts';
 const deploymentsMax = 10;
 /** After this long, only the newest deployment of a stack that still exists is kept. */
 const retentionMs = 24 * 3600_000;
-const watchPauseMs = 100;
 
 type Raft = Pick<RaftNode, 'status'>;
 
@@ -37,7 +41,12 @@ class RefusedRollback extends Error {
 }
 
 /** Idempotent. A rollback that would be refused is not stored, and is returned as failed with the number 0. */
-export async function submitDeployment(store: Store, raft: Raft, request: SubmitDeploymentRequest, actor: string): Promise<DeploymentStatus> {
+export async function submitDeployment(
+  store: Store,
+  raft: Raft,
+  request: SubmitDeploymentRequest,
+  actor: string,
+): Promise<DeploymentStatus> {
   if (clusterVersion(store.view()) < 3)
     throw new AppError('unsupported', 'the managers are too old to carry out deploys; upgrade all of them');
   refuse(problemsOf(request));
@@ -56,40 +65,13 @@ export async function submitDeployment(store: Store, raft: Raft, request: Submit
   }
   const view = store.view();
   const deployment = submitted(view);
-  if (deployment === undefined) throw new AppError('internal', `the deployment of stack ${request.stack} was not stored`);
+  if (deployment === undefined)
+    throw new AppError('internal', `the deployment of stack ${request.stack} was not stored`);
   return statusOf(view, deployment);
 }
 
-export async function* watchDeployment(
-  store: Store,
-  { stack, number }: WatchDeploymentRequest,
-  clock: Clock,
-  signal: AbortSignal,
-): AsyncGenerator<DeploymentStatus> {
-  const watch = store.watch({ signal });
-  try {
-    const id = number === 0 ? deploymentsOf(watch.view, stack).at(-1)?.id : `${stack}/${number}`;
-    let last: DeploymentStatus | undefined;
-    do {
-      const view = store.view();
-      const deployment = view.get('DEPLOYMENT', id ?? '');
-      if (deployment === undefined) {
-        const what = number === 0 ? 'no deployment' : `no deployment ${number}`;
-        throw new AppError('notFound', `stack ${stack} has ${what}; see \`tsctl stack history ${stack}\``);
-      }
-      const status = statusOf(view, deployment);
-      if (!isEqual(status, last)) yield status;
-      if (status.state !== 'DEPLOYMENT_RUNNING') return;
-      last = status;
-      await sleep(clock, watchPauseMs, signal);
-    } while ((await watch.next()).done !== true);
-  } finally {
-    watch.close();
-  }
-}
-
 /** Oldest first. */
-function deploymentsOf(view: View, stack: string): Deployment[] {
+export function deploymentsOf(view: View, stack: string): Deployment[] {
   return view.lookup('DEPLOYMENT', 'stack', stack);
 }
 
@@ -97,7 +79,9 @@ function problemsOf({ stack, requestId, options, desired, rollbackTo }: SubmitDe
   return [
     ...(stack === '' || /\p{Cc}/u.test(stack) ? ['a deployment needs a stack name without control characters'] : []),
     ...(requestId === '' || requestId.length > 64 ? ['a deployment needs a request ID of 1 to 64 characters'] : []),
-    ...((desired === undefined) === (rollbackTo === undefined) ? ['a deployment needs either a desired stack or a revision to roll back to'] : []),
+    ...((desired === undefined) === (rollbackTo === undefined)
+      ? ['a deployment needs either a desired stack or a revision to roll back to']
+      : []),
     ...(options.timeoutMs < 0 ? ['the timeout is negative'] : []),
     ...(options.rollbackOnFailure && desired === undefined ? ['a rollback cannot be rolled back on failure'] : []),
     ...(desired === undefined ? [] : problemsOfStack(stack, desired)),
@@ -106,35 +90,55 @@ function problemsOf({ stack, requestId, options, desired, rollbackTo }: SubmitDe
 
 function problemsOfStack(stack: string, { services, networks, secrets, configs, groups }: DesiredStack): string[] {
   const names = services.map(({ name }) => name);
-  const foreign = [...services, ...networks, ...secrets, ...configs].filter(({ labels }) => labels[stackLabel] !== stack);
+  const foreign = [...services, ...networks, ...secrets, ...configs].filter(
+    ({ labels }) => labels[stackLabel] !== stack,
+  );
   const groupOf = new Map(groups.flatMap((group, index) => group.services.map((name) => [name, index] as const)));
   const unmet = groups.flatMap(({ dependencies }, index) =>
     dependencies.filter(
       ({ name, until }) =>
-        !names.includes(name) || (groupOf.get(name) ?? -1) >= index || !['UNTIL_STARTED', 'UNTIL_HEALTHY', 'UNTIL_COMPLETED'].includes(until),
+        !names.includes(name) ||
+        (groupOf.get(name) ?? -1) >= index ||
+        !['UNTIL_STARTED', 'UNTIL_HEALTHY', 'UNTIL_COMPLETED'].includes(until),
     ),
   );
   return [
     ...foreign.map(({ name }) => `${name} lacks the label ${stackLabel}=${stack}`),
     ...repeated(names).map((name) => `service ${name} is listed twice`),
-    ...unmet.map(({ name }) => `the dependency on ${name} must wait for a service of an earlier group to start, be healthy or complete`),
+    ...unmet.map(
+      ({ name }) =>
+        `the dependency on ${name} must wait for a service of an earlier group to start, be healthy or complete`,
+    ),
   ];
 }
 
-function startDeploy(tx: Transaction, raft: Raft, request: SubmitDeploymentRequest & { readonly desired: DesiredStack }, actor: string): void {
+function startDeploy(
+  tx: Transaction,
+  raft: Raft,
+  request: SubmitDeploymentRequest & { readonly desired: DesiredStack },
+  actor: string,
+): void {
   const { view } = tx;
   const { stack, desired, options } = request;
   const writer = stackWriter(raft);
   const changes = deployChanges(view, stack, desired);
   requireUpgraded(view, changes.flat());
-  rehearse(view, changes.map((one) => (scratch) => void writer.change(scratch, one)));
+  rehearse(
+    view,
+    changes.map((one) => (scratch) => void writer.change(scratch, one)),
+  );
   const unverified = unverifiedServices(view, stack, tx.nowMs);
-  const { plan, data, steps, optionalServices } = deploySteps(view, stack, desired, { detach: options.detach, unverified });
+  const { plan, data, steps, optionalServices } = deploySteps(view, stack, desired, {
+    detach: options.detach,
+    unverified,
+  });
   takeOver(tx, raft, stack, { by: `a later deploy by ${actor}`, keep: 0 });
   writer.change(tx, data);
   const services = desired.services
     .flatMap(({ name }) => view.byName('SERVICE', name) ?? [])
-    .map((service) => expectationOf(service, unverified.includes(service.spec.name) ? service.specVersion : view.version));
+    .map((service) =>
+      expectationOf(service, unverified.includes(service.spec.name) ? service.specVersion : view.version),
+    );
   const common = newDeployment(tx, request, actor);
   tx.create('DEPLOYMENT', {
     ...common,
@@ -151,26 +155,50 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   const { revision } = chooseRevision(stack, listRevisions(tx.view, stack, history).revisions, rollbackTo);
   const target = tx.view.get('REVISION', `${stack}/${revision}`);
   if (target === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
-  const update = new DeploymentUpdate(tx, stackWriter(raft), tx.create('DEPLOYMENT', newDeployment(tx, request, actor)));
+  const update = new DeploymentUpdate(
+    tx,
+    stackWriter(raft),
+    tx.create('DEPLOYMENT', newDeployment(tx, request, actor)),
+  );
   update.beginRollback(target);
   if (update.deployment.status.state === 'DEPLOYMENT_FAILED') throw new RefusedRollback(update.deployment.status);
 }
 
 /** Ends the stack's running deployment, so that a broken release never blocks its fix. Returns the history, which ends with the present specs. */
-function takeOver(tx: Transaction, raft: Raft, stack: string, { by, keep }: { readonly by: string; readonly keep: number }): Revision[] {
+function takeOver(
+  tx: Transaction,
+  raft: Raft,
+  stack: string,
+  { by, keep }: { readonly by: string; readonly keep: number },
+): Revision[] {
   const last = deploymentsOf(tx.view, stack).at(-1);
   if (last?.status.state === 'DEPLOYMENT_RUNNING') {
     const isRecorded = listRevisions(tx.view, stack).revisions.at(-1)?.current === true;
-    const history = new DeploymentUpdate(tx, stackWriter(raft), last).supersede(`superseded by ${by}`, isRecorded, keep);
+    const history = new DeploymentUpdate(tx, stackWriter(raft), last).supersede(
+      `superseded by ${by}`,
+      isRecorded,
+      keep,
+    );
     if (history !== undefined) return history;
   }
   const unknown = { status: '', message: '', error: '', restored: 0, optionalServices: [] };
   return recordRevision(tx, { stack, action: 'untracked', keep, ...unknown }, '');
 }
 
-function newDeployment({ view, nowMs }: Transaction, { stack, requestId, options }: SubmitDeploymentRequest, actor: string): NewObject<'DEPLOYMENT'> {
+function newDeployment(
+  { view, nowMs }: Transaction,
+  { stack, requestId, options }: SubmitDeploymentRequest,
+  actor: string,
+): NewObject<'DEPLOYMENT'> {
   const number = (deploymentsOf(view, stack).at(-1)?.status.number ?? 0) + 1;
-  return { id: `${stack}/${number}`, requestId, options, status: { stack, number, actor }, stepStartedAtMs: nowMs, startVersion: view.version };
+  return {
+    id: `${stack}/${number}`,
+    requestId,
+    options,
+    status: { stack, number, actor },
+    stepStartedAtMs: nowMs,
+    startVersion: view.version,
+  };
 }
 
 function trim(tx: Transaction, stack: string): void {

@@ -44,7 +44,12 @@ export function listRevisions(view: View, stack: string, records = revisionsOf(v
  * Returns the new history. Idempotent. A stack without services has no history. `amends` is an unverified revision of the same
  * deployment, which gets the outcome instead of a new one.
  */
-export function recordRevision(tx: Transaction, request: RecordStackRevisionRequest, actor: string, amends = 0): Revision[] {
+export function recordRevision(
+  tx: Transaction,
+  request: RecordStackRevisionRequest,
+  actor: string,
+  amends = 0,
+): Revision[] {
   const { stack, keep } = request;
   const records = revisionsOf(tx.view, stack);
   const last = records.at(-1);
@@ -73,7 +78,8 @@ export function unverifiedServices(view: View, stack: string, nowMs: number): st
   const healthy = revisionsOf(view, stack).findLast(({ summary }) => summary.status === 'healthy');
   const isVerified = (service: Service): boolean => {
     const { spec, specVersion, update } = service;
-    if (specVersion <= (healthy?.version ?? 0) && healthy?.summary.optionalServices.includes(spec.name) === false) return true;
+    if (specVersion <= (healthy?.version ?? 0) && healthy?.summary.optionalServices.includes(spec.name) === false)
+      return true;
     // Each scheduled run has a new spec version.
     if (optionsOf(spec).schedule !== undefined) return true;
     const isAtRest = ['UPDATE_NONE', 'UPDATE_COMPLETED', 'ROLLBACK_COMPLETED'].includes(update.state);

@@ -75,7 +75,10 @@ export class DeploymentUpdate {
     const { view, nowMs } = this.#tx;
     const { revision } = target.summary;
     const unverified = this.#writer.unverified(view, target.stack, nowMs);
-    const { steps, optionalServices } = rollbackSteps(view, target, { detach: this.#deployment.options.detach, unverified });
+    const { steps, optionalServices } = rollbackSteps(view, target, {
+      detach: this.#deployment.options.detach,
+      unverified,
+    });
     this.#set({
       steps: [...steps],
       stepStartedAtMs: nowMs,
@@ -199,7 +202,12 @@ export function expectationOf({ id, spec, specVersion }: Service, sinceVersion: 
 }
 
 export function changesFor(...plan: Parameters<typeof listChanges>): DeploymentStatus['changes'] {
-  return listChanges(...plan).map(({ kind, name, action, differences }) => ({ kind, name, action, differences: [...differences] }));
+  return listChanges(...plan).map(({ kind, name, action, differences }) => ({
+    kind,
+    name,
+    action,
+    differences: [...differences],
+  }));
 }
 
 function lastWorkingOf(history: readonly Revision[]): Revision | undefined {

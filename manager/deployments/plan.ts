@@ -72,12 +72,17 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     const untilMs = stable.sinceMs + step.settleMs;
     if (nowMs < untilMs) return { type: 'wait', untilMs, stable };
     const unwell = all.filter(({ state }) => state !== 'done');
-    return { type: 'pass', progress, warnings: unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`) };
+    return {
+      type: 'pass',
+      progress,
+      warnings: unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`),
+    };
   }
   const deadlineMs = deadlineOf(deployment, moment.leaderSinceMs);
   if (nowMs >= deadlineMs) return giveUp(open, 'timeout', progress);
   if (!open.every(({ isUnplaced }) => isUnplaced)) return { type: 'wait', untilMs: deadlineMs, stable };
-  if (nowMs < stable.sinceMs + stuckMs) return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
+  if (nowMs < stable.sinceMs + stuckMs)
+    return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
   if (!isStopping(view, deployment.status.stack)) return giveUp(open, 'failedPrecondition', progress);
   return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { key, sinceMs: nowMs } };
 }
@@ -86,7 +91,11 @@ function isRequired({ condition }: Assessment): boolean {
   return !condition.optional;
 }
 
-function giveUp(open: readonly Assessment[], code: 'timeout' | 'failedPrecondition', progress: readonly WaitProgress[]): Decision {
+function giveUp(
+  open: readonly Assessment[],
+  code: 'timeout' | 'failedPrecondition',
+  progress: readonly WaitProgress[],
+): Decision {
   const prefix = code === 'timeout' ? 'not converged: ' : '';
   const required = open.filter(isRequired);
   if (required.length === 0) {
@@ -117,14 +126,18 @@ function foreignChange(view: View, deployment: Deployment): string | undefined {
   for (const { id, name, spec, specVersion } of deployment.services) {
     const service = view.get('SERVICE', id);
     if (service === undefined || service.removing) return `${name} was removed by another client during the deployment`;
-    if (service.specVersion === (specVersion || deployment.version) || isEqual(withoutRegistryAuth(service.spec), spec)) continue;
+    if (service.specVersion === (specVersion || deployment.version) || isEqual(withoutRegistryAuth(service.spec), spec))
+      continue;
     if (!isExpectedRollback(service, deployment)) return `${name} was changed by another client during the deployment`;
   }
   return undefined;
 }
 
 /** A service can roll itself back. A later step then overwrites that or reports it as a failure, unless the service is optional. */
-function isExpectedRollback({ spec: { name }, update }: Service, { steps, optionalServices, failedServices }: Deployment): boolean {
+function isExpectedRollback(
+  { spec: { name }, update }: Service,
+  { steps, optionalServices, failedServices }: Deployment,
+): boolean {
   if (!['ROLLING_BACK', 'ROLLBACK_PAUSED', 'ROLLBACK_COMPLETED'].includes(update.state)) return false;
   if (optionalServices.includes(name) || failedServices.includes(name)) return true;
   return steps.some(

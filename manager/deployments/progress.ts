@@ -57,7 +57,12 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
     case 'UNTIL_REMOVED': {
       const running = view.tasksOfService(id).find((task) => !hasEnded(task));
       // A rollback only stops a service that has anonymous volumes.
-      return simple(condition, view.get('SERVICE', id)?.removing !== true, ['being removed', 'removed'], whereIs(view, running));
+      return simple(
+        condition,
+        view.get('SERVICE', id)?.removing !== true,
+        ['being removed', 'removed'],
+        whereIs(view, running),
+      );
     }
     case 'UNTIL_NETWORK_REMOVED':
       return simple(condition, view.get('NETWORK', id) === undefined, ['being removed', 'removed']);
@@ -91,7 +96,12 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   return { condition, state, problem: progressProblem(service.spec, progress), shown, isUnplaced, failedTask };
 }
 
-function simple(condition: WaitCondition, isDone: boolean, [working, done]: readonly [string, string], detail = ''): Assessment {
+function simple(
+  condition: WaitCondition,
+  isDone: boolean,
+  [working, done]: readonly [string, string],
+  detail = '',
+): Assessment {
   const { name } = condition;
   return {
     condition,

@@ -10,7 +10,11 @@ export interface StackWriter {
   /** Returns the services that the changes name, as the transaction leaves them. */
   change(tx: Transaction, changes: readonly Change[]): Service[];
   /** Returns the stack's services as the transaction leaves them. */
-  restore(tx: Transaction, stack: string, revision: number): { readonly services: readonly Service[]; readonly warnings: readonly string[] };
+  restore(
+    tx: Transaction,
+    stack: string,
+    revision: number,
+  ): { readonly services: readonly Service[]; readonly warnings: readonly string[] };
   /** Returns the new history. */
   record(tx: Transaction, request: RecordStackRevisionRequest, actor: string, amends: number): Revision[];
   /** The names of the services whose present spec has not been seen to work. */

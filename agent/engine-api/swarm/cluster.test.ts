@@ -15,7 +15,13 @@ async function clusterThatThrows(t: TestContext, errorOf: () => AppError): Promi
   };
   const never = (): never => assert.fail('nothing else was to be asked');
   const rest = { List: never, Watch: never, Logs: never, Tunnel: never, Snapshot: never };
-  const stacks = { ListStackRevisions: never, RecordStackRevision: never, RestoreStackRevision: never };
+  const stacks = {
+    ListStackRevisions: never,
+    RecordStackRevision: never,
+    RestoreStackRevision: never,
+    SubmitDeployment: never,
+    WatchDeployment: never,
+  };
   const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never };
   const volumes = {
     ListVolumes: never,

@@ -24,7 +24,12 @@ export async function submit(context: Context, request: SubmitDeploymentRequestI
 }
 
 /** Shows a deployment until it has ended, fills in the report, and throws unless it succeeded. `detach` returns at its first wait. */
-export async function followDeployment(context: Context, first: DeploymentStatus, flags: FollowFlags, report: Report): Promise<void> {
+export async function followDeployment(
+  context: Context,
+  first: DeploymentStatus,
+  flags: FollowFlags,
+  report: Report,
+): Promise<void> {
   const control = await context.control();
   const { stack, number } = first;
   const display = new Display(context, flags);
@@ -63,7 +68,9 @@ function fillReport(report: Report, { revision, error, rollback, changes }: Depl
   report.restored = rollback?.restored ? rollback.revision : null;
   report.error = error?.message ?? null;
   report.rollbackError = (error && rollback?.error?.message) ?? null;
-  report.changes = changes.map(({ kind, name, action, differences }) => ({ kind, name, action, differences }) as PlannedChange);
+  report.changes = changes.map(
+    ({ kind, name, action, differences }) => ({ kind, name, action, differences }) as PlannedChange,
+  );
 }
 
 function conclude(context: Context, status: DeploymentStatus, { detach = false }: FollowFlags, report: Report): void {
@@ -83,7 +90,10 @@ function conclude(context: Context, status: DeploymentStatus, { detach = false }
   }
   report.outcome = 'rolled-back';
   context.exitCode = exitCodes.rolledBack;
-  throw new AppError('failedPrecondition', `the deploy failed; stack ${stack} was rolled back to revision ${rollback.revision}`);
+  throw new AppError(
+    'failedPrecondition',
+    `the deploy failed; stack ${stack} was rolled back to revision ${rollback.revision}`,
+  );
 }
 
 function errorOf({ code, message }: DeploymentError, prefix: string): AppError {
@@ -131,7 +141,9 @@ class Display {
     this.#names = names;
     // Logs get a line when the task count changes. Terminals also show intermediate states.
     const { isLive } = this.#lines;
-    this.#lines.show(progress.map(({ summary, detail }) => (isLive && detail !== '' ? `${summary} (${detail})` : summary)));
+    this.#lines.show(
+      progress.map(({ summary, detail }) => (isLive && detail !== '' ? `${summary} (${detail})` : summary)),
+    );
   }
 
   async #showLog({ taskId, serviceName }: DeploymentError): Promise<void> {

@@ -4,6 +4,9 @@ import type { TaskState } from '../../../proto/gen/tallship/v1/TaskState.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { Service, Task } from '../../../proto/model/index.ts';
 import { startAllocator } from '../../../manager/allocator/index.ts';
+import { stackWriter, startSweeper } from '../../../manager/api/index.ts';
+import { startDeployer } from '../../../manager/deployments/index.ts';
+import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
 import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
 import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
@@ -123,6 +126,8 @@ export class SimulatedCluster {
     this.#components = [
       dispatcher,
       startOrchestrator({ store, clock, log }),
+      startSweeper({ store, clock, log }),
+      startDeployer({ store, clock, log, writer: stackWriter({ status: () => ({}) as RaftStatus }) }),
       startAllocator({ store, clock, log, random: this.world.random, acknowledged }),
       startScheduler({ store, clock, log, createDataRules: trackVolumes }),
       startMover({ store, clock, log, runSteps, tryPlacement }),

@@ -12,81 +12,87 @@ import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { serve, type RpcServer } from '../../../proto/rpc/index.ts';
 import { SimulatedCluster } from './cluster.ts';
 
-let cluster: SimulatedCluster;
-let directory: string;
-let server: RpcServer;
-let ticking: Promise<void>;
-const stopped = new AbortController();
-const brokenImages = new Set(['bad']);
-
-before(async () => {
-  cluster = await SimulatedCluster.start({ seed: 1, nodes: 2 });
-  cluster.fate = ({ spec }) => (brokenImages.has(spec.container.image) ? 'FAILED' : 'RUNNING');
-  directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
-  const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');
-  const raft = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
-  const control = createControl({
-    store: cluster.store,
-    raft,
-    openTunnel: unused,
-    readLogs: unused,
-    readMetrics: unused,
-  });
-  server = await serve({
-    address: `unix:${directory}/manager.sock`,
-    services: { Control: control },
-    onError: () => undefined,
-  });
-  // tsctl waits in real time, so the cluster's clock runs beside it.
-  ticking = (async () => {
-    while (!stopped.signal.aborted) await Promise.all([cluster.clock.advance(500), sleep(10)]);
-  })();
-});
-
-after(async () => {
-  stopped.abort();
-  await ticking;
-  await server.stop(100);
-  await rm(directory, { recursive: true });
-  await cluster.stop();
-});
-
-function tsctl(line: string, file: object = {}): Promise<Outcome> {
-  const env = {
-    HOME: directory,
-    TALLSHIP_MANAGER_SOCKET: `${directory}/manager.sock`,
-    TALLSHIP_AGENT_SOCKET: `${directory}/none`,
-  };
-  return runTsctl(line, { env, cwd: directory, stdin: JSON.stringify(file) });
-}
-
-/** Runs a stack command, and checks its outcome and exit code. */
-async function check(expected: string, line: string, file?: object): Promise<Report & { err: string }> {
-  const { code, out, err } = await tsctl(`stack ${line} -o json ${file ? '-c - --no-resolve-image' : ''}`, file);
-  const report: Report = JSON.parse(out);
-  assert.equal(`${report.outcome} ${code}`, expected, `${line}: ${err}`);
-  assert.equal(report.exitCode, code);
-  return { ...report, err };
-}
-
 const web = (image: string, content = image): object => ({
   services: { web: { image, configs: ['site'] } },
   configs: { site: { content } },
 });
 
-function imagesOf(stack: string): string[] {
-  return servicesOfStack(cluster.store.view(), stack)
-    .map(({ spec }) => `${spec.replicas} ${spec.task.container.image}`)
-    .toSorted();
-}
-
-async function historyOf(stack: string): Promise<string[]> {
-  return (await tsctl(`stack history --format '{{.Revision}} {{.Action}} {{.Status}}' ${stack}`)).out
-    .trim()
-    .split('\n');
-}
-
+// Below version 3, tsctl takes the steps itself.
 describe('tsctl stack against the control plane', { concurrency: true }, () => {
+  for (const version of [2, 3]) describe(`of version ${version}`, { concurrency: true }, () => testStacks(version));
+});
+
+function testStacks(version: number): void {
+  let cluster: SimulatedCluster;
+  let directory: string;
+  let server: RpcServer;
+  let ticking: Promise<void>;
+  const stopped = new AbortController();
+  const brokenImages = new Set(['bad']);
+
+  before(async () => {
+    cluster = await SimulatedCluster.start({ seed: 1, nodes: 2 });
+    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: version }));
+    cluster.fate = ({ spec }) => (brokenImages.has(spec.container.image) ? 'FAILED' : 'RUNNING');
+    directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
+    const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');
+    const raft = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
+    const control = createControl({
+      store: cluster.store,
+      raft,
+      openTunnel: unused,
+      readLogs: unused,
+      readMetrics: unused,
+    });
+    server = await serve({
+      address: `unix:${directory}/manager.sock`,
+      services: { Control: control },
+      onError: () => undefined,
+    });
+    // tsctl waits in real time, so the cluster's clock runs beside it.
+    ticking = (async () => {
+      while (!stopped.signal.aborted) await Promise.all([cluster.clock.advance(500), sleep(10)]);
+    })();
+  });
+
+  after(async () => {
+    stopped.abort();
+    await ticking;
+    await server.stop(100);
+    await rm(directory, { recursive: true });
+    await cluster.stop();
+  });
+
+  function tsctl(line: string, file: object = {}, signal = stopped.signal): Promise<Outcome> {
+    const env = {
+      HOME: directory,
+      TALLSHIP_MANAGER_SOCKET: `${directory}/manager.sock`,
+      TALLSHIP_AGENT_SOCKET: `${directory}/none`,
+    };
+    return runTsctl(line, { env, cwd: directory, stdin: JSON.stringify(file), signal });
+  }
+
+  /** Runs a stack command, and checks its outcome and exit code. */
+  async function check(expected: string, line: string, file?: object): Promise<Report & { err: string }> {
+    const { code, out, err } = await tsctl(`stack ${line} -o json ${file ? '-c - --no-resolve-image' : ''}`, file);
+    const report: Report = JSON.parse(out);
+    assert.equal(`${report.outcome} ${code}`, expected, `${line}: ${err}`);
+    assert.equal(report.exitCode, code);
+    return { ...report, err };
+  }
+
+  function imagesOf(stack: string): string[] {
+    return servicesOfStack(cluster.store.view(), stack)
+      .map(({ spec }) => `${spec.replicas} ${spec.task.container.image}`)
+      .toSorted();
+  }
+
+  async function historyOf(stack: string): Promise<string[]> {
+    return (await tsctl(`stack history --format '{{.Revision}} {{.Action}} {{.Status}}' ${stack}`)).out
+      .trim()
+      .split('\n');
+  }
+
   it('shows a diff, and records only deploys that change something', async () => {
     await check('changed 0', 'diff a', web('v1'));
     await check('deployed 0', 'deploy a', web('v1'));
@@ -169,4 +175,46 @@ describe('tsctl stack against the control plane', { concurrency: true }, () => {
     await check('unchanged 0', 'deploy f', file(false));
     assert.deepEqual(imagesOf('f'), ['1 bad', '1 v1']);
   });
-});
+
+  if (version < 3) {
+    it('has no deployment to wait for', () =>
+      check('error 1', 'wait a').then(({ error }) => assert.match(error ?? '', /too old/)));
+    return;
+  }
+
+  it('prints the command that rolls a failed deploy back, also when attaching later', async () => {
+    await check('error 3', 'wait g');
+    assert.match((await check('deployed 0', 'deploy g', web('v1'))).err, /^g_web: 1\/1 running$/m);
+    const { err, error, changes } = await check('failed 1', 'deploy g', web('bad'));
+    const command = /to roll back, run: tsctl stack (.*)/.exec(err)?.[1];
+    assert.equal(command, 'rollback g 1');
+    const again = await check('failed 1', 'wait g');
+    assert.deepEqual([again.error, again.changes, again.revision], [error, changes, 2]);
+    assert.match(
+      (await check('rolled-back 0', command)).err,
+      /rolling back to revision 1\n {2}~ service g_web: update/,
+    );
+    await check('rolled-back 0', 'wait g');
+  });
+
+  it('honours depends_on with --detach, and verifies the revision afterwards', async () => {
+    const services = { db: { image: 'bad' }, web: { image: 'v1', depends_on: ['db'] } };
+    await check('submitted 0', 'deploy -d h', { services });
+    await check('failed 1', 'wait h');
+    assert.deepEqual(imagesOf('h'), ['1 bad']);
+    await check('submitted 0', 'deploy -d h', { services: { ...services, db: { image: 'db' } } });
+    await check('deployed 0', 'wait h');
+    assert.deepEqual(await historyOf('h'), ['1 deploy failed', '2 deploy healthy']);
+  });
+
+  it('rolls back although the client was interrupted', async () => {
+    await check('deployed 0', 'deploy i', web('v1'));
+    const interrupt = new AbortController();
+    const deploy = tsctl('stack deploy --rollback-on-failure -c - --no-resolve-image i', web('bad'), interrupt.signal);
+    while (imagesOf('i')[0] !== '1 bad') await sleep(1);
+    interrupt.abort();
+    assert.equal((await deploy).code, 130);
+    assert.equal((await check('rolled-back 6', 'wait i')).restored, 1);
+    assert.deepEqual(imagesOf('i'), ['1 v1']);
+  });
+}

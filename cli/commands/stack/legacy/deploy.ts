@@ -15,7 +15,12 @@ import { rollBack } from './rollback.ts';
 
 type DeployFlags = PlanFlags & RevisionFlags;
 
-export async function deployFromClient(context: Context, { project, specs, planned }: PreparedStack, flags: DeployFlags, report: Report): Promise<void> {
+export async function deployFromClient(
+  context: Context,
+  { project, specs, planned }: PreparedStack,
+  flags: DeployFlags,
+  report: Report,
+): Promise<void> {
   const { detach = false, rollbackOnFailure = false, message = '' } = flags;
   const stack = project.name;
   const baseline = { stack, action: 'untracked' };

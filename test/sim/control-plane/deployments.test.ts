@@ -1,0 +1,392 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { planChanges } from '../../../manager/api/change.ts';
+import { deploymentsOf, submitDeployment } from '../../../manager/api/deployments.ts';
+import { parseChange } from '../../../manager/api/object-change.ts';
+import { listRevisions, servicesOfStack } from '../../../manager/api/stack-history.ts';
+import { statusOf } from '../../../manager/deployments/index.ts';
+import type { RaftStatus } from '../../../manager/raft/index.ts';
+import { retainedContainers } from '../../../manager/store/index.ts';
+import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
+import type { DeploymentOptionsInput } from '../../../proto/gen/tallship/v1/DeploymentOptions.ts';
+import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
+import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
+import { SimulatedCluster } from './cluster.ts';
+
+const labels = { [stackLabel]: 's' };
+const raft = { status: () => ({}) as RaftStatus };
+
+interface Parts {
+  readonly port?: number;
+  readonly volume?: string;
+  readonly network?: string;
+  readonly secret?: string;
+  readonly registryAuth?: string;
+}
+
+/** The image `bad` exits with an error. */
+function service(
+  name: string,
+  image: string,
+  { port, volume, network, secret, registryAuth = '' }: Parts = {},
+): ServiceSpecInput {
+  const container = {
+    image,
+    registryAuth,
+    mounts: volume === undefined ? [] : [{ type: 'VOLUME' as const, source: volume, target: '/data' }],
+    secrets: secret === undefined ? [] : [{ source: secret, target: 'key' }],
+  };
+  return {
+    name,
+    labels,
+    replicas: 1,
+    ports: port === undefined ? [] : [{ publishedPort: port, targetPort: 80 }],
+    task: { container, networks: network === undefined ? [] : [{ network }] },
+  };
+}
+
+/** Each service depends on the one before it. */
+function chain(...services: ServiceSpecInput[]): DesiredStackInput {
+  const names = services.map(({ name = '' }) => name);
+  const groups = names.map((name, at) => ({
+    services: [name],
+    dependencies: names
+      .slice(0, at)
+      .slice(-1)
+      .map((other) => ({ name: other })),
+  }));
+  return { services, groups };
+}
+
+class Stack {
+  readonly cluster: SimulatedCluster;
+  /** Called every 50 ms while a deployment is awaited. */
+  onTick: () => void | Promise<void> = () => undefined;
+  #requests = 0;
+
+  constructor(cluster: SimulatedCluster) {
+    this.cluster = cluster;
+  }
+
+  static async start(t: TestContext): Promise<Stack> {
+    const cluster = await SimulatedCluster.start({ seed: 1, nodes: 2 });
+    t.after(() => cluster.stop());
+    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 3 }));
+    cluster.fate = ({ spec }) => (spec.container.image === 'bad' ? 'FAILED' : 'RUNNING');
+    return new Stack(cluster);
+  }
+
+  async submit(fields: SubmitDeploymentRequestInput): Promise<number> {
+    const request = { stack: 's', requestId: String((this.#requests += 1)), ...fields };
+    const complete = decode('SubmitDeploymentRequest', encode('SubmitDeploymentRequest', request));
+    return (await submitDeployment(this.cluster.store, raft, complete, 'ci')).number;
+  }
+
+  status(number: number): DeploymentStatus {
+    const view = this.cluster.store.view();
+    const deployment = view.get('DEPLOYMENT', `s/${number}`);
+    assert.ok(deployment);
+    return statusOf(view, deployment);
+  }
+
+  async until(holds: () => boolean): Promise<void> {
+    for (let ticks = 0; !holds(); ticks += 1) {
+      assert.ok(
+        ticks < 10_000,
+        `still waiting: ${JSON.stringify(deploymentsOf(this.cluster.store.view(), 's').at(-1)?.steps[0])}`,
+      );
+      await this.cluster.clock.advance(50);
+      await this.onTick();
+    }
+  }
+
+  async ended(number: number): Promise<DeploymentStatus> {
+    await this.until(() => this.status(number).state !== 'DEPLOYMENT_RUNNING');
+    return this.status(number);
+  }
+
+  async deploy(desired: DesiredStackInput, options: DeploymentOptionsInput = {}): Promise<DeploymentStatus> {
+    return this.ended(await this.submit({ desired, options }));
+  }
+
+  async mustDeploy(desired: DesiredStackInput): Promise<DeploymentStatus> {
+    const status = await this.deploy(desired);
+    assert.deepEqual([status.state, status.error], ['DEPLOYMENT_SUCCEEDED', undefined]);
+    return status;
+  }
+
+  /** As another client. */
+  async change(...changes: ChangeInput[]): Promise<void> {
+    const parsed = changes.map((change) => parseChange(decode('Change', encode('Change', change))));
+    await this.cluster.store.update((tx) => void planChanges(tx, parsed, raft.status()));
+  }
+
+  services(): Service[] {
+    return servicesOfStack(this.cluster.store.view(), 's');
+  }
+
+  /** `web v1 8080` for each service. */
+  specs(): string[] {
+    return this.services()
+      .map(({ spec, ports }) =>
+        [spec.name, spec.task.container.image, ...ports.map(({ publishedPort }) => publishedPort)].join(' '),
+      )
+      .toSorted();
+  }
+
+  running(): string[] {
+    return this.cluster.agents.flatMap((agent) => agent.running().map(({ serviceName }) => serviceName)).toSorted();
+  }
+
+  history(): string[] {
+    return listRevisions(this.cluster.store.view(), 's').revisions.map(({ action, status }) => `${action} ${status}`);
+  }
+
+  /** From now on, replaces the leader whenever a deployment has been written. Returns the count so far. */
+  replaceLeaderAtEachStep(): () => number {
+    let count = 0;
+    let isDue = false;
+    const { cluster } = this;
+    const update = cluster.store.update.bind(cluster.store);
+    // After the old leader has committed one step, it can commit no other.
+    cluster.store.update = (build, actor) =>
+      update((tx) => {
+        build(tx);
+        const last = deploymentsOf(tx.view, 's').at(-1);
+        if (last === undefined || tx.get('DEPLOYMENT', last.id) === last) return;
+        if (isDue) throw new AppError('noLeader', 'leadership was lost');
+        isDue = true;
+      }, actor);
+    const { onTick } = this;
+    this.onTick = async () => {
+      await onTick();
+      if (!isDue) return;
+      await cluster.abdicate();
+      isDue = false;
+      count += 1;
+      cluster.lead();
+    };
+    return () => count;
+  }
+}
+
+test('each new leader resumes a deploy that renames, prunes and waits for dependencies', async (t) => {
+  const stack = await Stack.start(t);
+  const networks = [{ name: 'old', labels }];
+  await stack.mustDeploy({
+    ...chain(service('db', 'v1', { volume: 'data', network: 'old' }), service('web', 'v1', { port: 80 })),
+    networks,
+  });
+  stack.onTick = () => assert.ok(!stack.running().includes('db') || !stack.running().includes('postgres'));
+  const leaders = stack.replaceLeaderAtEachStep();
+  await stack.mustDeploy({
+    ...chain(service('postgres', 'v1', { volume: 'data' }), service('front', 'v2', { port: 80 })),
+    prune: true,
+  });
+  assert.ok(leaders() >= 12, `${leaders()} leaders`);
+  assert.deepEqual(stack.specs(), ['front v2 80', 'postgres v1']);
+  assert.deepEqual(stack.running(), ['front', 'postgres']);
+  assert.equal(stack.cluster.store.view().byName('NETWORK', 'old'), undefined);
+  assert.deepEqual(stack.history(), ['deploy healthy', 'deploy healthy']);
+});
+
+test('each new leader resumes the rollback of a failed rename, with one writer at a time', async (t) => {
+  const stack = await Stack.start(t);
+  await stack.mustDeploy(chain(service('db', 'v1', { volume: 'data', port: 5432 })));
+  const [old] = stack.services();
+  stack.onTick = () => assert.ok(!stack.running().includes('db') || !stack.running().includes('postgres'));
+  stack.replaceLeaderAtEachStep();
+  const desired = {
+    ...chain(service('postgres', 'v1', { volume: 'data', port: 5432 }), service('web', 'bad')),
+    prune: true,
+  };
+  const { state, error, rollback } = await stack.deploy(desired, { rollbackOnFailure: true });
+  assert.deepEqual(
+    [state, error?.serviceName, rollback?.revision, rollback?.error],
+    ['DEPLOYMENT_SUCCEEDED', 'web', 1, undefined],
+  );
+  assert.deepEqual([stack.specs(), stack.running(), stack.services()[0]?.id], [['db v1 5432'], ['db'], old?.id]);
+  assert.deepEqual(stack.history(), ['deploy healthy', 'deploy failed', 'rollback healthy']);
+});
+
+test('ports are swapped within a group, across groups and by a rollback', async (t) => {
+  const stack = await Stack.start(t);
+  const pair = (a: number, b: number): ServiceSpecInput[] => [
+    service('a', 'v1', { port: a }),
+    service('b', 'v1', { port: b }),
+  ];
+  await stack.mustDeploy({ services: pair(80, 81) });
+  await stack.mustDeploy({ services: pair(81, 80) });
+  assert.deepEqual(stack.specs(), ['a v1 81', 'b v1 80']);
+  await stack.mustDeploy(chain(...pair(80, 81)));
+  assert.deepEqual(stack.specs(), ['a v1 80', 'b v1 81']);
+  assert.equal((await stack.ended(await stack.submit({ rollbackTo: 2 }))).state, 'DEPLOYMENT_SUCCEEDED');
+  assert.deepEqual(stack.specs(), ['a v1 81', 'b v1 80']);
+});
+
+test('a pruned service that holds nothing needed runs until the deploy has succeeded', async (t) => {
+  const stack = await Stack.start(t);
+  await stack.mustDeploy({
+    services: [service('a', 'v1', { volume: 'uploads' }), service('b', 'v1', { volume: 'uploads' })],
+  });
+  stack.onTick = () => assert.ok(stack.running().includes('b'));
+  const { state } = await stack.deploy({ services: [service('a', 'bad', { volume: 'uploads' })], prune: true });
+  assert.equal(state, 'DEPLOYMENT_FAILED');
+});
+
+test('a fix supersedes a release that waits, and the release takes no further step', async (t) => {
+  const stack = await Stack.start(t);
+  await stack.mustDeploy(chain(service('db', 'v1')));
+  const broken = await stack.submit({
+    desired: chain(service('db', 'bad'), service('web', 'v1')),
+    options: { rollbackOnFailure: true },
+  });
+  await stack.until(() => stack.specs().includes('db bad'));
+  await stack.mustDeploy(chain(service('db', 'v2')));
+  const { state, error, rollback } = stack.status(broken);
+  assert.deepEqual(
+    [state, error?.message, rollback],
+    ['DEPLOYMENT_SUPERSEDED', 'superseded by a later deploy by ci', undefined],
+  );
+  assert.deepEqual(
+    [stack.specs(), stack.history()],
+    [['db v2'], ['deploy healthy', 'deploy unverified', 'deploy healthy']],
+  );
+});
+
+test('a deploy ends when another client changes or removes one of its services', async (t) => {
+  const stack = await Stack.start(t);
+  for (const [action, verb] of [
+    ['UPDATE', 'changed'],
+    ['DELETE', 'removed'],
+  ] as const) {
+    const number = await stack.submit({ desired: chain(service('db', 'bad'), service('web', 'v1')) });
+    await stack.until(() => stack.specs().includes('db bad'));
+    await stack.change({ action, object: { service: { id: 'db', spec: service('db', 'other') } } });
+    const { state, error } = await stack.ended(number);
+    assert.deepEqual(
+      [state, error?.message],
+      ['DEPLOYMENT_SUPERSEDED', `db was ${verb} by another client during the deployment`],
+    );
+  }
+  assert.deepEqual(stack.specs(), []);
+});
+
+test('a wait times out, and is rolled back', async (t) => {
+  const stack = await Stack.start(t);
+  await stack.mustDeploy(chain(service('job', 'v1')));
+  const groups = [
+    { services: ['job'] },
+    { services: ['web'], dependencies: [{ name: 'job', until: 'UNTIL_COMPLETED' as const }] },
+  ];
+  const desired = { services: [service('job', 'v2'), service('web', 'v1')], groups };
+  const { state, error } = await stack.deploy(desired, { timeoutMs: 20_000, rollbackOnFailure: true });
+  assert.deepEqual([state, error?.code, stack.specs()], ['DEPLOYMENT_SUCCEEDED', 'timeout', ['job v1']]);
+  assert.match(error?.message ?? '', /^not converged: job has 0 of 1/);
+});
+
+test('a service that no node can run fails the deploy before its timeout', async (t) => {
+  const stack = await Stack.start(t);
+  const { task, ...rest } = service('web', 'v1');
+  const { error } = await stack.deploy({
+    services: [{ ...rest, task: { ...task, placement: { constraints: ['node.id==x'] } } }],
+  });
+  assert.equal(error?.code, 'failedPrecondition');
+});
+
+test('a broken service decides the verdict only until it has been part of a healthy revision', async (t) => {
+  const stack = await Stack.start(t);
+  const desired = (image: string): DesiredStackInput => ({
+    services: [service('worker', 'flaky'), service('web', image)],
+  });
+  const { cluster } = stack;
+  const breakWorker = (): void =>
+    void (cluster.fate = ({ serviceName }) => (serviceName === 'worker' ? 'FAILED' : 'RUNNING'));
+  breakWorker();
+  for (const image of ['v1', 'v1', 'v2'])
+    assert.equal((await stack.deploy(desired(image))).error?.serviceName, 'worker');
+  cluster.fate = () => 'RUNNING';
+  await stack.mustDeploy(desired('v2'));
+  breakWorker();
+  const worker = stack.services().find(({ spec }) => spec.name === 'worker')?.id ?? '';
+  await cluster.store.update((tx) => {
+    for (const { id } of cluster.tasks(worker)) tx.patch('TASK', id, { desiredState: 'SHUTDOWN' });
+  });
+  await cluster.clock.advance(60_000);
+  assert.match(
+    (await stack.mustDeploy(desired('v3'))).warnings.join(),
+    /unchanged service is not healthy: worker has 0 of 1/,
+  );
+});
+
+test('a network that is being removed is waited for, even with the same subnet', async (t) => {
+  const stack = await Stack.start(t);
+  const desired = {
+    services: [service('web', 'v1', { network: 'front' })],
+    networks: [{ name: 'front', labels, subnets: [{ cidr: '10.8.0.0/24' }] }],
+  };
+  await stack.mustDeploy(desired);
+  await stack.change(
+    { action: 'DELETE', object: { service: { id: 'web' } } },
+    { action: 'DELETE', object: { network: { id: 'front' } } },
+  );
+  const number = await stack.submit({ desired });
+  assert.deepEqual(
+    stack.status(number).progress.map(({ summary }) => summary),
+    ['front: being removed'],
+  );
+  assert.equal((await stack.ended(number)).state, 'DEPLOYMENT_SUCCEEDED');
+});
+
+test('a refused deploy changes nothing, not even the running one', async (t) => {
+  const stack = await Stack.start(t);
+  await stack.cluster.create({ ...service('other', 'v1', { port: 80 }), labels: {} });
+  const number = await stack.submit({ desired: chain(service('db', 'v1')) });
+  const secrets = [{ name: 'key', labels, data: Buffer.from('x') }];
+  await assert.rejects(
+    stack.submit({ desired: { ...chain(service('db', 'v2'), service('web', 'v1', { port: 80 })), secrets } }),
+    /port 80/,
+  );
+  await assert.rejects(
+    stack.submit({ desired: { services: [{ ...service('db', 'v2'), labels: {} }] } }),
+    /db lacks the label/,
+  );
+  await assert.rejects(
+    stack.submit({
+      desired: { services: [service('db', 'v2')], groups: [{ services: ['db'], dependencies: [{ name: 'db' }] }] },
+    }),
+    /earlier group/,
+  );
+  await assert.rejects(stack.submit({}), /either a desired stack or a revision/);
+  assert.equal((await stack.ended(number)).state, 'DEPLOYMENT_SUCCEEDED');
+  assert.deepEqual([stack.specs(), stack.cluster.store.view().count('SECRET')], [['db v1'], 0]);
+});
+
+test('a repeated request starts one deployment, and only the last ten are kept', async (t) => {
+  const stack = await Stack.start(t);
+  const request = { requestId: 'same', desired: chain(service('db', 'v1')) };
+  assert.deepEqual([await stack.submit(request), await stack.submit(request)], [1, 1]);
+  for (let count = 0; count < 11; count += 1) await stack.submit({ desired: request.desired });
+  const kept = deploymentsOf(stack.cluster.store.view(), 's').map(({ status }) => status.number);
+  assert.deepEqual([kept.length, kept[0], kept.at(-1)], [10, 3, 12]);
+});
+
+test('what a later step needs is retained, and neither secrets nor credentials are shown or kept', async (t) => {
+  const stack = await Stack.start(t);
+  const { store } = stack.cluster;
+  const secrets = [{ name: 'key', labels, data: Buffer.from('hunter2') }];
+  const web = service('web', 'later', { secret: 'key', registryAuth: 'token' });
+  const number = await stack.submit({ desired: { ...chain(service('db', 'v1'), web), secrets } });
+  const stored = (): string => encode('Deployment', store.view().get('DEPLOYMENT', 's/1') ?? {}).toString();
+  assert.ok(retainedContainers(store.view()).some(({ image }) => image === 'later'));
+  assert.doesNotMatch(stored(), /hunter2/);
+  stack.onTick = () => assert.doesNotMatch(JSON.stringify(stack.status(number)), /token/);
+  await stack.ended(number);
+  assert.doesNotMatch(stored(), /token/);
+  assert.equal(store.view().byName('SERVICE', 'web')?.spec.task.container.registryAuth, 'token');
+});
