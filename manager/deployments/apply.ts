@@ -9,7 +9,7 @@ import { lastWorking } from '../../proto/model/revisions.ts';
 import { listChanges, planLines } from '../../proto/model/stack-changes.ts';
 import { planStack } from '../../proto/model/stack-plan.ts';
 import { withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
-import { AppError } from '../../proto/rpc/index.ts';
+import { AppError, decode } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { errorOf, type Decision } from './plan.ts';
 import { changesOfStep, rollbackSteps } from './steps.ts';
@@ -103,10 +103,20 @@ export class DeploymentUpdate {
     if (step.action === 'STEP_RECORD') return void this.#record(step.status);
     const { view } = this.#tx;
     const written = this.#writer.change(this.#tx, changesOfStep(view, this.#deployment.status.stack, step));
-    if (step.action === 'STEP_APPLY') {
-      const byName = new Map(written.map((service) => [service.spec.name, service]));
-      this.#expect(step.services.flatMap(({ name }) => byName.get(name) ?? view.byName('SERVICE', name) ?? []));
-    } else this.#expect(written.filter(({ id }) => this.#deployment.services.some((one) => one.id === id)));
+    if (step.action !== 'STEP_APPLY')
+      return this.#expect(written.filter(({ id }) => this.#deployment.services.some((one) => one.id === id)));
+    const ids = new Map(written.map(({ id, spec }) => [spec.name, id]));
+    this.#expect(
+      step.services.flatMap(({ name }) => this.#resumed(ids.get(name) ?? view.byName('SERVICE', name)?.id ?? '') ?? []),
+    );
+  }
+
+  /** Deploying the same spec again retries a paused update, whose cause may have been a registry that was down. */
+  #resumed(id: string): Service | undefined {
+    const update = this.#tx.get('SERVICE', id)?.update;
+    if (update?.state === 'UPDATE_PAUSED')
+      this.#tx.patch('SERVICE', id, { specVersion: 0, update: decode('UpdateStatus', Buffer.alloc(0)) });
+    return this.#tx.get('SERVICE', id);
   }
 
   #restore(): void {

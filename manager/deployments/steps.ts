@@ -39,6 +39,7 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   const specs = { ...desired, services: desired.services.map(withoutRegistryAuth) };
   const plan = keepInactive(planStack(specs, stored), desired.inactiveServices);
   const changed = new Set(plan.services.filter(isWritten).map(({ name }) => name));
+  for (const { spec, update } of stored.services) if (update.state === 'UPDATE_PAUSED') changed.add(spec.name);
   // New credentials are stored too, and any write runs a job again.
   const written = desired.services.filter(({ name, task }) => changed.has(name) || task.container.registryAuth !== '');
   for (const { name, mode } of written) if (isJob(mode)) changed.add(name);
