@@ -6,12 +6,15 @@ import { execResult, type RunResult } from '../../deploy/lab/index.ts';
 import {
   closeCluster,
   converged,
+  deploy,
   inTask,
   listServices,
   onHost,
   openCluster,
   waitLimitMs,
+  tryTsctl,
   tsctl,
+  withFile,
   type Cluster,
 } from './cluster.ts';
 
@@ -115,8 +118,8 @@ test('the GitHub Actions example shows a diff, deploys, and rolls the stack back
   assert.deepEqual([diff?.code, diff?.stderr], [0, '']);
   assert.match(diff?.stdout ?? '', /~ service \w+_app: update[^]*files at \/mounted[^]*\+ service \w+_check: create/);
 
-  const [deploy] = await runJob('deploy');
-  assert.equal(deploy?.code, 6, deploy?.stderr);
+  const [failed] = await runJob('deploy');
+  assert.equal(failed?.code, 6, failed?.stderr);
   assert.equal(await inApp('cat /built /mounted /run/secrets/key /data/table'), '111rows');
   assert.deepEqual(
     (await listServices(cluster)).map(({ spec }) => spec.name),
@@ -127,4 +130,25 @@ test('the GitHub Actions example shows a diff, deploys, and rolls the stack back
     summary,
     /2 .*-admin +deploy +failed +0123456789ab by bot[^]*rollback to 1 +healthy[^]*"outcome": "rolled-back"/,
   );
+});
+
+test('a deploy rolls back after its client was killed, and `stack wait` on another host reports it', async () => {
+  const name = `killed${process.pid}`;
+  const web = { image: cluster.image, init: true, deploy: { update_config: { monitor: '100ms' } } };
+  await deploy(cluster, name, { services: { web } });
+  const check = { image: cluster.image, command: 'sh -c "echo no schema; sleep 3; exit 1"', restart: 'no' };
+  const gated = {
+    ...web,
+    command: 'sleep 4000',
+    depends_on: { check: { condition: 'service_completed_successfully' } },
+  };
+  const script = `tsctl stack deploy --rollback-on-failure -c "$1" ${name} >/dev/null 2>&1 &
+    until tsctl service inspect ${name}_check >/dev/null 2>&1; do kill -0 $!; done; kill -9 $!`;
+  await withFile('compose.yaml', JSON.stringify({ services: { check, web: gated } }), (path) =>
+    onHost(cluster, 'h1', ['sh', '-ec', script, 'sh', path], { timeoutMs: waitLimitMs }),
+  );
+  const { code, stderr } = await tryTsctl(cluster, ['stack', 'wait', name], { on: 'h2' });
+  assert.equal(code, 6, stderr);
+  assert.match(stderr, /last log lines of \w+_check:\n {2}no schema\n/);
+  assert.equal(await tsctl(cluster, ['stack', 'services', '--format', '{{.Name}}', name]), `${name}_web\n`);
 });
