@@ -1,13 +1,13 @@
+import { keepInactive, listChanges, planLines, type PlannedChange } from '../../../proto/model/stack-changes.ts';
 import { buildOrder } from '../../compose/build-order.ts';
-import { planStack, type StackPlan, type StackSpecs } from '../../compose/diff.ts';
+import { planStack, type StackPlan, type StackSpecs } from '../../../proto/model/stack-plan.ts';
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import type { WaitFlags } from '../service/create.ts';
 import { adaptToCluster } from './adapt.ts';
-import { waitOptionsOf } from './apply.ts';
-import { listChanges, loadStack, planLines, specsOf, type PlannedChange } from './changes.ts';
-import { keepInactive } from './clean-up.ts';
+import { waitOptionsOf } from './flags.ts';
+import { loadStack, specsOf } from './changes.ts';
 import { prepareContent, type ContentFlags } from './content.ts';
 import { checkImplicitName } from './implicit-name.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
@@ -21,6 +21,7 @@ export interface PlanFlags extends ComposeFlags, WaitFlags, ContentFlags {
 export interface PreparedStack {
   readonly project: Project;
   readonly specs: StackSpecs;
+  readonly inactiveServices: readonly string[];
   /** Compares the specs with the cluster's current state. */
   readonly planned: () => Promise<StackPlan>;
 }
@@ -55,7 +56,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   for (const line of [...planLines(plan, prune), ...fileLines]) print(context.io, line);
   warnOfRotatedData(context, plan);
   await planVolumes(context, project.name, specs.services, dryRun);
-  return { project, specs, planned };
+  return { project, specs, inactiveServices, planned };
 }
 
 function warnOfRotatedData({ io }: Context, { secrets, configs }: StackPlan): void {
