@@ -99,6 +99,10 @@ export class ClusterNode {
     return this.#session.connected;
   }
 
+  get storage(): WorkerNode['storage'] {
+    return this.#workerNode.storage;
+  }
+
   async start(): Promise<void> {
     const { network, inputs } = this.#options;
     const report = (): void => this.#session.reportDescription();
