@@ -197,13 +197,15 @@ describe('planning project files', () => {
     assert.deepEqual([mount?.source, mount?.project?.replaces], [join(directory, 'data'), [old]]);
   });
 
-  it('makes data into content again when it is relocated with :ro', async () => {
-    write('html/index');
-    await deploy(laptop, 'html:/html');
-    flags = { relocate: ['html'] };
-    const [mount] = await deploy(laptop, 'html:/html:ro');
-    assert.deepEqual([mount?.project?.dataRoot, mount?.project?.replaces], ['', ['/projects/shop/html']]);
-  });
+  for (const from of ['n1', laptop]) {
+    it(`makes data into content again when it is relocated with :ro (from ${from || 'a laptop'})`, async () => {
+      write('html/index');
+      const [before] = await deploy(from, 'html:/html');
+      flags = { relocate: ['html'] };
+      const [mount] = await deploy(from, 'html:/html:ro');
+      assert.deepEqual([mount?.project?.dataRoot, mount?.project?.replaces], ['', [before?.source]]);
+    });
+  }
 
   it('asks for the deletion of exactly the files below the named path', async () => {
     write('site/page');

@@ -124,7 +124,9 @@ export class FilePlanner {
     const { history, originId, directory } = this.#options;
     const { delivery } = deployedOf(source, history);
     const recorded = recordedLocations(source.key, history.copies, true);
-    const old = [...(delivery?.dataRoot ? [delivery] : []), ...recorded].filter((one) => one.source !== source.path);
+    const isData = this.#startsAsData(source);
+    const all = [...(delivery?.dataRoot ? [delivery] : []), ...recorded];
+    const old = all.filter((one) => !isData || one.source !== source.path);
     if (old.length === 0) return this.#recordedData(source) ?? this.#unrecorded(source);
     const refuse = (reason: string): never => {
       throw new AppError('failedPrecondition', `cannot relocate ${source.name}: ${reason}`);
@@ -138,10 +140,9 @@ export class FilePlanner {
     const isInner = old.some(({ source: path, dataRoot }) => path !== dataRoot);
     if (!isInner && (source.type === 'missing' || (snapshot.ok && isBlank(snapshot.value.manifest.entries))))
       refuse(`${source.path} is missing or empty; move the data there first`);
-    if (originId === '' && this.#startsAsData(source)) refuse('deploy on the node that has the data at its new path');
+    if (originId === '' && (isData || !snapshot.ok)) refuse('deploy on the node that has the data at its new path');
     const replaces = [...new Set(old.map(({ dataRoot }) => dataRoot))];
     this.#lines.push(`  * files ${source.name}: relocate; ${replaces.join(', ')} is no longer used`);
-    const isData = this.#startsAsData(source);
     if (!isData && snapshot.ok) return { ...this.#ownContent(source, snapshot.value), replaces };
     const { seedOnly = false } = delivery ?? {};
     return { ...nothingSent, ...this.#dataLocation(source), seedOnly, replaces };
