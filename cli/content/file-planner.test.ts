@@ -171,6 +171,14 @@ describe('planning project files', () => {
     }
   }
 
+  it('reports a conflict in the written file of a removed stack', async () => {
+    write('state.json');
+    removeStack('/srv/state.json', 'state.json');
+    onNode = { ...onNode, isModifiedFile: true, conflicts: [''] };
+    assert.equal((await deploy(laptop, 'state.json:/state.json'))[0]?.source, '/srv/state.json');
+    assert.match(warnings.join(), /the node keeps its version, \/srv\/state\.json/);
+  });
+
   it('finds recorded data when the mount becomes wider or narrower', async () => {
     write('data/db/README');
     write('data/db/state.json');

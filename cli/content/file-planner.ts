@@ -179,21 +179,21 @@ export class FilePlanner {
     const path = (isWritable ? before?.source : undefined) ?? written?.source ?? wanted.source;
     const isLive = originId !== '' && path === source.path;
     const liveId = before?.nodeId ?? '';
-    const [live, others] = await Promise.all([
-      this.#previews(source, { source: path, dataRoot: path }, snapshot, isLive || path === managed ? [] : [liveId]),
-      this.#previews(
-        source,
-        { source: managed, dataRoot: managed },
-        snapshot,
-        nodeIds.filter((id) => id !== liveId),
-      ),
-    ]);
+    const previewAt = (at: string, ids: readonly string[]): Promise<Previews> => {
+      const holders = history.copies.filter((copy) => copy.source === at).map(({ nodeId }) => nodeId);
+      return this.#previews(source, { source: at, dataRoot: at }, snapshot, [...ids, ...holders]);
+    };
+    const live: Previews = isLive || path === managed ? new Map() : await previewAt(path, [liveId]);
+    const others = await previewAt(
+      managed,
+      nodeIds.filter((id) => id !== liveId),
+    );
     this.#reportPreviews(source, path, live);
     this.#reportPreviews(source, managed, others);
     if (before === undefined && written === undefined) this.#report(source, '', additions(snapshot));
     // Deploying it from its own path has released the pin, although the change may have been a container's.
     const isWritten = [...live.values()].some((one) => one.isModifiedFile || one.wasWritten);
-    if (before !== undefined && isWritten) return { ...before, dataRoot: path };
+    if (before !== undefined && isWritten) return { ...before, source: path, dataRoot: path };
     if (path === wanted.source) return wanted;
     return before?.digest === wanted.digest && !isLive ? before : { ...wanted, source: path, nodeId: '' };
   }
