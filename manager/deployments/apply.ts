@@ -103,8 +103,9 @@ export class DeploymentUpdate {
     if (step.action === 'STEP_RECORD') return void this.#record(step.status);
     const { view } = this.#tx;
     const written = this.#writer.change(this.#tx, changesOfStep(view, this.#deployment.status.stack, step));
+    if (step.action === 'STEP_RELEASE') return this.#expect(written);
     if (step.action !== 'STEP_APPLY')
-      return this.#expect(written.filter(({ id }) => this.#deployment.services.some((one) => one.id === id)));
+      return this.#set({ services: this.#deployment.services.filter(({ id }) => !step.ids.includes(id)) });
     const ids = new Map(written.map(({ id, spec }) => [spec.name, id]));
     this.#expect(
       step.services.flatMap(({ name }) => this.#resumed(ids.get(name) ?? view.byName('SERVICE', name)?.id ?? '') ?? []),
@@ -125,7 +126,7 @@ export class DeploymentUpdate {
     const others = { networks: [], secrets: [], configs: [] };
     const specs = services.map(({ spec }) => withoutRegistryAuth(withNames(spec, namesIn(this.#tx))));
     const plan = planStack({ ...others, services: specs }, { ...storedStack(this.#tx.view, status.stack), ...others });
-    this.#expect(services);
+    this.#set({ services: services.map((service) => expectationOf(service, 0)) });
     this.#setStatus({ rollback: { revision, restored: true, plan: planLines(plan, true) }, progress: [] });
     // After a failed deploy, the status keeps the changes that failed.
     if (status.error === undefined) this.#setStatus({ changes: changesFor(plan, true) });

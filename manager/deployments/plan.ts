@@ -128,6 +128,11 @@ function foreignChange(view: View, deployment: Deployment): string | undefined {
     if (service === undefined || service.removing) return `${name} was removed by another client during the deployment`;
     if (service.specVersion === (specVersion || deployment.version) || isEqual(withoutRegistryAuth(service.spec), spec))
       continue;
+    // A script may scale a service right after a detached deploy has returned, and still expects the other services.
+    const isScaled =
+      service.spec.replicas > 0 &&
+      isEqual(withoutRegistryAuth(service.spec), { ...spec, replicas: service.spec.replicas });
+    if (isScaled && deployment.options.detach) continue;
     if (!isExpectedRollback(service, deployment)) return `${name} was changed by another client during the deployment`;
   }
   return undefined;

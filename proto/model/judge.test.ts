@@ -49,6 +49,8 @@ test('it has failed when one slot fails again and again, not when it did so befo
   assert.deepEqual([result.state, result.detail], ['failed', 'task web.1 (t1) failed: exited with 1']);
   assert.equal(judge(service(), tries(9), service()).state, 'working');
   assert.equal(judge(service(), tries(12).slice(1), service()).state, 'working');
+  // The slot has recovered since.
+  assert.equal(judge(service(), [...tries(12), task(1), task(2)], service()).state, 'done');
 });
 
 test('it has failed when the update stopped or was taken back', () => {

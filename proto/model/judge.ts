@@ -43,9 +43,16 @@ export function judge(service: Service, tasks: readonly Task[], before: Service,
   const ended = completedTasks(service, own);
   const running = good.length + ended.length;
   const wanted = isGlobal(mode) ? Math.max(1, live.length + ended.length) : replicas;
+  const recovered = new Set(good.map(slotOf));
   const failures = own.filter((task) => hasFailed(task) && task.version > before.version && isUpToDate(task, service));
-  const failedTask = failures.toSorted((a, b) => b.status.atMs - a.status.atMs)[0];
-  const failure = updateFailure(service, before) ?? taskFailure(service, failures, failedTask) ?? failedReload(current);
+  const failedTask = latestOf(failures);
+  const failure =
+    updateFailure(service, before) ??
+    taskFailure(
+      service,
+      failures.filter((task) => !recovered.has(slotOf(task))),
+    ) ??
+    failedReload(current);
   if (failure !== undefined)
     return { state: 'failed', running, wanted, detail: failure, ...(failedTask === undefined ? {} : { failedTask }) };
   const settled = !['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
@@ -107,7 +114,12 @@ function updateFailure({ update, specVersion }: Service, before: Service): strin
   return isBack ? `the update failed and was rolled back (${update.message})` : undefined;
 }
 
-function taskFailure(service: Service, failures: readonly Task[], latest: Task | undefined): string | undefined {
+function latestOf(tasks: readonly Task[]): Task | undefined {
+  return tasks.toSorted((a, b) => b.status.atMs - a.status.atMs)[0];
+}
+
+function taskFailure(service: Service, failures: readonly Task[]): string | undefined {
+  const latest = latestOf(failures);
   if (latest === undefined) return undefined;
   const inSlot = failures.filter((task) => slotOf(task) === slotOf(latest)).length;
   const { condition, maxAttempts } = service.spec.task.restart;

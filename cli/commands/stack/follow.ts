@@ -53,6 +53,7 @@ export async function followDeployment(
     }
   } catch (error) {
     const { code, message } = toAppError(error);
+    if (status.rollback !== undefined) context.exitCode = exitCodes.rollbackFailed;
     throw new AppError(code, `${message}; the deployment may still be running, see ${attach}`, error);
   }
   if (!isOver()) throw new AppError('cancelled', `interrupted; the deployment continues, follow it with ${attach}`);
@@ -68,6 +69,8 @@ function fillReport(report: Report, { revision, error, rollback, changes }: Depl
   report.restored = rollback?.restored ? rollback.revision : null;
   report.error = error?.message ?? null;
   report.rollbackError = (error && rollback?.error?.message) ?? null;
+  // A deploy has printed its own plan, which also knows about project files.
+  if (report.changes.length > 0) return;
   report.changes = changes.map(
     ({ kind, name, action, differences }) => ({ kind, name, action, differences }) as PlannedChange,
   );

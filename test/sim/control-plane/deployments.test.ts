@@ -277,6 +277,49 @@ test('a deploy ends when another client changes or removes one of its services',
   assert.deepEqual(stack.specs(), []);
 });
 
+test('removing the stack during a rename leaves it removed', async (t) => {
+  const stack = await Stack.start(t);
+  await stack.mustDeploy(chain(service('db', 'v1', { volume: 'data' })));
+  stack.replaceLeaderAtEachStep();
+  const number = await stack.submit({
+    desired: { ...chain(service('postgres', 'v1', { volume: 'data' })), prune: true },
+  });
+  await stack.until(() => stack.services()[0]?.spec.replicas === 0);
+  await stack.change({ action: 'DELETE', object: { service: { id: 'db' } } });
+  assert.deepEqual([(await stack.ended(number)).state, stack.specs()], ['DEPLOYMENT_SUPERSEDED', []]);
+});
+
+test('a detached deploy goes on after one of its services was scaled', async (t) => {
+  const stack = await Stack.start(t);
+  const number = await stack.submit({
+    desired: chain(service('db', 'v1'), service('web', 'v1')),
+    options: { detach: true },
+  });
+  await stack.until(() => stack.specs().length > 0);
+  await stack.change({
+    action: 'UPDATE',
+    object: { service: { id: 'db', spec: { ...service('db', 'v1'), replicas: 2 } } },
+  });
+  assert.deepEqual([(await stack.ended(number)).state, stack.running()], ['DEPLOYMENT_SUCCEEDED', ['db', 'db', 'web']]);
+});
+
+test('deploying again retries a paused update, and costs no further replica', async (t) => {
+  const stack = await Stack.start(t);
+  const web = (image: string): DesiredStackInput => ({
+    services: [{ ...service('web', image), replicas: 3, update: { parallelism: 1 } }],
+  });
+  const old = (): number =>
+    stack.cluster.agents.flatMap((agent) => agent.running()).filter(({ spec }) => spec.container.image === 'v1').length;
+  await stack.mustDeploy(web('v1'));
+  for (let attempt = 0; attempt < 3; attempt += 1) {
+    assert.equal((await stack.deploy(web('bad'))).state, 'DEPLOYMENT_FAILED');
+    assert.equal(old(), 2);
+  }
+  stack.cluster.fate = () => 'RUNNING';
+  await stack.mustDeploy(web('bad'));
+  assert.equal(old(), 0);
+});
+
 test('a wait times out, and is rolled back', async (t) => {
   const stack = await Stack.start(t);
   await stack.mustDeploy(chain(service('job', 'v1')));
