@@ -4,11 +4,12 @@ import type { DeploymentState } from '../../proto/gen/tallship/v1/DeploymentStat
 import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import type { Deployment, Service } from '../../proto/model/index.ts';
+import { isGlobal, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import { lastWorking } from '../../proto/model/revisions.ts';
 import { listChanges, planLines } from '../../proto/model/stack-changes.ts';
 import { planStack } from '../../proto/model/stack-plan.ts';
 import { withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
+import { isActive, isServing, slotOf } from '../../proto/model/task-status.ts';
 import { AppError, decode } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { errorOf, type Decision } from './plan.ts';
@@ -114,8 +115,8 @@ export class DeploymentUpdate {
 
   /** Deploying the same spec again retries a paused update, whose cause may have been a registry that was down. */
   #resumed(id: string): Service | undefined {
-    const update = this.#tx.get('SERVICE', id)?.update;
-    if (update?.state === 'UPDATE_PAUSED')
+    const service = this.#tx.get('SERVICE', id);
+    if (service?.update.state === 'UPDATE_PAUSED' && isAtFullStrength(service, this.#tx.view.tasksOfService(id)))
       this.#tx.patch('SERVICE', id, { specVersion: 0, update: decode('UpdateStatus', Buffer.alloc(0)) });
     return this.#tx.get('SERVICE', id);
   }
@@ -206,6 +207,12 @@ export class DeploymentUpdate {
     this.#deployment = { ...this.#deployment, ...fields };
     this.#tx.update('DEPLOYMENT', this.#deployment);
   }
+}
+
+/** While a replica is down, another attempt at the same spec would only take the next one down. */
+function isAtFullStrength({ spec }: Service, tasks: readonly Task[]): boolean {
+  const wanted = isGlobal(spec.mode) ? new Set(tasks.filter(isActive).map(slotOf)).size : spec.replicas;
+  return new Set(tasks.filter(isServing).map(slotOf)).size >= wanted;
 }
 
 export function expectationOf({ id, spec, specVersion }: Service, sinceVersion: number): DeployedService {

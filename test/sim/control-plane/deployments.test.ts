@@ -316,6 +316,7 @@ test('deploying again retries a paused update, and costs no further replica', as
     assert.equal(old(), 2);
   }
   stack.cluster.fate = () => 'RUNNING';
+  await stack.cluster.clock.advance(400_000);
   await stack.mustDeploy(web('bad'));
   assert.equal(old(), 0);
 });
