@@ -152,7 +152,9 @@ function startDeploy(
 function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentRequest, actor: string): void {
   const { stack, rollbackTo = 0 } = request;
   const history = takeOver(tx, raft, stack, { by: `a rollback by ${actor}`, keep: rollbackTo });
-  const { revision } = chooseRevision(stack, listRevisions(tx.view, stack, history).revisions, rollbackTo);
+  const choice = chooseRevision(stack, listRevisions(tx.view, stack, history).revisions, rollbackTo);
+  if ('code' in choice) throw new AppError(choice.code, choice.message);
+  const { revision } = choice.target;
   const target = tx.view.get('REVISION', `${stack}/${revision}`);
   if (target === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
   const update = new DeploymentUpdate(

@@ -1,5 +1,4 @@
 import type { StackRevision } from '../gen/tallship/v1/StackRevision.ts';
-import { AppError } from '../rpc/error.ts';
 
 /** Oldest first. */
 export type Revisions = readonly StackRevision[];
@@ -21,16 +20,16 @@ function defaultTarget(revisions: Revisions): StackRevision | undefined {
   return lastWorking(revisions.slice(0, -1).filter((one) => !mustDiffer || !isRedundant(one)));
 }
 
-export function noStack(name: string): AppError {
-  return new AppError('notFound', `no such stack: ${name}; see \`tsctl stack ls\``);
-}
+export type Choice =
+  | { readonly target: StackRevision }
+  | { readonly code: 'notFound' | 'failedPrecondition'; readonly message: string };
 
-/** The revision that `stack rollback` restores; `number` 0 selects the default. Throws if there is none. */
-export function chooseRevision(stack: string, revisions: Revisions, number: number): StackRevision {
-  if (revisions.length === 0) throw noStack(stack);
+/** The revision that `stack rollback` restores, or why there is none. `number` 0 selects the default. */
+export function chooseRevision(stack: string, revisions: Revisions, number: number): Choice {
+  if (revisions.length === 0) return { code: 'notFound', message: `no such stack: ${stack}; see \`tsctl stack ls\`` };
   const target = number === 0 ? defaultTarget(revisions) : revisions.find(({ revision }) => revision === number);
-  if (target !== undefined) return target;
+  if (target !== undefined) return { target };
   const hint = `see \`tsctl stack history ${stack}\``;
-  if (number !== 0) throw new AppError('notFound', `stack ${stack} has no revision ${number}; ${hint}`);
-  throw new AppError('failedPrecondition', `stack ${stack} has no earlier revision that worked; ${hint}`);
+  if (number !== 0) return { code: 'notFound', message: `stack ${stack} has no revision ${number}; ${hint}` };
+  return { code: 'failedPrecondition', message: `stack ${stack} has no earlier revision that worked; ${hint}` };
 }

@@ -2,7 +2,7 @@ import type { StackRevision } from '../../../../proto/gen/tallship/v1/StackRevis
 import { chooseRevision } from '../../../../proto/model/revisions.ts';
 import { listChanges, planLines } from '../../../../proto/model/stack-changes.ts';
 import { planStack } from '../../../../proto/model/stack-plan.ts';
-import { toAppError } from '../../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
 import { exitCodes } from '../../../base/exit-codes.ts';
 import { note, print } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
@@ -17,7 +17,9 @@ import { recordRevision, tryRecordRevision } from './record.ts';
 /** `number` 0 selects the default. */
 export async function chooseTarget(context: Context, stack: string, number: number): Promise<StackRevision> {
   const revisions = requireHistory(await recordRevision(context, { stack, action: 'untracked', keep: number }));
-  return chooseRevision(stack, revisions, number);
+  const choice = chooseRevision(stack, revisions, number);
+  if ('target' in choice) return choice.target;
+  throw new AppError(choice.code, choice.message);
 }
 
 interface Rollback {
