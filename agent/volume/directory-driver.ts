@@ -13,6 +13,8 @@ export const directoryDriver: StorageDriver = {
   exists: fs.existsSync,
   contentOf,
   list: fs.readdirSync,
+  sample,
+  readStart,
   resolve,
   mounts: mountInfo,
   async sizeBytes(path) {
@@ -45,13 +47,43 @@ function resolve(path: string): string {
 function contentOf(path: string): ReturnType<StorageDriver['contentOf']> {
   try {
     if (!fs.statSync(path).isDirectory()) return 'file';
-    const directory = fs.opendirSync(path, { bufferSize: 1 });
-    try {
-      return directory.readSync() === null ? 'empty' : 'filled';
-    } finally {
-      directory.closeSync();
-    }
+    return readEntries(path, 1).length === 0 ? 'empty' : 'filled';
   } catch {
     return 'missing';
+  }
+}
+
+function sample(path: string, count: number): ReturnType<StorageDriver['sample']> {
+  try {
+    return readEntries(path, count).map((entry) => ({ name: entry.name, isDirectory: entry.isDirectory() }));
+  } catch {
+    return [];
+  }
+}
+
+function readEntries(path: string, count: number): fs.Dirent[] {
+  const directory = fs.opendirSync(path, { bufferSize: count });
+  try {
+    const entries: fs.Dirent[] = [];
+    for (let entry; entries.length < count && (entry = directory.readSync()) !== null;) entries.push(entry);
+    return entries;
+  } finally {
+    directory.closeSync();
+  }
+}
+
+function readStart(path: string, bytes: number): Buffer {
+  const start = Buffer.alloc(bytes);
+  try {
+    if (!fs.lstatSync(path).isFile()) return Buffer.alloc(0);
+    // A container may replace the file with a link or a FIFO at any time.
+    const file = fs.openSync(path, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK);
+    try {
+      return start.subarray(0, fs.readSync(file, start, 0, bytes, 0));
+    } finally {
+      fs.closeSync(file);
+    }
+  } catch {
+    return Buffer.alloc(0);
   }
 }

@@ -16,6 +16,10 @@ export interface StorageDriver {
   /** A path that cannot be read counts as missing. */
   contentOf(path: string): 'missing' | 'file' | 'empty' | 'filled';
   list(directory: string): string[];
+  /** Up to `count` entries, in any order; none if the directory cannot be read. */
+  sample(directory: string, count: number): { readonly name: string; readonly isDirectory: boolean }[];
+  /** Empty for anything but a readable regular file. */
+  readStart(path: string, bytes: number): Buffer;
   /** Follows symbolic links in the part of the path that exists. */
   resolve(path: string): string;
   mounts(): readonly Pick<MountEntry, 'mountPoint' | 'type'>[];

@@ -1,3 +1,4 @@
+export { databaseIn } from './databases.ts';
 /** Volumes: directories and devices of this host that outlive the containers that use them. */
 export { backUp, restore } from './archive.ts';
 export { singleFileName, type StorageDriver, type Tree } from './driver.ts';

@@ -1,5 +1,6 @@
 import type * as AddressPool_ from './tallship/v1/AddressPool.ts';
 import type * as AgentMessage_ from './tallship/v1/AgentMessage.ts';
+import type * as AnonymousMount_ from './tallship/v1/AnonymousMount.ts';
 import type * as AnonymousVolumes_ from './tallship/v1/AnonymousVolumes.ts';
 import type * as AppendLogsRequest_ from './tallship/v1/AppendLogsRequest.ts';
 import type * as AppendLogsResponse_ from './tallship/v1/AppendLogsResponse.ts';
@@ -19,6 +20,8 @@ import type * as ContainerStats_ from './tallship/v1/ContainerStats.ts';
 import type * as ContentCommand_ from './tallship/v1/ContentCommand.ts';
 import type * as ContentReport_ from './tallship/v1/ContentReport.ts';
 import type * as Copy_ from './tallship/v1/Copy.ts';
+import type * as CopyMark_ from './tallship/v1/CopyMark.ts';
+import type * as CopyMarks_ from './tallship/v1/CopyMarks.ts';
 import type * as CreateCredentialRequest_ from './tallship/v1/CreateCredentialRequest.ts';
 import type * as Credential_ from './tallship/v1/Credential.ts';
 import type * as CredentialList_ from './tallship/v1/CredentialList.ts';
@@ -203,6 +206,7 @@ import type * as Welcome_ from './tallship/v1/Welcome.ts';
 export interface MessageTypes {
   AddressPool: { input: AddressPool_.AddressPoolInput; output: AddressPool_.AddressPool };
   AgentMessage: { input: AgentMessage_.AgentMessageInput; output: AgentMessage_.AgentMessage };
+  AnonymousMount: { input: AnonymousMount_.AnonymousMountInput; output: AnonymousMount_.AnonymousMount };
   AnonymousVolumes: { input: AnonymousVolumes_.AnonymousVolumesInput; output: AnonymousVolumes_.AnonymousVolumes };
   AppendLogsRequest: { input: AppendLogsRequest_.AppendLogsRequestInput; output: AppendLogsRequest_.AppendLogsRequest };
   AppendLogsResponse: { input: AppendLogsResponse_.AppendLogsResponseInput; output: AppendLogsResponse_.AppendLogsResponse };
@@ -222,6 +226,8 @@ export interface MessageTypes {
   ContentCommand: { input: ContentCommand_.ContentCommandInput; output: ContentCommand_.ContentCommand };
   ContentReport: { input: ContentReport_.ContentReportInput; output: ContentReport_.ContentReport };
   Copy: { input: Copy_.CopyInput; output: Copy_.Copy };
+  CopyMark: { input: CopyMark_.CopyMarkInput; output: CopyMark_.CopyMark };
+  CopyMarks: { input: CopyMarks_.CopyMarksInput; output: CopyMarks_.CopyMarks };
   CreateCredentialRequest: { input: CreateCredentialRequest_.CreateCredentialRequestInput; output: CreateCredentialRequest_.CreateCredentialRequest };
   Credential: { input: Credential_.CredentialInput; output: Credential_.Credential };
   CredentialList: { input: CredentialList_.CredentialListInput; output: CredentialList_.CredentialList };

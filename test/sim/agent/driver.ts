@@ -36,6 +36,15 @@ export class FakeDriver implements StorageDriver {
     return [...new Set(names)].filter((name) => name !== directoryMark);
   }
 
+  sample(directory: string, count: number): ReturnType<StorageDriver['sample']> {
+    const names = this.list(directory).slice(0, count);
+    return names.map((name) => ({ name, isDirectory: this.#disk.find(`${directory}/${name}`) === undefined }));
+  }
+
+  readStart(path: string, bytes: number): Buffer {
+    return Buffer.from(this.#disk.read(path)?.slice(0, bytes) ?? '');
+  }
+
   resolve(path: string): string {
     return path;
   }

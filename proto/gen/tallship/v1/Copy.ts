@@ -2,6 +2,7 @@
 // Original file: volumes.proto
 
 import type { CopyStateInput as _tallship_v1_CopyStateInput, CopyState as _tallship_v1_CopyState } from '../../tallship/v1/CopyState.ts';
+import type { Long } from '@grpc/proto-loader';
 
 export interface CopyInput {
   'nodeId'?: (string);
@@ -22,6 +23,10 @@ export interface CopyInput {
    * A user chose it with `volume adopt`.
    */
   'isAdopted'?: (boolean);
+  /**
+   * When it became current. Unlike the generation, this also orders copies across a restore. Absent until the next scheduling pass.
+   */
+  'sinceMs'?: (number | string | Long);
 }
 
 export interface Copy {
@@ -43,4 +48,8 @@ export interface Copy {
    * A user chose it with `volume adopt`.
    */
   'isAdopted': (boolean);
+  /**
+   * When it became current. Unlike the generation, this also orders copies across a restore. Absent until the next scheduling pass.
+   */
+  'sinceMs'?: (number);
 }

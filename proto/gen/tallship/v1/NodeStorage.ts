@@ -19,6 +19,10 @@ export interface NodeStorageInput {
   'entries'?: (_tallship_v1_StorageEntryInput)[];
   'anonymousSlots'?: (string)[];
   'request'?: (_tallship_v1_StorageRequestInput);
+  /**
+   * The node has not reported since the cluster was restored.
+   */
+  'isOutdated'?: (boolean);
 }
 
 /**
@@ -35,4 +39,8 @@ export interface NodeStorage {
   'entries': (_tallship_v1_StorageEntry)[];
   'anonymousSlots': (string)[];
   'request': (_tallship_v1_StorageRequest);
+  /**
+   * The node has not reported since the cluster was restored.
+   */
+  'isOutdated'?: (boolean);
 }

@@ -2,13 +2,50 @@
 // Original file: volumes.proto
 
 import type { StorageStateInput as _tallship_v1_StorageStateInput, StorageState as _tallship_v1_StorageState } from '../../tallship/v1/StorageState.ts';
+import type { DatabaseKindInput as _tallship_v1_DatabaseKindInput, DatabaseKind as _tallship_v1_DatabaseKind } from '../../tallship/v1/DatabaseKind.ts';
+import type { CopyMarkInput as _tallship_v1_CopyMarkInput, CopyMark as _tallship_v1_CopyMark } from '../../tallship/v1/CopyMark.ts';
+import type { AnonymousMountInput as _tallship_v1_AnonymousMountInput, AnonymousMount as _tallship_v1_AnonymousMount } from '../../tallship/v1/AnonymousMount.ts';
 
 export interface StorageEntryInput {
   'source'?: (string);
   'state'?: (_tallship_v1_StorageStateInput);
+  /**
+   * Present if it holds a database, or did before it went missing.
+   */
+  'database'?: (_tallship_v1_DatabaseKindInput);
+  'mark'?: (_tallship_v1_CopyMarkInput);
+  /**
+   * A container was running on it at the time of the report. A change of this alone is not reported.
+   */
+  'isInUse'?: (boolean);
+  /**
+   * An anonymous volume is listed only if it holds a database.
+   */
+  'anonymous'?: (_tallship_v1_AnonymousMountInput);
+  /**
+   * The volume's `tallship.access` label.
+   */
+  'access'?: (string);
 }
 
 export interface StorageEntry {
   'source': (string);
   'state': (_tallship_v1_StorageState);
+  /**
+   * Present if it holds a database, or did before it went missing.
+   */
+  'database'?: (_tallship_v1_DatabaseKind);
+  'mark'?: (_tallship_v1_CopyMark);
+  /**
+   * A container was running on it at the time of the report. A change of this alone is not reported.
+   */
+  'isInUse'?: (boolean);
+  /**
+   * An anonymous volume is listed only if it holds a database.
+   */
+  'anonymous'?: (_tallship_v1_AnonymousMount);
+  /**
+   * The volume's `tallship.access` label.
+   */
+  'access'?: (string);
 }

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: volumes.proto
 
+import type { CopyMarksInput as _tallship_v1_CopyMarksInput, CopyMarks as _tallship_v1_CopyMarks } from '../../tallship/v1/CopyMarks.ts';
 
 /**
  * What the leader asks of a node's agent.
@@ -14,6 +15,10 @@ export interface StorageRequestInput {
    * Removed services whose anonymous volumes can be deleted.
    */
   'removedServiceIds'?: (string)[];
+  /**
+   * The marks that the inventory does not show yet.
+   */
+  'marks'?: (_tallship_v1_CopyMarksInput);
 }
 
 /**
@@ -28,4 +33,8 @@ export interface StorageRequest {
    * Removed services whose anonymous volumes can be deleted.
    */
   'removedServiceIds': (string)[];
+  /**
+   * The marks that the inventory does not show yet.
+   */
+  'marks'?: (_tallship_v1_CopyMarks);
 }

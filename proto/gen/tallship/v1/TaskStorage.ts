@@ -1,6 +1,8 @@
 // @ts-nocheck
 // Original file: volumes.proto
 
+import type { CopyMarksInput as _tallship_v1_CopyMarksInput, CopyMarks as _tallship_v1_CopyMarks } from '../../tallship/v1/CopyMarks.ts';
+import type { AnonymousVolumesInput as _tallship_v1_AnonymousVolumesInput, AnonymousVolumes as _tallship_v1_AnonymousVolumes } from '../../tallship/v1/AnonymousVolumes.ts';
 
 /**
  * Written by the scheduler.
@@ -22,6 +24,14 @@ export interface TaskStorageInput {
    * Sources whose copy on this node was chosen with `volume adopt`. The agent accepts them even if they were moved away.
    */
   'adopted'?: (string)[];
+  /**
+   * The agent stores them before the task starts, and rejects the task if it knows that a copy was replaced since.
+   */
+  'marks'?: (_tallship_v1_CopyMarksInput);
+  /**
+   * The slot's anonymous volumes that hold a database.
+   */
+  'anonymous'?: (_tallship_v1_AnonymousVolumesInput);
 }
 
 /**
@@ -44,4 +54,12 @@ export interface TaskStorage {
    * Sources whose copy on this node was chosen with `volume adopt`. The agent accepts them even if they were moved away.
    */
   'adopted': (string)[];
+  /**
+   * The agent stores them before the task starts, and rejects the task if it knows that a copy was replaced since.
+   */
+  'marks'?: (_tallship_v1_CopyMarks);
+  /**
+   * The slot's anonymous volumes that hold a database.
+   */
+  'anonymous'?: (_tallship_v1_AnonymousVolumes);
 }

@@ -4,6 +4,8 @@
 import type { AccessModeInput as _tallship_v1_AccessModeInput, AccessMode as _tallship_v1_AccessMode } from '../../tallship/v1/AccessMode.ts';
 import type { CopyInput as _tallship_v1_CopyInput, Copy as _tallship_v1_Copy } from '../../tallship/v1/Copy.ts';
 import type { ClaimInput as _tallship_v1_ClaimInput, Claim as _tallship_v1_Claim } from '../../tallship/v1/Claim.ts';
+import type { DatabaseKindInput as _tallship_v1_DatabaseKindInput, DatabaseKind as _tallship_v1_DatabaseKind } from '../../tallship/v1/DatabaseKind.ts';
+import type { AnonymousMountInput as _tallship_v1_AnonymousMountInput, AnonymousMount as _tallship_v1_AnonymousMount } from '../../tallship/v1/AnonymousMount.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -36,6 +38,18 @@ export interface VolumeInput {
    */
   'wasReset'?: (boolean);
   'projectKey'?: (string);
+  /**
+   * Present once a node has found a database in a current copy.
+   */
+  'database'?: (_tallship_v1_DatabaseKindInput);
+  /**
+   * The record may be older than the disks, as after a restore. No task starts until the newest copy is known.
+   */
+  'isUnverified'?: (boolean);
+  /**
+   * Set for an anonymous volume, which has a record only if it holds a database.
+   */
+  'anonymous'?: (_tallship_v1_AnonymousMountInput);
 }
 
 /**
@@ -68,4 +82,16 @@ export interface Volume {
    */
   'wasReset': (boolean);
   'projectKey': (string);
+  /**
+   * Present once a node has found a database in a current copy.
+   */
+  'database'?: (_tallship_v1_DatabaseKind);
+  /**
+   * The record may be older than the disks, as after a restore. No task starts until the newest copy is known.
+   */
+  'isUnverified'?: (boolean);
+  /**
+   * Set for an anonymous volume, which has a record only if it holds a database.
+   */
+  'anonymous'?: (_tallship_v1_AnonymousMount);
 }

@@ -30,6 +30,11 @@ export interface VolumeCopyInput {
    * `single-copy` or `copy-per-node`.
    */
   'accessMode'?: (string);
+  'isDatabase'?: (boolean);
+  /**
+   * For an anonymous volume, where its service mounts it.
+   */
+  'anonymousTarget'?: (string);
 }
 
 /**
@@ -59,4 +64,9 @@ export interface VolumeCopy {
    * `single-copy` or `copy-per-node`.
    */
   'accessMode'?: (string);
+  'isDatabase'?: (boolean);
+  /**
+   * For an anonymous volume, where its service mounts it.
+   */
+  'anonymousTarget'?: (string);
 }

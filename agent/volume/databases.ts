@@ -1,0 +1,62 @@
+import { dirname, join } from 'node:path';
+import type { DatabaseKind } from '../../proto/gen/tallship/v1/DatabaseKind.ts';
+import { isNetworkFileSystem } from '../../proto/model/data-mounts.ts';
+import { databaseHeaderBytes, databaseTest, hasDatabaseHeader } from '../../proto/model/database-files.ts';
+import type { StorageDriver } from './driver.ts';
+
+/** PostgreSQL 18 keeps its files in `18/docker`, two levels down. */
+const depthMax = 3;
+const directoriesMax = 48;
+const entriesMax = 256;
+const headersMax = 48;
+
+const likelyName = /\.(?:db3?|sqlite3?|s3db|rdb)$/i;
+const sidecarName = /-(?:wal|shm|journal)$/;
+
+interface Sample {
+  readonly files: string[];
+  /** Directories of which only some entries were read. */
+  readonly truncated: Set<string>;
+  readonly paths: Set<string>;
+}
+
+/** The kind of database at or near the top of a directory, or in a file. The work is bounded, whatever the size of the tree. */
+export function databaseIn(driver: StorageDriver, root: string): DatabaseKind | undefined {
+  const hasHeader = (path: string): boolean => hasDatabaseHeader(driver.readStart(path, databaseHeaderBytes));
+  if (driver.contentOf(root) === 'file') return hasHeader(driver.resolve(root)) ? 'DATABASE_EMBEDDED' : undefined;
+  const { files, truncated, paths } = sampleTree(driver, root);
+  const has = (path: string): boolean =>
+    paths.has(path) || (truncated.has(join(root, dirname(path))) && driver.exists(join(root, path)));
+  const isServer = databaseTest({ has: (path) => !sidecarName.test(path) && has(path), isDatabaseFile: () => false });
+  if (['', ...paths].some(isServer)) return 'DATABASE_SERVER';
+  const rankOf = (path: string): number => (likelyName.test(path) ? 0 : 1 + Number(/\.\w+$/.test(path)));
+  const candidates = new Set(files.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, headersMax));
+  const isEmbedded = databaseTest({
+    has: (path) => paths.has(path),
+    isDatabaseFile: (path) => candidates.has(path) && hasHeader(join(root, path)),
+  });
+  return files.some(isEmbedded) ? 'DATABASE_EMBEDDED' : undefined;
+}
+
+/** Breadth first. It stays off network file systems, where a system call can hang. */
+function sampleTree(driver: StorageDriver, root: string): Sample {
+  const remote = new Set(driver.mounts().flatMap(({ mountPoint, type }) => (isRemote(type) ? [mountPoint] : [])));
+  const sample: Sample = { files: [], truncated: new Set(), paths: new Set() };
+  const queue = [{ directory: '', depth: 0 }];
+  for (const { directory, depth } of queue) {
+    const entries = driver.sample(join(root, directory), entriesMax);
+    if (entries.length === entriesMax) sample.truncated.add(join(root, directory));
+    for (const { name, isDirectory } of entries) {
+      const path = join(directory, name);
+      sample.paths.add(path);
+      if (!isDirectory) sample.files.push(path);
+      else if (depth < depthMax && queue.length < directoriesMax && !remote.has(join(root, path)))
+        queue.push({ directory: path, depth: depth + 1 });
+    }
+  }
+  return sample;
+}
+
+function isRemote(type: string): boolean {
+  return type === 'autofs' || isNetworkFileSystem(type);
+}

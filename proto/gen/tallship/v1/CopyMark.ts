@@ -1,0 +1,34 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * What a node keeps on its disk about its copy of a source, so that it survives a restore of the cluster.
+ */
+export interface CopyMarkInput {
+  /**
+   * See Copy.since_ms.
+   */
+  'sinceMs'?: (number | string | Long);
+  /**
+   * Which of the volume's copies it is: 0 for the owner's, or else the first slot that claimed it. Absent if none did.
+   */
+  'slot'?: (number);
+  'isStale'?: (boolean);
+}
+
+/**
+ * What a node keeps on its disk about its copy of a source, so that it survives a restore of the cluster.
+ */
+export interface CopyMark {
+  /**
+   * See Copy.since_ms.
+   */
+  'sinceMs': (number);
+  /**
+   * Which of the volume's copies it is: 0 for the owner's, or else the first slot that claimed it. Absent if none did.
+   */
+  'slot'?: (number);
+  'isStale': (boolean);
+}
