@@ -1,4 +1,5 @@
 import type { ContainerSpec } from '../../proto/gen/tallship/v1/ContainerSpec.ts';
+import type { Access } from '../../proto/model/data-access.ts';
 import type { IdMap } from '../host/index.ts';
 import type { AttachmentRequest, PortBinding } from '../network/types.ts';
 
@@ -45,6 +46,8 @@ export interface ContainerConfig extends SpecFields {
   readonly leaseFile?: string;
   readonly healthcheck?: HealthCheck;
   readonly mounts?: readonly MountSpec[];
+  /** By target, what a task's service declares about other writers. It overrides the volume's label. */
+  readonly mountAccess?: Readonly<Record<string, Access>>;
   /** The volume paths that the user and the image declare, whatever is mounted there. Used by inspect and commit. */
   readonly declaredVolumes?: readonly string[];
   /** Files made by the agent, kept in memory only and mounted read-only: secrets and configs. */

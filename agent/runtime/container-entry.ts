@@ -28,6 +28,8 @@ export class ContainerEntry {
   readonly restartBackoff = new Backoff(restartBackoff);
   /** Set during a manual restart, which suspends `autoRemove`. */
   isRestarting = false;
+  /** Set while a run is being set up, during which the container already counts as a writer of its mounts. */
+  isStarting = false;
   /** Clients that attached before the start. */
   readonly pendingStreams = new Set<PendingStreams>();
   /** Ends the health checks of the current run. */

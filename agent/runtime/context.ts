@@ -23,7 +23,10 @@ export type RuntimeImages = Pick<
   'inspect' | 'prepareRoot' | 'visitRoot' | 'releaseRoot' | 'removeRoot' | 'rootIds'
 >;
 
-export type RuntimeVolumes = Pick<VolumeStore, 'ensure' | 'reserve' | 'mount' | 'release' | 'remove'>;
+export type RuntimeVolumes = Pick<
+  VolumeStore,
+  'ensure' | 'reserve' | 'mount' | 'release' | 'remove' | 'find' | 'driver' | 'databaseIn'
+>;
 
 /** Parses a tar archive. Injected, because the tar codec belongs to the image store. */
 export type ArchiveReader = (sink: TarSink) => { write(chunk: Buffer): void; finish(): void };

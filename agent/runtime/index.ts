@@ -7,6 +7,7 @@ export { attributesOf } from './events.ts';
 export { maskedPaths, readonlyPaths } from './oci/defaults.ts';
 export { cgroupNamespace } from './oci/build-spec.ts';
 export { readDeadline, uptimeMs, writeDeadline } from './watchdog.ts';
+export { findRival, sharesData, type WriterVolumes } from './rivals.ts';
 export type * from './config.ts';
 export type * from './container.ts';
 export type * from './port.ts';

@@ -17,6 +17,8 @@ import { capabilityNames } from './oci/capabilities.ts';
 import type { OciSpec } from './oci/spec.ts';
 import { openMounts, rootsOf } from './mounts.ts';
 import { saveState, saveDesiredState } from './records.ts';
+import { findHiddenRival, findRival } from './rivals.ts';
+import { processIds } from './stats.ts';
 import { cgroupPathOf, gatherSpecContext, hostnameOf } from './spec-context.ts';
 import type { ContainerEntry } from './container-entry.ts';
 import { idMapOf } from './user-namespace.ts';
@@ -25,6 +27,7 @@ import { startWatchdog } from './watchdog.ts';
 /** Sets up a run and starts the main process. The caller holds the container's lock. A failure leaves nothing behind. */
 export async function startContainer(context: Context, entry: ContainerEntry): Promise<void> {
   try {
+    await refuseSecondServer(context, entry);
     const { sandbox, spec, appArmorProfile } = await setUpRun(context, entry);
     const pid = await launch(context, entry);
     entry.markRunning();
@@ -49,7 +52,30 @@ export async function startContainer(context: Context, entry: ContainerEntry): P
   } catch (error) {
     await failStart(context, entry, error);
     throw error;
+  } finally {
+    entry.isStarting = false;
   }
+}
+
+async function refuseSecondServer(context: Context, entry: ContainerEntry): Promise<void> {
+  const { containers, volumes } = context;
+  if (entry.container.mounts.every(({ readOnly }) => readOnly)) return;
+  const all = containers
+    .all()
+    .map(({ container, alive, isStarting }) => ({ container, isActive: alive || isStarting }));
+  // No await separates the check from the mark, so of two containers that start at the same time, the second sees the first.
+  const known = findRival(entry.container, all, volumes);
+  entry.isStarting = known === undefined;
+  const running = all.flatMap(({ container }) => (container.pid === 0 ? [] : [container]));
+  const rival =
+    known ?? (await findHiddenRival(entry.container, running, volumes, (other) => programsIn(context, other.id)));
+  if (rival !== undefined) throw new AppError('conflict', rival.reason);
+}
+
+async function programsIn(context: Context, id: string): Promise<string[]> {
+  const entry = context.containers.find(id);
+  const pids = entry === undefined ? [] : await processIds(context, entry);
+  return Promise.all(pids.map((pid) => readFile(`/proc/${pid}/comm`, 'utf8').catch(() => '')));
 }
 
 function enforceLease(

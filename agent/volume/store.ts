@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { makeDiskFile, readJsonIfValid, writeFileAtomic } from '../host/index.ts';
+import { databaseIn } from './databases.ts';
 import { unmountDevice } from './device.ts';
 import { directoryDriver } from './directory-driver.ts';
 import type { StorageDriver } from './driver.ts';
@@ -57,6 +58,10 @@ class LocalVolumes implements VolumeStore {
       } else if (name.startsWith(temporaryPrefix)) await this.driver.remove(directory);
       else if (!name.startsWith('.')) log?.warn({ directory }, 'ignoring a directory without volume.json');
     }
+  }
+
+  databaseIn(path: string): ReturnType<typeof databaseIn> {
+    return databaseIn(this.driver, path);
   }
 
   async ensure(request: VolumeRequest): Promise<Volume> {

@@ -1,4 +1,5 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
+import type { DatabaseKind } from '../../proto/gen/tallship/v1/DatabaseKind.ts';
 import type { StorageDriver } from './driver.ts';
 
 export interface Volume {
@@ -61,6 +62,8 @@ export interface VolumeStore {
   load(name: string): void;
   /** Returns the function that unsubscribes. */
   subscribe(listener: VolumeListener): () => void;
+  /** The kind of database at a host path, if there is one. */
+  databaseIn(path: string): DatabaseKind | undefined;
   /** Sorted by name. */
   list(): readonly Volume[];
   /** Counts a container that is being created as a user of these volumes, until the returned function is called. */

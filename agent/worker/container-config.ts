@@ -2,6 +2,7 @@ import type { ContainerSpec } from '../../proto/gen/tallship/v1/ContainerSpec.ts
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { Config, Endpoint, Network, Secret, Task } from '../../proto/model/index.ts';
 import { genericResourceEnv } from '../../proto/model/generic-resources.ts';
+import { writableMountsOf } from '../../proto/model/data-mounts.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { gatewayNetworkName, type AttachmentRequest, type PortBinding } from '../network/index.ts';
 import { propagations, resolvedSpecFields } from '../runtime/config.ts';
@@ -48,6 +49,7 @@ export function containerConfigOf(task: Task, context: TaskContext): ContainerCo
     ...(spec.stopGraceMs === undefined ? {} : { stopTimeoutMs: spec.stopGraceMs }),
     ...(spec.healthCheck === undefined ? {} : { healthcheck: spec.healthCheck }),
     mounts: spec.mounts.map((mount) => mountOf(mount, expand)),
+    ...dataUseOf(task),
     files: taskFiles({ ...spec, env }, context, values),
     limits: limitsOf(task.spec),
     security: { privileged, capAdd, capDrop, ...parseSecurityOptions(spec.securityOpt) },
@@ -98,6 +100,11 @@ function attachmentOf(task: Task, attachment: NetworkAttachment, context: TaskCo
 function bindingOf(port: Task['hostPorts'][number]): PortBinding {
   const protocol = port.protocol === 'UDP' ? 'udp' : 'tcp';
   return { protocol, containerPort: port.targetPort, hostPort: port.publishedPort, hostIp: port.hostIp };
+}
+
+function dataUseOf(task: Task): Pick<ContainerConfig, 'mountAccess'> {
+  const declared = writableMountsOf(task).flatMap(({ target, access }) => (access ? [[target, access] as const] : []));
+  return declared.length === 0 ? {} : { mountAccess: Object.fromEntries(declared) };
 }
 
 function clusterLabels(task: Task): Record<string, string> {

@@ -80,6 +80,7 @@ function run(
     processEnd: () => new Promise(() => undefined),
     pendingHooks: pendingHooks(),
     prepare: async () => ({ name: 'web.1.t1', image: 'web' }),
+    admit: async () => undefined,
     serve: async () => undefined,
     reload: () => assert.fail('no reload was requested'),
     onStatus: (changed) => {

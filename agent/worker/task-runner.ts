@@ -17,6 +17,13 @@ export interface TaskPorts {
   readonly tasks: () => readonly Task[];
   /** Pulls the image, waits for the networks and returns the container's configuration. */
   readonly prepare: (task: Task, signal: AbortSignal) => Promise<ContainerConfig>;
+  /** Resolves when no other container's use of the same data forbids the start. */
+  readonly admit: (
+    task: Task,
+    container: Container,
+    onWaiting: (reason: string) => void,
+    signal: AbortSignal,
+  ) => Promise<void>;
   /** Adds the container to the backends of its published ports, or removes it. */
   readonly serve: (task: Task, ready: boolean) => Promise<void>;
   /** See `reloadContainer`. */
@@ -179,6 +186,7 @@ export class TaskRunner {
   async #startContainer(prepared: Container): Promise<Container> {
     const { runtime, pendingHooks } = this.#ports;
     const signal = AbortSignal.any([this.#shutdown.signal, this.#detached.signal]);
+    await this.#ports.admit(this.#task, prepared, (error) => this.#set('TASK_READY', { error }), signal);
     if (this.#ports.fence !== undefined) await untilAborted(this.#holdLease(), signal);
     signal.throwIfAborted();
     const container = await this.#withLiveOwners(prepared, signal);

@@ -5,7 +5,7 @@ import { isFenced } from '../../proto/model/outage.ts';
 import type { Content } from '../content/index.ts';
 import { parseRegistryAuth } from '../image/index.ts';
 import { processEnd } from '../host/index.ts';
-import type { ContainerConfig, Runtime } from '../runtime/index.ts';
+import type { ContainerConfig, Runtime, WriterVolumes } from '../runtime/index.ts';
 import { containerConfigOf, containerNameOf, type TaskContext } from './container-config.ts';
 import { LogShipper, type LogShipperPorts } from './log-shipper.ts';
 import { Fence, type FenceOptions } from './fence.ts';
@@ -15,6 +15,7 @@ import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
 import { TaskRunner, type TaskRuntime } from './task-runner.ts';
 import { TaskStore } from './task-store.ts';
+import { WriterGate } from './writer-gate.ts';
 
 export interface WorkerOptions extends FenceOptions, Omit<LogShipperPorts, 'nodeId' | 'runtime'> {
   readonly node: { readonly nodeId: string; readonly hostname: string };
@@ -24,6 +25,7 @@ export interface WorkerOptions extends FenceOptions, Omit<LogShipperPorts, 'node
   readonly content: Pick<Content, 'localize'>;
   readonly networks: NetworkSync;
   readonly storage: NodeStorage;
+  readonly volumes: WriterVolumes;
   /** Routes a service's published ports to a container, or stops doing so if `serviceId` is undefined. */
   readonly serve: (containerId: string, serviceId: string | undefined) => Promise<void>;
   /** Reports a status change to the leader. */
@@ -36,6 +38,7 @@ export class Worker {
   readonly #store: TaskStore;
   readonly #images: ImageFetcher;
   readonly #logs: LogShipper;
+  readonly #writers: WriterGate;
   readonly #runners = new Map<string, TaskRunner>();
   readonly #secrets = new Map<string, Secret>();
   readonly #configs = new Map<string, Config>();
@@ -47,6 +50,7 @@ export class Worker {
     this.#options = options;
     this.#store = new TaskStore(join(options.directory, 'tasks'), options.log);
     this.#images = new ImageFetcher(options.images, options.clock);
+    this.#writers = new WriterGate({ ...options, runnerOf: (taskId) => this.#runners.get(taskId) });
     this.#logs = new LogShipper({ ...options, nodeId: options.node.nodeId });
   }
 
@@ -120,6 +124,7 @@ export class Worker {
         this.#options.storage.verify(wanted);
         return this.#options.storage.attach(wanted, await this.#prepare(wanted, signal));
       },
+      admit: (...request) => this.#writers.admit(...request),
       serve: (changed, ready) => this.#serve(changed, ready),
       reload: (changed) => reloadContainer(changed, this.#options.runtime, this.#taskContext()),
       processEnd: this.#options.processEnd ?? processEnd,

@@ -97,7 +97,8 @@ export class Control {
       const changes = await plan(attempt > 0);
       if (changes.length === 0) return [];
       await requireUpgraded(changes, () => this.list('NODE'));
-      const { objects } = await this.api.change({ changes }, { signal: this.signal });
+      const { objects, warnings } = await this.api.change({ changes }, { signal: this.signal });
+      for (const warning of warnings) note(this.#io, `warning: ${warning}`);
       this.#isNodeListDue ||= changes.some(({ object }) => object?.node !== undefined);
       return objects;
     });

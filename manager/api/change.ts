@@ -35,7 +35,8 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
   }
   const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : []));
   const specs = services.filter(({ removing }) => !removing).map(({ spec }) => spec);
-  refuse(new DataPreview(tx.view, specs).errors());
+  const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
+  refuse(new DataPreview(tx.view, specs).errors(removed));
   dropHistoryOfEmptyStacks(tx, services);
   return changed;
 }

@@ -9,7 +9,7 @@ import { createCredential, createToken, listCredentials, revokeCredential } from
 import type { RaftNode } from '../raft/index.ts';
 import { planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
-import { listCopies, reasonsToStay } from '../volumes/index.ts';
+import { listCopies, reasonsToStay, changeWarnings } from '../volumes/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
 import { submitDeployment } from './deployments.ts';
@@ -85,7 +85,14 @@ function objectMethods({ store, raft }: ControlOptions) {
       }, actorOf(context));
       const view = store.view();
       const status = raft.status();
-      return { objects: changed.map(({ kind, object }) => present(kind, view.get(kind, object.id) ?? object, status)) };
+      const objects = changed.map(({ kind, object }) => present(kind, view.get(kind, object.id) ?? object, status));
+      return {
+        objects,
+        warnings: changeWarnings(
+          view,
+          objects.flatMap(({ service }) => service?.id ?? []),
+        ),
+      };
     },
     Watch: (request, { signal }) => watchObjects(store, request, () => raft.status(), signal),
   } satisfies Methods;

@@ -1,5 +1,5 @@
 import { newId, type Clock } from '../../proto/base/index.ts';
-import type { ObjectList } from '../../proto/gen/tallship/v1/ObjectList.ts';
+import type { ObjectListInput } from '../../proto/gen/tallship/v1/ObjectList.ts';
 import type { StoredObject } from '../../proto/model/index.ts';
 import { AppError, encode } from '../../proto/rpc/index.ts';
 
@@ -23,7 +23,7 @@ export class ListPages {
     this.#clock = clock;
   }
 
-  first(objects: Iterator<StoredObject>): ObjectList {
+  first(objects: Iterator<StoredObject>): ObjectListInput {
     const page: StoredObject[] = [];
     for (let bytes = 0; page.length < pageObjectsMax && bytes < pageBytesTarget;) {
       const next = objects.next();
@@ -38,7 +38,7 @@ export class ListPages {
     return { objects: page, nextPageToken: token };
   }
 
-  next(token: string): ObjectList {
+  next(token: string): ObjectListInput {
     const list = this.#take(token);
     if (list === undefined) throw new AppError('unavailable', 'the page token has expired; restart the list');
     return this.first(list.objects);

@@ -7,6 +7,7 @@ import { followersOf, isLive } from './tasks.ts';
 import { explainMoving } from './messages.ts';
 import type { DataContext } from './pin.ts';
 import { readOnlyWarnings } from './read-only.ts';
+import { refreshAccess, ServerRule } from './server-rule.ts';
 import { mountsOfTask, Users } from './users.ts';
 import { copyOn, Volumes } from './volumes.ts';
 
@@ -14,6 +15,7 @@ import { copyOn, Volumes } from './volumes.ts';
 export function placementOf(context: DataContext): Omit<DataPass, 'finish'> {
   const { volumes, users } = context;
   const { view } = volumes;
+  const servers = new ServerRule(context);
   return {
     constrains: ({ spec, serviceId, serviceName }) =>
       spec.container.mounts.some(({ type }) => type === 'VOLUME' || type === 'BIND') ||
@@ -21,15 +23,19 @@ export function placementOf(context: DataContext): Omit<DataPass, 'finish'> {
       users.joining(serviceName).length > 0 ||
       volumes.nodes.some((node) => hasAnonymousVolumes(view, node, serviceId)),
     constraintOf(task, user) {
-      const constraint = constraintOf(task, user, context);
-      if (constraint.nodes.length === 0) return { ...constraint, stopFirst: isDrained(task, volumes) };
+      const constraint = servers.restrict(task, user, constraintOf(task, user, context));
+      if (constraint.nodes.length === 0)
+        return { ...constraint, stopFirst: constraint.stopFirst ?? isDrained(task, volumes) };
       return { ...constraint, home: anonymousHomeOf(task, volumes) };
     },
     reusesAnonymous: (task, node) =>
       task.desiredState === 'RUNNING' &&
       holdsSlot(view, node, task) &&
       !optionsOf(view.get('SERVICE', task.serviceId) ?? task).disposable,
-    reserve: (task, node) => reserve(task, node, context),
+    reserve(task, node) {
+      servers.noteAssignment(task, node);
+      return reserve(task, node, context);
+    },
   };
 }
 
@@ -62,6 +68,7 @@ function reserve(task: Task, node: Node, { volumes, users }: DataContext): Reser
     const stopFirst = tx.get('TASK', task.id)?.storage?.stopFirst ?? false;
     if (required.length > 0 || warning !== '')
       tx.patch('TASK', task.id, { storage: { stopFirst, required, adopted, warning } });
+    refreshAccess(tx, task);
     for (const { id } of stranded) tx.patch('TASK', id, { leaving: true });
   };
   return { warning, commit };

@@ -15,7 +15,9 @@ import { copiesOf } from './copies.ts';
 import { copyOn, Volumes } from './volumes.ts';
 import { explainAmbiguity, explainUnavailable, explainUnusable } from './messages.ts';
 import { isEligible, pinOf, type DataContext, type Pin } from './pin.ts';
+import { serverErrors } from './server-errors.ts';
 import { slotsOf, Users } from './users.ts';
+import { databasesOf, describeDatabase, writersOfService } from './writers.ts';
 
 interface Use {
   readonly user: VolumeUser;
@@ -48,8 +50,18 @@ export class DataPreview {
     return this.#cachedContext;
   }
 
+  /** Why the specs cannot be stored in a transaction that also removes the services named `removed`. */
+  errors(removed: readonly string[] = []): string[] {
+    return [...this.#separationErrors(), ...this.#serverErrors(({ spec }) => !removed.includes(spec.name))];
+  }
+
+  #serverErrors(counts: (other: VolumeUser) => boolean): string[] {
+    const writing = this.#users.filter((user) => writersOfService(user, this.#volumes).length > 0);
+    return writing.flatMap((user) => serverErrors(user, counts, this.#context));
+  }
+
   /** Changes that would separate a service from its data. A service that is stuck already can still be updated. */
-  errors(): string[] {
+  #separationErrors(): string[] {
     const volumes = this.#volumes;
     const relevant = ({ task }: ServiceSpec): unknown => [task.placement, task.container.mounts];
     const holdsData = ({ source, nodeIds }: Pin): boolean =>
@@ -76,7 +88,8 @@ export class DataPreview {
       ...sources.flatMap(([source, own]) => this.#sharingWarnings(source, own)),
       ...this.#users.flatMap((user) => this.#pinsBySlot(user).flat()).flatMap((pin) => this.#pinWarnings(pin)),
     ];
-    const errors = this.errors();
+    // The deploy may remove a stored service first, which only its transactions show.
+    const errors = [...this.#separationErrors(), ...this.#serverErrors((other) => this.#users.includes(other))];
     for (const [source, own] of sources) {
       // A new host path may yet turn out to be a file or a network mount.
       (isBindSource(source) ? warnings : errors).push(...this.#placementConflicts(source, own));
@@ -120,10 +133,8 @@ export class DataPreview {
   #sharingWarnings(source: string, uses: readonly Use[]): string[] {
     const what = describeSource(source);
     const warnings = uses.flatMap((use) => {
-      const { name, update } = use.user.spec;
-      const overlaps = update.order === 'START_FIRST' && !use.mount.mount.readOnly;
-      const overlap = `service ${name} updates start-first, so two of its tasks will write to ${what} at once`;
-      return [...this.#replicaWarnings(use), ...(overlaps ? [overlap] : [])];
+      const { mode, replicas } = use.user.spec;
+      return replicas === 0 && !isGlobal(mode) ? [] : [...this.#replicaWarnings(use), ...this.#orderWarnings(use)];
     });
     const names = namesOf(uses.filter((use) => this.#needsOneCopy(use)));
     const copies = copiesOf(source, this.#volumes).filter(({ services }) =>
@@ -134,13 +145,24 @@ export class DataPreview {
     return [...warnings, `${what} has separate copies on ${places.join(', ')}; each task stays with its own`];
   }
 
+  #orderWarnings({ user, mount }: Use): string[] {
+    const { name, update, rollback } = user.spec;
+    if (mount.mount.readOnly || (update.order !== 'START_FIRST' && rollback?.order !== 'START_FIRST')) return [];
+    const action = `service ${name} ${update.order === 'START_FIRST' ? 'updates' : 'rolls back'}`;
+    const [database] = databasesOf(user, this.#context);
+    return database === undefined
+      ? [`${action} start-first, so two of its tasks will write to ${describeSource(mount.source)} at once`]
+      : [`${action} stop-first, not start-first, because ${describeDatabase(database)}`];
+  }
+
   #replicaWarnings(use: Use): string[] {
     const { user, mount } = use;
     const what = describeSource(mount.source);
     if (mount.perSlot || this.#volumes.nodes.filter((node) => isEligible(user, node)).length <= 1) return [];
-    if (!this.#needsOneCopy(use)) {
+    const isDatabase = databasesOf(user, this.#context).some(({ source }) => source === mount.source);
+    if (!this.#needsOneCopy(use) && !isDatabase) {
       return [
-        `service ${user.spec.name} gets a separate copy of ${what} on each node; the copies are not synchronized`,
+        `service ${user.spec.name} gets a separate copy of ${what} on each node; new copies start empty, and are not synchronized`,
       ];
     }
     return user.spec.replicas > 1 ? [`new replicas of service ${user.spec.name} all run on the node of ${what}`] : [];
@@ -159,6 +181,13 @@ export class DataPreview {
   #needsOneCopy({ user, mount }: Use): boolean {
     return !isGlobal(user.spec.mode) && this.#context.users.needsOneCopy(user, mount);
   }
+}
+
+/** What the deploy plan would say about services that have just been written. */
+export function changeWarnings(view: View, serviceIds: readonly string[]): string[] {
+  const services = serviceIds.flatMap((id) => view.get('SERVICE', id) ?? []).filter(({ removing }) => !removing);
+  const specs = services.map(({ spec }) => spec);
+  return new DataPreview(view, specs).plan().warnings;
 }
 
 function namesOf(uses: readonly Use[]): string[] {

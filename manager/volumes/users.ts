@@ -48,6 +48,10 @@ export class Users {
     return this.#byName.get(name);
   }
 
+  all(): VolumeUser[] {
+    return [...this.#byName.values()];
+  }
+
   set(name: string, user: VolumeUser | undefined): void {
     this.#remove(name);
     if (user === undefined) return;

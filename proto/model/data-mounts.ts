@@ -1,5 +1,6 @@
 import type { ContainerSpec } from '../gen/tallship/v1/ContainerSpec.ts';
 import type { Mount } from '../gen/tallship/v1/Mount.ts';
+import { accessOf, accessOfMount, type WritableMount } from './data-access.ts';
 import { isBindSource, normalizeSource } from './data-source.ts';
 import { isDockerSocket } from './docker-socket.ts';
 import type { Service, Task } from './objects.ts';
@@ -56,6 +57,40 @@ export function dataMountsOf(owner: MountOwner, options = optionsOf(owner)): Dat
     found.set(source, { source, perSlot: template.includes('.Task.Slot'), mount });
   }
   return [...found.values()];
+}
+
+export interface SpecMount extends WritableMount {
+  /** The source is named after the slot or the node, which asks for separate copies. */
+  readonly isPerTask: boolean;
+  /** Its options mount the same data on every node. */
+  readonly isRemote: boolean;
+}
+
+/** The mounts through which a task may write to another task's data. Disposable data counts as shared. */
+export function writableMountsOf(owner: MountOwner): SpecMount[] {
+  const { disposable, disposableMounts } = optionsOf(owner);
+  return owner.spec.container.mounts.flatMap((mount) => {
+    const { type = '', device = '', o = '' } = mount.volumeOptions;
+    if (mount.readOnly || type === 'tmpfs' || (mount.type !== 'BIND' && mount.type !== 'VOLUME')) return [];
+    const own = normalizeSource(expand(mount.source, owner));
+    const source = mount.type === 'BIND' ? normalizeSource(expand(dataSourceOf(mount), owner)) : own;
+    if (source === '' || source.includes('{{.Task.') || (isBindSource(source) && hostPath.test(source))) return [];
+    const target = normalizeSource(mount.target);
+    const isShared =
+      disposable ||
+      isDisposable(mount.volumeLabels) ||
+      [source, target].some((name) => disposableMounts.includes(name));
+    const declared = accessOfMount(owner.labels, [source, target]) ?? accessOf(mount.volumeLabels);
+    const root = /\bbind\b/.test(o) && isBindSource(device) ? normalizeSource(device) : own;
+    return {
+      source,
+      path: mount.subpath ? root + normalizeSource(`/${mount.subpath}`) : root,
+      target,
+      access: declared ?? (isShared ? 'shared' : undefined),
+      isPerTask: /\.Task\.Slot|\.Node\./.test(mount.source),
+      isRemote: isNetworkFileSystem(type),
+    };
+  });
 }
 
 /** The data mounts of one slot of a service. */

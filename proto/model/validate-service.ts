@@ -4,6 +4,7 @@ import type { UpdatePolicy } from '../gen/tallship/v1/UpdatePolicy.ts';
 import { parseConstraint } from './constraint.ts';
 import { parseAddress } from './cidr.ts';
 import { problemsOfGenericResources } from './generic-resources.ts';
+import { problemsOfAccess } from './data-access.ts';
 import { problemsOfOutagePolicy } from './outage.ts';
 import { isGlobal } from './service-mode.ts';
 import { problemsOfContainer } from './validate-container.ts';
@@ -32,6 +33,7 @@ export function problemsOfService(spec: ServiceSpec): string[] {
     ...problemsOfAddresses(spec),
     ...problemsOfSharing(spec),
     ...problemsOfOutagePolicy(spec),
+    ...problemsOfAccess(spec),
     ...problemsOfPolicy('update', spec.update),
     ...(spec.rollback === undefined ? [] : problemsOfPolicy('rollback', spec.rollback)),
   ];

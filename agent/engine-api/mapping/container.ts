@@ -133,6 +133,7 @@ export const containerConfig = fields<ContainerConfig>(
     files: 'unmapped',
     leaseFile: 'unmapped',
     taskId: 'unmapped',
+    mountAccess: 'unmapped',
     // These two are query parameters.
     name: 'unmapped',
     platform: 'unmapped',

@@ -165,13 +165,22 @@ export class Cluster {
 
   /** Applies one change and returns the resulting object. `name` is for error messages. */
   async change<K extends KnownKind>(kind: K, name: string, change: ChangeInput): Promise<ObjectOfKind[K]> {
+    return (await this.changeWithWarnings(kind, name, change)).object;
+  }
+
+  /** Docker's `Warnings` are null when there are none. */
+  async changeWithWarnings<K extends KnownKind>(
+    kind: K,
+    name: string,
+    change: ChangeInput,
+  ): Promise<{ object: ObjectOfKind[K]; warnings: string[] | null }> {
     const call = this.control.change({ changes: [change] }, { timeoutMs: answerTimeoutMs });
-    const { objects } = await call.catch((error: unknown) => {
+    const { objects, warnings } = await call.catch((error: unknown) => {
       throw toDocker(error, kind, name);
     });
     const object = objects[0]?.[fieldOfKind[kind]];
     if (object === undefined) throw new AppError('internal', `the manager returned no result for ${name}`);
-    return object as ObjectOfKind[K];
+    return { object: object as ObjectOfKind[K], warnings: warnings.length === 0 ? null : warnings };
   }
 }
 

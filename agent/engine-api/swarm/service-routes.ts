@@ -69,8 +69,11 @@ async function create(cluster: Cluster, exchange: Exchange): Promise<void> {
   await cluster.ready();
   const wanted = withCredentials(toServiceSpec(await exchange.json(object, refusedKeys)), credentialsOf(exchange));
   const spec = { ...wanted, name: wanted.name === '' ? `service-${randomInt(2 ** 40).toString(36)}` : wanted.name };
-  const { id } = await cluster.change('SERVICE', spec.name, { action: 'CREATE', object: { service: { spec } } });
-  exchange.send(201, { ID: id, Warnings: null });
+  const { object: service, warnings } = await cluster.changeWithWarnings('SERVICE', spec.name, {
+    action: 'CREATE',
+    object: { service: { spec } },
+  });
+  exchange.send(201, { ID: service.id, Warnings: warnings });
 }
 
 function withCredentials(spec: ServiceSpec, registryAuth: string): ServiceSpec {
@@ -98,7 +101,7 @@ async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
   const isRollback =
     rollback === 'previous' ||
     (authFrom === 'previous-spec' && previousSpec !== undefined && isEqual(applyTo(previousSpec), previousSpec));
-  await cluster.change(
+  const { warnings } = await cluster.changeWithWarnings(
     'SERVICE',
     present.name,
     isRollback
@@ -108,7 +111,7 @@ async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
           object: { service: { id, version, spec: withCredentials(applyTo(present), credentialsOf(exchange)) } },
         },
   );
-  exchange.send(200, { Warnings: null });
+  exchange.send(200, { Warnings: warnings });
 }
 
 async function remove(cluster: Cluster, exchange: Exchange): Promise<void> {

@@ -98,7 +98,7 @@ test('the plan warns of separate copies and overlapping writers', async (t) => {
   const cluster = await DataCluster.start(t);
   const { warnings } = await plan(cluster, specOf('web', ['files'], { replicas: 2, update: { order: 'START_FIRST' } }));
   assert.deepEqual(warnings, [
-    'service web gets a separate copy of volume files on each node; the copies are not synchronized',
+    'service web gets a separate copy of volume files on each node; new copies start empty, and are not synchronized',
     'service web updates start-first, so two of its tasks will write to volume files at once',
   ]);
 });

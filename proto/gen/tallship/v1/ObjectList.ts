@@ -9,6 +9,10 @@ export interface ObjectListInput {
    * Absent on the last page. Valid once, for a minute, under the same leader; otherwise the call fails with `unavailable`.
    */
   'nextPageToken'?: (string);
+  /**
+   * Of `Change`: what it means for the data of the services, in the words of the deploy plan.
+   */
+  'warnings'?: (string)[];
 }
 
 export interface ObjectList {
@@ -17,4 +21,8 @@ export interface ObjectList {
    * Absent on the last page. Valid once, for a minute, under the same leader; otherwise the call fails with `unavailable`.
    */
   'nextPageToken'?: (string);
+  /**
+   * Of `Change`: what it means for the data of the services, in the words of the deploy plan.
+   */
+  'warnings': (string)[];
 }
