@@ -7,11 +7,17 @@ import { setAutolock } from './api/key-settings.ts';
 import { createToken } from './ca/index.ts';
 import type { ManagerConfig } from './config.ts';
 import type { Store } from './store/index.ts';
+import { markRestored } from './volumes/index.ts';
 
 /** Restores a backup with this node as the only manager. Its nodes keep valid certificates, and former managers return as workers. */
 export async function restoreCluster(store: Store, { nodeId, hostname }: ManagerConfig, file: string): Promise<void> {
   await store.restore(createReadStream(file));
+  // No older manager is left, and only the current format can say that the records of volumes are in doubt.
   await store.update((tx) => {
+    for (const { id } of tx.view.list('CLUSTER')) tx.patch('CLUSTER', id, { formatVersion });
+  });
+  await store.update((tx) => {
+    markRestored(tx);
     // Raft IDs start over.
     for (const { manager: _, retiredRaftId: _retired, ...node } of tx.view.list('NODE')) {
       const status = { ...node.status, state: 'DOWN' as const, message: 'no heartbeat since the cluster was restored' };

@@ -51,8 +51,10 @@ function strip(
 
 /** An inventory can be large, and `ListVolumes` presents it. */
 export function withoutStorage({ storageRequest: _request, host: _host, ...node }: Node): Node {
-  const { storage: _storage, ...description } = node.description;
-  return { ...node, description };
+  const { storage, ...description } = node.description;
+  if (storage === undefined || storage.formerNodeIds.length === 0) return { ...node, description };
+  // Tasks from before the host rejoined name one of these IDs.
+  return { ...node, description: { ...description, storage: { ...storage, entries: [], anonymousSlots: [] } } };
 }
 
 function withDiskPressure(node: Node): Node {

@@ -2,7 +2,7 @@
 import type { NodeStorage } from '../../proto/gen/tallship/v1/NodeStorage.ts';
 import type { Node } from '../../proto/model/index.ts';
 
-export type StorageContent = Pick<NodeStorage, 'entries' | 'anonymousSlots' | 'request'>;
+export type StorageContent = Pick<NodeStorage, 'entries' | 'anonymousSlots' | 'request' | 'isOutdated'>;
 
 export const noStorage: StorageContent = {
   entries: [],

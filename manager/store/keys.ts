@@ -31,7 +31,11 @@ const lookupKeys: KeysOfKind = {
     joinKey('stack', status.stack, String(status.number).padStart(10, '0')),
     ...(status.state === 'DEPLOYMENT_RUNNING' ? [joinKey('running')] : []),
   ],
-  VOLUME: ({ copies }) => copies.map(({ nodeId }) => joinKey('node', nodeId)),
+  VOLUME: ({ copies, anonymous, isUnverified }) => [
+    ...copies.map(({ nodeId }) => joinKey('node', nodeId)),
+    ...(anonymous === undefined ? [] : [joinKey('anonymous', anonymous.service)]),
+    ...(isUnverified ? [joinKey('unverified')] : []),
+  ],
   UPCOMING_SERVICE: ({ stack }) => [joinKey('stack', stack)],
   NODE: (node) => [
     joinKey('hostname', node.description.hostname),

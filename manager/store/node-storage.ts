@@ -28,7 +28,8 @@ export function putStorageRequest(tx: Transaction, nodeId: string, request: Stor
 /** The first write after an upgrade takes over what the Node holds. */
 function putStorage(tx: Transaction, node: Node, changes: Partial<StorageContent>): void {
   const before = storageOf(tx, node);
-  const storage = { ...before, ...changes };
+  const { isOutdated: _, ...reported } = before;
+  const storage = { ...(changes.entries === undefined ? before : reported), ...changes };
   const isEmbedded = tx.get('NODE_STORAGE', node.id) === undefined && !isEqual(before, noStorage);
   if (isEmbedded || !isEqual(storage, before)) tx.put('NODE_STORAGE', { ...storage, id: node.id });
 }

@@ -62,6 +62,8 @@ export function isLocal(source: string, volumes: Volumes): boolean {
 }
 
 function findObstacle(user: VolumeUser, pins: readonly Pin[], volumes: Volumes): string | undefined {
+  const doubt = pins.find(({ type }) => type === 'doubt');
+  if (doubt !== undefined) return doubt.reason;
   const probing = pins.find(({ type }) => type === 'probing');
   if (probing !== undefined) return `looking for ${probing.source} on the nodes`;
   const ambiguous = pins.find(({ type }) => type === 'ambiguous');
@@ -133,7 +135,7 @@ function narrowForPeer(
   const { volumes } = context;
   const slot = isSingle(user) || isSingle(peer) ? (slotsOf(peer, volumes.view)[0] ?? 1) : task.slot;
   const pins = mountsOf(peer, slot).map((mount) => pinOf(peer, slot, mount, context));
-  const undecided = pins.filter(({ type }) => type === 'probing' || type === 'ambiguous');
+  const undecided = pins.filter(({ type }) => type === 'probing' || type === 'ambiguous' || type === 'doubt');
   const obstacle = findObstacle(peer, undecided, volumes);
   if (obstacle !== undefined) return wait(obstacle);
   const binding = pins.filter(isBinding);

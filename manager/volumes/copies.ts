@@ -4,7 +4,17 @@ import { AppError } from '../../proto/rpc/index.ts';
 import { storageOf, type Transaction, type View } from '../store/index.ts';
 import { blocks, involves, isActive, isReady } from './move/state.ts';
 import { isMissing, pinsNothing, stateOn } from './inventory.ts';
-import { copyOn, discardCopy, Volumes, newCopy, withCopy, withoutCopy, withoutLineage } from './volumes.ts';
+import { rivalsOf } from './anonymous.ts';
+import {
+  copyOn,
+  Volumes,
+  newCopy,
+  withCopy,
+  withoutCopy,
+  withoutCurrentCopies,
+  withoutLineage,
+  withStaleCopy,
+} from './volumes.ts';
 import { tasksUsing } from './reconcile.ts';
 
 const accessModeNames = {
@@ -32,7 +42,12 @@ export function copiesOf(source: string, volumes: Volumes): VolumeCopy[] {
   );
   const nodeIds = new Set([...volume.copies.map(({ nodeId }) => nodeId), ...reported.map(({ id }) => id)]);
   const accessMode = accessModeNames[volume.accessMode];
-  const details = { ...(volume.version > 0 && { generation: volume.generation }), ...(accessMode && { accessMode }) };
+  const details = {
+    ...(volume.version > 0 && { generation: volume.generation }),
+    ...(accessMode && { accessMode }),
+    ...(volume.database && { isDatabase: true }),
+    ...(volume.anonymous && { anonymousTarget: volume.anonymous.target }),
+  };
   const copies = [...nodeIds].flatMap((nodeId) => {
     const node = volumes.view.get('NODE', nodeId);
     const isMoving = volumes.moves.some(
@@ -70,16 +85,19 @@ export function forgetCopy(tx: Transaction, source: string, reference: string): 
   refuseMoving(source, volumes);
   // A task also waits for a node that has the source without a record, such as the node of a project directory.
   const unrecorded = volumes.nodes.filter(
-    (node) => exists(volumes.view, node, source) ?? isProjectNode(node, source, tx.view),
+    (node) =>
+      volumes.silentNodes.includes(node) ||
+      (exists(volumes.view, node, source) ?? isProjectNode(node, source, tx.view)),
   );
   const named = (copies: readonly Copy[]): Copy[] =>
     copies.filter(({ nodeId }) => [nodeId, volumes.hostnameOf(nodeId, source)].includes(reference));
   const recorded = named(volume.copies);
   const copies = recorded.length > 0 ? recorded : named(unrecorded.map((node) => newCopy(volumes.view, node, source)));
   if (copies.length === 0) throw noCopy(source, reference);
-  for (const copy of copies.filter(({ state }) => state !== 'COPY_STALE')) {
-    refuseInUse(source, copy, tx.view);
-    volume = withCopy(discardCopy(volume, copy), { ...copy, state: 'COPY_STALE' });
+  for (const copy of copies) {
+    if (copy.state !== 'COPY_STALE') refuseInUse(source, copy, tx.view);
+    else if (!volumes.silentNodes.some(({ id }) => id === copy.nodeId)) continue;
+    volume = withStaleCopy(volume, copy);
   }
   volumes.write(tx, volume);
 }
@@ -95,7 +113,8 @@ function isProjectNode(node: Node, source: string, view: View): boolean {
  */
 export function adoptCopy(tx: Transaction, source: string, node: Node): void {
   const volumes = new Volumes(tx.view);
-  let volume = withoutLineage(volumes.get(source));
+  const { isUnverified: _, ...stored } = volumes.get(source);
+  let volume = withoutLineage(stored);
   refuseMoving(source, volumes, node.id);
   if (exists(volumes.view, node, source) === false) throw noCopy(source, node.description.hostname);
   const previous = volume.ownerNodeId === node.id ? undefined : copyOn(volume, volume.ownerNodeId);
@@ -103,8 +122,13 @@ export function adoptCopy(tx: Transaction, source: string, node: Node): void {
     refuseInUse(source, previous, tx.view);
     volume = withCopy(withoutCopy(volume, previous, node.id), { ...previous, state: 'COPY_STALE' });
   }
+  for (const rival of rivalsOf(volume, volumes)) {
+    for (const copy of rival.copies) refuseInUse(rival.id, copy, tx.view);
+    volumes.write(tx, withoutCurrentCopies(rival));
+  }
+  const { sinceMs: _sinceMs, ...before } = copyOn(volume, node.id) ?? newCopy(volumes.view, node, source);
   const copy: Copy = {
-    ...(copyOn(volume, node.id) ?? newCopy(volumes.view, node, source)),
+    ...before,
     state: 'COPY_PRESENT',
     isAdopted: true,
   };

@@ -8,3 +8,4 @@ export { followProjectData, keepProjectData } from './project-data.ts';
 export { changeWarnings, DataPreview } from './preview.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './upcoming.ts';
+export { markRestored } from './verify.ts';

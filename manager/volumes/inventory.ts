@@ -3,12 +3,12 @@ import type { StorageState } from '../../proto/gen/tallship/v1/StorageState.ts';
 import { isBindSource, sourceOnNode, type Copy, type Node, type Task } from '../../proto/model/index.ts';
 import { storageOf, type View } from '../store/index.ts';
 
-const states = new WeakMap<readonly StorageEntry[], ReadonlyMap<string, StorageState>>();
+const indexes = new WeakMap<readonly StorageEntry[], ReadonlyMap<string, StorageEntry>>();
 const slots = new WeakMap<readonly string[], ReadonlySet<string>>();
 
-export function statesOf(entries: readonly StorageEntry[]): ReadonlyMap<string, StorageState> {
-  const index = states.get(entries) ?? new Map(entries.map(({ source, state }) => [source, state]));
-  states.set(entries, index);
+export function entriesBySource(entries: readonly StorageEntry[]): ReadonlyMap<string, StorageEntry> {
+  const index = indexes.get(entries) ?? new Map(entries.map((entry) => [entry.source, entry]));
+  indexes.set(entries, index);
   return index;
 }
 
@@ -25,23 +25,25 @@ export function localSource(node: Node, source: string): string {
   return sourceOnNode(source, { nodeId: node.id, hostname: node.description.hostname });
 }
 
+export function entryOn(view: View, node: Node, source: string): StorageEntry | undefined {
+  return entriesBySource(storageOf(view, node).entries).get(localSource(node, source));
+}
+
 /** What a node last reported; undefined when unknown. Agents list every volume, but only some host paths. */
 export function stateOn(view: View, node: Node, source: string): StorageState | undefined {
   if (node.description.storage === undefined) return undefined;
-  return (
-    statesOf(storageOf(view, node).entries).get(localSource(node, source)) ??
-    (isBindSource(source) ? undefined : 'STORAGE_ABSENT')
-  );
+  return entryOn(view, node, source)?.state ?? (isBindSource(source) ? undefined : 'STORAGE_ABSENT');
 }
 
 export function pinsNothing(state: StorageState | undefined): boolean {
   return state === 'STORAGE_SHARED' || state === 'STORAGE_DISPOSABLE';
 }
 
-/** The data was on the node and is gone, although nobody removed it. */
+/** The data was on the node and is gone, although nobody gave it up. */
 export function isMissing(view: View, node: Node, source: string, copy: Copy | undefined): boolean {
   const state = stateOn(view, node, source);
-  return state === 'STORAGE_UNMOUNTED' || (state === 'STORAGE_ABSENT' && copy?.state === 'COPY_PRESENT');
+  const isGone = state === 'STORAGE_ABSENT' || state === 'STORAGE_REMOVED';
+  return state === 'STORAGE_UNMOUNTED' || (isGone && copy?.state === 'COPY_PRESENT');
 }
 
 export function hasAnonymousVolumes(view: View, node: Node, serviceId: string): boolean {

@@ -1,8 +1,10 @@
 import { describeSource, isBindSource, type Node, type Task } from '../../proto/model/index.ts';
 import { blocks, hasMember, involves } from './move/state.ts';
-import { isMissing, localSource, stateOn } from './inventory.ts';
+import { rivalsOf } from './anonymous.ts';
+import { entryOn, isMissing, localSource, stateOn } from './inventory.ts';
 import { copyOn, type Volumes } from './volumes.ts';
 import type { Pin } from './pin.ts';
+import { replacedCopyOf, silentNodesOf } from './verify.ts';
 
 /** A command that a user can paste into a shell. */
 function command(...words: readonly string[]): string {
@@ -46,6 +48,40 @@ export function explainUnavailable(source: string, nodeId: string, volumes: Volu
   return `${place}, which is ${state}; run ${activate}, or ${moveAdvice(source)}`;
 }
 
+export function explainSilence(source: string, silent: readonly Node[], volumes: Volumes): string {
+  const hostnames = silent.map(({ description }) => description.hostname).toSorted();
+  const [first = ''] = hostnames;
+  const holder = volumes.get(source).ownerNodeId || volumes.holdersOf(source)[0]?.id;
+  const choice =
+    holder === undefined || silent.some(({ id }) => id === holder)
+      ? `give up its copy with ${command('volume', 'forget', source, first)}`
+      : `use the known copy with ${command('volume', 'adopt', source, volumes.hostnameOf(holder, source))}`;
+  const silence = `no report from ${hostnames.join(', ')} since the cluster was restored, so the newest copy of ${describeSource(source)} may be there`;
+  return `${silence}; bring the node back, remove it with ${command('node', 'rm', first)} if it is lost, or ${choice}`;
+}
+
+/** Why it is not known which copy of a recorded volume is the newest; undefined when it is. */
+export function explainDoubt(source: string, volumes: Volumes): string | undefined {
+  const volume = volumes.get(source);
+  if (volume.isUnverified) {
+    const [silent, replaced] = [silentNodesOf(volume, volumes), replacedCopyOf(volume, volumes)];
+    if (replaced === undefined && silent.length > 0) return explainSilence(source, silent, volumes);
+    const hostname = volumes.hostnameOf(replaced?.nodeId ?? volume.ownerNodeId, source);
+    const choices = `use this copy with ${command('volume', 'adopt', source, hostname)}, or start empty with ${command('volume', 'forget', source, hostname)}`;
+    return `${describeSource(source)} on ${hostname} was moved or given up after the restored snapshot was taken; bring back or join the node with the newer copy, ${choices}`;
+  }
+  if (volume.anonymous === undefined) return undefined;
+  // The next pass sees the volume that has replaced this one.
+  if (volume.ownerNodeId === '')
+    return volumes.view.get('VOLUME', source)?.ownerNodeId ? `looking for ${volume.anonymous.target}` : undefined;
+  const rivals = rivalsOf(volume, volumes);
+  if (rivals.length === 0) return undefined;
+  const choices = [volume, ...rivals].map(({ id, ownerNodeId }) =>
+    command('volume', 'adopt', id, volumes.hostnameOf(ownerNodeId, id)),
+  );
+  return `several anonymous volumes hold a database for ${volume.anonymous.target}; choose one with ${choices.join(' or ')}`;
+}
+
 export function explainStale(source: string, node: Node): string {
   const { hostname } = node.description;
   const remove = isBindSource(source)
@@ -68,7 +104,10 @@ export function explainMoving(source: string, nodeId: string, { moves }: Volumes
 /** Why a task must not use what a node has under this source; undefined when it may. */
 export function explainUnusable(source: string, node: Node, volumes: Volumes): string | undefined {
   const copy = copyOn(volumes.get(source), node.id);
-  if (copy?.state === 'COPY_STALE') return explainStale(source, node);
+  const entry = entryOn(volumes.view, node, source);
+  const isStale =
+    copy === undefined ? entry?.state === 'STORAGE_USED' && entry.mark?.isStale : copy.state === 'COPY_STALE';
+  if (isStale) return explainStale(source, node);
   if (!isMissing(volumes.view, node, source, copy)) return explainMoving(source, node.id, volumes);
   const { hostname } = node.description;
   const repair = stateOn(volumes.view, node, source) === 'STORAGE_UNMOUNTED' ? 'mount its file system' : 'restore it';

@@ -7,9 +7,11 @@ import {
   type Node,
   type VolumeUser,
 } from '../../proto/model/index.ts';
-import { stateOn } from './inventory.ts';
+import { entryOn, stateOn } from './inventory.ts';
+import { explainDoubt, explainSilence } from './messages.ts';
 import { copyOn, type Volumes } from './volumes.ts';
 import { isSingle, type Users } from './users.ts';
+import { silentNodesOf } from './verify.ts';
 
 export interface DataContext {
   readonly volumes: Volumes;
@@ -27,10 +29,12 @@ export interface Pin {
    * - `avoid`: the slot starts empty, so not on these nodes, which hold other copies.
    * - `prefer`: any node will do, these first.
    * - `probing`: these nodes have yet to report on the path.
+   * - `doubt`: it is not known which copy is the newest, for the given reason.
    */
-  readonly type: 'data' | 'reachable' | 'ambiguous' | 'avoid' | 'prefer' | 'probing';
+  readonly type: 'data' | 'reachable' | 'ambiguous' | 'avoid' | 'prefer' | 'probing' | 'doubt';
   readonly source: string;
   readonly nodeIds: readonly string[];
+  readonly reason?: string;
 }
 
 /** Whether the constraints and platforms allow the node, whatever its state. */
@@ -55,6 +59,8 @@ export function probePath(
 
 export function pinOf(user: VolumeUser, slot: number, mount: DataMount, context: DataContext): Pin {
   const { source } = mount;
+  const reason = explainDoubt(source, context.volumes);
+  if (reason !== undefined) return { type: 'doubt', source, nodeIds: [], reason };
   const claims = context.volumes.get(source).claims.filter(({ service }) => service === user.spec.name);
   const claimed = claims.find((claim) => claim.slot === slot)?.nodeId;
   if (claimed) return { type: 'data', source, nodeIds: [claimed] };
@@ -86,6 +92,7 @@ class FirstPlacement {
     return (
       this.#recorded() ??
       this.#probing() ??
+      this.#silent() ??
       this.#unrecorded() ??
       this.#shared() ??
       this.#nested() ??
@@ -108,6 +115,15 @@ class FirstPlacement {
   #probing(): Pin | undefined {
     if (!isBindSource(this.#source)) return undefined;
     return this.#pin('probing', probePath(this.#user, this.#source, this.#context.volumes.nodes, this.#context));
+  }
+
+  /** The volume may have been created after the snapshot that the cluster was restored from. */
+  #silent(): Pin | undefined {
+    const { volumes } = this.#context;
+    const source = this.#source;
+    const nodes = silentNodesOf(volumes.get(source), volumes).filter((node) => isEligible(this.#user, node));
+    if (nodes.length === 0 || this.#shared() !== undefined) return undefined;
+    return { type: 'doubt', source, nodeIds: [], reason: explainSilence(source, nodes, volumes) };
   }
 
   /** Data from `run`, from before an upgrade, or from after the backup that the cluster was restored from. */
@@ -173,7 +189,12 @@ class FirstPlacement {
       if (state === 'COPY_STALE' || isGlobal) nodeIds.delete(nodeId);
       else if (state !== 'COPY_RESERVED') nodeIds.add(nodeId);
     }
-    return [...nodeIds];
+    // If all were given up, the task waits next to them for a user's decision.
+    const current = [...nodeIds].filter((nodeId) => {
+      const node = volumes.view.get('NODE', nodeId);
+      return node === undefined || entryOn(volumes.view, node, this.#source)?.mark?.isStale !== true;
+    });
+    return current.length > 0 ? current : [...nodeIds];
   }
 
   #projectNode(): string[] {

@@ -2,8 +2,10 @@ import { joinedServicesOf, optionsOf, type Node, type Task } from '../../proto/m
 import { AppError } from '../../proto/rpc/index.ts';
 import type { DataPass, Reservation, Transaction, View } from '../store/index.ts';
 import { anonymousHomeOf, constraintOf, mountsDockerSocket } from './affinity.ts';
+import { anonymousNames, anonymousVolumesOf } from './anonymous.ts';
 import { hasAnonymousVolumes, holdsSlot, pinsNothing, stateOn } from './inventory.ts';
 import { followersOf, isLive } from './tasks.ts';
+import { marksFor } from './marks.ts';
 import { explainMoving } from './messages.ts';
 import type { DataContext } from './pin.ts';
 import { readOnlyWarnings } from './read-only.ts';
@@ -21,6 +23,7 @@ export function placementOf(context: DataContext): Omit<DataPass, 'finish'> {
       spec.container.mounts.some(({ type }) => type === 'VOLUME' || type === 'BIND') ||
       joinedServicesOf(spec.container).length > 0 ||
       users.joining(serviceName).length > 0 ||
+      view.lookup('VOLUME', 'anonymous', serviceName).length > 0 ||
       volumes.nodes.some((node) => hasAnonymousVolumes(view, node, serviceId)),
     constraintOf(task, user) {
       const constraint = servers.restrict(task, user, constraintOf(task, user, context));
@@ -66,8 +69,13 @@ function reserve(task: Task, node: Node, { volumes, users }: DataContext): Reser
     for (const source of held) holdCopy(tx, source, node.id);
     const adopted = required.filter((source) => copyOn(new Volumes(tx.view).get(source), node.id)?.isAdopted);
     const stopFirst = tx.get('TASK', task.id)?.storage?.stopFirst ?? false;
-    if (required.length > 0 || warning !== '')
-      tx.patch('TASK', task.id, { storage: { stopFirst, required, adopted, warning } });
+    const bySource = marksFor([...held, ...anonymousVolumesOf(task, tx.view).map(({ id }) => id)], node, tx.view);
+    const marks = {
+      ...(Object.keys(bySource).length > 0 && { marks: { bySource } }),
+      ...anonymousNames(held, tx.view),
+    };
+    if (required.length > 0 || warning !== '' || marks.marks !== undefined)
+      tx.patch('TASK', task.id, { storage: { stopFirst, required, adopted, warning, ...marks } });
     refreshAccess(tx, task);
     for (const { id } of stranded) tx.patch('TASK', id, { leaving: true });
   };

@@ -1,6 +1,7 @@
 import {
   ancestorsOf,
   compareTaskStates,
+  isBindSource,
   mountsOf,
   type Copy,
   type Service,
@@ -8,12 +9,14 @@ import {
   type Volume,
   type VolumeUser,
 } from '../../proto/model/index.ts';
-import type { View } from '../store/index.ts';
-import { pinsNothing, stateOn, successorOf } from './inventory.ts';
+import { clusterVersion, type View } from '../store/index.ts';
+import { discoverAnonymous } from './anonymous.ts';
+import { entryOn, pinsNothing, stateOn, successorOf } from './inventory.ts';
 import { currentTasks, isLive, unfinishedTasks } from './tasks.ts';
 import { copyOn, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
 import type { DataContext } from './pin.ts';
-import { isSingle, mountsOfTask } from './users.ts';
+import { isSingle, mountsOfTask, slotsOf } from './users.ts';
+import { verify } from './verify.ts';
 
 /** Records the data of tasks that were placed without a claim: by an older leader, or while the data was disposable. */
 export function adoptTasks(services: readonly Service[], volumes: Volumes): void {
@@ -42,6 +45,8 @@ function adoptTask(task: Task, service: Service, volumes: Volumes): void {
   for (const mount of mountsOfTask(task, volumes.view)) {
     const volume = volumes.get(mount.source);
     if (copyOn(volume, node.id)?.state === 'COPY_STALE') continue;
+    // The task may be from a snapshot.
+    if (volume.isUnverified || entryOn(volumes.view, node, mount.source)?.mark?.isStale === true) continue;
     const isClaimed = volume.claims.some((claim) => claim.service === task.serviceName && claim.slot === task.slot);
     const isDecided = isClaimed || volume.wasReset || (isSingle(service) && volume.ownerNodeId !== '');
     // Where a task runs now outweighs the stored claim. Where one ran earlier only fills a gap.
@@ -50,13 +55,41 @@ function adoptTask(task: Task, service: Service, volumes: Volumes): void {
 }
 
 /** Updates a volume from what the nodes report. */
-export function reconcile(source: string, volumes: Volumes): void {
+export function reconcile(source: string, context: DataContext): void {
+  const { volumes } = context;
   const { view } = volumes;
+  discoverAnonymous(source, volumes);
   let volume = volumes.get(source);
   for (const copy of volume.copies) volume = followRejoin(volume, copy, view);
-  for (const copy of volume.copies) volume = reconcileCopy(volume, copy, view);
+  volume = verify(volume, volumes);
+  if (volume.isUnverified) return volumes.set(volume);
+  for (const copy of volume.copies) volume = reconcileCopy(volume, copy, context);
   const isGone = volume.copies.length === 0 && !(volume.wasReset && volumes.holdersOf(source).length > 0);
-  volumes.set(isGone ? emptyVolume(source) : volume);
+  volumes.set(isGone ? emptyVolume(source) : withDatabase(volume, view));
+}
+
+/** It stays a database until its last current copy is gone. */
+function withDatabase({ database: known, ...volume }: Volume, view: View): Volume {
+  const current = volume.copies.filter(({ state }) => state !== 'COPY_STALE');
+  if (current.length === 0 || clusterVersion(view) < 3) return volume;
+  const nodes = current.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
+  const kinds = [known, ...nodes.map((node) => entryOn(view, node, volume.id)?.database)];
+  const database = kinds.includes('DATABASE_SERVER') ? 'DATABASE_SERVER' : kinds.find(Boolean);
+  return { ...volume, ...(database && { database }) };
+}
+
+/** Whether an existing service would start on this copy. Deleting it then gives up nothing: only `volume forget` does. */
+function isNeeded(volume: Volume, { nodeId }: Copy, { users, volumes }: DataContext): boolean {
+  const { id, anonymous, database, ownerNodeId, claims } = volume;
+  // The directory was in /tmp or on a tmpfs.
+  if (isBindSource(id) && database === undefined) return false;
+  if (ownerNodeId === nodeId && users.sharing(id).length > 0) return true;
+  return claims.some((claim) => {
+    const user = claim.nodeId === nodeId ? users.get(claim.service) : undefined;
+    if (user === undefined) return false;
+    if (user.spec.replicas > 0 && !slotsOf(user, volumes.view).includes(claim.slot)) return false;
+    return anonymous !== undefined || mountsOf(user, claim.slot).some(({ source }) => source === id);
+  });
 }
 
 function followRejoin(volume: Volume, copy: Copy, view: View): Volume {
@@ -66,7 +99,8 @@ function followRejoin(volume: Volume, copy: Copy, view: View): Volume {
   return withCopy(withoutCopy(volume, copy, successor.id), moved);
 }
 
-function reconcileCopy(volume: Volume, copy: Copy, view: View): Volume {
+function reconcileCopy(volume: Volume, copy: Copy, context: DataContext): Volume {
+  const { view } = context.volumes;
   const node = view.get('NODE', copy.nodeId);
   if (node === undefined) {
     const isOnlyGlobal = copy.isGlobal && !volume.claims.some(({ nodeId }) => nodeId === copy.nodeId);
@@ -80,7 +114,9 @@ function reconcileCopy(volume: Volume, copy: Copy, view: View): Volume {
   }
   const { hostname, storage } = node.description;
   if (state === 'STORAGE_USED') return withCopy(volume, { ...copy, hostname, state: 'COPY_PRESENT' });
-  if (copy.state === 'COPY_PRESENT') return state === 'STORAGE_REMOVED' ? discardCopy(volume, copy) : volume;
+  if (copy.state === 'COPY_PRESENT') {
+    return state === 'STORAGE_REMOVED' && !isNeeded(volume, copy, context) ? discardCopy(volume, copy) : volume;
+  }
   // An agent reports new data before the status of the task that created it, so its silence means that there is none.
   const isUnused =
     copy.state === 'COPY_RESERVED' ? storage !== undefined : state !== undefined && state !== 'STORAGE_FOUND';

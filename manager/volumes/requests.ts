@@ -2,6 +2,7 @@ import type { StorageRequest } from '../../proto/gen/tallship/v1/StorageRequest.
 import { isEqual, type Node, type VolumeUser } from '../../proto/model/index.ts';
 import { storageOf } from '../store/index.ts';
 import { hasAnonymousVolumes, localSource } from './inventory.ts';
+import type { PendingMark } from './marks.ts';
 import type { DataContext } from './pin.ts';
 
 interface Probe {
@@ -13,10 +14,17 @@ interface Probe {
 export class StorageRequests {
   readonly #probes = new Map<string, Probe>();
   readonly #removedServices = new Set<string>();
+  readonly #marks = new Map<string, readonly PendingMark[]>();
   #isStale = true;
 
-  nodeChanged({ probePaths, removedServiceIds }: StorageRequest): void {
-    this.#isStale ||= this.#probes.size > 0 || probePaths.length + removedServiceIds.length > 0;
+  nodeChanged({ probePaths, removedServiceIds, marks }: StorageRequest): void {
+    this.#isStale ||= this.#probes.size > 0 || probePaths.length + removedServiceIds.length > 0 || marks !== undefined;
+  }
+
+  setMarks(source: string, marks: readonly PendingMark[]): void {
+    this.#isStale ||= marks.length > 0 || this.#marks.has(source);
+    if (marks.length === 0) this.#marks.delete(source);
+    else this.#marks.set(source, marks);
   }
 
   probe(user: VolumeUser, source: string, nodes: readonly Node[]): void {
@@ -39,13 +47,16 @@ export class StorageRequests {
       for (const name of services) if (users.get(name) === undefined) services.delete(name);
       if (volumes.get(source).ownerNodeId !== '' || services.size === 0) this.#probes.delete(source);
     }
+    const marksOfNode = Map.groupBy([...this.#marks.values()].flat(), ({ nodeId }) => nodeId);
     const changes = volumes.nodes.flatMap((node) => {
       const stored = storageOf(volumes.view, node).request;
       const removed = new Set([...stored.removedServiceIds, ...this.#removedServices]);
       const probes = [...this.#probes].filter(([, { nodeIds }]) => nodeIds.has(node.id));
+      const marks = marksOfNode.get(node.id)?.map(({ source, mark }) => [source, mark] as const);
       const storageRequest = {
         probePaths: probes.map(([source]) => localSource(node, source)),
         removedServiceIds: [...removed].filter((serviceId) => hasAnonymousVolumes(volumes.view, node, serviceId)),
+        ...(marks && { marks: { bySource: Object.fromEntries(marks) } }),
       };
       return isEqual(storageRequest, stored) ? [] : [{ nodeId: node.id, storageRequest }];
     });

@@ -10,20 +10,24 @@ import {
 } from '../../proto/model/index.ts';
 import { embeddedStorageOf, type StorageContent } from '../legacy/node-storage.ts';
 import {
+  clusterVersion,
   putStorageRequest,
+  storageOf,
   type ChangeEvent,
   type DataPass,
   type DataRules,
   type View,
   type Write,
 } from '../store/index.ts';
-import { statesOf } from './inventory.ts';
+import { entriesBySource } from './inventory.ts';
+import { pendingMarks, stampCopies } from './marks.ts';
 import type { DataContext } from './pin.ts';
 import { adoptTasks, reconcile, sourcesNear, updateAccessMode } from './reconcile.ts';
 import { StorageRequests } from './requests.ts';
 import { placementOf } from './placement.ts';
 import { expectedUser, isObsolete } from './upcoming.ts';
 import { Users } from './users.ts';
+import { supersededTasks } from './verify.ts';
 import { Volumes } from './volumes.ts';
 
 export function trackVolumes(view: View): DataRules {
@@ -40,8 +44,10 @@ class VolumeTracker implements DataRules {
   readonly #dirtyNodes = new Set<string>();
   /** The sources that have changed in each node's inventory. */
   readonly #changedEntries = new Map<string, string[]>();
+  #version: number;
 
   constructor(view: View) {
+    this.#version = clusterVersion(view);
     for (const service of view.list('SERVICE')) this.#observeService(service, undefined);
     for (const { id } of view.list('UPCOMING_SERVICE')) this.#dirtyServices.add(id);
     for (const { id } of view.list('VOLUME')) this.#dirtySources.add(id);
@@ -57,7 +63,7 @@ class VolumeTracker implements DataRules {
     else if (kind === 'NODE_STORAGE') this.#observeStorage(object.id, object, isRemoved ? undefined : previous);
     else if (kind === 'VOLUME') this.#dirtySources.add(object.id);
     else if (kind === 'UPCOMING_SERVICE') this.#dirtyServices.add(object.id);
-    else return kind === 'VOLUME_MOVE';
+    else return kind === 'VOLUME_MOVE' || (kind === 'CLUSTER' && object.formatVersion !== previous?.formatVersion);
     return true;
   }
 
@@ -80,18 +86,25 @@ class VolumeTracker implements DataRules {
     const services = names.flatMap((name) => view.byName('SERVICE', name) ?? []);
     adoptTasks(services, volumes);
     for (const { id } of volumes.changes()) this.#dirtySources.add(id);
-    for (const source of this.#dirtySources) reconcile(source, volumes);
-    const examined = [...this.#dirtySources, ...sourcesNear([...before, ...services], volumes)];
+    const anonymous = names.flatMap((name) => view.lookup('VOLUME', 'anonymous', name).map(({ id }) => id));
+    const examined = [
+      ...new Set([...this.#dirtySources, ...anonymous, ...sourcesNear([...before, ...services], volumes)]),
+    ];
+    for (const source of examined) reconcile(source, context);
     this.#dirtyServices.clear();
     this.#dirtySources.clear();
-    return { ...placementOf(context), finish: () => [...this.#finish(context, examined), ...writes] };
+    return { ...placementOf(context), finish: () => [...this.#finish(context, examined, nowMs), ...writes] };
   }
 
-  #finish(context: DataContext, examined: readonly string[]): Write[] {
+  #finish(context: DataContext, examined: readonly string[], nowMs: number): Write[] {
     const { volumes } = context;
-    for (const source of new Set([...examined, ...volumes.changes().map(({ id }) => id)]))
+    for (const source of new Set([...examined, ...volumes.changes().map(({ id }) => id)])) {
       updateAccessMode(source, context);
+      stampCopies(source, volumes, nowMs);
+      this.#requests.setMarks(source, pendingMarks(source, volumes.view));
+    }
     const writes: Write[] = volumes.changes().map((volume) => (tx) => volumes.write(tx, volume));
+    for (const { id } of supersededTasks(volumes)) writes.push((tx) => tx.patch('TASK', id, { leaving: true }));
     for (const { nodeId, storageRequest } of this.#requests.takeChanges(context)) {
       writes.push((tx) => putStorageRequest(tx, nodeId, storageRequest));
     }
@@ -101,7 +114,12 @@ class VolumeTracker implements DataRules {
   /** Marks what the changed nodes affect. Returns the removals of reports whose node is gone. */
   #followNodes(view: View): Write[] {
     const sourcesOn = (nodeId: string): string[] => view.lookup('VOLUME', 'node', nodeId).map(({ id }) => id);
+    if (this.#version !== clusterVersion(view)) for (const { id } of view.list('NODE')) this.#dirtyNodes.add(id);
+    this.#version = clusterVersion(view);
     for (const source of [...this.#dirtyNodes].flatMap(sourcesOn)) this.#dirtySources.add(source);
+    for (const node of [...this.#dirtyNodes].flatMap((id) => view.get('NODE', id) ?? []))
+      for (const { source, anonymous } of storageOf(view, node).entries) if (anonymous) this.#dirtySources.add(source);
+    if (this.#dirtyNodes.size > 0) for (const { id } of view.lookup('VOLUME', 'unverified')) this.#dirtySources.add(id);
     for (const [nodeId, changed] of this.#changedEntries) {
       // A source with a node placeholder has another name in the inventory.
       const templates = sourcesOn(nodeId).filter((source) => source.includes('{{'));
@@ -155,6 +173,6 @@ function identityOf({ status, description: { hostname, storage } }: Node): unkno
 }
 
 function changedSources(entries: readonly StorageEntry[], previous: readonly StorageEntry[]): string[] {
-  const [after, before] = [statesOf(entries), statesOf(previous)];
-  return [...after.keys(), ...before.keys()].filter((source) => after.get(source) !== before.get(source));
+  const [after, before] = [entriesBySource(entries), entriesBySource(previous)];
+  return [...after.keys(), ...before.keys()].filter((source) => !isEqual(after.get(source), before.get(source)));
 }

@@ -11,14 +11,16 @@ import {
   type VolumeUser,
 } from '../../proto/model/index.ts';
 import { claimedSlots, type View } from '../store/index.ts';
+import { anonymousMountsOf } from './anonymous.ts';
 import { writtenFilesOf } from './written-files.ts';
 
 /** Marking data as disposable does not replace tasks, so the service's current options apply to them. */
 export function mountsOfTask(task: Task, view: View): DataMount[] {
-  if (task.spec.container.mounts.length === 0) return [];
+  if (task.spec.container.mounts.length === 0 && view.lookup('VOLUME', 'anonymous', task.serviceName).length === 0)
+    return [];
   const service = view.get('SERVICE', task.serviceId);
   const owner = { ...task, options: service === undefined ? defaultOptions : optionsOf(service) };
-  return [...dataMountsOf(owner), ...writtenFilesOf(owner, view)];
+  return [...dataMountsOf(owner), ...writtenFilesOf(owner, view), ...anonymousMountsOf(owner, view)];
 }
 
 export function isSingle({ spec }: VolumeUser): boolean {

@@ -8,7 +8,7 @@ import {
   type VolumeMove,
 } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import type { Transaction, View } from '../store/index.ts';
+import { storageOf, type Transaction, type View } from '../store/index.ts';
 import { currentNodes, pinsNothing, stateOn } from './inventory.ts';
 
 /** The volumes of one view, with changes that are not stored yet. */
@@ -16,6 +16,7 @@ export class Volumes {
   readonly view: View;
   readonly #changed = new Map<string, Volume>();
   #nodes: readonly Node[] | undefined;
+  #silentNodes: readonly Node[] | undefined;
   #moves: readonly VolumeMove[] | undefined;
 
   constructor(view: View) {
@@ -24,6 +25,13 @@ export class Volumes {
 
   get nodes(): readonly Node[] {
     return (this.#nodes ??= currentNodes(this.view));
+  }
+
+  /** Nodes that have not reported since the cluster was restored. */
+  get silentNodes(): readonly Node[] {
+    return (this.#silentNodes ??= this.nodes.filter(
+      (node) => storageOf(this.view, node).isOutdated === true && node.description.hostname !== '',
+    ));
   }
 
   get moves(): readonly VolumeMove[] {
@@ -138,6 +146,15 @@ export function discardCopy(volume: Volume, copy: Copy): Volume {
     ...withoutCopy(withoutLineage(volume), copy),
     wasReset: volume.wasReset || volume.ownerNodeId === copy.nodeId,
   };
+}
+
+/** Gives up a copy. It loses its time, so that no mark on its node can make it current again. */
+export function withStaleCopy(volume: Volume, { sinceMs: _, ...copy }: Copy): Volume {
+  return withCopy(discardCopy(volume, copy), { ...copy, state: 'COPY_STALE' });
+}
+
+export function withoutCurrentCopies(volume: Volume): Volume {
+  return volume.copies.filter(({ state }) => state !== 'COPY_STALE').reduce(withStaleCopy, volume);
 }
 
 /** Once the current copy is lost or exchanged, those that moves left behind may hold data that exists nowhere else. */

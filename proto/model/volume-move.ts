@@ -70,5 +70,5 @@ export type RunMoveSteps = (calls: readonly MoveCall[], signal: AbortSignal) => 
 /** What is copied: volumes, and the outermost of nested paths. */
 export function itemsOf({ sources, anonymous }: MovedData): string[] {
   const outermost = sources.filter((source) => !sources.some((other) => source.startsWith(`${other}/`)));
-  return [...outermost, ...new Set(Object.values(anonymous).flatMap((volumes) => Object.values(volumes)))];
+  return [...new Set([...outermost, ...Object.values(anonymous).flatMap((volumes) => Object.values(volumes))])];
 }

@@ -1,16 +1,20 @@
-import { normalizeSource, type Task } from '../../../proto/model/index.ts';
+import { normalizeSource, optionsOf, type Task } from '../../../proto/model/index.ts';
 import type { AnonymousSlots } from '../../../proto/model/volume-move.ts';
 import type { MountSpec } from '../../runtime/config.ts';
 import type { Container } from '../../runtime/index.ts';
 import type { VolumeStore } from '../../volume/index.ts';
+import type { Copies } from './copies.ts';
 import type { StorageState } from './state.ts';
 
-/** Passes a slot's anonymous volumes from each of its tasks to the next, until the service is removed. */
+/** Passes a slot's anonymous volumes from each of its tasks to the next, until the service is removed. A database outlives it. */
 export class AnonymousVolumes {
   readonly #slots: StorageState['anonymous'];
   readonly #volumes: VolumeStore;
 
-  constructor(state: StorageState, volumes: VolumeStore) {
+  readonly #copies: Copies;
+
+  constructor(state: StorageState, volumes: VolumeStore, copies: Copies) {
+    this.#copies = copies;
     this.#slots = state.anonymous;
     this.#volumes = volumes;
   }
@@ -25,6 +29,21 @@ export class AnonymousVolumes {
     const found = Object.fromEntries(own.map(({ destination, name }) => [destination, name]));
     const known = this.#of(slotOf(task));
     this.#slots.set(slotOf(task), startedAt === '' ? { ...found, ...known } : { ...known, ...found });
+    const { disposable, disposableMounts } = optionsOf(task);
+    for (const [target, name] of Object.entries(found)) {
+      if (disposable || disposableMounts.includes(target)) continue;
+      this.#copies.update(name, { anonymous: { service: task.serviceName, slot: task.slot, target } });
+    }
+  }
+
+  /** Takes over the databases that the leader has recorded for the slot, which may stem from an earlier service of that name. */
+  assign(task: Task): void {
+    const names = task.storage?.anonymous?.namesByTarget;
+    if (names !== undefined) this.#slots.set(slotOf(task), { ...this.#of(slotOf(task)), ...names });
+  }
+
+  namesOf(task: Task): string[] {
+    return Object.values(this.#of(slotOf(task)));
   }
 
   select(slots: readonly string[]): AnonymousSlots {
@@ -55,17 +74,28 @@ export class AnonymousVolumes {
     return [...this.#slots.keys()];
   }
 
-  /** Deletes those volumes of the services that no container uses. */
+  /** Deletes those volumes of the services that no container uses, except databases. */
   async remove(serviceIds: readonly string[]): Promise<void> {
     const slots = [...this.#slots.keys()].filter((slot) => serviceIds.some((id) => slot.startsWith(`${id}.`)));
-    for (const name of slots.flatMap((slot) => Object.values(this.#of(slot)))) {
-      if (this.#volumes.users(name).length === 0) await this.#volumes.remove(name);
+    for (const slot of slots) {
+      const names = Object.values(this.#of(slot));
+      const unused = names.filter((name) => this.#volumes.users(name).length === 0);
+      for (const name of unused) if (!this.#isDatabase(name)) await this.#volumes.remove(name);
+      if (unused.length === names.length) this.#slots.delete(slot);
     }
+  }
+
+  #isDatabase(name: string): boolean {
+    if (this.#copies.get(name).anonymous === undefined) return false;
+    this.#copies.search(name);
+    return this.#copies.get(name).database !== undefined;
   }
 
   #of(slot: string): Record<string, string> {
     const entries = Object.entries(this.#slots.get(slot) ?? {});
-    return Object.fromEntries(entries.filter(([, name]) => this.#volumes.find(name) !== undefined));
+    const isCurrent = (name: string): boolean =>
+      this.#volumes.find(name) !== undefined && this.#copies.get(name).mark?.isStale !== true;
+    return Object.fromEntries(entries.filter(([, name]) => isCurrent(name)));
   }
 }
 

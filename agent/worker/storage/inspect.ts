@@ -1,7 +1,12 @@
 import type { StorageState } from '../../../proto/gen/tallship/v1/StorageState.ts';
-import { ancestorsOf, isDisposable, isNetworkFileSystem } from '../../../proto/model/index.ts';
+import { ancestorsOf, isDisposable, isNetworkFileSystem, normalizeSource } from '../../../proto/model/index.ts';
 import type { StorageDriver, Volume } from '../../volume/index.ts';
 import type { TrackedPath } from './state.ts';
+
+/** The host directory of a volume with the `bind` option. */
+export function boundDirectoryOf({ options: { device = '', o = '' } }: Volume): string | undefined {
+  return device.startsWith('/') && /(?:^|,)r?bind(?:,|$)/.test(o) ? normalizeSource(device) : undefined;
+}
 
 /** Classifies host paths and volumes. It avoids touching network file systems, where a system call can hang. */
 export class StorageInspector {
@@ -30,26 +35,49 @@ export class StorageInspector {
     return !this.#isNetwork(path, this.mountPointOf(path));
   }
 
+  isMounted(mountPoint: string): boolean {
+    return mountPoint === '/' || this.#typeAt(mountPoint) !== undefined;
+  }
+
+  /** A reboot clears it, and nobody expects the data back. */
+  isVolatile(path: string): boolean {
+    return this.#typeAt(this.mountPointOf(path)) === 'tmpfs' || path.startsWith('/tmp/');
+  }
+
+  /** A newly formatted disk is empty too. */
+  isFilled(path: string): boolean {
+    if (this.#driver.contentOf(path) === 'file') return true;
+    return this.#driver.sample(path, 2).some(({ name }) => name !== 'lost+found');
+  }
+
   /** `tracked` is undefined for a path that no task has used here. */
   pathState(path: string, tracked: TrackedPath | undefined): StorageState {
     const mountPoint = this.mountPointOf(path);
     if (this.#isNetwork(path, mountPoint)) return 'STORAGE_SHARED';
     const content = this.#driver.contentOf(path);
     if (content === 'file') return tracked?.isProjectData === true ? 'STORAGE_USED' : 'STORAGE_SHARED';
-    if (content === 'filled') return tracked === undefined ? 'STORAGE_FOUND' : 'STORAGE_USED';
-    if (tracked === undefined) return content === 'empty' ? 'STORAGE_EMPTY' : 'STORAGE_ABSENT';
-    if (tracked.mountPoint !== '/' && this.#typeAt(tracked.mountPoint) === undefined) return 'STORAGE_UNMOUNTED';
-    if (content === 'empty') return 'STORAGE_USED';
-    // A reboot clears these, and nobody expects the data back.
-    const isVolatile = this.#typeAt(mountPoint) === 'tmpfs' || path.startsWith('/tmp/');
-    return isVolatile ? 'STORAGE_REMOVED' : 'STORAGE_ABSENT';
+    if (tracked === undefined) {
+      if (content === 'missing') return 'STORAGE_ABSENT';
+      return content === 'empty' ? 'STORAGE_EMPTY' : 'STORAGE_FOUND';
+    }
+    // Files below the bare mount point are not the data.
+    if (!this.isMounted(tracked.mountPoint)) return 'STORAGE_UNMOUNTED';
+    if (content !== 'missing') return 'STORAGE_USED';
+    return this.isVolatile(path) ? 'STORAGE_REMOVED' : 'STORAGE_ABSENT';
   }
 
-  volumeState({ path, labels, options }: Volume, isUsed: () => boolean): StorageState {
-    const { type = '', device = '' } = options;
+  /** The state of a volume that does not keep its data on this node. */
+  unpinnedState({ labels, options: { type = '', device = '' } }: Volume): StorageState | undefined {
     if (isDisposable(labels) || type === 'tmpfs') return 'STORAGE_DISPOSABLE';
-    if (isNetworkFileSystem(type)) return 'STORAGE_SHARED';
-    if (device.startsWith('/') && this.#isNetwork(device, this.mountPointOf(device))) return 'STORAGE_SHARED';
+    return isNetworkFileSystem(type) || (device.startsWith('/') && !this.isLocal(device))
+      ? 'STORAGE_SHARED'
+      : undefined;
+  }
+
+  volumeState(volume: Volume, isUsed: () => boolean): StorageState {
+    const { path, options } = volume;
+    const unpinned = this.unpinnedState(volume);
+    if (unpinned !== undefined) return unpinned;
     if (!this.#driver.exists(path)) return 'STORAGE_ABSENT';
     // A volume with options shows its content only while it is mounted.
     const hasData = Object.keys(options).length > 0 || isUsed() || this.#driver.contentOf(path) === 'filled';

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { createLog, VirtualClock } from '../../../proto/base/index.ts';
+import type { CopyMarks } from '../../../proto/gen/tallship/v1/CopyMarks.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
@@ -201,4 +202,22 @@ test('rejects a copy that was moved away, until it is adopted or replaced', asyn
     await release();
     assert.equal(await storage.attach(task, config), config);
   }
+});
+
+test('rejects an assignment that is older than the mark on its copy, also after a restart', async (t) => {
+  const host = await openHost(t);
+  const before = host.start();
+  await host.create('db');
+  const marksOf = (sinceMs: number, isStale = false): CopyMarks => ({ bySource: { db: { sinceMs, isStale } } });
+  const assigned = (sinceMs: number): Task => {
+    const task = taskOf({ source: 'db' }, ['db'], ['db']);
+    return { ...task, storage: { ...(task.storage ?? assert.fail()), marks: marksOf(sinceMs) } };
+  };
+  await before.attach(assigned(10), config);
+  for (const isStale of [true, false])
+    before.handle({ probePaths: [], removedServiceIds: [], marks: marksOf(10, isStale) });
+  await before.stop();
+  const after = host.start();
+  await assert.rejects(after.attach(assigned(10), config), /volume db on h1 is stale/);
+  assert.equal(await after.attach(assigned(11), config), config);
 });

@@ -22,6 +22,7 @@ import type { Container, ContainerConfig, Runtime } from '../../runtime/index.ts
 import type { Volume, VolumeStore } from '../../volume/index.ts';
 import { containerNameOf } from '../container-config.ts';
 import { AnonymousVolumes } from './anonymous.ts';
+import { Copies } from './copies.ts';
 import { FileWrites } from './file-writes.ts';
 import { StorageInspector } from './inspect.ts';
 import { refuseMovedAway } from './moved-away.ts';
@@ -46,13 +47,18 @@ const scanPeriodMs = 5000;
 /** A removal that the leader never heard of is later reported as missing data, which errs on the safe side. */
 const removedVolumesMax = 1000;
 
+function hasData(state: StorageEntry['state']): boolean {
+  return state !== 'STORAGE_ABSENT' && state !== 'STORAGE_REMOVED';
+}
+
 /** Reports this node's volumes and bind directories, and keeps tasks from starting without their data. */
 export class NodeStorage {
   readonly #options: NodeStorageOptions;
   readonly #state: StorageState;
   readonly #inspector: StorageInspector;
   readonly #anonymous: AnonymousVolumes;
-  readonly #entries = new Map<string, StorageEntry['state']>();
+  readonly #copies: Copies;
+  readonly #entries = new Map<string, StorageEntry>();
   readonly #writes = new FileWrites((path) => this.#setWritten(path, true));
   readonly #retired = new Set<string>();
   #anonymousSlots: string[] = [];
@@ -63,7 +69,9 @@ export class NodeStorage {
     this.#options = options;
     this.#state = new StorageState(join(options.stateDirectory, 'agent/storage.json'), options.log);
     this.#inspector = new StorageInspector(options.volumes.driver);
-    this.#anonymous = new AnonymousVolumes(this.#state, options.volumes);
+    const onDatabase = (source: string): void => this.#refresh([source]);
+    this.#copies = new Copies({ ...options, state: this.#state, inspector: this.#inspector, onDatabase });
+    this.#anonymous = new AnonymousVolumes(this.#state, options.volumes, this.#copies);
   }
 
   /** Adopts the data of existing containers, which an older agent may have created. */
@@ -78,13 +86,19 @@ export class NodeStorage {
       this.#anonymous.record(task, container);
       for (const bind of this.#bindsOf(task)) if (!this.#state.paths.has(bind.path)) this.#track(bind);
     }
-    for (const { task, container } of existing) this.#observeFiles(task, container);
+    for (const { task, container } of existing) {
+      this.#observeFiles(task, container);
+      const sources = this.#sourcesOf(container, task);
+      if (container.status === 'running') this.#copies.started(container.id, sources);
+      else for (const source of sources) this.#copies.search(source);
+    }
     const onError = (error: unknown): void => log.warn({ err: error }, 'cannot scan the volumes');
     const scans = new Reconciler({ reconcile: () => this.#scan(), periodMs: scanPeriodMs, clock, onError });
     scans.markDirty();
     this.#cleanUps = [
       () => void scans.stop(),
       () => this.#writes.stop(),
+      () => this.#copies.stop(),
       runtime.subscribe(({ action, container }) => this.#observeContainer(action, container)),
       volumes.subscribe((action, volume) => this.#observeVolume(action, volume)),
     ];
@@ -98,7 +112,9 @@ export class NodeStorage {
 
   inventory(): StorageInventory {
     return {
-      entries: [...this.#entries.keys()].toSorted().map((source) => ({ source, state: this.#reported(source) })),
+      entries: [...this.#entries.values()]
+        .toSorted((a, b) => (a.source < b.source ? -1 : 1))
+        .map((entry) => (this.#copies.isInUse(entry.source) ? { ...entry, isInUse: true } : entry)),
       anonymousSlots: this.#anonymousSlots,
       formerNodeIds: [...this.#state.nodeIds].filter((id) => id !== this.#options.node.nodeId),
       canMove: true,
@@ -114,6 +130,13 @@ export class NodeStorage {
   async receive({ sources, anonymous }: MovedData): Promise<void> {
     for (const path of sources.filter(isBindSource)) this.#track({ path, isProjectData: true });
     for (const [slot, volumes] of Object.entries(anonymous)) this.#state.anonymous.set(slot, volumes);
+    for (const source of sources) {
+      this.#copies.reset(source);
+      this.#copies.search(source);
+      // Only a database makes an anonymous volume a source. It must be listed, even if its files are gone by now.
+      if (this.#options.volumes.find(source)?.anonymous === true && this.#copies.get(source).database === undefined)
+        this.#copies.update(source, { database: 'DATABASE_EMBEDDED' });
+    }
     this.#refresh(sources);
     await this.#state.save();
   }
@@ -121,20 +144,28 @@ export class NodeStorage {
   handle(request: StorageRequest | undefined): void {
     if (request === undefined || isEqual(request, this.#request)) return;
     this.#request = request;
+    this.#inspector.invalidate();
+    this.#mark(request.marks);
     this.#scan();
   }
 
-  /** Throws `notFound` when data that the task had on this node is gone. */
+  /** Throws `notFound` when data that the task had on this node is gone, and `failedPrecondition` when it was replaced. */
   verify(task: Task): void {
     const { node } = this.#options;
     const required = (task.storage?.required ?? []).map((source) => sourceOnNode(source, node));
     const sources = [...required, ...this.#bindsOf(task).map(({ path }) => path)];
     if (sources.length === 0) return;
     this.#refresh(sources);
+    const stale = required.find((source) => this.#copies.isOlderThan(source, task.storage?.marks?.bySource[source]));
+    if (stale !== undefined) {
+      throw new AppError(
+        'failedPrecondition',
+        `${describeSource(stale)} on ${node.hostname} is stale; not starting on it`,
+      );
+    }
     const missing = sources.find((source) => {
       const state = this.#inspect(source);
-      const isGone = state === 'STORAGE_ABSENT' || state === 'STORAGE_REMOVED';
-      return state === 'STORAGE_UNMOUNTED' || (isGone && required.includes(source));
+      return state === 'STORAGE_UNMOUNTED' || (!hasData(state) && required.includes(source));
     });
     if (missing === undefined) return;
     // From now on the inventory tells the scheduler, so that the next task waits instead of failing.
@@ -145,13 +176,19 @@ export class NodeStorage {
 
   /** The last step before a task's container is created. Returns its configuration with the slot's anonymous volumes. */
   async attach(task: Task, config: ContainerConfig): Promise<ContainerConfig> {
+    this.#anonymous.assign(task);
     await this.#waitForRetired(task);
     await refuseMovedAway(task, this.#options);
     this.verify(task);
     await this.#releaseDeployedFiles(task);
+    const sources = dataMountsOf(task, defaultOptions).map(({ source }) => sourceOnNode(source, this.#options.node));
+    // The task may start without these, so what they once held no longer counts.
+    for (const source of [...sources, ...this.#anonymous.namesOf(task)])
+      if (!hasData(this.#inspect(source))) this.#copies.reset(source);
     const binds = this.#bindsOf(task);
     for (const bind of binds) this.#track(bind);
-    if (binds.length > 0) await this.#state.save();
+    this.#mark(task.storage?.marks);
+    if (binds.length > 0 || task.storage?.marks !== undefined) await this.#state.save();
     if (!this.#anonymous.has(task)) return config;
     const declared = Object.keys(this.#options.images.inspect(config.image).config.config?.Volumes ?? {});
     return { ...config, mounts: this.#anonymous.reuse(task, config.mounts ?? [], declared) };
@@ -179,6 +216,19 @@ export class NodeStorage {
       const container = runtime.find(containerNameOf(other));
       if (container?.status === 'running' || container?.status === 'paused') await runtime.wait(container.id);
     }
+  }
+
+  #mark(marks: StorageRequest['marks']): void {
+    for (const [source, mark] of Object.entries(marks?.bySource ?? {})) this.#copies.mark(source, mark);
+  }
+
+  /** What a container can write to, apart from anonymous volumes that no slot keeps. */
+  #sourcesOf({ mounts }: Container, task: Task | undefined): string[] {
+    const isKept = (name: string): boolean =>
+      this.#options.volumes.find(name)?.anonymous === false || this.#copies.get(name).anonymous !== undefined;
+    const names = mounts.filter(({ type, name }) => type === 'volume' && isKept(name)).map(({ name }) => name);
+    if (task !== undefined) return [...names, ...this.#bindsOf(task).map(({ path }) => path)];
+    return [...names, ...mounts.map(({ source }) => source).filter((path) => this.#state.paths.has(path))];
   }
 
   /** Includes disposable ones, because the label can be removed while the task runs. */
@@ -234,18 +284,28 @@ export class NodeStorage {
     const { taskId } = container.config;
     const task = taskId ? this.#options.tasks().find(({ id }) => id === taskId) : undefined;
     if (task !== undefined) this.#observeFiles(task, container);
-    if (action === 'die') return;
-    if (task !== undefined) this.#anonymous.record(task, container);
-    const names = container.mounts.filter(({ type }) => type === 'volume').map(({ name }) => name);
-    this.#refresh([...names, ...(task === undefined ? [] : this.#bindsOf(task).map(({ path }) => path))]);
+    if (task !== undefined && action !== 'die') this.#anonymous.record(task, container);
+    const sources = this.#sourcesOf(container, task);
+    const hasFinished = container.exitCode === 0 && task?.desiredState === 'RUNNING';
+    if (action === 'start') this.#copies.started(container.id, sources);
+    if (action === 'die') this.#copies.stopped(container.id, sources, hasFinished);
+    this.#refresh(sources);
   }
 
   #observeVolume(action: 'create' | 'remove', { name, anonymous }: Volume): void {
-    const { removed } = this.#state;
+    const { removed, copies } = this.#state;
+    const { mark, database, wasFilled } = this.#copies.get(name);
     removed.delete(name);
-    if (action === 'remove' && !anonymous) removed.add(name);
+    if (action === 'create') {
+      if (mark?.isStale === true) copies.delete(name);
+    } else if (anonymous && database === undefined) copies.delete(name);
+    else {
+      removed.add(name);
+      // An empty volume that is created under this name must not pass for the removed one.
+      copies.set(name, { mark, wasFilled: wasFilled === true || database !== undefined });
+    }
     const [oldest = ''] = removed;
-    if (removed.size > removedVolumesMax) removed.delete(oldest);
+    if (removed.size > removedVolumesMax) for (const names of [removed, copies]) names.delete(oldest);
     this.#refresh([name]);
   }
 
@@ -265,10 +325,10 @@ export class NodeStorage {
     let isChanged = !isEqual(slots, this.#anonymousSlots);
     this.#anonymousSlots = slots;
     for (const source of sources) {
-      const state = this.#isListed(source) ? this.#inspect(source) : undefined;
-      isChanged ||= state !== this.#entries.get(source);
-      if (state === undefined) this.#entries.delete(source);
-      else this.#entries.set(source, state);
+      const entry = this.#isListed(source) ? this.#entryOf(source) : undefined;
+      isChanged ||= !isEqual(entry, this.#entries.get(source));
+      if (entry === undefined) this.#entries.delete(source);
+      else this.#entries.set(source, entry);
     }
     if (isChanged) this.#options.onChange();
     void this.#save();
@@ -276,19 +336,29 @@ export class NodeStorage {
 
   #isListed(source: string): boolean {
     if (isBindSource(source)) return this.#state.paths.has(source) || this.#request.probePaths.includes(source);
-    return this.#options.volumes.find(source)?.anonymous === false || this.#state.removed.has(source);
+    const volume = this.#options.volumes.find(source);
+    if (volume === undefined) return this.#state.removed.has(source);
+    return !volume.anonymous || this.#copies.get(source).database !== undefined;
   }
 
-  #reported(source: string): StorageEntry['state'] {
-    return this.#entries.get(source) ?? 'STORAGE_ABSENT';
+  #entryOf(source: string): StorageEntry {
+    const { mark, database, anonymous } = this.#copies.get(source);
+    const access = this.#options.volumes.find(source)?.labels['tallship.access'];
+    const details = { ...(mark && { mark }), ...(database && { database }), ...(anonymous && { anonymous }) };
+    return { source, state: this.#inspect(source), ...details, ...(access && { access }) };
   }
 
   #inspect(source: string): StorageEntry['state'] {
+    return this.#copies.stateOf(source, this.#seen(source));
+  }
+
+  #seen(source: string): StorageEntry['state'] {
     if (isBindSource(source)) return this.#inspector.pathState(source, this.#state.paths.get(source));
     const { volumes } = this.#options;
     const volume = volumes.find(source);
     if (volume === undefined) return this.#state.removed.has(source) ? 'STORAGE_REMOVED' : 'STORAGE_ABSENT';
-    const isUsed = (): boolean => this.#reported(source) === 'STORAGE_USED' || volumes.users(source).length > 0;
+    const isUsed = (): boolean =>
+      this.#entries.get(source)?.state === 'STORAGE_USED' || volumes.users(source).length > 0;
     return this.#inspector.volumeState(volume, isUsed);
   }
 

@@ -10,14 +10,26 @@ const trackedPath = z.object({
   isProjectData: z.boolean(),
 });
 
+const copyRecord = z.object({
+  mark: z.object({ sinceMs: z.number(), slot: z.number().exactOptional(), isStale: z.boolean() }).optional(),
+  database: z.enum(['DATABASE_EMBEDDED', 'DATABASE_SERVER']).optional(),
+  /** It had content when its last container stopped. */
+  wasFilled: z.boolean().optional(),
+  /** Of the file system with the directory that a volume binds. */
+  mountPoint: z.string().optional(),
+  anonymous: z.object({ service: z.string(), slot: z.number(), target: z.string() }).optional(),
+});
+
 const schema = z.object({
   version: z.literal(1),
   nodeIds: z.array(z.string()),
   paths: z.array(z.tuple([z.string(), trackedPath])),
   removed: z.array(z.string()),
   anonymous: z.array(z.tuple([z.string(), z.record(z.string(), z.string())])),
+  copies: z.array(z.tuple([z.string(), copyRecord])).optional(),
 });
 
+export type CopyRecord = z.infer<typeof copyRecord>;
 export type TrackedPath = z.infer<typeof trackedPath>;
 
 /** What the host remembers about its data. It is kept when the host leaves a cluster, so that it can rejoin. */
@@ -26,10 +38,12 @@ export class StorageState {
   readonly nodeIds: Set<string>;
   /** Host paths that tasks have mounted writable. */
   readonly paths: Map<string, TrackedPath>;
-  /** Named volumes that a user deleted, oldest first. */
+  /** Volumes that a user deleted, oldest first. */
   readonly removed: Set<string>;
   /** `<service id>.<slot>` -> mount target -> volume name. */
   readonly anonymous: Map<string, Record<string, string>>;
+  /** By volume name or host path. */
+  readonly copies: Map<string, CopyRecord>;
   readonly #file: string;
   readonly #writes = new SerialQueue();
   #saved = '';
@@ -41,6 +55,7 @@ export class StorageState {
     this.paths = new Map(stored?.paths);
     this.removed = new Set(stored?.removed);
     this.anonymous = new Map(stored?.anonymous);
+    this.copies = new Map(stored?.copies);
   }
 
   /** Resolves once the current state is on disk. Concurrent calls share writes. */
@@ -55,6 +70,7 @@ export class StorageState {
       paths: [...this.paths],
       removed: [...this.removed],
       anonymous: [...this.anonymous],
+      copies: [...this.copies],
     } satisfies z.infer<typeof schema>);
     if (text === this.#saved) return;
     await writeFileAtomic(this.#file, text);

@@ -2,6 +2,7 @@ import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import { isGlobal, joinedServicesOf, mountsOf, optionsOf, readOnlyPathsOf } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
+import { anonymousMountsOf } from '../anonymous.ts';
 import { unfinishedTasks } from '../tasks.ts';
 import { copyOn, type Volumes } from '../volumes.ts';
 import { mountsOfTask } from '../users.ts';
@@ -74,7 +75,7 @@ function claiming(sources: readonly string[], nodeId: string, volumes: Volumes):
         return { serviceId: serviceName, serviceName, slot, sources: [source], reads: [], joins: [] };
       const { labels, task: spec, mode } = service.spec;
       const owner = { serviceId: service.id, serviceName, labels, slot, spec, nodeId, options: optionsOf(service) };
-      const mounts = [...mountsOf(service, slot), ...writtenFilesOf(owner, view)];
+      const mounts = [...mountsOf(service, slot), ...writtenFilesOf(owner, view), ...anonymousMountsOf(owner, view)];
       return !isGlobal(mode) && mounts.some((mount) => mount.source === source) ? residentOf(owner, [source]) : [];
     });
 }

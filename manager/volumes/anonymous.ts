@@ -1,0 +1,92 @@
+/** An anonymous volume that holds a database is recorded under its generated name, and pins its slot like a named one. */
+import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
+import type { TaskStorage } from '../../proto/gen/tallship/v1/TaskStorage.ts';
+import { dataMountsOf, isEqual, normalizeSource } from '../../proto/model/index.ts';
+import type { DataMount, Node, Task, Volume } from '../../proto/model/index.ts';
+import { decode, encode } from '../../proto/rpc/index.ts';
+import { clusterVersion, type View } from '../store/index.ts';
+import { entryOn } from './inventory.ts';
+import { isLive } from './tasks.ts';
+import { newCopy, withoutCurrentCopies, type Volumes } from './volumes.ts';
+
+type Owner = Parameters<typeof dataMountsOf>[0];
+
+const blankMount = decode('Mount', encode('Mount', { type: 'VOLUME' }));
+
+/** Includes those that were given up. */
+export function anonymousVolumesOf({ serviceName, slot }: Pick<Task, 'serviceName' | 'slot'>, view: View): Volume[] {
+  return view.lookup('VOLUME', 'anonymous', serviceName).filter(({ anonymous }) => anonymous?.slot === slot);
+}
+
+/** The slot's anonymous databases, except where the spec now mounts something else. */
+export function anonymousMountsOf(owner: Owner, view: View): DataMount[] {
+  const { spec } = owner;
+  const isReplaced = (target: string): boolean =>
+    spec.container.mounts.some(
+      (mount) => normalizeSource(mount.target) === target && (mount.type !== 'VOLUME' || mount.source !== ''),
+    );
+  const mounts = anonymousVolumesOf(owner, view).flatMap(({ id, ownerNodeId, anonymous }) =>
+    anonymous === undefined || ownerNodeId === '' || isReplaced(anonymous.target)
+      ? []
+      : [{ ...blankMount, source: id, target: anonymous.target }],
+  );
+  if (mounts.length === 0) return [];
+  const found = dataMountsOf({ ...owner, spec: { ...spec, container: { ...spec.container, mounts } } });
+  return found.map((mount) => ({ ...mount, perSlot: true }));
+}
+
+/** Tells the agent which of the sources to mount in place of new anonymous volumes. */
+export function anonymousNames(sources: readonly string[], view: View): Pick<TaskStorage, 'anonymous'> {
+  const names = sources.flatMap((source) => {
+    const target = view.get('VOLUME', source)?.anonymous?.target;
+    return target === undefined ? [] : [[target, source] as const];
+  });
+  return names.length === 0 ? {} : { anonymous: { namesByTarget: Object.fromEntries(names) } };
+}
+
+/** Other current volumes for the same mount of the same slot. */
+export function rivalsOf({ id, anonymous }: Volume, volumes: Volumes): Volume[] {
+  if (anonymous === undefined) return [];
+  const candidates = [...volumes.view.lookup('VOLUME', 'anonymous', anonymous.service), ...volumes.changes()];
+  return [...new Set(candidates.map((volume) => volume.id))]
+    .map((source) => volumes.get(source))
+    .filter((other) => other.id !== id && other.ownerNodeId !== '' && isEqual(other.anonymous, anonymous));
+}
+
+/** Records a source that a node reports as an anonymous database. Unless it is clear which of two is in use, both stay. */
+export function discoverAnonymous(source: string, volumes: Volumes): void {
+  const { view } = volumes;
+  if (volumes.get(source).copies.length > 0 || clusterVersion(view) < 3) return;
+  const holders = volumes.holdersOf(source).map((node) => ({ node, ...entryOn(view, node, source) }));
+  const [found] = holders
+    .filter(({ mark }) => mark?.isStale !== true)
+    .toSorted((a, b) => (b.mark?.sinceMs ?? 0) - (a.mark?.sinceMs ?? 0));
+  if (found?.anonymous === undefined || found.anonymous.slot === 0) return;
+  const { node, anonymous, mark } = found;
+  const volume: Volume = {
+    ...volumes.get(source),
+    anonymous,
+    ownerNodeId: node.id,
+    copies: [{ ...newCopy(view, node, source), ...(mark && { sinceMs: mark.sinceMs }) }],
+    claims: [{ service: anonymous.service, slot: anonymous.slot, nodeId: node.id }],
+  };
+  volumes.set(volume);
+  for (const rival of rivalsOf(volume, volumes)) {
+    const order =
+      mark === undefined
+        ? Number(runsOn(anonymous, node.id, view)) - Number(runsOn(anonymous, rival.ownerNodeId, view))
+        : mark.sinceMs - sinceOf(rival, view);
+    if (order !== 0) volumes.set(withoutCurrentCopies(order > 0 ? rival : volumes.get(source)));
+  }
+}
+
+/** A volume that is in use, and has no mark yet, is the newest. */
+function sinceOf({ copies, ownerNodeId, anonymous }: Volume, view: View): number {
+  const sinceMs = copies.find(({ nodeId }) => nodeId === ownerNodeId)?.sinceMs;
+  return sinceMs ?? (anonymous !== undefined && runsOn(anonymous, ownerNodeId, view) ? Infinity : 0);
+}
+
+function runsOn({ service, slot }: AnonymousMount, nodeId: Node['id'], view: View): boolean {
+  const tasks = view.tasksOfSlot(view.byName('SERVICE', service)?.id ?? '', { slot, nodeId });
+  return tasks.some((task) => isLive(task) && task.nodeId === nodeId);
+}
