@@ -2,10 +2,12 @@ import { join } from 'node:path';
 import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
 import { contentTunnelPrefix } from '../proto/model/content.ts';
+import { probeTunnelAddress } from '../proto/model/host-probe.ts';
 import { moveTunnelAddress } from '../proto/model/volume-move.ts';
 import { AppError } from '../proto/rpc/index.ts';
 import type { Content } from './content/index.ts';
-import { dial, serveContentTunnel, serveMoveTunnel, serveTunnel, Session } from './session/index.ts';
+import { probeHost } from './host-probe.ts';
+import { dial, serveContentTunnel, serveMoveTunnel, serveProbeTunnel, serveTunnel, Session } from './session/index.ts';
 import type { DispatcherClient, SessionPorts, TunnelRequest } from './session/index.ts';
 import { dialTask, MoveSteps, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
 import type { ClusterNetwork, MoveStepsOptions, NodeStorageOptions, WorkerOptions } from './worker/index.ts';
@@ -107,9 +109,13 @@ export class WorkerNode {
     this.#serveTunnel(client, tunnel).catch((err: unknown) => this.#options.log.debug({ err }, 'tunnel failed'));
   }
 
-  /** The leader may reach only moves, content, this agent's API and the ports of this node's tasks. */
+  /** The leader may reach only moves, content, probes, this agent's API and the ports of this node's tasks. */
   #serveTunnel(client: DispatcherClient, tunnel: TunnelRequest): Promise<void> {
-    const { content, runtime, socket } = this.#options;
+    const { content, runtime, socket, volumes } = this.#options;
+    if (tunnel.address === probeTunnelAddress)
+      return serveProbeTunnel(client, tunnel, (probe) =>
+        probeHost(probe, { runtime, volumes, tasks: this.worker.tasks() }),
+      );
     if (tunnel.address === moveTunnelAddress) return serveMoveTunnel(client, tunnel, this.#moves);
     if (tunnel.address.startsWith(contentTunnelPrefix))
       return serveContentTunnel(client, tunnel, (digest, blobs) => content.store.read(digest, blobs));

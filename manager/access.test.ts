@@ -34,6 +34,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Control.Metrics': readers,
   'Control.ListVolumes': readers,
   'Control.Tunnel': readers,
+  'Control.PlanDeployment': readers,
   'Control.ListStackRevisions': readers,
   'Control.RecordStackRevision': admins,
   'Control.RestoreStackRevision': admins,

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { AppError } from '../../proto/rpc/error.ts';
-import { gatewayNetworkName, type NetworkInfo } from '../network/index.ts';
+import { isGatewayName, type NetworkInfo } from '../network/index.ts';
 import { describeNetwork, driverOf } from './resource-events.ts';
 import { isIn } from './containers/list.ts';
 import type { ApiContext } from './context.ts';
@@ -112,7 +112,7 @@ function showMembers({ containers }: NetworkInfo): object {
   );
 }
 
-const predefined = ['bridge', 'host', 'none', gatewayNetworkName];
+const isPredefined = (name: string): boolean => ['bridge', 'host', 'none'].includes(name) || isGatewayName(name);
 
 async function list({ networks }: ApiContext, exchange: Exchange, cluster?: ClusterNetworks): Promise<void> {
   const filters = exchange.filters(['dangling', 'driver', 'id', 'label', 'name', 'scope', 'type']);
@@ -124,7 +124,7 @@ async function list({ networks }: ApiContext, exchange: Exchange, cluster?: Clus
 }
 
 function fits(network: NetworkInfo, filters: Filters): boolean {
-  const builtin = predefined.includes(network.name);
+  const builtin = isPredefined(network.name);
   const dangling = filters.flag('dangling');
   return (
     filters.matches('name', network.name) &&
@@ -219,9 +219,7 @@ async function prune(context: ApiContext, exchange: Exchange, cluster?: ClusterN
   );
   const unused = context.networks
     .listNetworks()
-    .filter(
-      ({ name, id, scope }) => !predefined.includes(name) && scope === 'local' && !used.has(name) && !used.has(id),
-    )
+    .filter(({ name, id, scope }) => !isPredefined(name) && scope === 'local' && !used.has(name) && !used.has(id))
     .filter(
       (network) => network.containers.length === 0 && network.createdAtMs < before && filters.labels(network.labels),
     );

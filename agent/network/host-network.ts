@@ -25,7 +25,7 @@ import { observeHost } from './observe.ts';
 import { Overlays, overlayNamespaceOf } from './overlays.ts';
 import { PathMonitor } from './path-monitor.ts';
 import type { AddressPool } from './pool.ts';
-import { gatewayNetworkName, isBridge, isOverlay, type NetworkRecord } from './records.ts';
+import { isGatewayName, isBridge, isOverlay, type NetworkRecord } from './records.ts';
 import type { ResolverSettings } from './resolver-files.ts';
 import { Sandboxes } from './sandboxes.ts';
 import { raiseNeighbourLimits } from './sysctl.ts';
@@ -316,8 +316,8 @@ export class HostNetwork implements ContainerNetwork {
     const { model } = this.#context;
     await model.setNodes(hasIpv6() ? nodes : nodes.map(withoutIpv6));
     // Only overlay networks need the gateway.
-    const gateway = nodes.length === 0 ? model.findNetwork(gatewayNetworkName) : undefined;
-    if (gateway !== undefined && model.sandboxesOn(gateway.id).length === 0) await this.#deleteNetwork(gateway);
+    const gateways = nodes.length === 0 ? [...model.networks.values()].filter(({ name }) => isGatewayName(name)) : [];
+    for (const gateway of gateways) if (model.sandboxesOn(gateway.id).length === 0) await this.#deleteNetwork(gateway);
     await this.#applied([...model.networks.keys()]);
   }
 

@@ -9,7 +9,7 @@ import { memoize } from './memoize.ts';
 import { meshPorts } from './mesh-ports.ts';
 import type { NetworkIndex } from './network-index.ts';
 import { emptyNamespace, type LinkState, type NamespaceState } from './plan.ts';
-import { withoutPrefixLength, gatewayNetworkName, providesGateway, isBridge, isIccEnabled } from './records.ts';
+import { withoutPrefixLength, isGatewayName, providesGateway, isBridge, isIccEnabled } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
 import { tunnelAddressOf, wireguardMtu } from './wireguard/addressing.ts';
 
@@ -53,7 +53,7 @@ export const ownsTable = (table: number): boolean => firstTable <= table && tabl
 
 /** The agent's interfaces in the host's namespace, apart from bridges with user-defined names. */
 export const ownsHostLink = (name: string): boolean =>
-  name === ingressDevice || name === gatewayNetworkName || /^ts(0$|-[0-9a-f]{11}$|v[0-9a-f]{11}$)/.test(name);
+  name === ingressDevice || isGatewayName(name) || /^ts(0$|-[0-9a-f]{11}$|v[0-9a-f]{11}$)/.test(name);
 
 /** Outer headers of a VXLAN frame: Ethernet, IP, UDP, VXLAN. */
 function tunnelMtu(underlayMtu: number, vtep: string): number {

@@ -385,3 +385,27 @@ test('nothing is left when a host leaves', async () => {
   });
   assert.ok(!/ts-|ts_|tsv|ts0|TS-|fwmark/.test(stdout), stdout);
 });
+
+test('a container whose overlay subnet overlaps the gateway bridge gets another bridge', async (t) => {
+  const subnets = [{ cidr: '172.18.0.0/16', gateway: '172.18.0.1', range: '' }];
+  const overlapping = { ...network, id: 'net2', vni: 4098, subnets, spec: { ...network.spec, name: 'other' } };
+  // The first address is also that of the first container on ts_gwbridge.
+  const endpoints = [1, 2].map((number) =>
+    endpoint(number, { id: `other${number}`, ipv4: `172.18.0.${number + 1}`, ipv6: '', serviceId: '' }),
+  );
+  const lists = { incremental: false, baseVersion: 0, removedEndpointIds: [], removedServiceIds: [], services: [] };
+  const paths: string[] = [];
+  const routes = await runOrThrow('ip', ['route'], { networkNamespace: host(1).namespace });
+  assert.match(routes.stdout, /172.18.0.0\/16 dev ts_gwbridge /);
+  for (const [at, { id, ipv4, mac }] of endpoints.entries()) {
+    await host(at + 1).call('applyNetwork', overlapping, { networkId: 'net2', version: 1, endpoints, ...lists });
+    const attachments = [{ network: 'net2', aliases: [], endpointId: id, ipv4, mac }];
+    paths.push((await host(at + 1).call('setUp', request(id, attachments))).namespacePath);
+    t.after(() => host(at + 1).call('tearDown', id));
+  }
+  const [one = '', two = ''] = paths;
+  await lab.serve(one, 80, 'one');
+  await lab.serve(lab.client, 8099, 'outside');
+  assert.equal(await ask(two, '172.18.0.2', 80), 'one 172.18.0.3');
+  assert.equal(await ask(two, '10.77.9.2', 8099), 'outside 10.77.2.2');
+});

@@ -5,7 +5,7 @@ export const openNetwork = (options: NetworkOptions): Promise<HostNetwork> => Ho
 export type { HostNetwork, NetworkInfo } from './host-network.ts';
 export type { NetworkRequest } from './networks.ts';
 export { listenersIn, probe } from './probe.ts';
-export { gatewayNetworkName } from './records.ts';
+export { gatewayNetworkName, isGatewayName } from './records.ts';
 export type { NetworkRecord } from './records.ts';
 export { repairCounts } from './repairs.ts';
 export * from './types.ts';

@@ -3,6 +3,7 @@ import type { Network } from '../../proto/gen/tallship/v1/Network.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import { SerialQueue, type Reconciler } from '../../proto/base/index.ts';
 import { formatAddress, formatCidr, overlaps, sizeOf, type Cidr } from '../../proto/model/cidr.ts';
+import { subnetsOverlap } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { createLink, hasIpv6 } from '../host/index.ts';
 import type { BaseContext } from './base-context.ts';
@@ -12,7 +13,7 @@ import { readAddresses, readLinks } from './kernel.ts';
 import type { NetworkModel } from './model.ts';
 import { defaultPools, nextSubnet, uniqueLocalSubnet, type AddressPool } from './pool.ts';
 import { attempted, tap, startReconciler } from './reconciling.ts';
-import { defaultNetworkName, drivers, gatewayNetworkName, iccOption } from './records.ts';
+import { defaultNetworkName, drivers, gatewayNetworkName, iccOption, isGatewayName } from './records.ts';
 import type { Driver, NetworkRecord, SubnetRecord } from './records.ts';
 import { hostCidr, readUplinks } from './uplinks.ts';
 
@@ -31,7 +32,8 @@ export interface NetworkRequest {
   readonly labels?: Readonly<Record<string, string>>;
 }
 
-const predefined: readonly string[] = [defaultNetworkName, 'host', 'none', gatewayNetworkName];
+const isPredefined = (name: string): boolean =>
+  [defaultNetworkName, 'host', 'none'].includes(name) || isGatewayName(name);
 const subnetDrivers: readonly string[] = ['bridge', 'macvlan'];
 const deviceNameMax = 15;
 
@@ -84,22 +86,36 @@ export class Networks {
   async #relocatePredefined(): Promise<void> {
     const taken = [...parseSubnets(this.#model.uplinks.connected), ...this.#nodeAddresses(this.#uncheckedNodes)];
     this.#uncheckedNodes = [];
-    for (const name of [defaultNetworkName, gatewayNetworkName]) {
-      const network = this.#model.findNetwork(name);
-      const own = parseSubnets(network?.subnets.map(({ cidr }) => cidr) ?? []);
-      if (network === undefined || !own.some((subnet) => taken.some((other) => overlaps(subnet, other)))) continue;
+    for (const network of [...this.#model.networks.values()].filter(({ name }) => isPredefined(name))) {
+      const { name } = network;
+      const own = parseSubnets(network.subnets.map(({ cidr }) => cidr));
+      if (!own.some((subnet) => taken.some((other) => overlaps(subnet, other)))) continue;
       this.#uncheckedNodes = undefined;
       const subnets = await this.#subnets('bridge', [], { name, ipv6: own.length > 1 });
       if (this.#model.sandboxesOn(network.id).length === 0) await this.#model.saveNetwork({ ...network, subnets });
     }
   }
 
-  /** The gateway bridge, which is created with the first container on an overlay network. */
-  gateway(): Promise<NetworkRecord> {
-    const options = { [bridgeNameOption]: gatewayNetworkName, [iccOption]: 'false' };
+  /**
+   * The name of the first gateway bridge that overlaps none of a container's networks; it may not exist yet. With two routes to one
+   * subnet, the container would reach only one of them.
+   */
+  gatewayNameFor(attachments: readonly { readonly network: string }[]): string {
+    if (attachments.some(({ network }) => network === gatewayNetworkName)) return gatewayNetworkName;
+    const networks = attachments.map(({ network }) => this.#model.network(network));
+    for (let number = 0; ; number += 1) {
+      const name = `${gatewayNetworkName}${number || ''}`;
+      const known = this.#model.findNetwork(name);
+      if (known === undefined || !networks.some((network) => networksOverlap(network, known))) return name;
+    }
+  }
+
+  /** A container's gateway bridge, which is created when it is first needed. Its subnet avoids all networks of this host. */
+  gateway(attachments: readonly { readonly network: string }[]): Promise<NetworkRecord> {
     return this.#queue.run(async () => {
-      const known = this.#model.findNetwork(gatewayNetworkName);
-      return known ?? this.#create({ name: gatewayNetworkName, driver: 'bridge', ipv6: hasIpv6(), options });
+      const name = this.gatewayNameFor(attachments);
+      const options = { [bridgeNameOption]: name, [iccOption]: 'false' };
+      return this.#model.findNetwork(name) ?? this.#create({ name, driver: 'bridge', ipv6: hasIpv6(), options });
     });
   }
 
@@ -113,7 +129,7 @@ export class Networks {
         'invalid',
         `network name "${requested.name}" must not be blank or contain slashes or control characters`,
       );
-    if (predefined.includes(requested.name))
+    if (isPredefined(requested.name))
       throw new AppError('forbidden', `operation is not permitted on predefined ${requested.name} network`);
     if (this.#model.findNetwork(requested.name)?.name === requested.name)
       throw new AppError(
@@ -168,7 +184,7 @@ export class Networks {
   removable(reference: string): NetworkRecord {
     const network = this.#model.findNetwork(reference);
     if (network === undefined) throw new AppError('notFound', `network ${reference} not found`);
-    if (network.scope === 'local' && predefined.includes(network.name))
+    if (network.scope === 'local' && isPredefined(network.name))
       throw new AppError('forbidden', `${network.name} is a pre-defined network and cannot be removed`);
     const users = this.#model.sandboxesOn(network.id).map(({ request }) => request.containerName);
     if (users.length > 0)
@@ -284,6 +300,10 @@ export class Networks {
 }
 
 const bridgeNameOption = 'com.docker.network.bridge.name';
+
+export function networksOverlap(one: NetworkRecord, other: NetworkRecord): boolean {
+  return one.subnets.some((a) => other.subnets.some((b) => subnetsOverlap(a.cidr, b.cidr)));
+}
 
 function driverOf(text: string, network: string): Driver {
   const driver = drivers.find((each) => each === (text === '' ? 'bridge' : text));

@@ -56,8 +56,7 @@ export interface SandboxRecord {
   readonly serving?: string;
 }
 
-/** The bridge for the outbound traffic and published ports of containers on overlay networks. */
-export const gatewayNetworkName = 'ts_gwbridge';
+export { gatewayNetworkName, isGatewayName } from '../../proto/model/gateway-bridge.ts';
 export const defaultNetworkName = 'bridge';
 
 /** Whether the network gives its containers a default route and published ports. */

@@ -15,7 +15,8 @@ import { attempted, startReconciler, whenChanged } from './reconciling.ts';
 import { repairCounts } from './repairs.ts';
 import { NameTables } from './name-source.ts';
 import { configureDevice, setRoutes } from './attach.ts';
-import { addressesOf, gatewayNetworkName } from './records.ts';
+import { networksOverlap } from './networks.ts';
+import { addressesOf, gatewayNetworkName, isGatewayName } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
 import { hostsText, mergeSettings, resolvConfText, type ResolverSettings } from './resolver-files.ts';
 import { setSysctls } from './sysctl.ts';
@@ -93,7 +94,10 @@ export class Sandboxes {
       const network = this.#context.model.network(attachment.network);
       const present = before.endpoints.find(({ endpoint }) => endpoint.networkId === network.id);
       if (present !== undefined) return present.endpoint;
-      await this.#prepareGateway([attachment]);
+      this.#refuseOverlap(before, attachment);
+      const attachments = [...before.endpoints.map((record) => record.attachment), attachment];
+      if (!attachments.some(({ network }) => isGatewayName(network)) || attachment.network === gatewayNetworkName)
+        await this.#prepareGateway(attachments);
       const added = this.#choose(before.request, [attachment], before.endpoints);
       const after = { ...before, endpoints: [...before.endpoints, ...added] };
       this.#context.model.reserveSandbox(after);
@@ -270,11 +274,23 @@ export class Sandboxes {
     // The gateway may not exist yet, so it cannot be looked up like other networks.
     const asked = attachments.some(({ network }) => network === gatewayNetworkName);
     if (!asked && !this.#needsGateway(attachments)) return;
-    const gateway = await networks.gateway();
+    const gateway = await networks.gateway(attachments);
     if (gateway === this.#programmedGateway) return;
     // Without its rules, a new gateway's traffic is dropped.
     await Promise.all([host.applied(), firewall.applied()]);
     this.#programmedGateway = gateway;
+  }
+
+  /** A running container keeps its gateway bridge. */
+  #refuseOverlap({ request, endpoints }: SandboxRecord, attachment: AttachmentRequest): void {
+    const { model } = this.#context;
+    const gateway = endpoints.find(({ endpoint }) => isGatewayName(endpoint.networkName))?.endpoint;
+    const network = model.findNetwork(attachment.network);
+    if (!gateway || !network || !networksOverlap(network, model.network(gateway.networkId))) return;
+    throw new AppError(
+      'failedPrecondition',
+      `network ${network.name} overlaps ${gateway.networkName}, which container ${request.containerName} is using; stop the container, connect it, and start it again`,
+    );
   }
 
   #needsGateway(attachments: readonly AttachmentRequest[]): boolean {
@@ -297,11 +313,13 @@ export class Sandboxes {
   ): EndpointRecord[] {
     const open = attachments.filter((attachment) => this.#isOpenOverlay(attachment));
     const wanted = [...present.map(({ attachment }) => attachment), ...attachments];
-    const hasGateway = wanted.some(({ network }) => network === gatewayNetworkName);
+    const needsGateway = open.length > 0 && !wanted.some(({ network }) => isGatewayName(network));
     const gatewayPriority = Math.max(0, ...open.map((attachment) => attachment.gatewayPriority ?? 0));
-    const gateway = { network: gatewayNetworkName, aliases: [], gatewayPriority };
+    const gateways = needsGateway
+      ? [{ network: this.#context.networks.gatewayNameFor(wanted), aliases: [], gatewayPriority }]
+      : [];
     const chosen: EndpointRecord[] = [];
-    for (const attachment of open.length > 0 && !hasGateway ? [...attachments, gateway] : attachments) {
+    for (const attachment of [...attachments, ...gateways]) {
       const device = freeDevice([...present, ...chosen]);
       chosen.push(this.#endpointAllocator.choose(request, attachment, device, chosen));
     }
@@ -314,7 +332,7 @@ export class Sandboxes {
     const left = endpoints.filter((record) => !gone.includes(record)).map(({ attachment }) => attachment);
     const asked = request.attachments.some(({ network }) => network === gatewayNetworkName);
     if (asked || this.#needsGateway(left)) return gone;
-    return endpoints.filter((record) => gone.includes(record) || record.endpoint.networkName === gatewayNetworkName);
+    return endpoints.filter((record) => gone.includes(record) || isGatewayName(record.endpoint.networkName));
   }
 
   async #startNameServer(record: SandboxRecord, { isNew = false } = {}): Promise<SandboxRecord> {
@@ -417,7 +435,7 @@ export class Sandboxes {
 
   #view(record: SandboxRecord): Sandbox {
     const { request } = record;
-    const shown = record.endpoints.filter(({ endpoint }) => endpoint.networkName !== gatewayNetworkName);
+    const shown = record.endpoints.filter(({ endpoint }) => !isGatewayName(endpoint.networkName));
     const owner = request.mode === 'container' ? this.#context.model.sandboxes.get(request.joins ?? '') : undefined;
     if (owner !== undefined) return { ...this.#view(owner), endpoints: [], ports: [] };
     const settings = mergeSettings(request.dns, this.#hostResolver());

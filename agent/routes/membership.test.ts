@@ -101,6 +101,7 @@ describe('the recovery of a cluster', () => {
     const volumes = {
       ListVolumes: never,
       PlanVolumes: never,
+      PlanDeployment: never,
       ForgetVolume: never,
       AdoptVolume: never,
       MoveVolume: never,

@@ -2,4 +2,5 @@ export { Session, type DispatcherClient, type SessionPorts } from './session.ts'
 export { dial, serveTunnel, type TunnelRequest } from './tunnel.ts';
 export { openBus, type Bus } from './bus.ts';
 export { serveContentTunnel } from './content-tunnel.ts';
+export { serveProbeTunnel } from './probe-tunnel.ts';
 export { serveMoveTunnel } from './move-tunnel.ts';

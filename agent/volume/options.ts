@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { parseSize } from '../../proto/base/size.ts';
+import { problemOfVolumeOptions } from '../../proto/model/volume-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { diskFileOptions } from '../host/index.ts';
 import type { Volume } from './types.ts';
@@ -11,22 +12,10 @@ export interface VolumeDevice {
   readonly options: readonly string[];
 }
 
-const known = new Set(['type', 'o', 'device', 'size']);
-
 /** Throws `invalid` for options that would be ignored otherwise. */
 export function checkOptions(options: Readonly<Record<string, string>>): void {
-  for (const name of Object.keys(options)) {
-    if (!known.has(name))
-      throw new AppError('invalid', `invalid option: "${name}": a local volume takes type, device, o and size`);
-  }
-  const hasDevice = (options['device'] ?? '') !== '';
-  const needsDevice = (options['type'] ?? '') !== '' || (options['o'] ?? '') !== '';
-  if (needsDevice && !hasDevice) throw new AppError('invalid', 'missing device in volume options');
-  if (hasDevice && (options['type'] ?? '') === '') throw new AppError('invalid', 'missing type in volume options');
-  const { size } = options;
-  if (size === undefined || options['type'] === 'tmpfs') return;
-  if (hasDevice) throw new AppError('invalid', 'the size option requires type tmpfs or no device');
-  if (!parseSize(size)) throw new AppError('invalid', `invalid size: '${size}'`);
+  const problem = problemOfVolumeOptions(options);
+  if (problem !== undefined) throw new AppError('invalid', problem);
 }
 
 /** Bytes that a volume without a device of its own may take; undefined for no limit. */

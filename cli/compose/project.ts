@@ -13,6 +13,8 @@ export interface Project {
   readonly networks: readonly NetworkSpecInput[];
   readonly secrets: readonly DataSpecInput[];
   readonly configs: readonly DataSpecInput[];
+  /** The volumes that services mount and that must exist already. */
+  readonly externalVolumes: readonly string[];
 }
 
 export interface ProjectService {

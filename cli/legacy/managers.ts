@@ -14,6 +14,7 @@ export interface Managers {
 const noCredentials = 'this manager or the leader does not support credentials; upgrade it';
 const noTelemetry = 'this manager is too old to record flows and history; upgrade it';
 export const noVolumeTracking = 'the managers are too old to track where volumes are; upgrade all of them';
+export const noRehearsal = 'the managers are too old to check a whole deploy in advance; upgrade all of them';
 export const noVolumeMoves = 'the managers are too old to move volumes; upgrade all of them';
 export const noStackHistory = 'the managers are too old to keep stack history; upgrade all of them';
 
@@ -26,6 +27,7 @@ const refusals = {
   recordStackRevision: noStackHistory,
   listVolumes: noVolumeTracking,
   planVolumes: noVolumeTracking,
+  planDeployment: noRehearsal,
   forgetVolume: noVolumeTracking,
   adoptVolume: noVolumeTracking,
   moveVolume: noVolumeMoves,

@@ -196,6 +196,7 @@ export class FakeManager {
       WatchDeployment: unsupported,
       ListVolumes: async () => ({}),
       PlanVolumes: async () => ({}),
+      PlanDeployment: async () => ({}),
       ForgetVolume: async () => ({}),
       MoveVolume: async () => ({}),
       AdoptVolume: async () => ({}),

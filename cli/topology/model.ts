@@ -1,3 +1,4 @@
+import { isGatewayName } from '../../proto/model/gateway-bridge.ts';
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
 
@@ -65,9 +66,7 @@ export function attachedNetworks(
 ): ObservedNetwork[] {
   const { containers = [], networks = [] } = hostNamed(topology, host) ?? {};
   const devices = containers.find(({ id }) => id === containerId)?.devices ?? [];
-  return networks.filter(
-    ({ id, name }) => name !== gatewayNetworkName && devices.some(({ networkId }) => networkId === id),
-  );
+  return networks.filter(({ id, name }) => !isGatewayName(name) && devices.some(({ networkId }) => networkId === id));
 }
 
 export function dataPathPortOf(hosts: readonly Host[]): number {
@@ -88,14 +87,12 @@ export function networksOf({ hosts }: Topology): ClusterNetwork[] {
     .toSorted((a, b) => a.name.localeCompare(b.name));
 }
 
-/** The bridge for outbound traffic from overlay networks. It is shown only for containers that have no other network. */
-const gatewayNetworkName = 'ts_gwbridge';
-
+/** A gateway bridge is shown only for containers that have no other network. */
 function attachmentsIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Host[]): Attachment[] {
   return hosts.flatMap((host) =>
     (observationOf(host)?.containers ?? []).flatMap(({ name, devices }) =>
       devices
-        .filter(({ networkId }) => networkId === id && (networkName !== gatewayNetworkName || devices.length === 1))
+        .filter(({ networkId }) => networkId === id && (!isGatewayName(networkName) || devices.length === 1))
         .map(({ addresses, up }) => ({
           host: host.name,
           container: name,

@@ -16,7 +16,7 @@ import type { Action, NewEndpoint } from './action.ts';
 import { meshSubnet, nthAddress, planMeshMove } from './mesh.ts';
 import type { AllocatorModel } from './model.ts';
 import { isCoordinated, type EndpointAddresses } from './network-addresses.ts';
-import { chooseSubnets } from './subnets.ts';
+import { chooseSubnets, subnetContext } from './subnets.ts';
 
 /** The network version that every node which needs the network has programmed; Infinity when no node needs it. */
 export type AcknowledgedVersion = (networkId: string) => number;
@@ -137,9 +137,7 @@ function planNetwork(id: string, { view, model }: AllocatorInput): Planned {
   const networks = view
     .list('NETWORK')
     .map((other) => ({ ...other, subnets: [...(model.networks.get(other.id)?.subnets ?? other.subnets)] }));
-  const nodeAddresses = view.list('NODE').flatMap((node) => [node.status.address, node.network.vtepAddress]);
-  const hostNetworks = [...new Set(view.list('NODE').flatMap((node) => node.description.networks))];
-  const subnets = chooseSubnets(network, { cluster, networks, nodeAddresses, hostNetworks, mesh: meshSubnet(view) });
+  const subnets = chooseSubnets(network, subnetContext(view, { cluster, networks, mesh: meshSubnet(view) }));
   if (typeof subnets === 'string') {
     return subnets === network.error ? later : { waits: [{ type: 'networkError', id, error: subnets }] };
   }

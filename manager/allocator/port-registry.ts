@@ -33,7 +33,7 @@ export class PortRegistry {
     const kept = [...service.ports];
     const completed: PublishedPort[] = [];
     for (const port of service.spec.ports) {
-      const conflict = this.#conflict(service.id, port);
+      const conflict = this.conflict(service.id, port);
       if (conflict !== undefined) return conflict;
       const before = kept.findIndex((old) => isSameRequest(old, port));
       const [old] = before < 0 ? [] : kept.splice(before, 1);
@@ -46,7 +46,7 @@ export class PortRegistry {
     return completed;
   }
 
-  #conflict(serviceId: string, port: PublishedPort): string | undefined {
+  conflict(serviceId: string, port: PublishedPort): string | undefined {
     if (port.publishedPort === 0) return undefined;
     const owners = this.#owners.get(keyOf(port));
     const others = port.mode === 'INGRESS' ? [owners?.INGRESS, owners?.HOST] : [owners?.INGRESS];

@@ -17,6 +17,7 @@ import {
   type Family,
   type Network,
 } from '../../proto/model/index.ts';
+import type { View } from '../store/index.ts';
 
 /** What a new subnet must not overlap. */
 export interface SubnetContext {
@@ -28,6 +29,15 @@ export interface SubnetContext {
   /** Networks that hosts reach directly. Pools avoid them; an explicit subnet may overlap them. */
   readonly hostNetworks: readonly string[];
   readonly mesh: string;
+}
+
+export function subnetContext(view: View, rest: Pick<SubnetContext, 'cluster' | 'networks' | 'mesh'>): SubnetContext {
+  const nodes = view.list('NODE');
+  return {
+    ...rest,
+    nodeAddresses: nodes.flatMap(({ status, network }) => [status.address, network.vtepAddress]),
+    hostNetworks: [...new Set(nodes.flatMap(({ description }) => description.networks))],
+  };
 }
 
 /** Used after the default pool, for hosts that route all of 10.0.0.0/8. The default bridge pools contain neither. */

@@ -41,19 +41,22 @@ function problemsWithOthers(view: View, spec: NetworkSpec): string[] {
         .filter((subnet) => subnetsOverlap(subnet.cidr, text))
         .map((subnet) => ({ other, subnet })),
     )[0];
-    const node = view.list('NODE').find(({ status }) => {
-      const address = parseAddress(status.address);
-      return cidr !== undefined && address !== undefined && containsAddress(cidr, address);
-    });
+    const own = view
+      .list('NODE')
+      .flatMap(({ status, description: { hostname, addresses } }) =>
+        [status.address, ...addresses].map((address) => ({ hostname, address })),
+      )
+      .find((one) => {
+        const address = parseAddress(one.address);
+        return cidr !== undefined && address !== undefined && containsAddress(cidr, address);
+      });
     return [
       ...(taken === undefined
         ? []
         : [`subnet ${text} overlaps ${taken.subnet.cidr} of network ${taken.other.name}; choose another one`]),
-      ...(node === undefined
+      ...(own === undefined
         ? []
-        : [
-            `subnet ${text} contains the address ${node.status.address} of node ${node.description.hostname}; choose another one`,
-          ]),
+        : [`subnet ${text} contains the address ${own.address} of node ${own.hostname}; choose another one`]),
     ];
   });
 }

@@ -15,8 +15,8 @@ const unpublishable = ['macvlan', 'host', 'none'];
 
 /** The spec as it is stored: names of networks, secrets and configs have become ids. Throws `invalid` if validation fails. */
 function prepare(spec: ServiceSpec, references: References): ServiceSpec {
-  refuse([...problemsOfService(spec), ...problemsOfReloadLabel(spec)]);
   const user = `service ${spec.name}`;
+  refuse([...problemsOfService(spec), ...problemsOfReloadLabel(spec), ...missingReferences(spec, references, user)]);
   const found = spec.task.networks.map((change) => references.resolve('NETWORK', change.network, user));
   refuse(problemsOfNetworks(spec, found));
   const networks = spec.task.networks.map((change, at) => ({ ...change, network: found[at]?.id ?? change.network }));
@@ -30,6 +30,23 @@ function prepare(spec: ServiceSpec, references: References): ServiceSpec {
     source: references.resolve('CONFIG', file.source, user).id,
   }));
   return { ...spec, task: { ...spec.task, networks, container: { ...container, secrets, configs } } };
+}
+
+function missingReferences({ task }: ServiceSpec, references: References, user: string): string[] {
+  const wanted = [
+    ...task.networks.map(({ network }) => ['NETWORK', network] as const),
+    ...task.container.secrets.map(({ source }) => ['SECRET', source] as const),
+    ...task.container.configs.map(({ source }) => ['CONFIG', source] as const),
+  ];
+  return wanted.flatMap(([kind, reference]) => {
+    try {
+      references.resolve(kind, reference, user);
+      return [];
+    } catch (error) {
+      if (error instanceof AppError && error.code === 'invalid') return [error.message];
+      throw error;
+    }
+  });
 }
 
 function problemsOfNetworks(spec: ServiceSpec, networks: readonly Network[]): string[] {

@@ -81,6 +81,14 @@ describe('control', () => {
     assert.equal(secret.secret?.spec?.data?.length, 0);
   });
 
+  it('runs the checks of a plan on submission too', async () => {
+    await store.update((tx) => tx.create('CLUSTER', { formatVersion: 3 }));
+    const input = { stack: 's', requestId: '1', desired: { externalVolumes: ['data'] } };
+    const request = decode('SubmitDeploymentRequest', encode('SubmitDeploymentRequest', input));
+    await assert.rejects(control.SubmitDeployment(request, local), /external volume data does not exist/);
+    assert.equal(store.view().count('DEPLOYMENT'), 0);
+  });
+
   it('reports an invalid change and stores nothing', async () => {
     const networks = [{ network: 'nowhere' }];
     await assert.rejects(

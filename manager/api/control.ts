@@ -12,9 +12,10 @@ import type { Store, View } from '../store/index.ts';
 import { listCopies, reasonsToStay, changeWarnings } from '../volumes/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
-import { submitDeployment } from './deployments.ts';
+import { deploymentsOf, submitDeployment } from './deployments.ts';
 import { intercept } from './intercept.ts';
 import { ListPages } from './list-pages.ts';
+import { checkChanges, checkDeploy } from './plan-deploy.ts';
 import { present } from './present.ts';
 import { find } from './resolve.ts';
 import { select } from './select.ts';
@@ -52,7 +53,7 @@ export function createControl(options: ControlOptions): Implementation<'Control'
   });
 }
 
-function objectMethods({ store, raft }: ControlOptions) {
+function objectMethods({ store, raft, openTunnel }: ControlOptions) {
   const pages = new ListPages(systemClock);
   return {
     async Get({ kind, reference }) {
@@ -79,6 +80,7 @@ function objectMethods({ store, raft }: ControlOptions) {
       if (changes.length > changesMax)
         throw new AppError('invalid', `too many changes in one request: ${changes.length} (limit ${changesMax})`);
       const requests = changes.map(parseChange);
+      await checkChanges({ store, raft, openTunnel }, requests);
       let changed: Changed[] = [];
       await store.update((tx) => {
         changed = planChanges(tx, requests, raft.status());
@@ -94,6 +96,9 @@ function objectMethods({ store, raft }: ControlOptions) {
         ),
       };
     },
+    PlanDeployment: async ({ stack, desired }) => ({
+      warnings: await checkDeploy({ store, raft, openTunnel }, stack, desired),
+    }),
     Watch: (request, { signal }) => watchObjects(store, request, () => raft.status(), signal),
   } satisfies Methods;
 }
@@ -139,12 +144,17 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
   } satisfies Methods;
 }
 
-function stackAndVolumeMethods({ store, raft }: ControlOptions) {
+function stackAndVolumeMethods({ store, raft, openTunnel }: ControlOptions) {
   // Two submissions for a new stack write no common object, so the store would not order them.
   const submissions = new KeyedLock();
   return {
     SubmitDeployment: (request, context) =>
-      submissions.run(request.stack, () => submitDeployment(store, raft, request, actorOf(context))),
+      submissions.run(request.stack, async () => {
+        const { stack, desired, requestId } = request;
+        const isRetry = deploymentsOf(store.view(), stack).some((known) => known.requestId === requestId);
+        if (desired !== undefined && !isRetry) await checkDeploy({ store, raft, openTunnel }, stack, desired);
+        return submitDeployment(store, raft, request, actorOf(context));
+      }),
     WatchDeployment: (request, { signal }) => watchDeployment({ store, raft, clock: systemClock }, request, signal),
     ListStackRevisions: async ({ stack }) => listRevisions(store.view(), stack),
     async RecordStackRevision(request, context) {

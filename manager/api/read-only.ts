@@ -26,6 +26,7 @@ export function readOnlyControl(control: Control, findNode?: (reference: string)
     WatchDeployment: (request, context) => control.WatchDeployment(request, context),
     PlanVolumes: (request, context) => control.PlanVolumes(requireDryRun(request), context),
     Rebalance: (request, context) => control.Rebalance(requireDryRun(request), context),
+    PlanDeployment: (request, context) => control.PlanDeployment(request, context),
     Tunnel: async (stream, context) => control.Tunnel(await readOnlyTunnel(stream, findNode), context),
   };
 }

@@ -1,22 +1,77 @@
-import { newId } from '../../proto/base/index.ts';
-import { decodeFrozen } from '../../proto/rpc/protocol.ts';
-import { applyActions } from '../store/apply.ts';
-import type { View } from '../store/index.ts';
-import { Transaction } from '../store/transaction.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import { assumeSubnets } from '../allocator/index.ts';
+import type { RaftStatus } from '../raft/index.ts';
+import { previewTransaction, type Transaction, type View } from '../store/index.ts';
+import { planChanges } from './change.ts';
+import type { AnyObjectChange } from './object-change.ts';
 
-/** Runs transactions on a copy of the state, and throws what one of them would be refused with. */
-export function rehearse(start: View, builds: readonly ((tx: Transaction) => void)[]): void {
-  let view = start;
-  const settle = (tx: Transaction): void => {
-    for (const { id, removing, ports } of view.list('SERVICE')) {
+/** Runs transactions in order without storing them, as if the cluster had settled in between. Throws the first refusal. */
+export function rehearse(view: View, builds: readonly ((tx: Transaction) => void)[]): View {
+  return builds.reduce((current, build) => settle(previewTransaction(current, build)), settle(view));
+}
+
+export interface Rehearsal {
+  /** Without the changes that were refused. */
+  readonly view: View;
+  readonly errors: readonly AppError[];
+}
+
+/** Like `rehearse`, but goes on after a refusal, to find the others. */
+export function rehearseChanges(
+  start: View,
+  transactions: readonly (readonly AnyObjectChange[])[],
+  raft: RaftStatus,
+): Rehearsal {
+  let view = settle(start);
+  const errors: AppError[] = [];
+  const attempt = (build: (tx: Transaction) => void): AppError | undefined => {
+    try {
+      view = settle(previewTransaction(view, build));
+      return undefined;
+    } catch (error) {
+      if (error instanceof AppError) return error;
+      throw error;
+    }
+  };
+  for (const changes of transactions) {
+    // A removal may fail only because an earlier change did.
+    if (errors.length > 0 && changes.every(({ action }) => action === 'DELETE')) continue;
+    const whole = attempt((tx) => planChanges(tx, changes, raft));
+    if (whole === undefined) continue;
+    const single = changes.flatMap((change) => {
+      const error = attempt((tx) => planChanges(tx, [change], raft));
+      if (error !== undefined) attempt((tx) => createStandIn(tx, change));
+      return error ?? [];
+    });
+    errors.push(...(single.length > 0 ? single : [whole]));
+  }
+  return { view, errors };
+}
+
+/** Keeps the users of a refused network, secret or config from being reported as well. */
+function createStandIn(tx: Transaction, change: AnyObjectChange): void {
+  if (change.action !== 'CREATE') return;
+  if (change.kind === 'NETWORK') tx.create('NETWORK', { spec: { name: change.object.spec.name, driver: 'bridge' } });
+  if (change.kind === 'SECRET' || change.kind === 'CONFIG')
+    tx.create(change.kind, { spec: { name: change.object.spec.name } });
+}
+
+/** What the leader's components do after a write: free ports, finish removals, and choose subnets. */
+function settle(view: View): View {
+  const released = previewTransaction(view, (tx) => {
+    for (const { id, removing, spec, ports } of view.list('SERVICE')) {
+      const kept = ports.filter(({ protocol, mode, publishedPort, targetPort }) =>
+        spec.ports.some(
+          (port) =>
+            port.protocol === protocol &&
+            port.mode === mode &&
+            (port.publishedPort === 0 ? port.targetPort === targetPort : port.publishedPort === publishedPort),
+        ),
+      );
       if (removing) tx.remove('SERVICE', id);
-      else if (ports.length > 0) tx.patch('SERVICE', id, { ports: [] });
+      else if (kept.length < ports.length) tx.patch('SERVICE', id, { ports: kept });
     }
     for (const { id, removing } of view.list('NETWORK')) if (removing) tx.remove('NETWORK', id);
-  };
-  for (const build of builds.flatMap((one) => [settle, one])) {
-    const tx = new Transaction(view, { now: Date.now, newId });
-    build(tx);
-    view = applyActions(view, decodeFrozen('Transaction', tx.encode('')).actions).view;
-  }
+  });
+  return previewTransaction(released, assumeSubnets);
 }

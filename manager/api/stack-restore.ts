@@ -1,10 +1,10 @@
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { RestoreStackRevisionRequest } from '../../proto/gen/tallship/v1/RestoreStackRevisionRequest.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isGlobal, type Service } from '../../proto/model/index.ts';
+import type { Service } from '../../proto/model/index.ts';
 import { registryOf } from '../../proto/model/registry.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
+import { stopped } from '../deployments/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { announceServices, followProjectData, hasAnonymousVolumes } from '../volumes/index.ts';
 import type { Transaction, View } from '../store/index.ts';
@@ -73,11 +73,4 @@ function restoringChanges(view: View, { networks, services }: Revision, live: re
 function ownsData(view: View, { id, spec }: Service): boolean {
   if (spec.task.container.mounts.some(({ type, source }) => type === 'VOLUME' && source === '')) return true;
   return view.list('NODE').some((node) => hasAnonymousVolumes(view, node, id));
-}
-
-/** A spec that runs no task and holds no port. A global service cannot be scaled, so it gets a constraint that no node meets. */
-function stopped(spec: ServiceSpec): ServiceSpec {
-  if (!isGlobal(spec.mode)) return { ...spec, ports: [], replicas: 0 };
-  const placement = { ...spec.task.placement, constraints: ['node.id==none'] };
-  return { ...spec, ports: [], task: { ...spec.task, placement } };
 }

@@ -10,3 +10,4 @@ export { claimedSlots } from './claimed-slots.ts';
 export { nodeForAgent, putInventory, putStorageRequest, storageOf } from './node-storage.ts';
 export type * from './placement-ports.ts';
 export { retainedContainers } from './stack-revisions.ts';
+export { previewTransaction } from './preview.ts';

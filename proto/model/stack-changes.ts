@@ -40,6 +40,11 @@ export function listChanges(plan: StackPlan, prunes: boolean): PlannedChange[] {
 
 const signs = { create: '+', update: '~', unchanged: '=', extra: '-' } as const;
 
+/** `web:2@sha256:…` becomes `web:2@` and 12 hexadecimal digits, as image IDs are shown. */
+function shortDigests(line: string): string {
+  return line.replace(/sha256:([0-9a-f]{12})[0-9a-f]{52}\b/g, '$1');
+}
+
 /** The plan for display. With `prunes`, extra objects are removed. */
 export function planLines(plan: StackPlan, prunes: boolean): string[] {
   return sections.flatMap((section) =>
@@ -52,7 +57,7 @@ export function planLines(plan: StackPlan, prunes: boolean): string[] {
           ? 'remove'
           : 'keep (not in the file; --prune removes it)';
       const words = { create: 'create', update: 'update', unchanged: 'unchanged', extra }[step.action];
-      const differences = step.action === 'update' ? step.differences.map((line) => `      ${line}`) : [];
+      const differences = step.action === 'update' ? step.differences.map((line) => `      ${shortDigests(line)}`) : [];
       return [`  ${signs[step.action]} ${kind} ${step.name}: ${words}`, ...differences];
     }),
   );

@@ -4,13 +4,14 @@ import { parseAddress } from './cidr.ts';
 import { repeated } from './validate-name.ts';
 
 const portMax = 65_535;
+const bus = 'the event bus';
 
 /** Ports on which every node or manager already answers itself. */
 const ownPorts: Readonly<Record<string, string>> = {
   'tcp/2377': 'the managers',
   'udp/4789': 'the overlay networks',
-  'tcp/4222': 'the event bus',
-  'tcp/6222': 'the event bus',
+  'tcp/4222': bus,
+  'tcp/6222': bus,
 };
 
 function keyOf(port: PublishedPort): string {
@@ -42,9 +43,17 @@ function problemsOfPort(port: PublishedPort): string[] {
   if (hostIp !== '' && parseAddress(hostIp) === undefined) return [`"${hostIp}" is not a valid host IP address`];
   if (hostIp === '::1' && mode === 'INGRESS')
     return ['the kernel cannot route from ::1 to another host; publish on 127.0.0.1, or with mode=host'];
+  return problemsOfReservedPort(port);
+}
+
+export function isBusPort(port: PublishedPort): boolean {
+  return ownPorts[keyOf(port)] === bus;
+}
+
+/** Nodes reach the bus at the managers' advertised addresses, so the routing mesh can have its ports on loopback. */
+export function problemsOfReservedPort(port: PublishedPort): string[] {
   const owner = ownPorts[keyOf(port)];
-  if (owner === undefined) return [];
-  return [
-    `port ${port.publishedPort}/${port.protocol.toLowerCase()} is reserved for ${owner}; publish a different port`,
-  ];
+  if (owner === undefined || (owner === bus && port.mode === 'INGRESS' && port.hostIp.startsWith('127.'))) return [];
+  const advice = owner === bus ? 'publish a different port, or only on 127.0.0.1' : 'publish a different port';
+  return [`port ${port.publishedPort}/${port.protocol.toLowerCase()} is reserved for ${owner}; ${advice}`];
 }

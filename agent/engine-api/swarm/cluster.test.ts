@@ -26,6 +26,7 @@ async function clusterThatThrows(t: TestContext, errorOf: () => AppError): Promi
   const volumes = {
     ListVolumes: never,
     PlanVolumes: never,
+    PlanDeployment: never,
     ForgetVolume: never,
     AdoptVolume: never,
     MoveVolume: never,

@@ -35,3 +35,12 @@ it('Ctrl-C ends the wait for standard input', { timeout: 60_000 }, async (test) 
   child.kill('SIGINT');
   assert.deepEqual(await once(child, 'exit'), [130, null]);
 });
+
+it("refuses the cluster's own ports, as a deploy would", async () => {
+  const config = (port: string) =>
+    runTsctl('stack config -c -', { stdin: `{name: s, services: {queue: {image: nats, ports: ['${port}']}}}` });
+  const { code, err } = await config('4222:4222');
+  assert.equal(code, 2);
+  assert.match(err, /services.queue.ports: port 4222\/tcp is reserved for the event bus; .* only on 127.0.0.1/);
+  assert.equal((await config('127.0.0.1:4222:4222')).code, 0);
+});

@@ -24,6 +24,7 @@ export function desiredStack(
     secrets: [...specs.secrets],
     configs: [...specs.configs],
     groups,
+    externalVolumes: [...project.externalVolumes],
     prune,
     inactiveServices: [...inactiveServices],
   });

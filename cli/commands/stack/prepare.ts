@@ -4,11 +4,13 @@ import { planStack, type StackPlan, type StackSpecs } from '../../../proto/model
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
+import { callIfSupported, noRehearsal } from '../../legacy/managers.ts';
 import type { WaitFlags } from '../service/create.ts';
 import { adaptToCluster } from './adapt.ts';
 import { waitOptionsOf } from './flags.ts';
 import { loadStack, specsOf } from './changes.ts';
 import { prepareContent, type ContentFlags } from './content.ts';
+import { desiredStack } from './desired.ts';
 import { checkImplicitName } from './implicit-name.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import type { Report } from './report.ts';
@@ -55,6 +57,9 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   for (const { name } of builds) print(context.io, `  * image ${name}: build; its services are updated if it changes`);
   for (const line of [...planLines(plan, prune), ...fileLines]) print(context.io, line);
   warnOfRotatedData(context, plan);
+  const desired = desiredStack(project, specs, { prune, inactiveServices });
+  const rehearsal = await callIfSupported(control, 'planDeployment', { stack: project.name, desired });
+  for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
   await planVolumes(context, project.name, specs.services, dryRun);
   return { project, specs, inactiveServices, planned };
 }

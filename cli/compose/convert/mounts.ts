@@ -15,6 +15,7 @@ import { modeOf } from './files.ts';
 interface VolumeDefinition {
   /** Prefixed with the stack's name, unless it is external or has a `name`. */
   readonly name: string;
+  readonly isExternal: boolean;
   readonly driver: string;
   readonly options: Record<string, string>;
   readonly labels: Record<string, string>;
@@ -34,6 +35,7 @@ export function convertVolumes(section: Table | undefined, conversion: Conversio
     }
     const definition = {
       name: external ?? ownName ?? `${conversion.stack}_${key}`,
+      isExternal: external !== undefined,
       driver: fields.text('driver') ?? '',
       options,
       labels: { ...fields.pairs('labels'), ...(external === undefined ? { [stackLabel]: conversion.stack } : {}) },

@@ -1,4 +1,5 @@
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
+import { problemsOfReservedPort } from '../../../proto/model/validate-ports.ts';
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
 import type { SourcePosition } from '../tree.ts';
@@ -25,6 +26,8 @@ export function convertPorts(service: Fields, canPublish: boolean, { report, war
     warn(service.positionOf('ports'), 'ports has no effect on host, none and macvlan networks');
     return [];
   }
+  for (const problem of ports.flatMap(problemsOfReservedPort))
+    report(service.positionOf('ports'), `${service.path}.ports: ${problem}`);
   // `0.0.0.0` and `[::]` both mean every address, so such a pair is one port.
   return [...new Map(ports.map((port) => [JSON.stringify(port), port])).values()];
 }

@@ -41,12 +41,18 @@ export function convertProject(source: Table, options: Conversion): Project {
   const networks = [...sections.networks.values()].flatMap(({ name, spec }) =>
     spec && used.delete(name) ? [spec] : [],
   );
+  const mounted = new Set(
+    services.flatMap(({ spec }) => spec.task?.container?.mounts ?? []).map(({ source }) => source),
+  );
   return {
     name: conversion.stack,
     services,
     networks,
     secrets: [...sections.secrets.values()].flatMap(({ spec }) => spec ?? []),
     configs: [...sections.configs.values()].flatMap(({ spec }) => spec ?? []),
+    externalVolumes: [...sections.volumes.values()].flatMap(({ name, isExternal }) =>
+      isExternal && mounted.delete(name) ? [name] : [],
+    ),
   };
 }
 

@@ -26,6 +26,10 @@ export interface DesiredStackInput {
    * Services whose profile is off. They and what they use are not pruned.
    */
   'inactiveServices'?: (string)[];
+  /**
+   * Volumes that must exist already.
+   */
+  'externalVolumes'?: (string)[];
 }
 
 /**
@@ -48,4 +52,8 @@ export interface DesiredStack {
    * Services whose profile is off. They and what they use are not pruned.
    */
   'inactiveServices': (string)[];
+  /**
+   * Volumes that must exist already.
+   */
+  'externalVolumes': (string)[];
 }

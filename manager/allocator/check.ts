@@ -1,0 +1,132 @@
+import type { NetworkWish } from '../../proto/gen/tallship/v1/NetworkWish.ts';
+import {
+  formatAddress,
+  isEqual,
+  isGlobal,
+  isJob,
+  lackingPlacement,
+  parseAddress,
+  parseCidr,
+  sizeOf,
+  type Network,
+  type Service,
+} from '../../proto/model/index.ts';
+import type { Transaction, View } from '../store/index.ts';
+import { meshSubnet } from './mesh.ts';
+import { isCoordinated, NetworkAddresses } from './network-addresses.ts';
+import { PortRegistry } from './port-registry.ts';
+import { chooseSubnets, subnetContext } from './subnets.ts';
+
+/** Predicts what the allocator could not allocate, on views that are never stored. */
+
+/** Gives new networks the subnets that the allocator would choose, or its error. */
+export function assumeSubnets(tx: Transaction): void {
+  const { view } = tx;
+  const cluster = view.cluster();
+  const all = view.list('NETWORK');
+  const waiting = all.filter((network) => isCoordinated(network) && network.subnets.length === 0);
+  if (cluster === undefined) return;
+  for (const network of waiting) {
+    const networks = all.map((other) => tx.get('NETWORK', other.id) ?? other);
+    const subnets = chooseSubnets(network, subnetContext(view, { cluster, networks, mesh: meshSubnet(view) }));
+    tx.patch('NETWORK', network.id, typeof subnets === 'string' ? { error: subnets } : { subnets });
+  }
+}
+
+/** Subnets, ports and static addresses that are new in `after` and cannot be allocated. Older conflicts block nothing. */
+export function allocationProblems(before: View, after: View): string[] {
+  const services = after.list('SERVICE').filter(({ removing }) => !removing);
+  const changed = services.filter(({ id, specVersion }) => before.get('SERVICE', id)?.specVersion !== specVersion);
+  const ports = new PortRegistry();
+  for (const service of services) ports.reserve(service);
+  return [
+    ...after
+      .list('NETWORK')
+      .filter(({ id, error }) => error !== '' && before.get('NETWORK', id) === undefined)
+      .map(({ spec, error }) => `network ${spec.name}: ${error}`),
+    ...changed.flatMap((service) => {
+      const old = before.get('SERVICE', service.id)?.spec;
+      const gained = service.spec.ports.filter((port) => !old?.ports.some((other) => isEqual(port, other)));
+      const problems = [
+        ...gained.flatMap((port) => ports.conflict(service.id, port) ?? []),
+        ...service.spec.task.networks.flatMap((attachment) => {
+          const held = staticAddressesOf(old?.task.networks ?? [], attachment.network);
+          const wanted = staticAddressesOf([attachment], attachment.network).filter((one) => !held.includes(one));
+          return wanted.flatMap((address) => addressProblem(after, service, attachment.network, address) ?? []);
+        }),
+      ];
+      return problems.map((problem) => `service ${service.spec.name}: ${problem}`);
+    }),
+  ];
+}
+
+function staticAddressesOf(attachments: readonly NetworkWish[], networkId: string): string[] {
+  return attachments
+    .flatMap(({ network, ipv4, ipv6 }) => (network === networkId ? [ipv4, ipv6] : []))
+    .flatMap((text) => parseAddress(text) ?? [])
+    .map(formatAddress);
+}
+
+function addressProblem(view: View, service: Service, networkId: string, address: string): string | undefined {
+  const network = view.get('NETWORK', networkId);
+  if (network === undefined || network.subnets.length === 0) return undefined;
+  const { name } = network.spec;
+  if (network.subnets.some(({ gateway }) => gateway === address))
+    return `address ${address} is the gateway of network ${name}; choose another one`;
+  const request = address.includes(':') ? { ipv4: '', ipv6: address } : { ipv4: address, ipv6: '' };
+  const outside = new NetworkAddresses(name, network.subnets, () => false).take(request);
+  if (typeof outside === 'string') return outside;
+  if (service.spec.replicas === 0) return undefined;
+  const isIt = ({ ipv4, ipv6 }: { ipv4: string; ipv6: string }): boolean => ipv4 === address || ipv6 === address;
+  const endpoints = view.endpointsOfNetwork(networkId).filter((endpoint) => isIt(endpoint) && !endpoint.released);
+  // A task that its service's new spec replaces is about to release the address.
+  const keepsTask = (other: Service): boolean =>
+    endpoints.some(
+      ({ serviceId, taskId }) =>
+        serviceId === other.id && isEqual(view.get('TASK', taskId)?.spec.container, other.spec.task.container),
+    ) && staticAddressesOf(other.spec.task.networks, networkId).length === 0;
+  const holder = view
+    .servicesUsing(networkId)
+    .find(
+      (other) =>
+        other.virtualAddresses.some((one) => one.networkId === networkId && isIt(one)) ||
+        (other.id !== service.id &&
+          (isGlobal(other.spec.mode) || other.spec.replicas > 0) &&
+          (staticAddressesOf(other.spec.task.networks, networkId).includes(address) || keepsTask(other))),
+    );
+  return holder && `address ${address} of network ${name} is used by service ${holder.spec.name}; choose another one`;
+}
+
+/** Networks on which `after` needs more addresses than `before`, and more than they have. */
+export function capacityProblems(before: View, after: View): string[] {
+  return after.list('NETWORK').flatMap((network) => {
+    const capacity = capacityOf(network);
+    const needed = addressesNeeded(after, network.id);
+    if (needed <= capacity || needed <= addressesNeeded(before, network.id)) return [];
+    const subnets = network.subnets.map(({ cidr }) => cidr).join(', ');
+    return [
+      `network ${network.spec.name} needs ${needed} addresses for its tasks and virtual IPs, but has ${capacity} in ${subnets}; use a network with a larger subnet`,
+    ];
+  });
+}
+
+/** Of IPv4, without the network, broadcast and gateway addresses. */
+function capacityOf({ subnets }: Network): number {
+  const sizes = subnets.flatMap(({ cidr: text }) => {
+    const cidr = parseCidr(text);
+    return cidr?.family === 4 ? [Number(sizeOf(cidr)) - 3] : [];
+  });
+  return sizes.length === 0 ? Infinity : sizes.reduce((sum, size) => sum + size, 0);
+}
+
+/** Jobs release their addresses, so they can take turns. */
+function addressesNeeded(view: View, networkId: string): number {
+  const counts = view.servicesUsing(networkId).map(({ spec }) => {
+    const virtual = spec.endpointMode === 'DNSRR' ? 0 : 1;
+    if (isJob(spec.mode)) return virtual;
+    if (!isGlobal(spec.mode)) return virtual + spec.replicas;
+    const nodes = view.list('NODE').filter(({ status }) => status.state === 'READY');
+    return virtual + nodes.filter((node) => lackingPlacement(node, spec.task) === undefined).length;
+  });
+  return counts.reduce((sum, count) => sum + count, 0);
+}

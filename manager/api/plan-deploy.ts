@@ -1,0 +1,106 @@
+import type { Change } from '../../proto/gen/tallship/v1/Change.ts';
+import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isEqual } from '../../proto/model/index.ts';
+import { AppError, toAppError } from '../../proto/rpc/index.ts';
+import { allocationProblems, capacityProblems } from '../allocator/index.ts';
+import { deployChanges } from '../deployments/index.ts';
+import type { RaftNode } from '../raft/index.ts';
+import type { Store, View } from '../store/index.ts';
+import { DataPreview } from '../volumes/index.ts';
+import { planChanges } from './change.ts';
+import { requireUpgraded } from './feature-gate.ts';
+import { checkHosts, definesVolume } from './host-conflicts.ts';
+import { parseChange, type AnyObjectChange } from './object-change.ts';
+import { rehearse, rehearseChanges } from './rehearse.ts';
+import { find } from './resolve.ts';
+import type { OpenTunnel } from './tunnel.ts';
+
+export interface CheckOptions {
+  readonly store: Store;
+  readonly raft: Pick<RaftNode, 'status'>;
+  readonly openTunnel: OpenTunnel;
+}
+
+/** Rehearses a whole deploy and changes nothing. Returns warnings, or throws one error that lists every problem. */
+export async function checkDeploy(options: CheckOptions, stack: string, desired: DesiredStack): Promise<string[]> {
+  const before = options.store.view();
+  const changes = deployChanges(before, stack, desired);
+  const transactions = changes.map((list) => list.map(parseChange));
+  const { view: after, errors } = rehearseChanges(before, transactions, options.raft.status());
+  const hosts = await checkHosts(before, options.openTunnel, {
+    specs: desired.services,
+    removed: removedServices(before, transactions.flat()),
+    externalVolumes: desired.externalVolumes,
+  });
+  const problems = [
+    ...allocationProblems(before, after),
+    ...capacityProblems(before, after),
+    ...new DataPreview(before, desired.services).plan().errors,
+  ];
+  refuseAll([
+    ...changes.flat().flatMap((change) => upgradeErrors(before, change)),
+    ...errors,
+    ...problems.map(invalid),
+    ...hosts.errors,
+  ]);
+  return [...hosts.warnings];
+}
+
+/** The same checks for one transaction of any client. They run only if it asks for new ports, addresses, subnets or mounts. */
+export async function checkChanges(options: CheckOptions, changes: readonly AnyObjectChange[]): Promise<void> {
+  const before = options.store.view();
+  if (!changes.some((change) => mayClaim(before, change))) return;
+  const after = rehearse(before, [(tx) => planChanges(tx, changes, options.raft.status())]);
+  const specs = after
+    .list('SERVICE')
+    .filter(({ id, specVersion }) => before.get('SERVICE', id)?.specVersion !== specVersion)
+    .map(({ spec }) => spec);
+  const removed = removedServices(before, changes);
+  const hosts = await checkHosts(before, options.openTunnel, { specs, removed, externalVolumes: [] });
+  refuseAll([...allocationProblems(before, after).map(invalid), ...hosts.errors]);
+}
+
+function mayClaim(view: View, change: AnyObjectChange): boolean {
+  if (change.kind === 'NETWORK') return change.action === 'CREATE';
+  if (change.kind !== 'SERVICE' || change.action === 'DELETE') return false;
+  if (change.action === 'CREATE') return claimsOf(change.object.spec).length > 0;
+  const { spec, previousSpec = spec } = find(view, 'SERVICE', change.object.id);
+  return !isEqual(claimsOf(spec), claimsOf(change.action === 'ROLLBACK' ? previousSpec : change.object.spec));
+}
+
+function claimsOf({ ports, task }: ServiceSpec): unknown[] {
+  return [
+    ...ports,
+    ...task.networks.filter(({ ipv4, ipv6 }) => ipv4 !== '' || ipv6 !== ''),
+    ...task.container.mounts.filter(definesVolume),
+  ];
+}
+
+function removedServices(view: View, changes: readonly AnyObjectChange[]): string[] {
+  const removed = changes.filter(({ kind, action }) => kind === 'SERVICE' && action === 'DELETE');
+  return [
+    ...removed.map(({ object }) => find(view, 'SERVICE', object.id)),
+    ...view.list('SERVICE').filter(({ removing }) => removing),
+  ].map(({ spec }) => spec.name);
+}
+
+function upgradeErrors(view: View, change: Change): AppError[] {
+  try {
+    requireUpgraded(view, [change]);
+    return [];
+  } catch (error) {
+    return [toAppError(error)];
+  }
+}
+
+function invalid(message: string): AppError {
+  return new AppError('invalid', message);
+}
+
+/** One problem per line. The first decides the code, and with it the exit code. */
+function refuseAll(errors: readonly AppError[]): void {
+  const [first] = errors;
+  if (first === undefined) return;
+  throw new AppError(first.reason ?? first.code, [...new Set(errors.map(({ message }) => message))].join('\n'));
+}

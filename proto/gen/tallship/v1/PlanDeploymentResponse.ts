@@ -1,0 +1,11 @@
+// @ts-nocheck
+// Original file: rehearsal.proto
+
+
+export interface PlanDeploymentResponseInput {
+  'warnings'?: (string)[];
+}
+
+export interface PlanDeploymentResponse {
+  'warnings': (string)[];
+}

@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decode, encode } from '../rpc/index.ts';
+import { listChanges, planLines } from './stack-changes.ts';
+import { planStack } from './stack-plan.ts';
+
+test('the text plan shortens image digests, and the plan for scripts keeps them', () => {
+  const specOf = (image: string) =>
+    decode('ServiceSpec', encode('ServiceSpec', { name: 'web', task: { container: { image } } }));
+  const [before, after] = [`web:1@sha256:${'a'.repeat(64)}`, `web:2@sha256:${'b'.repeat(64)}`];
+  const others = { networks: [], secrets: [], configs: [] };
+  const stored = { ...others, services: [{ id: 'web', version: 1, spec: specOf(before) }] };
+  const plan = planStack({ ...others, services: [specOf(after)] }, stored);
+  assert.equal(planLines(plan, false)[1]?.trim(), 'task.container.image: web:1@aaaaaaaaaaaa -> web:2@bbbbbbbbbbbb');
+  assert.deepEqual(listChanges(plan, false)[0]?.differences, [`task.container.image: ${before} -> ${after}`]);
+});
