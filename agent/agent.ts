@@ -21,7 +21,7 @@ import { probeCapabilities } from './node-description.ts';
 import { openRuntime, type Runtime } from './runtime/index.ts';
 import { resolveBindSource } from './socket-mounts.ts';
 import { openVolumeStore, type VolumeStore } from './volume/index.ts';
-import { taskDirectories } from './worker/disk/index.ts';
+import { markTaskVolumes, PruneGuard, retainedImages, retainedVolumes, taskDirectories } from './worker/disk/index.ts';
 import { StorageState } from './worker/storage/state.ts';
 import { discardAssignments } from './worker/index.ts';
 
@@ -37,6 +37,9 @@ export interface Agent {
   readonly keyring: Keyring;
   readonly encryption: StateEncryption;
   readonly membership: Membership;
+  readonly pruneGuard: PruneGuard;
+  readonly node: () => ClusterNode | undefined;
+  readonly stateDirectory: string;
   readonly clock: Clock;
   /** Resumes the cluster membership, if any. The API must be listening by then. */
   resume(): Promise<void>;
@@ -85,6 +88,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
     ...userNamespace,
   });
   containers = runtime;
+  markTaskVolumes({ volumes, runtime }, (err) => log.warn({ err }, 'cannot record that a task uses a volume'));
   const builder = await openBuilder({
     root: join(stateDirectory, 'build'),
     runDirectory: join(runDirectory, 'build'),
@@ -104,6 +108,8 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
   return {
     ...parts,
     ...cluster,
+    stateDirectory,
+    pruneGuard: openPruneGuard({ ...parts, ...cluster, stateDirectory }),
     hasDefaultRegistry: config.defaultRegistry !== undefined,
     resume: () => cluster.encryption.resume(),
     async stop() {
@@ -120,7 +126,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
 /** Runs a `ClusterNode` while the host is a member of a cluster. */
 async function openMembership(
   options: Omit<ClusterNodeOptions, 'membership' | 'capabilities' | 'inputs'>,
-): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'stop'> & Pick<MetricsSources, 'node'>> {
+): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'node' | 'stop'>> {
   const directory = join(options.stateDirectory, 'agent');
   let node: ClusterNode | undefined;
   const capabilities = await probeCapabilities();
@@ -169,6 +175,20 @@ async function openMembership(
       await membership.close();
     },
   };
+}
+
+function openPruneGuard(
+  parts: Pick<Agent, 'images' | 'volumes' | 'membership' | 'node' | 'stateDirectory'>,
+): PruneGuard {
+  const { membership, node } = parts;
+  const cluster = [() => membership.managerAddresses, () => membership.credentials()] as const;
+  return new PruneGuard({
+    ...parts,
+    retainedImages: retainedImages(...cluster),
+    retainedVolumes: retainedVolumes(...cluster),
+    isMember: () => membership.member !== undefined,
+    storage: () => (node()?.connected === true ? node()?.storage : undefined),
+  });
 }
 
 async function openMetrics(

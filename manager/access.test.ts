@@ -64,6 +64,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'StateEncryption.UseDataKey': ['local'],
   'StateEncryption.RotateKeys': ['local', 'manager', 'operator'],
   'ImageRetention.List': nodes,
+  'VolumeRetention.List': nodes,
   'Dispatcher.Session': nodes,
   'Dispatcher.GetNetworkState': nodes,
   'Dispatcher.AcceptTunnel': nodes,

@@ -3,6 +3,7 @@ import { AppError, type CallContext, type Implementations } from '../proto/rpc/i
 import type { Bus } from './bus/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { retainedContainers, type Store, type View } from './store/index.ts';
+import { retainedVolumes } from './volumes/retention.ts';
 
 interface NodeServicesOptions {
   readonly store: Store;
@@ -14,6 +15,10 @@ const quorumTimeoutMs = 2000;
 
 /** Services that agents call on any manager, outside their session with the leader. */
 export function nodeServices({ store, raft, bus }: NodeServicesOptions): Implementations {
+  const catchUp = (allowStale: boolean): Promise<unknown> =>
+    raft.linearizableRead(AbortSignal.timeout(quorumTimeoutMs)).catch((error: unknown) => {
+      if (!allowStale) throw new AppError('unavailable', 'the managers have no quorum', error);
+    });
   return {
     LogStore: {
       Append: async ({ batches }, context) => bus.appendLogs(requireMember(store.view(), context), batches),
@@ -21,10 +26,15 @@ export function nodeServices({ store, raft, bus }: NodeServicesOptions): Impleme
     ImageRetention: {
       async List({ allowStale }, context) {
         const nodeId = requireMember(store.view(), context);
-        await raft.linearizableRead(AbortSignal.timeout(quorumTimeoutMs)).catch((error: unknown) => {
-          if (!allowStale) throw new AppError('unavailable', 'the managers have no quorum', error);
-        });
+        await catchUp(allowStale);
         return { references: retainedImages(store.view(), nodeId) };
+      },
+    },
+    VolumeRetention: {
+      async List({ volumes }, context) {
+        const nodeId = requireMember(store.view(), context);
+        await catchUp(false);
+        return { volumes: retainedVolumes(store.view(), nodeId, volumes) };
       },
     },
   };

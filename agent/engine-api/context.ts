@@ -4,6 +4,7 @@ import type { ImageStore } from '../image/index.ts';
 import type { HostNetwork } from '../network/index.ts';
 import type { Runtime } from '../runtime/index.ts';
 import type { VolumeStore } from '../volume/index.ts';
+import type { PruneGuard } from '../worker/disk/index.ts';
 import type { EventHub } from './event-hub.ts';
 import type { ServerLog } from './server.ts';
 
@@ -46,6 +47,7 @@ export interface ApiContext {
   readonly runtime: Runtime;
   readonly images: ImageStore;
   readonly volumes: VolumeStore;
+  readonly pruneGuard: Pick<PruneGuard, 'keptVolumes' | 'keptImages'>;
   readonly networks: ApiNetworks;
   readonly builder: Builder;
   readonly host: HostDescription;

@@ -8,6 +8,7 @@ import { defined } from './defined.ts';
 import type { Exchange } from './exchange.ts';
 import type { Filters } from './filters.ts';
 import { toAttachment } from './mapping/network.ts';
+import { pruneRoutes, type Prune } from './prune.ts';
 import { bindRoutes, type Routes } from './routes.ts';
 import { showNetwork } from './show-network.ts';
 import { flag, map, nil, object, text } from './schema.ts';
@@ -47,7 +48,7 @@ export interface ClusterNetworks {
   create(body: NetworkBody): Promise<string>;
   remove(reference: string): Promise<void>;
   /** Returns the names of the removed networks. */
-  prune(filters: Filters): Promise<string[]>;
+  prune(filters: Filters, prune: Prune): Promise<string[]>;
 }
 
 export function networkRoutes(context: ApiContext, cluster?: ClusterNetworks): Routes {
@@ -55,7 +56,7 @@ export function networkRoutes(context: ApiContext, cluster?: ClusterNetworks): R
   return bindRoutes(context, {
     'GET /networks/? read-only': (_, exchange) => list(context, exchange, manager()),
     'POST /networks/create': (_, exchange) => create(context, exchange, cluster),
-    'POST /networks/prune': (_, exchange) => prune(context, exchange, manager()),
+    ...pruneRoutes('networks', (_, exchange, prune) => pruneUnused(context, exchange, prune, manager())),
     'GET /networks/{id} read-only': (_, exchange) => inspect(context, exchange, manager()),
     'DELETE /networks/{id}': async (_, exchange) => {
       const reference = exchange.parameter('id');
@@ -211,20 +212,28 @@ async function remove({ networks, events }: ApiContext, { id, name, driver }: Ne
   events.emit('network', 'destroy', id, { name, type: driver });
 }
 
-async function prune(context: ApiContext, exchange: Exchange, cluster?: ClusterNetworks): Promise<void> {
+async function pruneUnused(
+  context: ApiContext,
+  exchange: Exchange,
+  prune: Prune,
+  cluster?: ClusterNetworks,
+): Promise<void> {
   const filters = exchange.filters(['label', 'label!', 'until']);
   const before = filters.moment('until', context.clock.now()) ?? Infinity;
   const used = new Set(
-    context.runtime.list().flatMap(({ config }) => (config.network?.attachments ?? []).map((one) => one.network)),
+    context.runtime
+      .list()
+      .filter((one) => prune.counts(one))
+      .flatMap(({ config }) => (config.network?.attachments ?? []).map((one) => one.network)),
   );
   const unused = context.networks
     .listNetworks()
     .filter(({ name, id, scope }) => !isPredefined(name) && scope === 'local' && !used.has(name) && !used.has(id))
     .filter(
       (network) => network.containers.length === 0 && network.createdAtMs < before && filters.labels(network.labels),
-    );
+    )
+    .filter(({ id, name }) => prune.select(id, name));
   for (const network of unused) await remove(context, network);
-  context.events.emitPrune('network', 0);
-  const names = [...unused.map(({ name }) => name), ...((await cluster?.prune(filters)) ?? [])];
-  exchange.send(200, { NetworksDeleted: names.length === 0 ? null : names });
+  const names = [...unused.map(({ name }) => name), ...((await cluster?.prune(filters, prune)) ?? [])];
+  prune.finish(context, exchange, 'network', { NetworksDeleted: names.length === 0 ? null : names });
 }

@@ -3,6 +3,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { Volume } from '../volume/index.ts';
 import type { ApiContext } from './context.ts';
 import type { Exchange } from './exchange.ts';
+import { pruneRoutes, type Prune } from './prune.ts';
 import { bindRoutes, type Routes } from './routes.ts';
 import { map, text } from './schema.ts';
 import { atLeast } from './version.ts';
@@ -14,7 +15,7 @@ export function volumeRoutes(context: ApiContext): Routes {
   return bindRoutes(context, {
     'GET /volumes read-only': list,
     'POST /volumes/create': create,
-    'POST /volumes/prune': prune,
+    ...pruneRoutes('volumes', pruneUnused),
     'GET /volumes/{name} read-only': (_, exchange) =>
       exchange.send(200, showVolume(volumes.inspect(exchange.parameter('name')))),
     'PUT /volumes/{name}': (_, exchange) => {
@@ -70,14 +71,58 @@ async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   exchange.send(201, showVolume(volume));
 }
 
-async function prune(context: ApiContext, exchange: Exchange): Promise<void> {
+async function pruneUnused(context: ApiContext, exchange: Exchange, prune: Prune): Promise<void> {
   const filters = exchange.filters(['all', 'label', 'label!']);
-  const { removed, bytesReclaimed } = await context.volumes.prune({
-    // Until 1.42 named volumes went too.
-    all: filters.flag('all') === true || !atLeast(exchange.version, '1.42'),
-    accept: (volume) => filters.labels(volume.labels),
+  // Until 1.42 named volumes went too.
+  const all = filters.flag('all') === true || !atLeast(exchange.version, '1.42');
+  const wanted = context.volumes.list().filter((volume) => (all || volume.anonymous) && filters.labels(volume.labels));
+  const { removed, bytes } = await pruneVolumes(context, wanted, prune, exchange.signal);
+  prune.finish(context, exchange, 'volume', {
+    VolumesDeleted: removed.length === 0 ? null : removed,
+    SpaceReclaimed: bytes,
   });
-  for (const name of removed) context.events.emit('volume', 'destroy', name, { driver: 'local' });
-  context.events.emitPrune('volume', bytesReclaimed);
-  exchange.send(200, { VolumesDeleted: removed.length === 0 ? null : removed, SpaceReclaimed: bytesReclaimed });
+}
+
+/** Deleting takes time, during which a service may be created. */
+const answerAgeMsMax = 1000;
+
+/** Deletes those of the volumes that neither a container nor the cluster needs. */
+export async function pruneVolumes(
+  { volumes, pruneGuard, events, clock }: ApiContext,
+  wanted: readonly Volume[],
+  prune: Prune,
+  signal: AbortSignal,
+): Promise<{ removed: string[]; bytes: number }> {
+  const isUnused = ({ name, createdAt }: Volume): boolean =>
+    volumes.find(name)?.createdAt === createdAt && !volumes.users(name).some((id) => prune.counts({ id }));
+  const unused = wanted.filter(isUnused);
+  const kept = await pruneGuard.keptVolumes(unused, signal);
+  const askedAtMs = clock.now();
+  const result = { removed: [] as string[], bytes: 0 };
+  for (const volume of unused) {
+    const { name, createdAt } = volume;
+    let reason = kept.get(name);
+    // The time tells it from a volume that was created under the same name since the preview.
+    if (reason === undefined && isUnused(volume) && prune.select(`${name}@${createdAt}`, name)) {
+      const bytes = await volumes.size(name);
+      if (clock.now() - askedAtMs > answerAgeMsMax) reason = (await pruneGuard.keptVolumes([volume], signal)).get(name);
+      if (reason === undefined && isUnused(volume) && (await removeUnlessTaken(volumes, name))) {
+        events.emit('volume', 'destroy', name, { driver: 'local' });
+        result.removed.push(name);
+        result.bytes += Math.max(0, bytes);
+      }
+    }
+    if (reason !== undefined) prune.keep(`volume ${name}`, reason);
+  }
+  return result;
+}
+
+async function removeUnlessTaken(volumes: ApiContext['volumes'], name: string): Promise<boolean> {
+  try {
+    await volumes.remove(name, { mustExist: true });
+    return true;
+  } catch (error) {
+    if (error instanceof AppError && ['conflict', 'notFound'].includes(error.code)) return false;
+    throw error;
+  }
 }

@@ -1,16 +1,22 @@
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
+import type { Clock } from '../../proto/base/index.ts';
 import { isWithin } from '../../proto/model/content.ts';
-import { describeSource, normalizeSource } from '../../proto/model/index.ts';
+import { describeSource, isBindSource, normalizeSource } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Exchange } from '../engine-api/index.ts';
 import type { Runtime } from '../runtime/index.ts';
-import { backUp, restore, type VolumeStore } from '../volume/index.ts';
+import { backUp, restore, type Measurement, type VolumeStore } from '../volume/index.ts';
+import type { NodeStorage } from '../worker/index.ts';
+import { Marker } from '../worker/move/marker.ts';
 import { route, type AgentRoute } from './route.ts';
 
 export interface BackupParts {
   readonly volumes: VolumeStore;
   readonly runtime: Runtime;
+  readonly stateDirectory: string;
+  readonly clock: Clock;
+  readonly node: () => { readonly storage: Pick<NodeStorage, 'inventory'> } | undefined;
 }
 
 /** The endpoints of `volume backup` and `volume restore`. Docker has neither. */
@@ -21,29 +27,49 @@ export function backupRoutes(parts: BackupParts): AgentRoute[] {
   ];
 }
 
-function runningUsers({ runtime }: BackupParts, source: string): string {
+/** The directory below a missing mount is not the data, and the mount would hide whatever is restored there. */
+function mountedSource({ node }: BackupParts, exchange: Exchange): string {
+  const source = normalizeSource(exchange.text('source'));
+  const entries = node()?.storage.inventory().entries ?? [];
+  if (!entries.some((entry) => entry.state === 'STORAGE_UNMOUNTED' && isWithin(source, entry.source))) return source;
+  throw new AppError('failedPrecondition', `the file system of ${source} is not mounted; mount it first`);
+}
+
+function runningUsers({ runtime, volumes }: BackupParts, source: string): string {
+  const isFile = isBindSource(source) && volumes.driver.contentOf(source) === 'file';
   return runtime
     .list()
     .filter(({ status }) => ['running', 'paused', 'restarting'].includes(status))
     .filter(({ mounts }) =>
-      mounts.some((mount) => (mount.type === 'volume' && mount.name === source) || isWithin(mount.source, source)),
+      mounts.some(
+        (mount) =>
+          (mount.type === 'volume' && mount.name === source) ||
+          isWithin(mount.source, source) ||
+          (isFile && !mount.readOnly && mount.source !== '/' && isWithin(source, mount.source)),
+      ),
     )
     .map(({ name }) => name)
     .join(', ');
 }
 
 async function sendArchive(parts: BackupParts, exchange: Exchange): Promise<void> {
-  const source = normalizeSource(exchange.text('source'));
+  const source = mountedSource(parts, exchange);
   const { signal } = exchange;
   let body: Writable | undefined;
+  let measured = {};
+  const onMeasured = ({ bytes, isEmpty }: Measurement): void => {
+    measured = { 'Tallship-Size': String(bytes), 'Tallship-Empty': String(isEmpty) };
+  };
   const write = async (data: Buffer): Promise<void> => {
     body ??= exchange.stream('application/x-tar', 200, {
       'Tallship-In-Use': String(runningUsers(parts, source) !== ''),
+      'Tallship-Moved-Away': String(new Marker(source, parts).isRetired),
+      ...measured,
     });
     if (!body.write(data)) await once(body, 'drain', { signal });
   };
   try {
-    await backUp(parts.volumes, source, { write, signal });
+    await backUp(parts.volumes, source, { write, signal, onMeasured });
     body?.end();
   } catch (error) {
     // Only a broken connection can still tell the client that the archive is incomplete.
@@ -53,7 +79,7 @@ async function sendArchive(parts: BackupParts, exchange: Exchange): Promise<void
 }
 
 async function receiveArchive(parts: BackupParts, exchange: Exchange): Promise<void> {
-  const source = normalizeSource(exchange.text('source'));
+  const source = mountedSource(parts, exchange);
   const requireUnused = (): void => {
     const users = runningUsers(parts, source);
     if (users === '') return;
@@ -63,6 +89,7 @@ async function receiveArchive(parts: BackupParts, exchange: Exchange): Promise<v
     );
   };
   const { body: input, signal } = exchange;
-  await restore(parts.volumes, source, { input, signal, force: exchange.flag('force'), requireUnused });
+  const options = { force: exchange.flag('force'), sizeBytes: exchange.number('size'), clock: parts.clock };
+  await restore(parts.volumes, source, { input, signal, requireUnused, ...options });
   exchange.send(204);
 }

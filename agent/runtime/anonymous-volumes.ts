@@ -17,9 +17,10 @@ export async function nameVolumes(context: Context, id: string, config: Containe
   return names;
 }
 
-/** The anonymous volumes that a configuration inherits from other containers. */
+/** The anonymous volumes that a configuration inherits from other containers. Those of a task belong to its service. */
 export function inheritedVolumes({ containers }: Context, { mounts = [] }: ContainerConfig): string[] {
-  const anonymous = new Set(containers.all().flatMap(({ internal }) => internal.anonymousVolumes));
+  const owners = containers.all().filter(({ container }) => !container.config.taskId);
+  const anonymous = new Set(owners.flatMap(({ internal }) => internal.anonymousVolumes));
   const taken = mounts.flatMap((mount) => (mount.type === 'volume' && mount.taken === true ? [mount.source] : []));
   return taken.filter((name) => anonymous.has(name));
 }

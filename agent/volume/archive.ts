@@ -1,31 +1,43 @@
-/** Backs up and restores a volume or a host directory as a tar stream. */
+/** Backs up and restores a volume, a host directory or a single file as a tar stream. */
 import { randomUUID } from 'node:crypto';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
+import type { Clock } from '../../proto/base/index.ts';
 import { describeSource, isBindSource } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { fsyncPath, type ByteStreams } from '../host/index.ts';
 import { isMounted } from './device.ts';
-import type { StorageDriver } from './driver.ts';
+import type { Measurement, StorageDriver } from './driver.ts';
+import { SpaceGuard } from './space.ts';
 import { temporaryPrefix } from './store.ts';
 import type { VolumeStore } from './types.ts';
 
 export interface RestoreRequest {
   readonly input: Readable;
   readonly signal: AbortSignal;
+  readonly clock: Clock;
+  /** The least that the content will take, if the client knows. */
+  readonly sizeBytes?: number | undefined;
   /** Replace existing content. */
   readonly force: boolean;
   /** Throws while a running container has the source. */
   readonly requireUnused: () => void;
 }
 
+export interface BackupRequest extends ByteStreams {
+  /** Called before the first write. */
+  readonly onMeasured?: (measurement: Measurement) => void;
+}
+
 const stagingPrefix = `${temporaryPrefix}restore-`;
 
-export async function backUp(volumes: VolumeStore, source: string, streams: ByteStreams): Promise<void> {
+export async function backUp(volumes: VolumeStore, source: string, request: BackupRequest): Promise<void> {
   if (!isBindSource(source)) volumes.inspect(source);
   await withPath(volumes, source, async (path) => {
     if (!volumes.driver.exists(path)) throw new AppError('notFound', `${describeSource(source)} does not exist`);
-    await volumes.driver.exportArchive(path, streams);
+    const measurement = await measureData(volumes.driver, path, request);
+    request.onMeasured?.(measurement);
+    await volumes.driver.exportArchive(path, request);
   });
 }
 
@@ -33,18 +45,28 @@ export async function backUp(volumes: VolumeStore, source: string, streams: Byte
 export async function restore(volumes: VolumeStore, source: string, request: RestoreRequest): Promise<void> {
   const { driver } = volumes;
   await withPath(volumes, source, async (path) => {
-    requireRestorable(driver, source, path, request);
+    await requireRestorable(driver, source, path, request);
+    const isMountPoint = isMounted(path);
     // The volume store clears its own directory of what a crash leaves behind.
-    const parent = isMounted(path) ? path : dirname(isBindSource(source) ? path : dirname(path));
+    const parent = isMountPoint ? path : dirname(isBindSource(source) ? path : dirname(path));
     const staging = join(parent, `${stagingPrefix}${randomUUID()}`);
     const content = join(staging, 'data');
+    const guard = new SpaceGuard(driver, parent);
+    guard.require({ bytes: request.sizeBytes ?? 0, inodes: 0 });
     driver.create(parent, 0o755);
     try {
       driver.create(staging, 0o700);
       driver.create(content, 0o755);
-      await driver.importArchive(content, request);
-      requireRestorable(driver, source, path, request);
-      if (driver.exists(dirname(path))) driver.swap(content, path);
+      const kind = await guard.watch(request, request.clock, (streams) => driver.importArchive(content, streams));
+      const existing = driver.contentOf(path);
+      const isFile = existing === 'file' || (existing === 'missing' && kind === 'file' && isBindSource(source));
+      const staged = isFile ? onlyFileOf(driver, content, source) : content;
+      const { isEmpty } = await measureData(driver, staged, request);
+      if (isEmpty && !isMountPoint && existing !== 'missing' && !(await measureData(driver, path, request)).isEmpty) {
+        throw new AppError('invalid', `the archive is empty; not replacing the content of ${source} with it`);
+      }
+      await requireRestorable(driver, source, path, request);
+      if (driver.exists(dirname(path))) driver.swap(staged, path);
       else await volumes.ensure({ name: source, driver: 'local', driverOptions: {}, labels: {}, content });
       for (const directory of [parent, dirname(path)]) await fsyncPath(directory);
     } finally {
@@ -53,23 +75,41 @@ export async function restore(volumes: VolumeStore, source: string, request: Res
   });
 }
 
-function requireRestorable(driver: StorageDriver, source: string, path: string, request: RestoreRequest): void {
+async function measureData(driver: StorageDriver, path: string, { signal }: ByteStreams): Promise<Measurement> {
+  const measurement = await driver.measure(path, { signal });
+  if (measurement.isSpecial) throw new AppError('invalid', `${basename(path)} is not a directory or a regular file`);
+  return measurement;
+}
+
+function onlyFileOf(driver: StorageDriver, content: string, source: string): string {
+  const [name, other] = driver.list(content);
+  const path = join(content, name ?? '');
+  if (other === undefined && driver.contentOf(path) === 'file') return path;
+  throw new AppError('invalid', `${source} is a single file, so the archive must hold exactly one file`);
+}
+
+async function requireRestorable(
+  driver: StorageDriver,
+  source: string,
+  path: string,
+  request: RestoreRequest,
+): Promise<void> {
+  const isFile = driver.contentOf(path) === 'file';
+  const isEmptyFile = isFile && (await measureData(driver, path, request)).isEmpty;
   request.requireUnused();
   const isOwn = (name: string): boolean => (name === 'lost+found' || name.startsWith(stagingPrefix)) && isMounted(path);
-  const isReplaceable = !isBindSource(source) && !isMounted(path);
-  if (!driver.exists(path) || driver.list(path).every(isOwn) || (request.force && isReplaceable)) return;
+  const isReplaceable = (isFile || !isBindSource(source)) && !isMounted(path);
+  const isVacant = isFile ? isEmptyFile : !driver.exists(path) || driver.list(path).every(isOwn);
+  if (isVacant || (request.force && isReplaceable)) return;
   const advice = isReplaceable
     ? 'use --force to replace its content'
-    : 'empty it first (--force replaces only plain volumes)';
-  throw new AppError('conflict', `${describeSource(source)} is not empty; ${advice}`);
+    : 'empty it first (--force replaces only plain volumes and single files)';
+  throw new AppError('conflict', `${isFile ? `file ${source}` : describeSource(source)} is not empty; ${advice}`);
 }
 
 async function withPath(volumes: VolumeStore, source: string, work: (path: string) => Promise<void>): Promise<void> {
   const { driver } = volumes;
-  if (isBindSource(source)) {
-    if (driver.contentOf(source) === 'file') throw new AppError('invalid', `${source} is not a directory`);
-    return work(driver.resolve(source));
-  }
+  if (isBindSource(source)) return work(driver.resolve(source));
   const volume = volumes.find(source);
   if (volume === undefined) return work(join(volumes.directoryOf(source), '_data'));
   // Being a user also keeps the volume from being removed.

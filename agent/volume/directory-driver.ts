@@ -1,8 +1,9 @@
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { exchangePaths, mountInfo, run, runOrThrow } from '../host/index.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { exchangePaths, mountInfo, run, runOrThrow, runStreaming, type ByteStreams } from '../host/index.ts';
 import { isMounted } from './device.ts';
-import type { StorageDriver } from './driver.ts';
+import type { Measurement, StorageDriver } from './driver.ts';
 import * as rsync from './rsync.ts';
 import * as tar from './tar.ts';
 
@@ -22,6 +23,8 @@ export const directoryDriver: StorageDriver = {
     const { stdout } = await run('du', ['-s', '--apparent-size', '--block-size=1', path]);
     return Number.parseInt(stdout, 10) || 0;
   },
+  measure,
+  spaceOf,
   create(directory, mode) {
     if (fs.mkdirSync(directory, { recursive: true, mode }) !== undefined) fs.chmodSync(directory, mode);
   },
@@ -35,6 +38,32 @@ export const directoryDriver: StorageDriver = {
     fs.chmodSync(path, mode);
   },
 };
+
+/** Hard links count once, and holes not at all. */
+const sum = String.raw`find "$1" -printf '%y %b %s %n %D:%i\n' | awk '
+  NR == 1 { type = $1; size = $3 }
+  $1 != "d" { files++; if ($4 > 1 && seen[$5]++) next }
+  { blocks += $2; inodes++ }
+  END { printf "%s %.0f %.0f %.0f %.0f", type, size, blocks, inodes, files }'`;
+
+async function measure(path: string, { signal }: ByteStreams): Promise<Measurement> {
+  let output = '';
+  const write = async (data: Buffer): Promise<void> => void (output += data.toString());
+  // Errors of find are ignored, because files may vanish meanwhile.
+  const { code, stderr } = await runStreaming('sh', ['-c', sum, 'sh', path], { write, signal });
+  const [type = '', ...numbers] = output.split(' ');
+  if (code !== 0 || type === '') throw new AppError('failedPrecondition', `cannot measure ${path}: ${stderr}`);
+  const [size, blocks = 0, inodes = 0, files] = numbers.map(Number);
+  const isEmpty = type === 'f' ? size === 0 : files === 0;
+  return { bytes: blocks * 512, inodes, isEmpty, isSpecial: type !== 'f' && type !== 'd' };
+}
+
+function spaceOf(path: string): ReturnType<StorageDriver['spaceOf']> {
+  const stats = fs.statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return spaceOf(dirname(path));
+  const { bsize, blocks, bavail, files, ffree } = fs.statfsSync(path);
+  return { bsize, blocks, bavail, files, ffree, device: stats.dev };
+}
 
 function resolve(path: string): string {
   try {

@@ -1,3 +1,4 @@
+import type { DiskUsage, Space } from '../../proto/base/free-space.ts';
 import type { CopyPass } from '../../proto/model/volume-move.ts';
 import type { ByteStreams, MountEntry } from '../host/index.ts';
 
@@ -5,6 +6,14 @@ export interface Tree {
   readonly root: string;
   /** A private directory for the driver's file lists. */
   readonly work: string;
+}
+
+/** What a copy of a tree or file takes. */
+export interface Measurement extends DiskUsage {
+  /** It has only directories, or is a file of length 0. */
+  readonly isEmpty: boolean;
+  /** The path itself is a socket, device or pipe. */
+  readonly isSpecial: boolean;
 }
 
 /** A single file travels under this name in a directory of its own. */
@@ -24,6 +33,9 @@ export interface StorageDriver {
   resolve(path: string): string;
   mounts(): readonly Pick<MountEntry, 'mountPoint' | 'type'>[];
   sizeBytes(path: string): Promise<number>;
+  measure(path: string, streams: ByteStreams): Promise<Measurement>;
+  /** Of the file system that has the path, or would have it; undefined if that is unknown. */
+  spaceOf(path: string): (Space & { readonly device: number }) | undefined;
   /** Changes when a file is added, removed or written, but not when the tree is renamed. */
   fingerprint(tree: Tree, streams: ByteStreams): Promise<string>;
 
@@ -34,10 +46,10 @@ export interface StorageDriver {
   /** Puts a staged directory in the place of `path`, atomically unless that is a mount point. */
   swap(staged: string, path: string): void;
 
-  /** Copies out as a tar stream. */
-  exportArchive(directory: string, streams: ByteStreams): Promise<void>;
-  /** Resolves once the whole archive is on disk. */
-  importArchive(directory: string, streams: Required<Omit<ByteStreams, 'write'>>): Promise<void>;
+  /** Copies a directory or a single file out as a tar stream. */
+  exportArchive(path: string, streams: ByteStreams): Promise<void>;
+  /** Resolves once the whole archive is on disk. It is a `file` if it was exported from a single file. */
+  importArchive(directory: string, streams: Required<Omit<ByteStreams, 'write'>>): Promise<'file' | 'directory'>;
 
   /** Throws unless this host can copy trees. One pass pipes `scan` into `invalidate`, and then `send` into `receive`. */
   requireCopy(): Promise<void>;

@@ -9,20 +9,13 @@ import { directoryDriver } from './directory-driver.ts';
 import type { StorageDriver } from './driver.ts';
 import { VolumeMounts } from './mounts.ts';
 import { checkName, checkOptions, deviceOf, differs, diskOf, limitOf } from './options.ts';
-import type {
-  Volume,
-  VolumeListener,
-  VolumePruneOptions,
-  VolumeRequest,
-  VolumeStore,
-  VolumeStoreOptions,
-} from './types.ts';
+import type { Volume, VolumeListener, VolumeRequest, VolumeStore, VolumeStoreOptions } from './types.ts';
 
 /** Docker's clients recognize anonymous volumes by this label. */
 const anonymousLabel = 'com.docker.volume.anonymous';
 
 /** The content of `volume.json`. */
-type VolumeFile = Pick<Volume, 'name' | 'labels' | 'options' | 'createdAt'>;
+type VolumeFile = Pick<Volume, 'name' | 'labels' | 'options' | 'createdAt' | 'usedByTask'>;
 
 /** Opens the store and finishes removals that were interrupted. */
 export async function openVolumeStore(options: VolumeStoreOptions): Promise<VolumeStore> {
@@ -156,25 +149,15 @@ class LocalVolumes implements VolumeStore {
     });
   }
 
-  async prune({ all = false, accept }: VolumePruneOptions = {}): ReturnType<VolumeStore['prune']> {
-    const removed: string[] = [];
-    let bytesReclaimed = 0;
-    for (const volume of this.list()) {
-      if (this.find(volume.name) !== volume) continue;
-      const wanted = (all || volume.anonymous) && accept?.(volume) !== false;
-      if (!wanted || this.users(volume.name).length > 0) continue;
-      const bytes = await this.size(volume.name);
-      try {
-        await this.remove(volume.name);
-      } catch (error) {
-        // A container took it in the meantime.
-        if (error instanceof AppError && error.code === 'conflict') continue;
-        throw error;
-      }
-      removed.push(volume.name);
-      bytesReclaimed += Math.max(0, bytes);
-    }
-    return { removed, bytesReclaimed };
+  async markUsedByTask(name: string): Promise<void> {
+    await this.#lock.run(name, async () => {
+      const volume = this.#volumes.get(name);
+      if (volume === undefined || volume.usedByTask === true) return;
+      this.#volumes.set(name, { ...volume, usedByTask: true });
+      const path = join(this.#directory(name), 'volume.json');
+      const file = readJsonIfValid<VolumeFile>(path);
+      if (file !== undefined) await writeFileAtomic(path, JSON.stringify({ ...file, usedByTask: true }));
+    });
   }
 
   async size(name: string): Promise<number> {
@@ -193,7 +176,7 @@ class LocalVolumes implements VolumeStore {
     const isAnonymous = request.name === '' || request.anonymous === true;
     const labels = isAnonymous ? { [anonymousLabel]: '', ...request.labels } : request.labels;
     const createdAt = new Date(this.#options.clock.now()).toISOString();
-    const file: VolumeFile = { name, labels, options: request.driverOptions, createdAt };
+    const file: VolumeFile = { name, labels, options: request.driverOptions, createdAt, usedByTask: false };
     try {
       this.driver.create(staging, 0o701);
       this.driver.create(join(staging, '_data'), 0o755);

@@ -1,3 +1,5 @@
+import { stat } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import { Transform } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -5,24 +7,31 @@ import { runOrThrow, runStreaming } from '../host/index.ts';
 import type { StorageDriver } from './driver.ts';
 
 const metadataFlags = ['--numeric-owner', '--acls', '--xattrs', '--xattrs-include=*'];
-const endOfArchive = Buffer.alloc(1024);
+/** In a global header, which takes the first two blocks. Other programs ignore it. */
+const singleFileComment = 'comment=tallship-single-file';
+const headBytes = 1024;
 
-export const exportArchive: StorageDriver['exportArchive'] = async (cwd, streams) => {
-  const args = ['-cf', '-', '--format=posix', '--sparse', ...metadataFlags, '.'];
-  const { code, stderr } = await runStreaming('tar', args, { ...streams, cwd });
+export const exportArchive: StorageDriver['exportArchive'] = async (path, streams) => {
+  const isFile = (await stat(path)).isFile();
+  const members = isFile ? [`--pax-option=${singleFileComment}`, '--no-unquote', `./${basename(path)}`] : ['.'];
+  const args = ['-cf', '-', '--format=posix', '--sparse', ...metadataFlags, ...members];
+  const { code, stderr } = await runStreaming('tar', args, { ...streams, cwd: isFile ? dirname(path) : path });
   // 1 means that files changed while they were read, which is to be expected of a running service.
-  if (code !== 0 && code !== 1) throw new AppError('failedPrecondition', `cannot back up ${cwd}: ${stderr}`);
+  if (code !== 0 && code !== 1) throw new AppError('failedPrecondition', `cannot back up ${path}: ${stderr}`);
 };
 
 export const importArchive: StorageDriver['importArchive'] = async (cwd, { input, signal }) => {
-  let tail = Buffer.alloc(0);
+  let head = Buffer.alloc(0);
+  let report = '';
   const observed = new Transform({
     transform(chunk: Buffer, _encoding, done) {
-      tail = Buffer.concat([tail, chunk.subarray(-endOfArchive.length)]).subarray(-endOfArchive.length);
+      if (head.length < headBytes) head = Buffer.concat([head, chunk]).subarray(0, headBytes);
       done(null, chunk);
     },
   });
-  const { code, stderr } = await runStreaming('tar', ['-xpf', '-', ...metadataFlags], {
+  const { code, stderr } = await runStreaming('tar', ['-xpf', '-', '--block-number', ...metadataFlags], {
+    env: { PATH: process.env['PATH'], LC_ALL: 'C' },
+    write: async (data) => void (report += data.toString()),
     input: input.pipe(observed),
     signal,
     cwd,
@@ -31,7 +40,9 @@ export const importArchive: StorageDriver['importArchive'] = async (cwd, { input
   // An attribute that cannot be set is only a warning to tar.
   if (code !== 0 || stderr.includes('Cannot ')) throw new AppError('invalid', `cannot extract the archive: ${stderr}`);
   await finished(observed, { signal });
-  // tar accepts an archive that is cut off between two files.
-  if (!tail.equals(endOfArchive)) throw new AppError('invalid', 'the archive is truncated, or is not a tar archive');
+  // tar accepts an archive that is cut off between two files, but reports whether it saw the end marker.
+  if (!report.includes('Block of NULs'))
+    throw new AppError('invalid', 'the archive is truncated, or is not a tar archive');
   await runOrThrow('sync', ['-f', cwd]);
+  return head.includes(singleFileComment) ? 'file' : 'directory';
 };

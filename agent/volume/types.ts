@@ -15,6 +15,8 @@ export interface Volume {
   readonly createdAt: string;
   /** Created for one container, with a generated name. */
   readonly anonymous: boolean;
+  /** A task has mounted it, here or before it was moved here. Absent if it predates this record. */
+  readonly usedByTask?: boolean;
 }
 
 export interface VolumeRequest {
@@ -39,13 +41,6 @@ export interface VolumeStoreOptions {
   readonly log?: Pick<Log, 'warn'>;
   /** IDs of the containers that use a volume, including stopped ones. They protect it from removal. */
   readonly usersOf?: (name: string) => readonly string[];
-}
-
-export interface VolumePruneOptions {
-  /** Includes named volumes. */
-  readonly all?: boolean;
-  /** Keeps volumes for which this is false. */
-  readonly accept?: (volume: Volume) => boolean;
 }
 
 /** The volumes of one host. Errors are `AppError`s with Docker's texts. */
@@ -74,9 +69,7 @@ export interface VolumeStore {
   release(containerId: string): Promise<void>;
   /** Throws `conflict` while a container has it. A volume that is missing is an error only with `mustExist`. */
   remove(name: string, options?: { readonly mustExist?: boolean }): Promise<void>;
-  prune(
-    options?: VolumePruneOptions,
-  ): Promise<{ readonly removed: readonly string[]; readonly bytesReclaimed: number }>;
+  markUsedByTask(name: string): Promise<void>;
   /** In bytes; -1 for a volume on a device of its own. */
   size(name: string): Promise<number>;
   /** Containers that have the volume, stopped ones too. */

@@ -113,22 +113,13 @@ test('says what is wrong with a request', async () => {
   assert.deepEqual(store.users('data'), []);
 });
 
-test('a prune skips a volume that is removed while it runs', async () => {
-  for (const name of ['first', 'second']) await store.ensure(request(name));
-  const [{ removed }] = await Promise.all([store.prune({ all: true }), store.remove('second')]);
-  assert.deepEqual(removed, ['first']);
-});
-
-test('prunes anonymous volumes, or all that no container has', async () => {
-  const { name } = await store.ensure(request(''));
-  await store.ensure(request('named'));
-  await store.ensure(request('used'));
-  containers = { used: ['c1'] };
-  assert.match(name, /^[a-f0-9]{64}$/);
-  assert.deepEqual((await store.prune()).removed, [name]);
-  assert.deepEqual((await store.prune({ all: true })).removed, ['named']);
-  assert.deepEqual(
-    store.list().map((volume) => volume.name),
-    ['used'],
-  );
+test('remembers that a task has used a volume', async () => {
+  for (const name of ['plain', 'used']) await store.ensure(request(name));
+  await store.markUsedByTask('used');
+  const reopened = await openVolumeStore({ clock: systemClock, root });
+  for (const one of [store, reopened])
+    assert.deepEqual(
+      one.list().map(({ usedByTask }) => usedByTask),
+      [false, true],
+    );
 });

@@ -121,6 +121,7 @@ import type * as PlanVolumesRequest_ from './tallship/v1/PlanVolumesRequest.ts';
 import type * as PlannedVolume_ from './tallship/v1/PlannedVolume.ts';
 import type * as Platform_ from './tallship/v1/Platform.ts';
 import type * as ProjectSource_ from './tallship/v1/ProjectSource.ts';
+import type * as PrunableVolume_ from './tallship/v1/PrunableVolume.ts';
 import type * as PublishedPort_ from './tallship/v1/PublishedPort.ts';
 import type * as PublishedService_ from './tallship/v1/PublishedService.ts';
 import type * as PublishedServices_ from './tallship/v1/PublishedServices.ts';
@@ -145,6 +146,9 @@ import type * as RestoreStackRevisionRequest_ from './tallship/v1/RestoreStackRe
 import type * as RestoreStackRevisionResponse_ from './tallship/v1/RestoreStackRevisionResponse.ts';
 import type * as RetainedImages_ from './tallship/v1/RetainedImages.ts';
 import type * as RetainedImagesRequest_ from './tallship/v1/RetainedImagesRequest.ts';
+import type * as RetainedVolume_ from './tallship/v1/RetainedVolume.ts';
+import type * as RetainedVolumes_ from './tallship/v1/RetainedVolumes.ts';
+import type * as RetainedVolumesRequest_ from './tallship/v1/RetainedVolumesRequest.ts';
 import type * as Revision_ from './tallship/v1/Revision.ts';
 import type * as RevokeCredentialRequest_ from './tallship/v1/RevokeCredentialRequest.ts';
 import type * as RollbackStatus_ from './tallship/v1/RollbackStatus.ts';
@@ -333,6 +337,7 @@ export interface MessageTypes {
   PlannedVolume: { input: PlannedVolume_.PlannedVolumeInput; output: PlannedVolume_.PlannedVolume };
   Platform: { input: Platform_.PlatformInput; output: Platform_.Platform };
   ProjectSource: { input: ProjectSource_.ProjectSourceInput; output: ProjectSource_.ProjectSource };
+  PrunableVolume: { input: PrunableVolume_.PrunableVolumeInput; output: PrunableVolume_.PrunableVolume };
   PublishedPort: { input: PublishedPort_.PublishedPortInput; output: PublishedPort_.PublishedPort };
   PublishedService: { input: PublishedService_.PublishedServiceInput; output: PublishedService_.PublishedService };
   PublishedServices: { input: PublishedServices_.PublishedServicesInput; output: PublishedServices_.PublishedServices };
@@ -357,6 +362,9 @@ export interface MessageTypes {
   RestoreStackRevisionResponse: { input: RestoreStackRevisionResponse_.RestoreStackRevisionResponseInput; output: RestoreStackRevisionResponse_.RestoreStackRevisionResponse };
   RetainedImages: { input: RetainedImages_.RetainedImagesInput; output: RetainedImages_.RetainedImages };
   RetainedImagesRequest: { input: RetainedImagesRequest_.RetainedImagesRequestInput; output: RetainedImagesRequest_.RetainedImagesRequest };
+  RetainedVolume: { input: RetainedVolume_.RetainedVolumeInput; output: RetainedVolume_.RetainedVolume };
+  RetainedVolumes: { input: RetainedVolumes_.RetainedVolumesInput; output: RetainedVolumes_.RetainedVolumes };
+  RetainedVolumesRequest: { input: RetainedVolumesRequest_.RetainedVolumesRequestInput; output: RetainedVolumesRequest_.RetainedVolumesRequest };
   Revision: { input: Revision_.RevisionInput; output: Revision_.Revision };
   RevokeCredentialRequest: { input: RevokeCredentialRequest_.RevokeCredentialRequestInput; output: RevokeCredentialRequest_.RevokeCredentialRequest };
   RollbackStatus: { input: RollbackStatus_.RollbackStatusInput; output: RollbackStatus_.RollbackStatus };
@@ -484,5 +492,8 @@ export interface ServiceTypes {
     ReadStats: { kind: 'serverStream'; request: 'ReadReportsRequest'; response: 'ReportBatch' };
     GetTopology: { kind: 'unary'; request: 'GetTopologyRequest'; response: 'TopologySnapshot' };
     ListOutages: { kind: 'unary'; request: 'ListOutagesRequest'; response: 'OutageList' };
+  };
+  VolumeRetention: {
+    List: { kind: 'unary'; request: 'RetainedVolumesRequest'; response: 'RetainedVolumes' };
   };
 }

@@ -1,5 +1,6 @@
 /** What the leader and the agents exchange during a volume move. manager/volumes/README.md describes the protocol. */
 
+import type { DiskUsage } from '../base/free-space.ts';
 import type { VolumeMove } from './objects.ts';
 
 /** As in `VolumeMoveStatus.phase`. */
@@ -39,13 +40,14 @@ export interface MovedData {
 }
 
 type SourceAction =
-  | { readonly type: 'describe'; readonly slots: readonly string[] }
+  | { readonly type: 'describe'; readonly slots: readonly string[]; readonly measure?: boolean }
   | { readonly type: 'scan' | 'send'; readonly item: string; readonly pass: CopyPass }
   | { readonly type: 'seal'; readonly projectPaths: readonly string[] }
   | { readonly type: 'retire' };
 
 type TargetAction =
-  | { readonly type: 'prepare' | 'discard' }
+  | { readonly type: 'prepare'; readonly sizes?: MoveReply['sizes'] }
+  | { readonly type: 'discard' }
   | { readonly type: 'invalidate' | 'receive'; readonly item: string; readonly pass: CopyPass }
   | { readonly type: 'install'; readonly files: readonly string[]; readonly records: SyncRecords };
 
@@ -54,6 +56,8 @@ export type MoveStep = MovedData & MoveAction;
 
 export interface MoveReply {
   readonly anonymous?: AnonymousSlots;
+  /** By item, if `measure` was set. Version 2 agents do not measure. */
+  readonly sizes?: Readonly<Record<string, DiskUsage>> | undefined;
   /** The items that are single files. */
   readonly files?: readonly string[];
   readonly records?: SyncRecords;

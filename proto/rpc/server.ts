@@ -99,6 +99,7 @@ const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefi
   LogStore: ['manager', 'worker'],
   StateEncryption: ['manager', 'operator'],
   ImageRetention: ['manager', 'worker'],
+  VolumeRetention: ['manager', 'worker'],
 };
 
 function findRefusal(path: string, peer: Identity | undefined): AppError | undefined {

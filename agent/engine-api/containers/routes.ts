@@ -4,9 +4,11 @@ import type { Container, Limits, StopOptions } from '../../runtime/index.ts';
 import { defined, isEmpty } from '../defined.ts';
 import { runtimeNames, type ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
+import { Prune, pruneRoutes } from '../prune.ts';
 import { bindRoutes, type Routes } from '../routes.ts';
 import { object } from '../schema.ts';
 import { atLeast } from '../version.ts';
+import { pruneVolumes } from '../volumes.ts';
 import { archiveRoutes } from './archive.ts';
 import { attachRoutes } from './attach.ts';
 import { execRoutes, sizeOf } from './exec.ts';
@@ -33,7 +35,7 @@ export function containerRoutes(context: ApiContext): Routes {
     'GET /containers/json read-only': async (_, exchange) =>
       exchange.send(200, await listContainers(context, exchange)),
     'POST /containers/create': create,
-    'POST /containers/prune': prune,
+    ...pruneRoutes('containers', pruneStopped),
     'GET /containers/{id}/json read-only': async (_, exchange) =>
       exchange.send(200, await inspectContainer(context, exchange)),
     'GET /containers/{id}/top': top,
@@ -67,7 +69,7 @@ export function containerRoutes(context: ApiContext): Routes {
     'DELETE /containers/{id...}': act(204, async (id, exchange) => {
       if (exchange.flag('link'))
         throw new AppError('unsupported', 'removing a link is not supported; recreate the container without it');
-      await runtime.remove(id, { force: exchange.flag('force'), volumes: exchange.flag('v') });
+      await remove(context, id, exchange);
     }),
   });
   return [...routes, ...attachRoutes(context), ...archiveRoutes(context), ...execRoutes(context)];
@@ -174,14 +176,27 @@ async function update(context: ApiContext, exchange: Exchange): Promise<void> {
   exchange.send(200, { Warnings: warnings.length === 0 ? null : warnings });
 }
 
-async function prune(context: ApiContext, exchange: Exchange): Promise<void> {
+/** The anonymous volumes of a task pass to the slot's next task, so only the cluster can release them. */
+async function remove(context: ApiContext, id: string, exchange: Exchange): Promise<void> {
+  const [force, volumes] = [exchange.flag('force'), exchange.flag('v')];
+  const container = context.runtime.find(id);
+  if (!volumes || !container?.config.taskId) return context.runtime.remove(id, { force, volumes });
+  await context.runtime.remove(id, { force });
+  const anonymous = container.mounts
+    .flatMap(({ name }) => context.volumes.find(name) ?? [])
+    .filter((one) => one.anonymous);
+  await pruneVolumes(context, anonymous, new Prune(), exchange.signal);
+}
+
+async function pruneStopped(context: ApiContext, exchange: Exchange, prune: Prune): Promise<void> {
   const filters = exchange.filters(['label', 'label!', 'until']);
   const before = filters.moment('until', context.clock.now()) ?? Infinity;
   const stopped = context.runtime
     .list()
     .filter((container) => !isRunning(container) && filters.labels(container.config.labels ?? {}))
-    .filter(({ createdAt }) => Date.parse(createdAt) < before);
-  const sizes = await layerSizes(context);
+    .filter(({ createdAt }) => Date.parse(createdAt) < before)
+    .filter(({ id, name }) => prune.select(id, name));
+  const sizes = stopped.length === 0 ? undefined : await layerSizes(context);
   const removed: string[] = [];
   for (const { id } of stopped) {
     try {
@@ -192,7 +207,9 @@ async function prune(context: ApiContext, exchange: Exchange): Promise<void> {
       if (!(error instanceof AppError && ['notFound', 'conflict'].includes(error.code))) throw error;
     }
   }
-  const bytes = removed.reduce((sum, id) => sum + (sizes.get(id) ?? 0), 0);
-  context.events.emitPrune('container', bytes);
-  exchange.send(200, { ContainersDeleted: removed.length === 0 ? null : removed, SpaceReclaimed: bytes });
+  const bytes = removed.reduce((sum, id) => sum + (sizes?.get(id) ?? 0), 0);
+  prune.finish(context, exchange, 'container', {
+    ContainersDeleted: removed.length === 0 ? null : removed,
+    SpaceReclaimed: bytes,
+  });
 }

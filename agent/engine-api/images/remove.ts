@@ -1,5 +1,7 @@
+import type { Image } from '../../image/index.ts';
 import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
+import type { Prune } from '../prune.ts';
 import { zeroTime } from '../times.ts';
 import { emitImage, nameOf } from './request.ts';
 
@@ -26,20 +28,37 @@ function showRemoved(one: Removed): object {
   return 'untagged' in one ? { Untagged: one.untagged } : { Deleted: one.deleted };
 }
 
-export async function prune(context: ApiContext, exchange: Exchange): Promise<void> {
+export async function pruneUnused(context: ApiContext, exchange: Exchange, prune: Prune): Promise<void> {
   const filters = exchange.filters(['dangling', 'label', 'label!', 'until']);
   const latest = filters.moment('until', context.clock.now()) ?? Infinity;
-  const known = new Set(context.images.list({ all: true }).map(({ id }) => id));
-  const { removed, bytesReclaimed } = await context.images.prune({
-    all: filters.flag('dangling') === false,
-    accept: ({ config }) =>
-      Date.parse(config.created ?? zeroTime) < latest && filters.labels(config.config?.Labels ?? {}),
-  });
+  const all = filters.flag('dangling') === false;
+  const kept = await context.pruneGuard.keptImages(exchange.signal);
+  const images = context.images.list({ all: true });
+  const known = new Set(images.map(({ id }) => id));
+  const accept = ({ id, config, repoTags, repoDigests }: Image): boolean => {
+    if (!(Date.parse(config.created ?? zeroTime) < latest && filters.labels(config.config?.Labels ?? {}))) return false;
+    const name = repoTags.join(', ') || (repoDigests[0] ?? id);
+    const reason = kept.get(id);
+    if (reason === undefined) return prune.select(id, name);
+    prune.keep(`image ${name}`, reason);
+    return false;
+  };
+  if (prune.isPreview) {
+    const used = new Set(context.runtime.list().flatMap((one) => (prune.counts(one) ? one.imageId : [])));
+    const visible = images.filter(({ hidden }) => !hidden);
+    const isUnused = ({ id, repoTags }: Image): boolean =>
+      !used.has(id) && (all || repoTags.length === 0) && visible.filter(({ parent }) => parent === id).every(isUnused);
+    for (const image of visible.filter(isUnused)) accept(image);
+    return prune.finish(context, exchange, 'image', {});
+  }
+  const { removed, bytesReclaimed } = await context.images.prune({ all, accept });
   const deleted = removed.map(showRemoved);
   for (const one of removed) {
     if ('deleted' in one && known.has(one.deleted))
       context.events.emit('image', 'delete', one.deleted, { name: one.deleted });
   }
-  context.events.emitPrune('image', bytesReclaimed);
-  exchange.send(200, { ImagesDeleted: deleted.length === 0 ? null : deleted, SpaceReclaimed: bytesReclaimed });
+  prune.finish(context, exchange, 'image', {
+    ImagesDeleted: deleted.length === 0 ? null : deleted,
+    SpaceReclaimed: bytesReclaimed,
+  });
 }

@@ -1,12 +1,13 @@
 import { familiarName } from '../../../proto/model/registry.ts';
 import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
+import { pruneRoutes } from '../prune.ts';
 import { bindRoutes, type Routes } from '../routes.ts';
 import { importImage, load, save } from './archives.ts';
 import { commit } from './commit.ts';
 import { listImages } from './list.ts';
 import { pull, push, search } from './registry.ts';
-import { prune, remove } from './remove.ts';
+import { pruneUnused, remove } from './remove.ts';
 import { emitTags, nameOf, referenceOf } from './request.ts';
 import { showImage } from './show.ts';
 
@@ -16,7 +17,7 @@ export function imageRoutes(context: ApiContext): Routes {
     'GET /images/json read-only': listImages,
     'POST /images/create': create,
     'POST /images/load': load,
-    'POST /images/prune': prune,
+    ...pruneRoutes('images', pruneUnused),
     'GET /images/search': search,
     'GET /images/get': (_, exchange) => save(context, exchange, exchange.query.getAll('names').map(familiarName)),
     'GET /images/{name...}/json read-only': inspect,

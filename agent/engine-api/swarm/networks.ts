@@ -2,6 +2,7 @@ import type { Network } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Filters } from '../filters.ts';
 import { subnetsOf, type ClusterNetworks, type NetworkBody } from '../networks.ts';
+import type { Prune } from '../prune.ts';
 import { refuseKeys } from '../refuse.ts';
 import type { Cluster } from './cluster.ts';
 import { ingressNetwork } from './ingress.ts';
@@ -20,7 +21,7 @@ export function clusterNetworks(cluster: Cluster): ClusterNetworks {
     inspect: async (reference, containers) => showClusterNetwork(await find(cluster, reference), containers),
     create: (body) => create(cluster, body),
     remove: async (reference) => removeNetwork(cluster, await find(cluster, reference)),
-    prune: (filters) => prune(cluster, filters),
+    prune: (filters, prune) => pruneUnused(cluster, filters, prune),
   };
 }
 
@@ -89,15 +90,24 @@ async function removeNetwork(cluster: Cluster, { id, spec }: Network): Promise<v
   await cluster.change('NETWORK', spec.name, { action: 'DELETE', object: { network: { id } } });
 }
 
-async function prune(cluster: Cluster, filters: Filters): Promise<string[]> {
+async function pruneUnused(cluster: Cluster, filters: Filters, prune: Prune): Promise<string[]> {
   // Nothing is pruned by age, or while the managers do not answer.
   if (filters.has('until')) return [];
-  const listed = Promise.all([cluster.list('NETWORK', {}, brief), cluster.list('ENDPOINT', {}, brief)]);
-  const [networks, endpoints] = await listed.catch(() => [[], []]);
-  const used = new Set(endpoints.filter(({ released }) => !released).map(({ networkId }) => networkId));
+  const listed = Promise.all([
+    cluster.list('NETWORK', {}, brief),
+    cluster.list('ENDPOINT', {}, brief),
+    cluster.list('SERVICE', {}, brief),
+  ]);
+  const [networks, endpoints, services] = await listed.catch(() => [[], [], []]);
+  const specs = services.flatMap(({ spec, previousSpec }) => [spec, previousSpec ?? spec]);
+  const used = new Set([
+    ...endpoints.filter(({ released }) => !released).map(({ networkId }) => networkId),
+    ...specs.flatMap(({ task }) => task.networks.map(({ network }) => network)),
+  ]);
   const removed: string[] = [];
   for (const network of networks) {
     if (!isShown(network) || used.has(network.id) || !filters.labels(network.spec.labels)) continue;
+    if (!prune.select(network.id, network.spec.name)) continue;
     const isRemoved = await removeNetwork(cluster, network).then(
       () => true,
       () => false,

@@ -18,6 +18,8 @@ export interface TestEngine {
   readonly socketPath: string;
   readonly runtime: Runtime;
   readonly volumes: VolumeStore;
+  /** What the cluster needs and why, by volume name or image ID. */
+  readonly kept: Map<string, string>;
   /** Removes every container and the host's folders. */
   close(): Promise<void>;
 }
@@ -70,11 +72,13 @@ export async function startEngine(cgroupVersion: '1' | '2' = '1'): Promise<TestE
       .filter(({ status }) => status !== 'removing')
       .flatMap(({ id, mounts }) => (mounts.some((mount) => mount.name === name) ? [id] : []));
   const builder = await openBuilder({ root: at('build'), images, runStep: runtime.runStep, clock: systemClock, log });
+  const kept = new Map<string, string>();
   const socketPath = at('engine.sock');
   const api = await openEngineApi({
     images,
     runtime,
     volumes,
+    pruneGuard: { keptVolumes: async () => kept, keptImages: async () => kept },
     networks: network,
     builder,
     host: description(directory, cgroupVersion),
@@ -90,6 +94,7 @@ export async function startEngine(cgroupVersion: '1' | '2' = '1'): Promise<TestE
     socketPath,
     runtime,
     volumes,
+    kept,
     async close() {
       await api.close();
       for (const { id } of runtime.list()) await runtime.remove(id, { force: true, volumes: true });

@@ -1,24 +1,41 @@
-import { AppError, connect, type Credentials } from '../../../proto/rpc/index.ts';
+import type { PrunableVolume } from '../../../proto/gen/tallship/v1/PrunableVolume.ts';
+import type { RetainedVolume } from '../../../proto/gen/tallship/v1/RetainedVolume.ts';
+import { AppError, connect, toAppError, type Credentials } from '../../../proto/rpc/index.ts';
 
 /** The images that services, their rollback targets and this node's tasks refer to. Throws when no manager answers. */
 export type RetainedImages = (allowStale: boolean, signal: AbortSignal) => Promise<readonly string[]>;
 
+/** Those of the volumes that the cluster needs now. Throws when no manager with a quorum answers. */
+export type RetainedVolumes = (volumes: PrunableVolume[], signal: AbortSignal) => Promise<readonly RetainedVolume[]>;
+
 const timeoutMs = 5000;
 
 export function retainedImages(managers: () => readonly string[], credentials: () => Credentials): RetainedImages {
-  const ask: RetainedImages = async (allowStale, signal) => {
-    let cause: unknown;
-    for (const address of managers()) {
+  const ask: RetainedImages = (allowStale, signal) =>
+    askAny(managers(), 'images', async (address) => {
       const client = connect('ImageRetention', { address, credentials: credentials() });
-      try {
-        return (await client.list({ allowStale }, { timeoutMs, signal })).references;
-      } catch (error) {
-        cause = error;
-      } finally {
-        client.close();
-      }
-    }
-    throw new AppError('unavailable', 'cannot get the list of required images from any manager', cause);
-  };
+      return (await client.list({ allowStale }, { timeoutMs, signal }).finally(() => client.close())).references;
+    });
   return (allowStale, signal) => (allowStale ? ask(false, signal).catch(() => ask(true, signal)) : ask(false, signal));
+}
+
+export function retainedVolumes(managers: () => readonly string[], credentials: () => Credentials): RetainedVolumes {
+  return (volumes, signal) =>
+    askAny(managers(), 'volumes', async (address) => {
+      const client = connect('VolumeRetention', { address, credentials: credentials() });
+      return (await client.list({ volumes }, { timeoutMs, signal }).finally(() => client.close())).volumes;
+    });
+}
+
+async function askAny<T>(addresses: readonly string[], what: string, ask: (address: string) => Promise<T>): Promise<T> {
+  let cause: unknown;
+  for (const address of addresses) {
+    try {
+      return await ask(address);
+    } catch (error) {
+      cause = error;
+    }
+  }
+  const advice = toAppError(cause).code === 'unsupported' ? '; upgrade them' : '';
+  throw new AppError('unavailable', `cannot get the list of required ${what} from any manager${advice}`, cause);
 }

@@ -1,7 +1,7 @@
-import type { StatsFs } from 'node:fs';
+import type { DiskUsage, Space } from '../../../proto/base/free-space.ts';
 import { parseSize } from '../../../proto/base/size.ts';
 
-export type Space = Pick<StatsFs, 'bsize' | 'blocks' | 'bavail' | 'files' | 'ffree'>;
+export type { Space };
 
 /** Multiples of the minimum. Collection starts early to avoid pressure, and pressure ends late so that it does not flap. */
 export const margins = { pressure: 1, recovery: 1.25, collection: 2 } as const;
@@ -17,12 +17,17 @@ export function parseMinFree(text: string, totalBytes: number): number | undefin
   return Number(percent) <= 50 ? (totalBytes * Number(percent)) / 100 : undefined;
 }
 
+/** With less free than this, the node is under disk pressure. */
+export function minimumOf(space: Space, minFree: string | undefined): DiskUsage {
+  const total = space.blocks * space.bsize;
+  const bytes = parseMinFree(minFree ?? '', total) ?? Math.min(total * defaultBytes.share, defaultBytes.max);
+  // File systems without a fixed number of inodes report none.
+  return { bytes, inodes: bytes === 0 ? 0 : Math.min(space.files * defaultInodes.share, defaultInodes.max) };
+}
+
 /** What a file system has less of than `margin` times the minimum. */
 export function shortageOf(space: Space, minFree: string | undefined, margin: number): 'space' | 'inodes' | undefined {
-  const total = space.blocks * space.bsize;
-  const bytesMin = parseMinFree(minFree ?? '', total) ?? Math.min(total * defaultBytes.share, defaultBytes.max);
-  if (bytesMin === 0) return undefined;
-  if (space.bavail * space.bsize < bytesMin * margin) return 'space';
-  // File systems without a fixed number of inodes report none.
-  return space.ffree < Math.min(space.files * defaultInodes.share, defaultInodes.max) * margin ? 'inodes' : undefined;
+  const { bytes, inodes } = minimumOf(space, minFree);
+  if (space.bavail * space.bsize < bytes * margin) return 'space';
+  return space.ffree < inodes * margin ? 'inodes' : undefined;
 }

@@ -29,6 +29,12 @@ export class Item {
     this.#options = options;
   }
 
+  /** A volume's directory can outlive its content. */
+  get exists(): boolean {
+    const { volumes } = this.#options;
+    return volumes.driver.exists(volumes.find(this.source)?.path ?? this.tree.root);
+  }
+
   get isFile(): boolean {
     return this.#options.volumes.driver.contentOf(this.tree.root) === 'file';
   }

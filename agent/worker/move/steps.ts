@@ -1,17 +1,23 @@
 import { dirname, join } from 'node:path';
+import { noUsage, type DiskUsage } from '../../../proto/base/free-space.ts';
+import type { Clock } from '../../../proto/base/index.ts';
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
+import { isWithin } from '../../../proto/model/content.ts';
 import { isBindSource } from '../../../proto/model/index.ts';
 import { itemsOf, type MoveReply, type MoveStep } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Content } from '../../content/index.ts';
 import { fsyncPath, type ByteStreams } from '../../host/index.ts';
 import type { Container } from '../../runtime/index.ts';
-import { singleFileName, type StorageDriver } from '../../volume/index.ts';
+import { singleFileName, SpaceGuard, type StorageDriver } from '../../volume/index.ts';
+import { minimumOf } from '../disk/space.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
 import { Item, type ItemOptions } from './item.ts';
 
 export interface MoveStepsOptions extends ItemOptions {
-  readonly storage: Pick<NodeStorage, 'anonymousOf' | 'receive'>;
+  readonly clock: Clock;
+  readonly disk?: { readonly minFree?: string | undefined };
+  readonly storage: Pick<NodeStorage, 'anonymousOf' | 'inventory' | 'receive'>;
   readonly content: { readonly files: Pick<Content['files'], 'exportRecords' | 'importRecords'> };
 }
 
@@ -46,8 +52,9 @@ export class MoveSteps {
     const sources = 'item' in step ? [step.item] : itemsOf(step);
     const items = sources.map((source) => new Item(step.id, source, this.#options));
     for (const { tree } of items) this.#driver.create(tree.work, 0o700);
-    if (step.type === 'describe') return this.#describe(step, items);
+    if (step.type === 'describe') return this.#describe(step, items, streams);
     if (step.type === 'seal') return this.#seal(step, items, streams);
+    if (step.type === 'prepare') await this.#requireSpace(step, items, streams);
     for (const item of items) await this.#change(step, item, streams);
     if (step.type === 'install') {
       await this.#options.content.files.importRecords(step.records);
@@ -60,7 +67,11 @@ export class MoveSteps {
     if (step.type === 'scan') return this.#driver.scan(item.tree, step.pass, streams);
     if (step.type === 'invalidate') return this.#driver.invalidate(item.staging, streams);
     if (step.type === 'send') return this.#driver.send(item.tree, streams);
-    if (step.type === 'receive') return this.#driver.receive(item.staging, step.pass, streams);
+    if (step.type === 'receive') {
+      return this.#guard(item).watch(streams, this.#options.clock, (guarded) =>
+        this.#driver.receive(item.staging, step.pass, guarded),
+      );
+    }
     if (step.type === 'prepare') return this.#prepare(step, item, streams);
     if (step.type === 'install') return this.#install(step, item, streams);
     if (step.type === 'discard') await this.#discard(step, item, streams);
@@ -73,14 +84,51 @@ export class MoveSteps {
       if (this.#driver.exists(parent)) await fsyncPath(parent);
   }
 
-  async #describe({ slots }: StepOf<'describe'>, items: readonly Item[]): Promise<MoveReply> {
+  async #describe(step: StepOf<'describe'>, items: readonly Item[], streams: ByteStreams): Promise<MoveReply> {
+    const { storage } = this.#options;
     await this.#driver.requireCopy();
+    const unmounted = storage.inventory().entries.filter(({ state }) => state === 'STORAGE_UNMOUNTED');
     for (const item of items) {
-      if (!this.#driver.exists(item.tree.root)) throw item.refusal('does not exist');
+      if (unmounted.some(({ source }) => source === item.source)) throw item.refusal('is not mounted');
+      if (!item.exists) throw item.refusal('does not exist');
       item.requirePlain('source');
       item.requireUnused(isTask);
     }
-    return { anonymous: this.#options.storage.anonymousOf(slots) };
+    const anonymous = storage.anonymousOf(step.slots);
+    if (step.measure !== true) return { anonymous };
+    const sizes = new Map<string, DiskUsage>();
+    for (const source of itemsOf({ ...step, anonymous })) {
+      const { tree, isFile } = new Item(step.id, source, this.#options);
+      const { bytes, inodes } = await this.#driver.measure(tree.root, streams);
+      // A single file is sent from a snapshot.
+      if (isFile) new SpaceGuard(this.#driver, dirname(tree.work)).require({ bytes, inodes });
+      sizes.set(source, { bytes, inodes });
+    }
+    return { anonymous, sizes: Object.fromEntries(sizes) };
+  }
+
+  /** Items on one file system need room together. What an interrupted attempt has copied is there already. */
+  async #requireSpace({ sizes = {} }: StepOf<'prepare'>, items: readonly Item[], streams: ByteStreams): Promise<void> {
+    const totals = new Map<number | undefined, DiskUsage>();
+    for (const item of items) {
+      const { root } = item.staging;
+      const size = sizes[item.source] ?? noUsage;
+      const copied = this.#driver.exists(root) ? await this.#driver.measure(root, streams) : noUsage;
+      const device = this.#driver.spaceOf(root)?.device;
+      const { bytes, inodes } = totals.get(device) ?? noUsage;
+      const total = { bytes: bytes + size.bytes - copied.bytes, inodes: inodes + size.inodes - copied.inodes };
+      totals.set(device, total);
+      this.#guard(item).require(total);
+    }
+  }
+
+  /** A node under disk pressure would not start the services that were moved to it. */
+  #guard({ staging }: Item): SpaceGuard {
+    const { stateDirectory, disk } = this.#options;
+    const path = dirname(staging.work);
+    const space = this.#driver.spaceOf(path);
+    const isWatched = isWithin(path, stateDirectory) || this.#driver.spaceOf(stateDirectory)?.device === space?.device;
+    return new SpaceGuard(this.#driver, path, space && isWatched ? minimumOf(space, disk?.minFree) : noUsage);
   }
 
   async #seal({ projectPaths }: StepOf<'seal'>, items: readonly Item[], streams: ByteStreams): Promise<MoveReply> {

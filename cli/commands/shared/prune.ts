@@ -1,9 +1,11 @@
 import { Command } from 'commander';
+import type { PrunePreview } from '../../../proto/model/prune.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { readLine } from '../../base/prompt.ts';
-import type { Engine } from '../../client/engine.ts';
+import type { Engine, Query } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
-import { isTerminal, print, type Io } from '../../base/io.ts';
+import { isTerminal, note, print, type Io } from '../../base/io.ts';
+import { ifRouteExists } from '../../legacy/agents.ts';
 import { decimalSize } from '../../output/units.ts';
 import { filtersOf, withFilters, type FilterFlags } from './filters.ts';
 
@@ -19,6 +21,7 @@ interface Kind {
   /** The response field that lists the deleted objects. */
   readonly deleted: string;
   readonly withAll?: string;
+  readonly warningWithAll?: string;
 }
 
 const kinds = {
@@ -28,12 +31,14 @@ const kinds = {
     warning: 'dangling images',
     deleted: 'ImagesDeleted',
     withAll: 'remove all unused images, including tagged ones',
+    warningWithAll: 'all images that no container uses',
   },
   volumes: {
     path: '/volumes/prune',
-    warning: 'anonymous volumes that no container uses',
+    warning: 'anonymous volumes that no container or service uses',
     deleted: 'VolumesDeleted',
     withAll: 'include named volumes',
+    warningWithAll: 'named and anonymous volumes that no container uses',
   },
   networks: { path: '/networks/prune', warning: 'networks that no container uses', deleted: 'NetworksDeleted' },
   builds: {
@@ -46,11 +51,48 @@ const kinds = {
 
 type KindName = keyof typeof kinds;
 
-/** Confirms a deletion. Without a terminal, `--force` is required. */
-async function confirm(io: Io, what: string): Promise<void> {
+interface Step {
+  readonly kind: KindName;
+  readonly flags: PruneFlags;
+}
+
+/** By kind, the IDs that the user agreed to. Build cache is not listed, and neither is anything by an older agent. */
+type Confirmed = ReadonlyMap<KindName, readonly string[]>;
+
+/** Lists what would be deleted, and asks. Without a terminal, `--force` is required. */
+async function confirm(io: Io, engine: Engine, steps: readonly Step[]): Promise<Confirmed> {
+  const confirmed = new Map<KindName, string[]>();
+  const parts: string[] = [];
+  for (const { kind, flags } of steps) {
+    const body = { Preview: true, RemovedContainers: confirmed.get('containers') };
+    const preview =
+      kind === 'builds'
+        ? undefined
+        : await ifRouteExists(
+            engine.json<PrunePreview>('POST', `/tallship/prune/${kind}`, { query: queryOf(kind, flags), body }),
+          );
+    if (preview === undefined) {
+      const { warning, warningWithAll = warning }: Kind = kinds[kind];
+      parts.push(flags.all ? warningWithAll : warning);
+      continue;
+    }
+    const { Items: items, Warnings: warnings } = preview;
+    confirmed.set(
+      kind,
+      items.map(({ Id: id }) => id),
+    );
+    for (const warning of warnings) note(io, warning);
+    if (items.length === 0) continue;
+    note(io, `${kind} to remove:`);
+    for (const { Name: name } of items) note(io, `  ${name}`);
+    parts.push(`${items.length} ${items.length === 1 ? kind.slice(0, -1) : kind}`);
+  }
+  const what = parts.join(', ') || 'nothing at present';
   if (!isTerminal(io.stdin)) throw new AppError('invalid', `this removes ${what}: confirm with --force`);
+  if (parts.length === 0) return confirmed;
   const answer = await readLine(io, `This removes ${what}. Continue? [y/N] `);
   if (!/^y(es)?$/i.test(answer.trim())) throw new AppError('cancelled', 'nothing was removed');
+  return confirmed;
 }
 
 function allFilter(kind: KindName, all: boolean): string[] {
@@ -58,15 +100,34 @@ function allFilter(kind: KindName, all: boolean): string[] {
   return kind === 'volumes' && all ? ['all=true'] : [];
 }
 
-async function prune(engine: Engine, kind: KindName, flags: PruneFlags): Promise<{ removed: string[]; bytes: number }> {
-  const { path, deleted } = kinds[kind];
-  const filter = [...(flags.filter ?? []), ...allFilter(kind, flags.all ?? false)];
-  const query = { ...filtersOf({ filter }), ...(kind === 'builds' ? { all: flags.all ?? false } : {}) };
-  const answer = await engine.json<Record<string, unknown>>('POST', path, { query });
-  const items = answer[deleted];
-  const removed = Array.isArray(items) ? items.map(nameOf) : [];
-  return { removed, bytes: Number(answer['SpaceReclaimed'] ?? 0) };
+function queryOf(kind: KindName, { filter = [], all = false }: PruneFlags): Query {
+  return { ...filtersOf({ filter: [...filter, ...allFilter(kind, all)] }), ...(kind === 'builds' && { all }) };
 }
+
+async function prune(context: Context, steps: readonly Step[], force = false): Promise<void> {
+  const { io } = context;
+  const engine = await context.engine();
+  const confirmed = force ? undefined : await confirm(io, engine, steps);
+  let bytes = 0;
+  for (const { kind, flags } of steps) {
+    const { path, deleted } = kinds[kind];
+    const [query, only] = [queryOf(kind, flags), confirmed?.get(kind)];
+    const answer = await (only === undefined
+      ? engine.json<PruneResponse>('POST', path, { query })
+      : engine.json<PruneResponse>('POST', `/tallship/prune/${kind}`, { query, body: { Only: only } }));
+    const items = answer[deleted] ?? [];
+    for (const name of items.map(nameOf)) print(io, steps.length > 1 ? `${kind}: ${name}` : name);
+    // The question has shown them.
+    if (only === undefined) for (const warning of answer.Warnings ?? []) note(io, warning);
+    bytes += answer.SpaceReclaimed ?? 0;
+  }
+  print(io, `Total reclaimed space: ${decimalSize(bytes)}`);
+}
+
+type PruneResponse = Partial<Record<(typeof kinds)[KindName]['deleted'], readonly unknown[] | null>> & {
+  readonly SpaceReclaimed?: number;
+  readonly Warnings?: readonly string[];
+};
 
 /** Images are listed as `{Deleted}` or `{Untagged}`, other objects by ID or name. */
 function nameOf(item: unknown): string {
@@ -80,12 +141,7 @@ export function pruneCommand(context: Context, kind: KindName): Command {
     .description(`Remove ${warning}`)
     .option('-f, --force', 'skip the confirmation prompt');
   if (withAll !== undefined) command.option('-a, --all', withAll);
-  return withFilters(command).action(async (flags: PruneFlags) => {
-    if (!flags.force) await confirm(context.io, warning);
-    const { removed, bytes } = await prune(await context.engine(), kind, flags);
-    for (const name of removed) print(context.io, name);
-    print(context.io, `Total reclaimed space: ${decimalSize(bytes)}`);
-  });
+  return withFilters(command).action((flags: PruneFlags) => prune(context, [{ kind, flags }], flags.force));
 }
 
 /** `system prune` removes all unused objects, but volumes only with `--volumes`. */
@@ -103,15 +159,8 @@ export function pruneAllCommand(context: Context): Command {
       'images',
       'builds',
     ];
-    if (!flags.force) await confirm(context.io, order.map((kind) => kinds[kind].warning).join(', '));
-    const engine = await context.engine();
-    let total = 0;
-    for (const kind of order) {
-      // Volumes that have names are removed only by `volume prune --all`.
-      const { removed, bytes } = await prune(engine, kind, kind === 'volumes' ? { ...flags, all: false } : flags);
-      for (const name of removed) print(context.io, `${kind}: ${name}`);
-      total += bytes;
-    }
-    print(context.io, `Total reclaimed space: ${decimalSize(total)}`);
+    // Volumes that have names are removed only by `volume prune --all`.
+    const steps = order.map((kind) => ({ kind, flags: kind === 'volumes' ? { ...flags, all: false } : flags }));
+    await prune(context, steps, flags.force);
   });
 }

@@ -1,13 +1,14 @@
-import { createReadStream, createWriteStream, statSync } from 'node:fs';
+import { createReadStream, createWriteStream, existsSync, statfsSync, statSync } from 'node:fs';
 import { realpath, rename, rm } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { Duplex, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { Command } from 'commander';
+import { lackOfSpace } from '../../../proto/base/free-space.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
-import { normalizeSource } from '../../../proto/model/index.ts';
+import { normalizeSource, sourceOnNode } from '../../../proto/model/index.ts';
 import { decryptBackup, encryptBackup } from '../../../proto/rpc/encrypted-backup.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { EngineRequest } from '../../client/engine.ts';
@@ -18,7 +19,7 @@ import { backupSecret, refuseOverwritingKey, withKeyFlags, type KeyFlags } from 
 import { findNode } from '../shared/nodes.ts';
 import { listVolumeCopies } from './cluster.ts';
 
-const sourceHelp = 'volume name, or absolute path of a bind directory';
+const sourceHelp = 'volume name, or absolute path of a bind directory or file';
 
 export function backupCommand(context: Context): Command {
   const { io } = context;
@@ -26,25 +27,51 @@ export function backupCommand(context: Context): Command {
     .description("Write a volume's content as a tar archive")
     .argument('<volume>', sourceHelp)
     .option('-o, --output <file>', 'write to a file instead of standard output; *.gz and *.tgz are compressed')
-    .action(async (source: string, { output = '-', ...flags }: KeyFlags & { output?: string }) => {
-      if (output === '-' && isTerminal(io.stdout)) {
-        throw new AppError('invalid', 'refusing to write an archive to a terminal; use -o or redirect the output');
-      }
-      if (output !== '-') refuseOverwritingKey(io, flags, output);
-      const secret = await backupSecret(io, flags, 'encrypt');
-      const node = context.node ?? holderOf(await copiesOf(context, source));
-      const archive = await request(context, node, 'backup', { query: { source } });
-      if (archive.headers['tallship-in-use'] === 'true') {
-        note(io, `warning: ${source} is in use; files that change during the backup may be inconsistent`);
-      }
-      const writing =
-        output === '-'
-          ? pipeline(secret === undefined ? archive : encryptBackup(archive, secret), io.stdout, { end: false })
-          : save(archive, resolve(io.cwd, output), secret);
-      await writing.catch((error: Error) => {
-        throw new AppError('unavailable', `the backup of ${source} did not complete: ${error.message}`, error);
-      });
-    });
+    .option('-f, --force', 'replace the output file even if the volume is empty, and accept a copy that was moved away')
+    .action(
+      async (
+        source: string,
+        { output = '-', force = false, ...flags }: KeyFlags & { output?: string; force?: boolean },
+      ) => {
+        if (output === '-' && isTerminal(io.stdout)) {
+          throw new AppError('invalid', 'refusing to write an archive to a terminal; use -o or redirect the output');
+        }
+        if (output !== '-') refuseOverwritingKey(io, flags, output);
+        const secret = await backupSecret(io, flags, 'encrypt');
+        const { node, path, copy } = await locate(context, source);
+        if (copy?.status === 'missing' && context.node === undefined) {
+          const advice = 'mount its disk, or restore it from a backup';
+          throw new AppError('failedPrecondition', `${source} is missing on ${copy.hostname}; ${advice}`);
+        }
+        const archive = await request(context, node, 'backup', { query: { source: path } });
+        try {
+          // The node's own record also serves a worker, and a cluster that was restored from an older snapshot.
+          if (copy?.status === 'stale' || archive.headers['tallship-moved-away'] === 'true') {
+            const stale = `this copy of ${source} is stale`;
+            if (context.node === undefined && !force)
+              throw new AppError(
+                'failedPrecondition',
+                `${stale}: it was moved to another node; select a node with --node, or use --force`,
+              );
+            note(io, `warning: ${stale}`);
+          }
+          if (output !== '-') requireSafeOutput(archive, resolve(io.cwd, output), force);
+        } catch (error) {
+          archive.destroy();
+          throw error;
+        }
+        if (archive.headers['tallship-in-use'] === 'true') {
+          note(io, `warning: ${source} is in use; files that change during the backup may be inconsistent`);
+        }
+        const writing =
+          output === '-'
+            ? pipeline(secret === undefined ? archive : encryptBackup(archive, secret), io.stdout, { end: false })
+            : save(archive, resolve(io.cwd, output), secret);
+        await writing.catch((error: Error) => {
+          throw new AppError('unavailable', `the backup of ${source} did not complete: ${error.message}`, error);
+        });
+      },
+    );
 }
 
 export function restoreCommand(context: Context): Command {
@@ -64,15 +91,17 @@ export function restoreCommand(context: Context): Command {
         if (input === '-' && flags.passphrase)
           throw new AppError('invalid', '--passphrase reads standard input; name the archive with -i');
         const secret = await backupSecret(io, flags, 'decrypt');
-        const copies = await copiesOf(context, source);
-        const node = context.node ?? holderOf(copies);
+        const { node, path, copies } = await locate(context, source);
         if (copies.some(({ status }) => status === 'moving'))
           throw new AppError('conflict', `${source} is being moved`);
+        const size = input === '-' ? undefined : statSync(resolve(io.cwd, input), { throwIfNoEntry: false })?.size;
         const stream = Readable.from(
           decompressed(() => (input === '-' ? io.stdin : createReadStream(resolve(io.cwd, input))), secret),
         );
         (
-          await request(context, node, 'restore', { query: { source, force }, stream }).finally(() => stream.destroy())
+          await request(context, node, 'restore', { query: { source: path, force, size }, stream }).finally(() =>
+            stream.destroy(),
+          )
         ).resume();
         print(io, source);
         const isCurrent = currentOf(copies).some(({ nodeId, hostname }) => node === nodeId || node === hostname);
@@ -83,14 +112,27 @@ export function restoreCommand(context: Context): Command {
     );
 }
 
-async function copiesOf(context: Context, source: string): Promise<VolumeCopy[]> {
-  const copies = context.hasManager ? await listVolumeCopies(await context.control()) : [];
-  return copies.filter((copy) => copy.source === normalizeSource(source));
+interface Location {
+  /** Undefined for the target host. */
+  readonly node: string | undefined;
+  /** The source as that node knows it. */
+  readonly path: string;
+  readonly copy: VolumeCopy | undefined;
+  readonly copies: readonly VolumeCopy[];
+}
+
+async function locate(context: Context, source: string): Promise<Location> {
+  const all = context.hasManager ? await listVolumeCopies(await context.control()) : [];
+  const copies = all.filter((copy) => copy.source === normalizeSource(source));
+  const node = context.node ?? holderOf(copies);
+  const copy = copies.find(({ nodeId, hostname }) => node === nodeId || node === hostname);
+  return { node, path: copy === undefined ? source : sourceOnNode(source, copy), copy, copies };
 }
 
 function currentOf(copies: readonly VolumeCopy[]): VolumeCopy[] {
-  const claimed = copies.filter(({ services }) => services.length > 0);
-  return claimed.length > 0 ? claimed : copies.filter(({ status }) => status !== 'stale');
+  const usable = copies.filter(({ status }) => status !== 'stale');
+  const claimed = usable.filter(({ services }) => services.length > 0);
+  return claimed.length > 0 ? claimed : usable;
 }
 
 /** The node of the copy that services use; undefined if the cluster knows of none. */
@@ -116,16 +158,42 @@ async function request(
   });
 }
 
+const compressedName = /\.t?gz$/;
+
+/** Version 2 agents do not measure the volume. */
+function requireSafeOutput({ headers }: IncomingMessage, path: string, force: boolean): void {
+  const existing = statSync(path, { throwIfNoEntry: false });
+  if (existing?.isFile() === false) return;
+  if (headers['tallship-empty'] === 'true' && (existing?.size ?? 0) > 0 && !force)
+    throw new AppError('failedPrecondition', `the volume is empty; use --force to replace ${path} with its backup`);
+  // The size of a compressed archive is known only once it is written.
+  const bytes = compressedName.test(path) ? 0 : Number(headers['tallship-size'] ?? 0);
+  requireSpace(existing === undefined ? dirname(path) : path, bytes);
+}
+
+function requireSpace(path: string, bytes: number): void {
+  // Opening the file reports a missing directory.
+  if (!existsSync(path)) return;
+  const lack = lackOfSpace(statfsSync(path), { bytes, inodes: 0 });
+  if (lack !== undefined) throw new AppError('failedPrecondition', `not enough space in ${path}: ${lack}`);
+}
+
 /** A failed backup leaves the previous one in place. */
 async function save(archive: Readable, path: string, secret: Buffer | undefined): Promise<void> {
-  const filters: Duplex[] = /\.t?gz$/.test(path) ? [createGzip()] : [];
+  const filters: Duplex[] = compressedName.test(path) ? [createGzip()] : [];
   if (secret !== undefined) filters.push(Duplex.from((chunks: AsyncIterable<Buffer>) => encryptBackup(chunks, secret)));
   if (statSync(path, { throwIfNoEntry: false })?.isFile() === false)
     return pipeline([archive, ...filters, createWriteStream(path)]);
   const target = await realpath(path).catch(() => path);
   const partial = `${target}.${process.pid}.partial`;
+  const guard = Duplex.from(async function* (chunks: AsyncIterable<Buffer>) {
+    for await (const chunk of chunks) {
+      requireSpace(dirname(target), chunk.length);
+      yield chunk;
+    }
+  });
   try {
-    await pipeline([archive, ...filters, createWriteStream(partial, { flags: 'wx', mode: 0o600, flush: true })]);
+    await pipeline([archive, ...filters, guard, createWriteStream(partial, { flags: 'wx', mode: 0o600, flush: true })]);
     await rename(partial, target);
   } finally {
     await rm(partial, { force: true });

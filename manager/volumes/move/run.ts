@@ -70,7 +70,7 @@ export class MoveRun {
     await this.#retrying(() => this.#copyLive());
     await store.update((tx) => stopUsers(tx, this.#id, tryPlacement));
     await this.#until((view) => remainingTasks(this.#move, view).length === 0);
-    const anonymous = await this.#describe();
+    const { anonymous } = await this.#describe(false);
     if (!isEqual(anonymous, this.#move.anonymous)) {
       throw new AppError('failedPrecondition', 'the anonymous volumes of its services changed during the move');
     }
@@ -89,9 +89,9 @@ export class MoveRun {
   }
 
   async #copyLive(): Promise<void> {
-    const anonymous = await this.#describe();
+    const { anonymous, sizes } = await this.#describe(true);
     await this.#options.store.update((tx) => tx.put('VOLUME_MOVE', { ...this.#move, anonymous }));
-    await this.#call('toId', { type: 'prepare' });
+    await this.#call('toId', { type: 'prepare', sizes });
     for (const pass of ['first', 'checksum', 'catchUp'] as const) await this.#copy(pass);
   }
 
@@ -105,9 +105,10 @@ export class MoveRun {
     }
   }
 
-  async #describe(): Promise<VolumeMove['anonymous']> {
+  async #describe(measure: boolean): Promise<Pick<VolumeMove, 'anonymous'> & Pick<MoveReply, 'sizes'>> {
     const slots = this.#move.members.map(({ serviceId, slot }) => `${serviceId}.${slot}`).toSorted();
-    return packAnonymous((await this.#call('fromId', { type: 'describe', slots })).anonymous ?? {});
+    const { anonymous = {}, sizes } = await this.#call('fromId', { type: 'describe', slots, measure });
+    return { anonymous: packAnonymous(anonymous), sizes };
   }
 
   #projectPaths(): string[] {

@@ -57,6 +57,15 @@ export class FakeDriver implements StorageDriver {
     return this.#serialize(path).length;
   }
 
+  async measure(path: string): ReturnType<StorageDriver['measure']> {
+    const isEmpty = this.contentOf(path) === 'empty';
+    return { bytes: await this.sizeBytes(path), inodes: 1, isEmpty, isSpecial: false };
+  }
+
+  spaceOf(): undefined {
+    return undefined;
+  }
+
   async fingerprint({ root }: Tree): Promise<string> {
     await work();
     return this.#serialize(root);
@@ -92,8 +101,9 @@ export class FakeDriver implements StorageDriver {
     return this.send({ root: directory }, streams);
   }
 
-  importArchive(directory: string, streams: ByteStreams): Promise<void> {
-    return this.receive({ root: directory }, 'final', streams);
+  async importArchive(directory: string, streams: ByteStreams): Promise<'directory'> {
+    await this.receive({ root: directory }, 'final', streams);
+    return 'directory';
   }
 
   requireCopy(): Promise<void> {

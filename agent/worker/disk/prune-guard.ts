@@ -1,0 +1,95 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Image, ImageStore } from '../../image/index.ts';
+import type { Runtime } from '../../runtime/index.ts';
+import type { Volume } from '../../volume/index.ts';
+import { Marker, type MarkerOptions } from '../move/marker.ts';
+import type { NodeStorage } from '../storage/node-storage.ts';
+import type { RetainedImages, RetainedVolumes } from './retained.ts';
+
+export interface PruneGuardOptions extends MarkerOptions {
+  readonly images: Pick<ImageStore, 'list' | 'resolve'>;
+  readonly retainedImages: RetainedImages;
+  readonly retainedVolumes: RetainedVolumes;
+  readonly isMember: () => boolean;
+  /** Undefined without a session, because the node may not have read its records yet. */
+  readonly storage: () => Pick<NodeStorage, 'inventory' | 'anonymousOf'> | undefined;
+}
+
+/** Asks the cluster what a prune must skip. Both methods return the reasons, by volume name or image ID. */
+export class PruneGuard {
+  readonly #options: PruneGuardOptions;
+
+  constructor(options: PruneGuardOptions) {
+    this.#options = options;
+  }
+
+  async keptVolumes(volumes: readonly Volume[], signal: AbortSignal): Promise<Map<string, string>> {
+    const { isMember, stateDirectory } = this.#options;
+    if (volumes.length === 0) return new Map();
+    if (!isMember()) {
+      const wasMember = existsSync(join(stateDirectory, 'agent/storage.json'));
+      const used = volumes.filter(({ usedByTask = wasMember }) => usedByTask);
+      return new Map(used.map(({ name }) => [name, 'a service of the cluster that this host has left may need it']));
+    }
+    try {
+      return await this.#ask(volumes, signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      // A service may be waiting for a named volume that no task has used yet.
+      const unknown = volumes.filter(({ anonymous, usedByTask = true }) => usedByTask || !anonymous);
+      const reason = `a service may need it (${error instanceof Error ? error.message : String(error)})`;
+      return new Map(unknown.map(({ name }) => [name, reason]));
+    }
+  }
+
+  /** An image that a registry knows can be pulled again. */
+  async keptImages(signal: AbortSignal): Promise<Map<string, string>> {
+    const { images, isMember, retainedImages } = this.#options;
+    const local = images.list().filter(({ repoDigests }) => repoDigests.length === 0);
+    if (!isMember() || local.length === 0) return new Map();
+    const keep = (isKept: (image: Image) => boolean, reason: string): Map<string, string> =>
+      new Map(local.filter(isKept).map(({ id }) => [id, reason]));
+    const references = await retainedImages(false, signal).catch(() => undefined);
+    if (references === undefined) {
+      const reason = 'a service may need it (no manager answers)';
+      return keep(({ repoTags, clusterUsedMs }) => repoTags.length > 0 || clusterUsedMs !== undefined, reason);
+    }
+    const needed = new Set(references.map((reference) => images.resolve(reference)?.id));
+    return keep(({ id }) => needed.has(id), 'a service or its rollback needs it, and it is in no registry');
+  }
+
+  async #ask(volumes: readonly Volume[], signal: AbortSignal): Promise<Map<string, string>> {
+    const storage = this.#options.storage();
+    if (storage === undefined) throw new Error('this node is not connected to the leader');
+    const slots = Object.entries(storage.anonymousOf(storage.inventory().anonymousSlots));
+    const owners = Map.groupBy(
+      slots.flatMap(([slot, names]) => Object.values(names).map((name) => ({ name, id: slot.split('.')[0] ?? '' }))),
+      ({ name }) => name,
+    );
+    const request = volumes.map(({ name }) => ({ name, serviceIds: owners.get(name)?.map(({ id }) => id) ?? [] }));
+    const kept = new Map<string, string>();
+    for (const { name, reason, isSuperseded } of await this.#options.retainedVolumes(request, signal)) {
+      // A cluster that was restored from a snapshot may take the current copy for one that was moved away.
+      const marker = new Marker(name, this.#options);
+      const isRedundant = isSuperseded && marker.isRetired && (await marker.unchangedSince({ signal })) !== undefined;
+      if (!isRedundant) kept.set(name, reason);
+    }
+    return kept;
+  }
+}
+
+/** Notes on each volume that a task has used it, for when the cluster cannot be asked. */
+export function markTaskVolumes(
+  { volumes, runtime }: Pick<MarkerOptions, 'volumes'> & { readonly runtime: Pick<Runtime, 'list' | 'subscribe'> },
+  onError: (error: unknown) => void,
+): void {
+  const mark = ({ config, mounts }: ReturnType<Runtime['list']>[number]): void => {
+    if (!config.taskId) return;
+    for (const { type, name } of mounts) if (type === 'volume') volumes.markUsedByTask(name).catch(onError);
+  };
+  for (const container of runtime.list()) mark(container);
+  runtime.subscribe(({ action, container }) => {
+    if (action === 'create') mark(container);
+  });
+}

@@ -1,0 +1,19 @@
+// @ts-nocheck
+// Original file: retention.proto
+
+
+export interface PrunableVolumeInput {
+  'name'?: (string);
+  /**
+   * For an anonymous volume, the services whose slots have it.
+   */
+  'serviceIds'?: (string)[];
+}
+
+export interface PrunableVolume {
+  'name': (string);
+  /**
+   * For an anonymous volume, the services whose slots have it.
+   */
+  'serviceIds': (string)[];
+}

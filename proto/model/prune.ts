@@ -1,0 +1,14 @@
+/**
+ * A prune that asks first takes two requests to `POST /tallship/prune/KIND`, with Docker's filters.
+ *
+ * `{Preview: true, RemovedContainers}` deletes nothing, and lists what would go once those containers are gone.
+ * `{Only}` has IDs from that list. It deletes those that are still unused, and answers as Docker's route does.
+ */
+
+export type PruneKind = 'containers' | 'images' | 'networks' | 'volumes';
+
+export interface PrunePreview {
+  readonly Items: readonly { readonly Id: string; readonly Name: string }[];
+  /** What is skipped for the sake of services. */
+  readonly Warnings: readonly string[];
+}
