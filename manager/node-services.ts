@@ -3,7 +3,7 @@ import { AppError, type CallContext, type Implementations } from '../proto/rpc/i
 import type { Bus } from './bus/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { retainedContainers, type Store, type View } from './store/index.ts';
-import { retainedVolumes } from './volumes/retention.ts';
+import { retainedVolumes } from './volumes/index.ts';
 
 interface NodeServicesOptions {
   readonly store: Store;

@@ -9,7 +9,7 @@ import { createCredential, createToken, listCredentials, revokeCredential } from
 import type { RaftNode } from '../raft/index.ts';
 import { planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
-import { listCopies, reasonsToStay, changeWarnings } from '../volumes/index.ts';
+import { anonymousHolders, changeWarnings, listCopies, reasonsToStay } from '../volumes/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
 import { deploymentsOf, submitDeployment } from './deployments.ts';
@@ -168,7 +168,10 @@ function stackAndVolumeMethods({ store, raft, openTunnel }: ControlOptions) {
       }, actorOf(context));
       return { warnings };
     },
-    ListVolumes: async () => ({ copies: listCopies(store.view()) }),
+    ListVolumes: async ({ serviceIds }) => ({
+      copies: listCopies(store.view()),
+      anonymous: anonymousHolders(store.view(), serviceIds),
+    }),
     PlanVolumes: async (request) => planVolumes(store, request),
     ForgetVolume: (request, context) => forgetVolume(store, request, actorOf(context)),
     MoveVolume: (request, context) => moveVolume(store, request, actorOf(context)),

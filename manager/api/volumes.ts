@@ -56,5 +56,5 @@ export async function moveVolume(store: Store, request: MoveVolumeRequest, actor
 }
 
 function copiesOf(store: Store, source: string): VolumeList {
-  return { copies: listCopies(store.view()).filter((copy) => copy.source === source) };
+  return { copies: listCopies(store.view()).filter((copy) => copy.source === source), anonymous: [] };
 }

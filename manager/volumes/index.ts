@@ -6,6 +6,7 @@ export { applyMoveRequest, moveStatusOf } from './move/request.ts';
 export { reasonsToStay } from './placement.ts';
 export { followProjectData, keepProjectData } from './project-data.ts';
 export { changeWarnings, DataPreview } from './preview.ts';
+export { anonymousHolders, retainedVolumes } from './retention.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './upcoming.ts';
 export { markRestored } from './verify.ts';

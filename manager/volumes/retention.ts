@@ -1,9 +1,11 @@
+import type { AnonymousHolder } from '../../proto/gen/tallship/v1/AnonymousHolder.ts';
 import type { PrunableVolume } from '../../proto/gen/tallship/v1/PrunableVolume.ts';
 import type { RetainedVolume } from '../../proto/gen/tallship/v1/RetainedVolume.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isFinal } from '../../proto/model/index.ts';
 import { itemsOf, unpackAnonymous } from '../../proto/model/volume-move.ts';
 import type { View } from '../store/index.ts';
+import { currentNodes, hasAnonymousVolumes } from './inventory.ts';
 import { isActive } from './move/state.ts';
 
 interface User {
@@ -30,6 +32,15 @@ export function retainedVolumes(view: View, nodeId: string, volumes: readonly Pr
     const copy = view.get('VOLUME', name)?.copies.find((one) => one.nodeId === nodeId);
     return { name, reason, isSuperseded: copy?.state === 'COPY_STALE' && copy.isSuperseded };
   });
+}
+
+/** Where the removal of the services would delete anonymous volumes. */
+export function anonymousHolders(view: View, serviceIds: readonly string[]): AnonymousHolder[] {
+  return currentNodes(view).flatMap((node) =>
+    serviceIds
+      .filter((serviceId) => hasAnonymousVolumes(view, node, serviceId))
+      .map((serviceId) => ({ serviceId, nodeId: node.id, hostname: node.description.hostname })),
+  );
 }
 
 /** The most direct use comes first. */

@@ -1,5 +1,6 @@
 import type * as AddressPool_ from './tallship/v1/AddressPool.ts';
 import type * as AgentMessage_ from './tallship/v1/AgentMessage.ts';
+import type * as AnonymousHolder_ from './tallship/v1/AnonymousHolder.ts';
 import type * as AnonymousMount_ from './tallship/v1/AnonymousMount.ts';
 import type * as AnonymousVolumes_ from './tallship/v1/AnonymousVolumes.ts';
 import type * as AppendLogsRequest_ from './tallship/v1/AppendLogsRequest.ts';
@@ -216,6 +217,7 @@ import type * as Welcome_ from './tallship/v1/Welcome.ts';
 export interface MessageTypes {
   AddressPool: { input: AddressPool_.AddressPoolInput; output: AddressPool_.AddressPool };
   AgentMessage: { input: AgentMessage_.AgentMessageInput; output: AgentMessage_.AgentMessage };
+  AnonymousHolder: { input: AnonymousHolder_.AnonymousHolderInput; output: AnonymousHolder_.AnonymousHolder };
   AnonymousMount: { input: AnonymousMount_.AnonymousMountInput; output: AnonymousMount_.AnonymousMount };
   AnonymousVolumes: { input: AnonymousVolumes_.AnonymousVolumesInput; output: AnonymousVolumes_.AnonymousVolumes };
   AppendLogsRequest: { input: AppendLogsRequest_.AppendLogsRequestInput; output: AppendLogsRequest_.AppendLogsRequest };

@@ -17,7 +17,7 @@ if (inOwnMounts(import.meta.filename)) {
   after(() => engine.close());
 
   /** With `whileAsked`, the command runs in a terminal, and gets a yes once that has finished. */
-  const tsctl = async (line: string, whileAsked?: () => Promise<void>): Promise<Outcome> => {
+  const tsctl = async (line: string, whileAsked?: () => Promise<unknown>): Promise<Outcome> => {
     const text = { out: '', err: '' };
     const stdin = Object.assign(new PassThrough(), { isTTY: whileAsked !== undefined });
     const collect = (name: keyof typeof text): Writable =>
@@ -106,10 +106,7 @@ if (inOwnMounts(import.meta.filename)) {
       /networks to remove:\n  idle\nimages to remove:\n  box:latest\n/,
     );
     engine.kept.set((await docker.getImage('box').inspect()).Id, 'a service needs it');
-    const { out, err } = await tsctl(
-      'system prune --all',
-      async () => void (await docker.createNetwork({ Name: 'later' })),
-    );
+    const { out, err } = await tsctl('system prune --all', () => docker.createNetwork({ Name: 'later' }));
     assert.match(err, /kept image box:latest: a service needs it/);
     assert.match(out, /^networks: idle\nTotal/);
     assert.equal((await docker.pruneImages({ filters: { dangling: ['false'] } })).ImagesDeleted, null);

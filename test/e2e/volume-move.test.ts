@@ -32,8 +32,26 @@ test('a service moves with all its data, including its last writes, and its volu
   await sh('h1', `tsctl volume backup ${volume} | gzip | tsctl --node h2 volume restore ${root}/restored`);
   assert.equal((await sh('h2', `cat ${root}/restored/row`)).trim(), 'start\nstop\nstart');
 
+  await assert.rejects(sh('h1', `tsctl volume restore --force ${root}/file </dev/null`), /is in use/);
   await tsctl(cluster, ['--node', 'h2', 'volume', 'rm', volume]);
-  await tsctl(cluster, ['stack', 'rm', stack]);
+
+  await tsctl(cluster, ['service', 'scale', `${service}=0`]);
+  const prune = `tsctl container prune -f --filter label=com.docker.swarm.service.name=${service}; tsctl volume prune --all`;
+  await eventually('a prune would skip the named and the anonymous volume', async () => {
+    const question = await sh('h1', `{ ${prune}; } 2>&1 </dev/null || true`);
+    return question.split(`: service ${service} uses it`).length === 3;
+  });
+  await sh('h1', `tsctl volume backup ${root}/file -o ${root}/file.tar; echo later >${root}/file`);
+  await sh('h1', `tsctl volume restore --force ${root}/file -i ${root}/file.tar; grep -q stop ${root}/file`);
+
+  const removal = await sh('h1', `tsctl stack rm ${stack} 2>&1`);
+  for (const line of [
+    `keeping volume ${volume} on h1`,
+    `keeping bind path ${root}/bind on h1`,
+    `keeping bind path ${root}/bind on h2 (a stale copy)`,
+    `deleting the anonymous volumes of ${service} on h1`,
+  ])
+    assert.ok(removal.split('\n').includes(line), removal);
   await eventually('the volume is removed', () => tsctl(cluster, ['volume', 'rm', volume]).then(() => true));
   for (const host of ['h1', 'h2']) await sh(host, `rm -r ${root}`);
 });

@@ -1,8 +1,9 @@
 import { Command } from 'commander';
 import { fieldOfKind } from '../../../proto/model/index.ts';
-import { print } from '../../base/io.ts';
+import { note, print } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { forEachArgument } from './for-each.ts';
+import { describeRemovedData } from './removed-data.ts';
 
 /** The `rm` command of a kind of cluster object. It passes `--force` on if the caller declares that flag. */
 export function removeObjectCommand(context: Context, kind: 'NODE' | 'SERVICE' | 'SECRET' | 'CONFIG'): Command {
@@ -13,7 +14,9 @@ export function removeObjectCommand(context: Context, kind: 'NODE' | 'SERVICE' |
       const control = await context.control();
       await forEachArgument(context.io, references, async (reference) => {
         const object = await control.get(kind, reference);
+        const data = 'specVersion' in object ? await describeRemovedData(control, [object]) : [];
         await control.remove(kind, object.id, force);
+        for (const line of data) note(context.io, line);
         print(context.io, 'description' in object ? object.description.hostname : object.spec.name);
       });
     });

@@ -6,9 +6,10 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import type { Control } from '../../client/control.ts';
 import { watchLive } from '../../client/live.ts';
 import type { Context } from '../../context.ts';
-import { print } from '../../base/io.ts';
+import { note, print } from '../../base/io.ts';
 import { loadStack } from './changes.ts';
 import { forEachArgument } from '../shared/for-each.ts';
+import { describeRemovedData } from '../shared/removed-data.ts';
 
 /** Removes objects in one transaction; those that are gone already are no error. */
 export async function removeObjects(control: Control, kind: KnownKind, ids: readonly string[]): Promise<void> {
@@ -58,6 +59,7 @@ export function removeCommand(context: Context): Command {
         if (removing.length + networks.length + secrets.length + configs.length === 0) {
           throw noStack(stack);
         }
+        for (const line of await describeRemovedData(control, services)) note(context.io, line);
         await removeObjects(control, 'SERVICE', idsOf(services));
         for (const { spec } of services) print(context.io, `removed service ${spec.name}`);
         if (detach) return;

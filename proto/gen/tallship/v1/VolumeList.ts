@@ -2,11 +2,14 @@
 // Original file: volumes.proto
 
 import type { VolumeCopyInput as _tallship_v1_VolumeCopyInput, VolumeCopy as _tallship_v1_VolumeCopy } from '../../tallship/v1/VolumeCopy.ts';
+import type { AnonymousHolderInput as _tallship_v1_AnonymousHolderInput, AnonymousHolder as _tallship_v1_AnonymousHolder } from '../../tallship/v1/AnonymousHolder.ts';
 
 export interface VolumeListInput {
   'copies'?: (_tallship_v1_VolumeCopyInput)[];
+  'anonymous'?: (_tallship_v1_AnonymousHolderInput)[];
 }
 
 export interface VolumeList {
   'copies': (_tallship_v1_VolumeCopy)[];
+  'anonymous': (_tallship_v1_AnonymousHolder)[];
 }

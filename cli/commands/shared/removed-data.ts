@@ -1,0 +1,25 @@
+import { isBindSource, normalizeSource, type Service } from '../../../proto/model/index.ts';
+import type { Control } from '../../client/control.ts';
+import { callIfSupported } from '../../legacy/managers.ts';
+
+/** One line for each piece of data that the removal of the services deletes or keeps. Call it before removing them. */
+export async function describeRemovedData(control: Control, services: readonly Service[]): Promise<string[]> {
+  const names = new Map(services.map(({ id, spec }) => [id, spec.name]));
+  const list = await callIfSupported(control, 'listVolumes', { serviceIds: [...names.keys()] });
+  const { copies = [], anonymous = [] } = { ...list };
+  const mounts = services.flatMap(({ spec }) => spec.task.container.mounts);
+  const sources = new Set(mounts.map(({ source, project }) => normalizeSource(project?.dataRoot || source)));
+  const ownNames = new Set(names.values());
+  const kept = copies
+    .filter((copy) => sources.has(copy.source) || copy.services.some((name) => ownNames.has(name)))
+    .filter(({ status }) => status !== 'missing' && status !== 'reserved');
+  const keeps = kept.map(({ source, hostname, status, projectKey }) => {
+    const kind = isBindSource(source) ? `${projectKey === '' ? 'bind' : 'project'} path` : 'volume';
+    return `keeping ${kind} ${source} on ${hostname}${status === 'stale' ? ' (a stale copy)' : ''}`;
+  });
+  const deletes = anonymous.map(({ serviceId, hostname }) => {
+    const name = names.get(serviceId) ?? serviceId;
+    return `deleting the anonymous volumes of ${name} on ${hostname}`;
+  });
+  return [...keeps, ...deletes];
+}
