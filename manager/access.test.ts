@@ -66,6 +66,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'ImageRetention.List': nodes,
   'VolumeRetention.List': nodes,
   'Dispatcher.Session': nodes,
+  'Dispatcher.CheckClaim': nodes,
   'Dispatcher.GetNetworkState': nodes,
   'Dispatcher.AcceptTunnel': nodes,
   'Dispatcher.FetchContent': nodes,

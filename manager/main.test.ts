@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { after, before, describe, it } from 'node:test';
+import { formatVersion } from '../proto/model/format.ts';
 import type { Node } from '../proto/model/index.ts';
 import { createRoot, createSigningRequest, type KeyAndCertificate } from '../proto/rpc/certificates.ts';
 import { connect } from '../proto/rpc/index.ts';
@@ -70,7 +71,9 @@ describe('manager processes', () => {
       address: first.config.advertiseAddress,
       root: root.certificate,
     });
-    const issued = await withRetries(() => authority.issue({ signingRequest, token: cluster?.managerToken ?? '' }));
+    const issued = await withRetries(() =>
+      authority.issue({ formatVersion, signingRequest, token: cluster?.managerToken ?? '' }),
+    );
     authority.close();
     const credentials = { key, certificate: issued.certificate, root: issued.rootCertificate };
     const manager = await TestManager.prepare(join(folder, name), issued.nodeId, credentials);
