@@ -149,7 +149,8 @@ export function discardCopy(volume: Volume, copy: Copy): Volume {
 }
 
 /** Gives up a copy. It loses its time, so that no mark on its node can make it current again. */
-export function withStaleCopy(volume: Volume, { sinceMs: _, ...copy }: Copy): Volume {
+export function withStaleCopy(volume: Volume, given: Copy): Volume {
+  const { sinceMs: _, ...copy } = given;
   return withCopy(discardCopy(volume, copy), { ...copy, state: 'COPY_STALE' });
 }
 
