@@ -8,6 +8,7 @@ import { problemsOfAccess } from './data-access.ts';
 import { problemsOfOutagePolicy } from './outage.ts';
 import { isGlobal } from './service-mode.ts';
 import { problemsOfContainer } from './validate-container.ts';
+import { problemsOfKeptScale } from './kept-scale.ts';
 import { problemsOfLabels, problemsOfName, repeated } from './validate-name.ts';
 import { problemsOfPorts } from './validate-ports.ts';
 
@@ -21,6 +22,7 @@ export function problemsOfService(spec: ServiceSpec): string[] {
   return [
     ...problemsOfName('service', spec.name),
     ...problemsOfLabels(spec.labels),
+    ...problemsOfKeptScale(spec),
     ...problemsOfContainer(spec.task.container),
     ...problemsOfPorts(spec),
     ...(spec.replicas > replicasMax ? [`${spec.replicas} replicas exceed the limit of ${replicasMax}`] : []),
