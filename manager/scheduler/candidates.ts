@@ -16,6 +16,7 @@ export interface Candidates {
   readonly source: NodeSource;
   readonly loads: ReadonlySet<NodeLoad>;
   readonly reasons: Reasons;
+  readonly requirements: Requirements;
 }
 
 /** What a task currently requires of a node. */
@@ -57,7 +58,7 @@ export function findCandidates(
     rankOf: (load) => (penalties.get(load) ?? 0) + load.countOf(serviceId) * countRange + load.taskCount,
     suits: (load) => fits(load, load.node, requirements, reasons),
   });
-  return { source, loads: new Set(loads), reasons };
+  return { source, loads: new Set(loads), reasons, requirements };
 }
 
 function fits(load: NodeLoad, node: Node | undefined, requirements: Requirements, reasons: Reasons): boolean {
@@ -67,19 +68,21 @@ function fits(load: NodeLoad, node: Node | undefined, requirements: Requirements
 }
 
 /**
- * A task that replaces a running one is placed as if that one were gone, as it will be once the new one is healthy.
+ * A task that replaces a running one is placed as if that one were gone, as it will be once the new one is healthy or prepared.
  */
 export function takeFor(
   task: Task,
   service: Service | undefined,
-  { source, loads }: Candidates,
+  { source, loads, requirements }: Candidates,
   model: SchedulerModel,
   view: View,
 ): NodeLoad | undefined {
-  const mayReplace = task.slot !== 0 && service?.spec.update.order === 'START_FIRST';
+  const mayReplace =
+    task.desiredState === 'TASK_READY' || (task.slot !== 0 && service?.spec.update.order === 'START_FIRST');
   const old = mayReplace ? view.tasksOfSlot(task.serviceId, task).find((other) => isReplaced(other, task)) : undefined;
   const load = old === undefined ? undefined : model.nodes.get(old.nodeId);
   if (old === undefined || load === undefined || !loads.has(load)) return source.take();
+  if (mayShareRoom(task) && needsRoomOf(model.heldTask(old.id), load, requirements)) return load;
   const count = load.countOf(task.serviceId);
   load.services.set(task.serviceId, count - 1);
   source.adjust(load, -1);
@@ -87,6 +90,24 @@ export function takeFor(
   load.services.set(task.serviceId, count);
   source.adjust(load, 1);
   return taken;
+}
+
+/**
+ * A task that only prepares is released after its predecessor has ended, so both may be given the same ports and reservations.
+ * A generic resource is assigned to one task by name.
+ */
+export function mayShareRoom({ desiredState, spec }: Task): boolean {
+  return desiredState === 'TASK_READY' && spec.reservations.generic.length === 0;
+}
+
+/** The task fits on the node only once `predecessor` has ended. */
+function needsRoomOf(predecessor: Task | undefined, load: NodeLoad, requirements: Requirements): boolean {
+  const { node } = load;
+  if (predecessor === undefined || node === undefined || !temporaryRejection(load, node, requirements)) return false;
+  load.remove(predecessor);
+  const rejection = temporaryRejection(load, node, requirements);
+  load.add(predecessor);
+  return rejection === undefined;
 }
 
 function isReplaced(other: Task, task: Task): boolean {

@@ -1,6 +1,6 @@
 import { optionsOf, type Node, type Service, type Task, type VolumeUser } from '../../proto/model/index.ts';
 import type { DataConstraint, DataPass, View } from '../store/index.ts';
-import { failuresMax, findCandidates, takeFor, type Candidates } from './candidates.ts';
+import { failuresMax, findCandidates, mayShareRoom, takeFor, type Candidates } from './candidates.ts';
 import type { Decision } from './decision.ts';
 import { permanentRejection, temporaryRejection, type Requirements } from './filters.ts';
 import type { SchedulerModel } from './model.ts';
@@ -43,6 +43,7 @@ export class ConstrainedPlacer {
       return this.#assign(task, own);
     }
     if (own !== undefined && this.#fitsAfterPredecessors(task, own)) {
+      if (mayShareRoom(task)) return this.#assign(task, own);
       const message = `waiting for the previous task to stop on ${own.description.hostname}`;
       return { type: 'explain', task, message, stopFirst: true };
     }

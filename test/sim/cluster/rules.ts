@@ -157,7 +157,13 @@ export class Rules {
   /** What the managers have put on each host, whatever the hosts themselves make of it. */
   #lookAtLoads(view: View): void {
     for (const { id, description } of view.list('NODE')) {
-      const tasks = view.tasksOfNode(id).filter(isPlaced);
+      const placed = view.tasksOfNode(id).filter(isPlaced);
+      // A task that has not been released shares the room of the others in its slot.
+      const waits = (task: Task): boolean =>
+        task.desiredState !== 'RUNNING' && compareTaskStates(task.status.state, 'STARTING') < 0;
+      const tasks = [...Map.groupBy(placed, ({ serviceId, slot }) => `${serviceId} ${slot}`).values()].flatMap((slot) =>
+        slot.every(waits) ? slot.slice(0, 1) : slot.filter((task) => !waits(task)),
+      );
       const nanoCpus = tasks.reduce((sum, task) => sum + task.spec.reservations.nanoCpus, 0);
       if (nanoCpus > description.resources.nanoCpus) {
         this.#break('no host is promised twice', `${nanoCpus / 1e9} CPUs of ${id} are reserved`);
