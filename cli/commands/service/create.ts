@@ -50,11 +50,23 @@ export async function follow(
 ): Promise<void> {
   if (flags.detach) return;
   const timeoutMs = take('--timeout', parseDuration(flags.timeout ?? '10m'));
-  await waitForServices(context.io, await context.control(), services, {
-    settleMs,
-    timeoutMs,
-    quiet: flags.quiet ?? false,
-  });
+  const control = await context.control();
+  try {
+    await waitForServices(context.io, control, services, { settleMs, timeoutMs, quiet: flags.quiet ?? false });
+  } catch (error) {
+    if (!(error instanceof AppError) || !['failedPrecondition', 'timeout'].includes(error.code)) throw error;
+    const commands = await rollbackCommands(control, services).catch(() => []);
+    if (commands.length === 0) throw error;
+    throw new AppError(error.code, `${error.message}\nto roll back, run: ${commands.join('; ')}`, error);
+  }
+}
+
+/** For each update that is still unfinished. After a rollback, the command would restore the failed spec or do nothing. */
+async function rollbackCommands(control: Control, services: readonly Service[]): Promise<string[]> {
+  const current = await Promise.all(services.map(({ id }) => control.get('SERVICE', id)));
+  return current
+    .filter(({ previousSpec, update }) => previousSpec && ['UPDATING', 'UPDATE_PAUSED'].includes(update.state))
+    .map(({ spec }) => `tsctl service rollback ${spec.name}`);
 }
 
 interface CreateFlags extends WaitFlags, AuthFlags, PinFlags {
