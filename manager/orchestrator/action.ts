@@ -13,7 +13,10 @@ export type Action =
       readonly likeTaskId: string;
       /** As in the new task. */
       readonly attemptsAtMs: number[];
+      readonly crashes: number;
     }
+  /** The task has run for long enough to end its slot's series of crashes. */
+  | { readonly type: 'recover'; readonly taskId: string }
   /** A prepared task may start. */
   | { readonly type: 'release'; readonly taskId: string }
   /** SHUTDOWN keeps the task in the history, REMOVE does not. */

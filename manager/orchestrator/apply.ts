@@ -19,6 +19,11 @@ export function applyAction(tx: Transaction, planned: Service, action: Action, n
       return withTask(tx, action.taskId, (task) => {
         if (task.desiredState === 'TASK_READY') tx.patch('TASK', task.id, { desiredState: 'RUNNING' });
       });
+    case 'recover':
+      return withTask(tx, action.taskId, (stored) => {
+        const { crashes: _, ...task } = stored;
+        tx.update('TASK', task);
+      });
     case 'stop':
       return withTask(tx, action.taskId, (task) => stopTask(tx, task, action.desiredState));
     case 'evict':
@@ -122,6 +127,7 @@ function startTask(tx: Transaction, planned: Service, action: Action & { type: '
     desiredState: action.waits ? 'TASK_READY' : 'RUNNING',
     notBeforeMs: action.notBeforeMs,
     attemptsAtMs: action.attemptsAtMs,
+    ...(action.crashes > 0 && { crashes: action.crashes }),
     status: { state: 'NEW', message: 'created', blocked: false, atMs: nowMs },
   });
 }

@@ -1,7 +1,7 @@
 import { pastTime } from '../../proto/base/index.ts';
 import { optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import type { Plan } from './action.ts';
-import { attemptsUntil, restartTime } from './restart.ts';
+import { attemptsUntil, crashesUntil, restartTime } from './restart.ts';
 import { timeAfter } from './schedule.ts';
 import { isDrained, type FindNode, type Slot } from './slot.ts';
 
@@ -26,9 +26,11 @@ export function planJob(slots: readonly Slot[], job: Job): void {
   const due = idle.filter((slot) => isDue(slot, job));
   for (const { number, nodeId, ended } of due.slice(0, free)) {
     const last = ended[0];
-    const attemptsAtMs =
-      last === undefined || isOld(last, job) ? [] : attemptsUntil(last, job.service.spec.task.restart);
-    job.plan.add({ type: 'start', slot: number, nodeId, waits: false, notBeforeMs: 0, likeTaskId: '', attemptsAtMs });
+    const history =
+      last === undefined || isOld(last, job)
+        ? { attemptsAtMs: [], crashes: 0 }
+        : { attemptsAtMs: attemptsUntil(last, job.service.spec.task.restart), crashes: crashesUntil(last) };
+    job.plan.add({ type: 'start', slot: number, nodeId, waits: false, notBeforeMs: 0, likeTaskId: '', ...history });
   }
 }
 
@@ -63,6 +65,7 @@ function stopOthers(slot: Slot, job: Job): void {
 function isDue(slot: Slot, job: Job): boolean {
   const { service, nowMs, plan } = job;
   const last = slot.ended[0];
-  const dueMs = last === undefined || isOld(last, job) ? 0 : restartTime(slot, service.spec.task.restart);
+  const dueMs =
+    last === undefined || isOld(last, job) ? 0 : restartTime(slot, service.spec.task.restart, crashesUntil(last));
   return dueMs !== undefined && plan.isDue(dueMs, nowMs);
 }

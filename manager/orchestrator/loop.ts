@@ -5,6 +5,7 @@ import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
+import { preparationOf } from './succession.ts';
 import { isGood } from './slot.ts';
 
 const taskHistoryDefault = 5;
@@ -180,6 +181,7 @@ function matters(previous: Task | undefined, task: Task): boolean {
     previous.nodeId !== task.nodeId ||
     previous.evictedAtMs !== task.evictedAtMs ||
     previous.status.error !== task.status.error ||
+    (task.desiredState === 'TASK_READY' && preparationOf(previous) !== preparationOf(task)) ||
     previous.leaving !== task.leaving ||
     previous.storage?.stopFirst !== task.storage?.stopFirst
   );

@@ -304,8 +304,8 @@ describe('planService', () => {
     // Advance the store version past those of the tasks, as in a real cluster.
     await store.update((tx) => tx.patch('SERVICE', 's', {}));
     await carryOut(store, planNow(store));
-    const stopped = planNow(store).flatMap((action) => (action.type === 'stop' ? [action.taskId] : []));
-    assert.deepEqual(stopped, [store.view().tasksOfService('s')[0]?.id]);
+    const started = planNow(store).flatMap((action) => (action.type === 'start' ? [action.slot] : []));
+    assert.deepEqual(started, [2, 1]);
   });
 
   it('leaves tasks alone when only metadata, placement or credentials change', async () => {

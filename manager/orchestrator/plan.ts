@@ -1,13 +1,15 @@
 import { pastTime } from '../../proto/base/index.ts';
 import { isGlobal, isJob, isWanted, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { hasFailed } from '../../proto/model/task-status.ts';
 import { Plan } from './action.ts';
 import { dirtyCheck, type IsDirty } from './dirty.ts';
 import { planJob } from './job.ts';
 import type { OutageFacts } from './outage-facts.ts';
 import { planOutage } from './outage.ts';
-import { attemptsUntil, delayOf, restartTime } from './restart.ts';
+import { attemptsUntil, crashesUntil, delayOf, restartTime, stableRunMs } from './restart.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
 import { groupSlots, isAssigned, isDrained, isGood, type FindNode, type Slot } from './slot.ts';
+import { incumbentOf, mustGiveWay, withoutFailedSuccessors } from './succession.ts';
 import { settleTimes } from './times.ts';
 import { globalSlots, replicatedSlots } from './desired-slots.ts';
 
@@ -17,7 +19,7 @@ export interface ServiceSnapshot {
   /** Includes finished tasks. */
   readonly tasks: readonly Task[];
   readonly findNode: FindNode;
-  /** All nodes; only read for global services. */
+  /** All nodes; only read for global services, and for a successor that has no node. */
   readonly nodes: () => readonly Node[];
   /** Finished tasks kept per slot. */
   readonly historyMax: number;
@@ -26,9 +28,7 @@ export interface ServiceSnapshot {
   readonly claimed?: readonly number[] | undefined;
 }
 
-interface PlanContext {
-  readonly service: Service;
-  readonly findNode: FindNode;
+interface PlanContext extends Pick<ServiceSnapshot, 'service' | 'findNode' | 'nodes' | 'outage'> {
   readonly nowMs: number;
   readonly plan: Plan;
   /** Slots that wait for a node or a lease; see `planOutage`. */
@@ -68,11 +68,14 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
     removeSlot(slot, mayReturn ? 'SHUTDOWN' : 'REMOVE', plan);
   }
 
-  const common = { service, findNode, nowMs, plan, outage: snapshot.outage };
+  const common = { service, findNode, nowMs, plan, nodes: snapshot.nodes, outage: snapshot.outage };
   const context = { ...common, held: new Set(wanted.slots.filter((slot) => planOutage(slot, common))) };
   if (isJob(service.spec.mode)) planJob(wanted.slots, context);
   else keepRunning(wanted.slots, context);
-  for (const slot of wanted.slots) forgetOld(slot, Math.max(snapshot.historyMax, 1), plan);
+  for (const slot of wanted.slots) {
+    endCrashSeries(slot, context);
+    forgetOld(slot, Math.max(snapshot.historyMax, 1), plan);
+  }
   return plan;
 }
 
@@ -82,12 +85,16 @@ function keepRunning(slots: readonly Slot[], base: PlanContext): void {
   const rollout = assessRollout(service, slots, isDirty, nowMs, plan);
   const context = { ...base, isDirty, rollout, mayMove: slots.every(isStable) };
   let { allowance } = rollout;
-  for (const slot of updateOrder(slots)) if (reconcileSlot(slot, allowance > 0, context)) allowance -= 1;
+  for (const slot of updateOrder(slots).filter((one) => !base.held.has(one))) {
+    const own = rollout.keepsOldSpec ? withoutFailedSuccessors(slot, isDirty) : slot;
+    if (reconcileSlot(own, allowance > 0, context)) allowance -= 1;
+  }
 }
 
-/** Slots without a healthy task are updated first, which costs no capacity. */
+/** Slots without a healthy task, or with one that has just crashed, are updated first, which costs no capacity. */
 function updateOrder(slots: readonly Slot[]): readonly Slot[] {
-  const { serving = [], idle = [] } = Object.groupBy(slots, (slot) => (slot.runners.some(isGood) ? 'serving' : 'idle'));
+  const serves = (task: Task): boolean => isGood(task) && task.crashes === undefined;
+  const { serving = [], idle = [] } = Object.groupBy(slots, (slot) => (slot.runners.some(serves) ? 'serving' : 'idle'));
   return [...idle, ...serving];
 }
 
@@ -109,7 +116,6 @@ function removeSlot(slot: Slot, desiredState: 'SHUTDOWN' | 'REMOVE', plan: Plan)
 /** Ensures that the slot has the right task. Returns whether it used up one of the replacements that the update allows. */
 function reconcileSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
   const { plan, rollout, isDirty } = context;
-  if (context.held.has(slot)) return false;
   const mayStay = slot.runners.find((task) => !isDirty(task) && !isDrained(task, context.findNode));
   const current = mayStay ?? currentTask(slot, isDirty);
   const others = slot.runners.filter((task) => task !== current);
@@ -120,9 +126,34 @@ function reconcileSlot(slot: Slot, mayUpdate: boolean, context: Context): boolea
   if (moves || isDrained(current, context.findNode) || (isOutdated && mayUpdate)) {
     return replace(slot, current, context) && isOutdated;
   }
-  if (isGood(current) || !rollout.startFirst || current.storage?.stopFirst === true) stopAll(others, plan);
-  release(slot, current, context);
+  if (current.desiredState === 'TASK_READY') advanceWaiting(slot, current, context);
+  else if (needsRoomFirst(current, others, context)) prepareInstead(slot, current, context);
+  else if (isGood(current) || !rollout.startFirst || current.storage?.stopFirst === true) stopAll(others, plan);
   return false;
+}
+
+/** The scheduler cannot place a start-first successor next to the incumbent. */
+function needsRoomFirst(current: Task, others: readonly Task[], context: Context): boolean {
+  return current.storage?.stopFirst === true && !isAssigned(current) && incumbentOf(others, context) !== undefined;
+}
+
+/** Exchanges an unassigned task for one that waits, and so can be prepared before the incumbent stops. */
+function prepareInstead(slot: Slot, current: Task, context: Context): void {
+  stopAll([current], context.plan);
+  start(slot, { waits: true, notBeforeMs: 0, predecessor: current }, context);
+}
+
+/** Stops the other tasks of the slot once the waiting one is prepared, and releases it once they have ended. */
+function advanceWaiting(slot: Slot, waiting: Task, context: Context): void {
+  const { plan, rollout, isDirty } = context;
+  const others = slot.runners.filter((task) => task !== waiting);
+  const incumbent = incumbentOf(others, context);
+  if (others.length === 0) release(slot, waiting, context);
+  else if (incumbent === undefined) stopAll(others, plan);
+  // The update was paused or superseded before the incumbent was touched.
+  else if (rollout.keepsOldSpec || isDirty(waiting))
+    plan.add({ type: 'stop', taskId: waiting.id, desiredState: 'REMOVE' });
+  else if (mustGiveWay(incumbent, waiting, context)) stopAll(others, plan);
 }
 
 /** Returns false when the slot has to wait after a replacement that failed. */
@@ -130,17 +161,17 @@ function replace(slot: Slot, current: Task, context: Context): boolean {
   const { plan, rollout, nowMs, service } = context;
   const last = slot.ended[0];
   if (
-    rollout.startFirst &&
     last !== undefined &&
     last.createdAtMs > current.createdAtMs &&
-    (rollout.keepsOldSpec || !context.isDirty(last))
+    (rollout.keepsOldSpec ? rollout.startFirst : last.specVersion === service.specVersion)
   ) {
-    const restartMs = restartTime(slot, service.spec.task.restart);
+    const restartMs = restartTime(slot, service.spec.task.restart, crashesOf(last, context));
     if (restartMs === undefined && isDrained(current, context.findNode)) stopAll(slot.runners, plan);
     if (restartMs === undefined || !plan.isDue(restartMs, nowMs)) return false;
   }
-  // With start-first, the healthy task keeps serving; a replacement that never became healthy is replaced itself.
-  const serving = rollout.startFirst ? slot.runners.find(isGood) : undefined;
+  // The healthy task keeps serving for now; a replacement that never became healthy is replaced itself.
+  const incumbent = rollout.keepsOldSpec ? undefined : incumbentOf(slot.runners, context);
+  const serving = rollout.startFirst ? slot.runners.find(isGood) : incumbent;
   const outgoing = slot.runners.filter((task) => task !== serving);
   stopAll(outgoing, plan);
   const waits = !rollout.startFirst && slot.runners.some(isAssigned);
@@ -154,24 +185,27 @@ function stopAll(tasks: readonly Task[], plan: Plan): void {
 
 /** A slot where nothing runs: new, ended, or lost with its node. */
 function fillSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
-  const { service, isDirty, nowMs } = context;
+  const { service, isDirty, nowMs, rollout } = context;
   const newest = slot.tasks[0];
+  const isOutdated = newest !== undefined && isDirty(newest);
   const waits = slot.stopping.length > 0;
   if (newest === undefined || !slot.ended.includes(newest)) {
     start(slot, { waits, notBeforeMs: 0, predecessor: newest }, context);
-    return false;
+    return isOutdated;
   }
-  const restartMs = restartTime(slot, service.spec.task.restart);
-  const isOutdated = isDirty(newest);
+  const restartMs = restartTime(slot, service.spec.task.restart, crashesOf(newest, context));
   if (restartMs === undefined) {
     // The old spec was given up; the new one gets its chance when its turn comes.
-    if (isOutdated && mayUpdate) start(slot, { waits, notBeforeMs: 0, predecessor: newest }, context);
-    return isOutdated && mayUpdate;
+    // An update that is tried again uses the slot that it has already cost.
+    const isRetried = rollout.isOnTrial === true && hasFailed(newest) && newest.specVersion < service.specVersion;
+    const starts = mayUpdate && (isOutdated || isRetried);
+    if (starts) start(slot, { waits, notBeforeMs: 0, predecessor: newest }, context);
+    return starts;
   }
   // It failed while preparing, as on a missing image. A successor that prepared at once would fail in a tight loop.
-  if (newest.desiredState === 'TASK_READY' && !context.plan.isDue(restartMs, nowMs)) return false;
+  if (newest.desiredState === 'TASK_READY' && !context.plan.isDue(restartMs, nowMs)) return isOutdated;
   start(slot, { waits: waits || restartMs > nowMs, notBeforeMs: restartMs, predecessor: newest }, context);
-  return false;
+  return isOutdated;
 }
 
 interface Start {
@@ -182,7 +216,8 @@ interface Start {
   readonly predecessor: Task | undefined;
 }
 
-function start(slot: Slot, { predecessor, ...how }: Start, { plan, isDirty, rollout, service }: Context): void {
+function start(slot: Slot, { predecessor, ...how }: Start, context: Context): void {
+  const { plan, isDirty, rollout, service } = context;
   const isOutdated = predecessor !== undefined && isDirty(predecessor);
   // While an update is paused the new spec is suspect, so the task restarts with its old one.
   const likeTaskId = isOutdated && rollout.keepsOldSpec ? predecessor.id : '';
@@ -190,14 +225,35 @@ function start(slot: Slot, { predecessor, ...how }: Start, { plan, isDirty, roll
   const newest = slot.tasks[0];
   const isRepeated = newest !== undefined && isDirty(newest) === (likeTaskId !== '');
   const attemptsAtMs = isRepeated ? attemptsUntil(newest, service.spec.task.restart) : [];
-  plan.add({ type: 'start', slot: slot.number, nodeId: slot.nodeId, ...how, likeTaskId, attemptsAtMs });
+  const crashes = isRepeated ? crashesOf(newest, context) : 0;
+  plan.add({ type: 'start', slot: slot.number, nodeId: slot.nodeId, ...how, likeTaskId, attemptsAtMs, crashes });
+}
+
+/** The crashes that delay the restart of a task. Any new spec starts the count again. */
+function crashesOf(task: Task, context: Context): number {
+  if (isOfLatestSpec(task, context)) return crashesUntil(task);
+  return context.isDirty(task) ? 0 : Math.min(crashesUntil(task), 1);
+}
+
+/** The old spec is the latest for a slot that a paused update has not reached. */
+function isOfLatestSpec(task: Task, { service, rollout, isDirty }: Context): boolean {
+  return task.specVersion === service.specVersion || (rollout.keepsOldSpec && isDirty(task));
+}
+
+function endCrashSeries({ runners }: Slot, { plan, nowMs }: PlanContext): void {
+  for (const task of runners) {
+    if (task.crashes !== undefined && isGood(task) && plan.isDue(task.status.goodSinceMs + stableRunMs, nowMs))
+      plan.add({ type: 'recover', taskId: task.id });
+  }
 }
 
 /** Lets a prepared task start when its predecessor has stopped and its delay is over. */
-function release(slot: Slot, current: Task, { plan, nowMs, service }: Context): void {
-  if (current.desiredState !== 'TASK_READY') return;
-  const delayMs = delayOf(service.spec.task.restart);
-  const notBeforeMs = pastTime(current.notBeforeMs - delayMs, nowMs) + delayMs;
+function release(slot: Slot, current: Task, context: Context): void {
+  const { plan, nowMs, service } = context;
+  const { restart } = service.spec.task;
+  const delayMs = delayOf(restart, current.crashes ?? 0);
+  const endedAtMs = pastTime(current.notBeforeMs - delayMs, nowMs);
+  const notBeforeMs = endedAtMs + (isOfLatestSpec(current, context) ? delayMs : delayOf(restart, 0));
   if (plan.isDue(notBeforeMs, nowMs) && slot.stopping.length === 0) plan.add({ type: 'release', taskId: current.id });
 }
 

@@ -4,6 +4,7 @@ import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isFinal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
+import { restartTime } from './restart.ts';
 import { isGood, type Slot } from './slot.ts';
 
 const monitorMsDefault = 5000;
@@ -15,6 +16,8 @@ export interface Rollout {
   /** Old tasks that end are started again as they were. */
   readonly keepsOldSpec: boolean;
   readonly startFirst: boolean;
+  /** No task of the new spec has passed its monitor period yet, so the first batch stays the only one. */
+  readonly isOnTrial?: boolean;
 }
 
 interface Attempt {
@@ -44,14 +47,20 @@ export function assessRollout(
     report(update);
     // Old tasks that outlive a completed update keep serving while the restart policy retries their successors.
     const retries = !isPaused(update.state) && slots.some((slot) => needsUpdate(slot, isDirty));
-    return retries ? { ...base, startFirst: true, allowance: Infinity } : { ...base, allowance: 0 };
+    return { ...base, allowance: retries ? retryAllowance(slots, policy, base.startFirst, isDirty) : 0 };
   }
   const attempts = slots.map((slot) => attemptOf(slot, update, policy, isDirty));
   const failures = attempts.filter((attempt) => attempt.failure !== undefined);
   if (failures.length > policy.maxFailureRatio * slots.length && policy.failureAction !== 'FAILURE_CONTINUE') {
     return fail(service, update, policy, describeFailures(failures, slots.length), plan);
   }
-  const busy = attempts.filter((attempt) => isBusy(attempt, policy, nowMs, plan));
+  // A rollback restores a spec that has worked.
+  const isOnTrial =
+    update.state === 'UPDATING' &&
+    !slots.some((slot) => newTasksOf(slot, isDirty).some((task) => provesSpec(task, service, nowMs, plan)));
+  const busy = attempts.filter(
+    (attempt) => (isOnTrial && isMonitored(attempt, service, isDirty)) || isBusy(attempt, policy, nowMs, plan),
+  );
   const isDone = (attempt: Attempt): boolean =>
     isTolerated(attempt, policy, isDirty) ||
     (!needsUpdate(attempt.slot, isDirty) &&
@@ -62,7 +71,30 @@ export function assessRollout(
   }
   report(update);
   const allowance = policy.parallelism === 0 ? Infinity : policy.parallelism - busy.length;
-  return { ...base, allowance: Math.max(0, allowance) };
+  return { ...base, isOnTrial, allowance: Math.max(0, allowance) };
+}
+
+/** A stop-first retry that succeeds takes a replica away, so it counts against `parallelism`. */
+function retryAllowance(slots: readonly Slot[], policy: UpdatePolicy, startFirst: boolean, isDirty: IsDirty): number {
+  if (startFirst || policy.parallelism === 0) return Infinity;
+  const starting = slots.filter(({ runners }) => runners.some((task) => !isDirty(task) && !isGood(task)));
+  return policy.parallelism - starting.length;
+}
+
+/** The task has outlasted the monitor period, or has completed as it was meant to. */
+function provesSpec(task: Task, { spec }: Service, nowMs: number, plan: Plan): boolean {
+  const { state, goodSinceMs, atMs } = task.status;
+  if (state === 'COMPLETE' && spec.task.restart.condition !== 'RESTART_ANY') return true;
+  const provenAtMs = goodSinceMs + monitorOf(spec.update);
+  if (isGood(task)) return plan.isDue(provenAtMs, nowMs);
+  return isFinal(state) && goodSinceMs !== 0 && atMs >= provenAtMs;
+}
+
+/** The slot may yet prove the new spec. One whose task exited early with code 0 is about to try again. */
+function isMonitored({ slot, first, failure }: Attempt, { spec }: Service, isDirty: IsDirty): boolean {
+  if (first === undefined || failure !== undefined) return false;
+  if (slot.runners.length > 0) return slot.runners.some((task) => !isDirty(task));
+  return restartTime(slot, spec.task.restart, 0) !== undefined;
 }
 
 /** The task that the slot should end up with: after a rollback that may be an older one, which still serves. */
@@ -75,7 +107,7 @@ export function needsUpdate(slot: Slot, isDirty: IsDirty): boolean {
   return basis !== undefined && isDirty(basis);
 }
 
-/** A start-first successor has exited by itself, and the old task still runs. */
+/** A successor has exited by itself, and the old task still runs. */
 function hasFailedSuccessor({ runners, ended }: Slot, isDirty: IsDirty): boolean {
   const old = runners.find(isDirty);
   return (
@@ -140,13 +172,23 @@ export function monitorOf(policy: UpdatePolicy): number {
   return policy.monitorMs ?? monitorMsDefault;
 }
 
-function attemptOf(slot: Slot, update: UpdateStatus, policy: UpdatePolicy, isDirty: IsDirty): Attempt {
-  // A task whose node died says nothing about the new spec.
-  const known = slot.tasks.filter((task) => !slot.lost.includes(task) && task.status.state !== 'ORPHANED');
-  const made = known.filter((task) => task.createdAtMs >= update.startedAtMs && !isDirty(task));
-  // Not by creation time: scaling restarts the update, but slots that were being updated stay busy.
+/** A task whose node died says nothing about the new spec. */
+function knownTasksOf({ tasks, lost }: Slot): Task[] {
+  return tasks.filter((task) => !lost.includes(task) && task.status.state !== 'ORPHANED');
+}
+
+/** The tasks after the slot's last old one. Not by creation time: scaling restarts the update, but busy slots stay busy. */
+function newTasksOf(slot: Slot, isDirty: IsDirty): Task[] {
+  const known = knownTasksOf(slot);
   const newestOld = known.findIndex(isDirty);
-  const first = known.slice(0, newestOld === -1 ? known.length : newestOld).at(-1);
+  return newestOld === -1 ? known : known.slice(0, newestOld);
+}
+
+function attemptOf(slot: Slot, update: UpdateStatus, policy: UpdatePolicy, isDirty: IsDirty): Attempt {
+  const made = knownTasksOf(slot).filter((task) => task.createdAtMs >= update.startedAtMs && !isDirty(task));
+  const tasks = newTasksOf(slot, isDirty);
+  // A task that failed to prepare left the old one running, so its retry takes the slot's turn again.
+  const first = tasks.findLast((task) => task.desiredState !== 'TASK_READY' || !isFinal(task.status.state)) ?? tasks[0];
   return { slot, first, failure: made.find((task) => failedEarly(task, policy)) };
 }
 

@@ -11,6 +11,7 @@ import {
   type Service,
   type Task,
 } from '../../../proto/model/index.ts';
+import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
 import { nodesByAnyId } from '../../../proto/model/node-ids.ts';
 import { isAdoptable } from '../../../proto/model/outage.ts';
 import { listCountedServices, narrowByFilters, type CountedService } from '../../../proto/rpc/list.ts';
@@ -27,12 +28,14 @@ export const serviceListing: Listing<ServiceRow> = {
   id: ({ service }, full) => shortId(service.id, full),
   labels: ({ service }) => service.spec.labels,
   raw: ({ service }) => service,
+  // Templates and JSON get the bare count.
+  fields: { Replicas: replicasOf, CrashLooping: ({ counts }) => String(counts.crashing ?? 0) },
   filters: { mode: ({ service }, mode) => hasMode(service, mode.toLowerCase()) },
   columns: [
     { title: 'ID', spare: 1, value: ({ service }, full) => shortId(service.id, full) },
     { title: 'NAME', value: ({ service }) => service.spec.name },
     { title: 'MODE', value: ({ service }) => modeOf(service) },
-    { title: 'REPLICAS', value: replicasOf },
+    { title: 'REPLICAS', value: (row) => replicasOf(row) + crashLoopsOf(row) },
     { title: 'IMAGE', spare: 2, value: ({ service }) => withoutDigest(service.spec.task.container.image) },
     { title: 'PORTS', value: ({ service }) => portsOf(service) },
     { title: 'UPDATE', wide: true, value: ({ service }) => updateOf(service) },
@@ -53,6 +56,10 @@ function replicasOf({ service, counts: { running, desired, completed } }: Servic
   const { mode, replicas } = service.spec;
   const counts = `${running}/${isGlobal(mode) ? desired : replicas}`;
   return isJob(mode) ? `${counts} (${completed} completed)` : counts;
+}
+
+function crashLoopsOf({ counts: { crashing } }: ServiceRow): string {
+  return crashing === undefined ? '' : ` (${crashing} in a crash loop)`;
 }
 
 export function portsOf({ ports, spec }: Service): string {
@@ -128,8 +135,12 @@ const taskListing: Listing<TaskRow> = {
     },
     {
       title: 'ERROR',
-      value: ({ task }, full) =>
-        shorten(reasonOf(task), 80, full || task.status.state === 'PENDING' || isAdoptable(task)),
+      value: ({ task, nowMs }, full) =>
+        shorten(
+          reasonOf(task) || (describeCrashLoop(task, nowMs) ?? ''),
+          80,
+          full || task.status.state === 'PENDING' || isAdoptable(task),
+        ),
     },
     { title: 'CONTAINER', wide: true, value: ({ task }, full) => shortId(task.status.containerId, full) },
   ],

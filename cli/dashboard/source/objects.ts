@@ -1,3 +1,4 @@
+import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
 import { isEncrypted } from '../../../proto/model/encryption.ts';
 import { isFinal, isGlobal, isJob } from '../../../proto/model/index.ts';
 import type { Cluster, Endpoint, Network, Node, Service, Task } from '../../../proto/model/index.ts';
@@ -101,7 +102,15 @@ function taskStatus(
   if (status.state === 'COMPLETE') return { state, health: 'ok', message: '' };
   if (hasFailed(task)) return { state, health: 'failed', message: status.error || status.message };
   if (downIds.has(task.nodeId)) return { state: 'unreachable', health: 'failed', message: 'its host is down' };
-  if (status.state === 'RUNNING' && status.healthy) return { state, health: 'ok', message: '' };
+  const loop = describeCrashLoop(task, nowMs);
+  // It may have recovered, which shows only after a while.
+  if (status.state === 'RUNNING' && status.healthy) return { state, health: 'ok', message: loop ?? '' };
+  if (loop !== undefined)
+    return {
+      state: 'crash loop',
+      health: 'failed',
+      message: [loop, previous?.status.error].filter(Boolean).join('; '),
+    };
   if (previous && hasFailed(previous))
     return { state: 'restarting', health: 'failed', message: previous.status.error || previous.status.message };
   const isOverdue = isUnplaced(task) && nowMs - task.createdAtMs > placementMsMax;

@@ -63,6 +63,10 @@ export interface TaskInput {
    */
   'options'?: (_tallship_v1_ServiceOptionsInput);
   /**
+   * Consecutive early failures of the slot's earlier tasks. Cleared once this one has run stably.
+   */
+  'crashes'?: (number);
+  /**
    * The node's generic resources that the scheduler assigned to this task.
    */
   'genericResources'?: (_tallship_v1_GenericResourceInput)[];
@@ -128,6 +132,10 @@ export interface Task {
    * Like Service.options, from `labels`.
    */
   'options'?: (_tallship_v1_ServiceOptions);
+  /**
+   * Consecutive early failures of the slot's earlier tasks. Cleared once this one has run stably.
+   */
+  'crashes'?: (number);
   /**
    * The node's generic resources that the scheduler assigned to this task.
    */

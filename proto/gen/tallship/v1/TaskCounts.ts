@@ -12,6 +12,10 @@ export interface TaskCountsInput {
    * Of the current spec version.
    */
   'completed'?: (number);
+  /**
+   * Of the desired tasks, those in a crash loop.
+   */
+  'crashing'?: (number);
 }
 
 export interface TaskCounts {
@@ -24,4 +28,8 @@ export interface TaskCounts {
    * Of the current spec version.
    */
   'completed': (number);
+  /**
+   * Of the desired tasks, those in a crash loop.
+   */
+  'crashing'?: (number);
 }
