@@ -74,6 +74,27 @@ describe('tsctl service', () => {
     assert.equal(service?.spec.task.container.image, 'nginx:2');
   });
 
+  it('shows a crash loop, and keeps the count bare for scripts', async () => {
+    const { id: serviceId } = manager.put('SERVICE', { spec: { name: 'loop', replicas: 1 } });
+    const waiting = { desiredState: 'TASK_READY', notBeforeMs: Date.now() + 600_000, crashes: 4 } as const;
+    manager.put('TASK', { serviceId, serviceName: 'loop', slot: 1, ...waiting, status: { state: 'TASK_READY' } });
+    assert.match((await tsctl('service ls')).out, /loop +replicated +0\/1 \(1 in a crash loop\)/);
+    assert.equal((await tsctl('service ls -f name=loop --format "{{.Replicas}} {{.CrashLooping}}"')).out, '0/1 1\n');
+    assert.match((await tsctl('service ps loop')).out, /crash loop: 4 failures in a row; next start in \d+s/);
+  });
+
+  it('prints the rollback command when an update pauses', async (t) => {
+    manager.behaviour.onChange = (_, [{ service } = {}]) => {
+      if (service === undefined) return;
+      const update = { state: 'UPDATE_PAUSED', message: 'update paused', specVersion: service.specVersion } as const;
+      manager.put('SERVICE', { ...service, previousSpec: service.spec, update });
+    };
+    t.after(() => (manager.behaviour.onChange = runTasks));
+    const { code, err } = await tsctl('service update --force web');
+    assert.notEqual(code, 0);
+    assert.match(err, /update paused\n.*to roll back, run: tsctl service rollback web\n$/);
+  });
+
   it('says what is wrong, with an exit code for it', async () => {
     const missing = await tsctl('service scale nothing=1');
     assert.deepEqual([missing.code, missing.err], [3, 'tsctl: no service nothing\n']);

@@ -57,6 +57,19 @@ test('a starting service is no fault, but a crashing or unschedulable one is', (
   assert.equal(rate(failed), '1/2 running degraded');
 });
 
+test('a task in a crash loop is shown as such', () => {
+  const task: TaskInput = {
+    desiredState: 'TASK_READY',
+    crashes: 3,
+    notBeforeMs: 9000,
+    status: { state: 'TASK_READY' },
+  };
+  assert.deepEqual(
+    describeObjects(objectsWith(task), 0).tasks.map(({ state, health, message }) => [state, health, message]),
+    [['crash loop', 'failed', 'crash loop: 3 failures in a row; next start in 9s']],
+  );
+});
+
 test('environment variables do not reach the page', () => {
   assert.doesNotMatch(JSON.stringify(describeObjects(objectsWith(running), 0)), /PASSWORD|hidden/);
 });

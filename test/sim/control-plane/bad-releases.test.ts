@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { isInCrashLoop } from '../../../proto/model/crash-loop.ts';
-import { outagePolicyLabel, type Service, type Task } from '../../../proto/model/index.ts';
+import type { Service, Task } from '../../../proto/model/index.ts';
+import { outagePolicyLabel } from '../../../proto/model/outage.ts';
 import { DataCluster, specOf, type SpecOptions } from './data-cluster.ts';
 
 /** One service, `web`, whose image `crashes` exits with 1 and `exits` with 0, after three seconds. */
