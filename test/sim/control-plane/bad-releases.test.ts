@@ -152,7 +152,6 @@ describe('a successor that cannot be placed', () => {
 
   it('gets the fixed address of the old task', async (t) => {
     const web = await Releases.start(t, { task: { networks: [{ network: 'net', ipv4: '10.9.0.40' }] } });
-    await web.cluster.deploy('peer', [], { mode: 'GLOBAL', task: { networks: [{ network: 'net' }] } });
     await web.release('next', 4000);
     assert.deepEqual(web.images, ['next']);
   });

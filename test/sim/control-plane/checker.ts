@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Clock } from '../../../proto/base/index.ts';
-import { compareTaskStates, type Endpoint, type Task } from '../../../proto/model/index.ts';
+import { compareTaskStates, occupiesNode, type Endpoint, type Task } from '../../../proto/model/index.ts';
 import { isAdoptable } from '../../../proto/model/outage.ts';
 import type { ChangeEvent, Store, Watcher } from '../../../manager/store/index.ts';
 import type { SimulatedHost } from '../agent/host.ts';
@@ -68,6 +68,9 @@ export class Checker {
     if (twin !== undefined) this.report(`${endpoint.ipv4} was given to ${endpoint.id} and belongs to ${twin.id}`);
     // A host that was away is behind until it has asked again: addresses do not wait for the dead.
     for (const agent of this.#agents.filter((one) => one.isReachable && one.upToDate.has(endpoint.networkId))) {
+      // Nor for one whose last task on the network has ended: it is being told to remove the network.
+      const tasks = this.#store.view().tasksOfNode(agent.nodeId).filter(occupiesNode);
+      if (!tasks.some(({ spec }) => spec.networks.some(({ network }) => network === endpoint.networkId))) continue;
       const known = agent.networks.get(endpoint.networkId)?.endpoints ?? [];
       const stale = known.find((other) => other.id !== endpoint.id && other.ipv4 === endpoint.ipv4);
       if (stale !== undefined) {

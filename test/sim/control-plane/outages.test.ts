@@ -176,15 +176,15 @@ describe('a fenced task', () => {
     assertReplaced(await after(40), original);
   });
 
-  it('takes the place of an unfenced task, but not on an old agent', async (t) => {
-    const { cluster, id, after, reasons } = await deploy(t, {});
+  it('does not take the place of an unfenced task on an old agent', async (t) => {
+    const { cluster, id, original, after, reasons } = await deploy(t, {});
     for (const agent of cluster.agents) {
       agent.capabilities = [];
       agent.restart(100);
     }
     await after(1);
     await cluster.update(id, (spec) => ({ ...spec, ...fence }));
-    assert.deepEqual(await after(5), []);
+    assert.deepEqual(await after(10), original);
     assert.match(reasons(), /3 need an upgrade to fence tasks/);
   });
 });

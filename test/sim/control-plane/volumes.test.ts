@@ -80,7 +80,8 @@ for (const source of ['db', '/srv/db']) {
     const cluster = await DataCluster.start(t);
     await cluster.deploy('db', [source], { on: 3 });
     cluster.agent(3).disk.states.delete(source);
-    await cluster.deploy('db', [source], { on: 3 });
+    for (const { id } of cluster.agent(3).containers.list()) cluster.agent(3).containers.exit(id, 1);
+    await cluster.settle();
     cluster.assertWaits('db', /is missing on node3; restore it, or start empty/);
     await forgetVolume(cluster.sim.store, { source, node: 'node3' });
     await cluster.settle();
