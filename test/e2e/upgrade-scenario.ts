@@ -5,12 +5,13 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, before, describe } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
-import { run, runResult } from '../../deploy/lab/run.ts';
+import { runResult } from '../../deploy/lab/run.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { formatVersion, versionOf } from '../../proto/model/format.ts';
 import type { StoredObject } from '../../proto/model/index.ts';
 import { readSnapshot } from '../../proto/rpc/snapshot.ts';
 import { skipUnless } from '../../proto/testing/requirements.ts';
+import { buildRelease, currentPrograms } from './bundles.ts';
 import { eventually, listNodes, managers, onHost, openOwnCluster, type Cluster } from './cluster.ts';
 import { registryLogin, secretData } from './find-secrets.ts';
 
@@ -165,11 +166,8 @@ export async function restore(file: string): Promise<void> {
 
 async function start(release: string): Promise<void> {
   work = await mkdtemp(join(tmpdir(), 'tallship-upgrade-'));
-  const build = 'git -C "$1" archive "$2" | tar -x; ln -s "$1/node_modules" .; node_modules/.bin/node deploy/bundle.ts';
-  await run('env', ['-C', work, 'sh', '-ec', build, 'sh', project, release]);
-  current = process.env['TALLSHIP_TEST_BUNDLE'] ?? join(project, 'dist/tallship/bin');
-  if (process.env['TALLSHIP_TEST_BUNDLE'] === undefined)
-    await run(process.execPath, [join(project, 'deploy/bundle.ts')]);
+  await buildRelease(release, work);
+  current = await currentPrograms();
   cluster = await openOwnCluster('upgrade', {
     hostCount: 4,
     managerCount: 3,

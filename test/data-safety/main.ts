@@ -1,0 +1,104 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { buildRelease, currentPrograms } from '../e2e/bundles.ts';
+import { Tally } from '../sim/tally.ts';
+import { generateSequence } from './commands.ts';
+import { LabPlayer } from './lab-player.ts';
+import { describeOutcome, play } from './play.ts';
+
+const usage = `npm run data-safety -- [--sequences N] [--seed S]
+  --sequences N     number of sequences, with consecutive seeds (default: 10)
+  --seed S          seed of the first one (default: random)
+  --labs N          labs that run in parallel, each with its own range of seeds (default: 1)
+  --release COMMIT  test that commit instead of the working tree
+  --programs DIR    test the programs of a bundle instead
+  --verbose         print the commands of sequences that pass, too`;
+
+const { values } = parseArgs({
+  options: {
+    sequences: { type: 'string', default: '10' },
+    seed: { type: 'string', default: `${Math.floor(Math.random() * 1e6)}` },
+    labs: { type: 'string', default: '1' },
+    release: { type: 'string' },
+    programs: { type: 'string' },
+    verbose: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  },
+});
+if (values.help) {
+  console.log(usage);
+  process.exit(0);
+}
+
+function integer(name: 'sequences' | 'seed' | 'labs', min: number): number {
+  const value = Number(values[name]);
+  if (!Number.isSafeInteger(value) || value < min) throw new Error(`--${name} must be an integer of at least ${min}`);
+  return value;
+}
+
+const [sequences, firstSeed, labs] = [integer('sequences', 1), integer('seed', 0), integer('labs', 1)];
+if (values.release !== undefined && values.programs !== undefined)
+  throw new Error('give --release or --programs, not both');
+const work = await mkdtemp(join(tmpdir(), 'tallship-release-'));
+const target =
+  process.argv
+    .slice(2)
+    .join(' ')
+    .match(/ ?--(release|programs)[ =]\S+/)?.[0]
+    .trim() ?? '';
+const tally = new Tally();
+const totals = { passed: 0, failed: 0, rows: 0 };
+let isInterrupted = false;
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => (isInterrupted = true));
+
+/** Plays seeds on one lab, each from the state that the previous one left. Stops at a failure, and returns the next seed. */
+async function playOnLab(programs: string, first: number, end: number): Promise<number> {
+  const player = await LabPlayer.start(`data-${process.pid}-${first}`, first, programs);
+  try {
+    for (let seed = first; seed < end; seed += 1) {
+      if (isInterrupted) break;
+      const startMs = performance.now();
+      const outcome = await play(player, generateSequence(seed), tally);
+      const hasPassed = outcome.problems.length === 0;
+      totals[hasPassed ? 'passed' : 'failed'] += 1;
+      console.log(
+        `seed ${seed}: ${hasPassed ? 'passed' : 'FAILED'} in ${Math.round((performance.now() - startMs) / 1000)} s`,
+      );
+      if (!hasPassed || values.verbose) console.log(describeOutcome(outcome));
+      if (hasPassed) continue;
+      const logs = resolve(`dist/test-logs/data-safety-${seed}`);
+      await player.saveLogs(logs);
+      console.log(
+        `logs: ${logs}\nreplay: npm run data-safety -- --seed ${first} --sequences ${seed - first + 1} ${target}`,
+      );
+      return seed + 1;
+    }
+    return end;
+  } finally {
+    totals.rows += player.ledgers.postgres.count + player.ledgers.sqlite.count;
+    await player.stop();
+  }
+}
+
+async function playRange(programs: string, index: number): Promise<void> {
+  const boundary = (at: number): number => firstSeed + Math.floor((sequences * at) / labs);
+  const end = boundary(index + 1);
+  for (let seed = boundary(index); seed < end;) seed = isInterrupted ? end : await playOnLab(programs, seed, end);
+}
+
+try {
+  const programs = resolve(
+    values.programs ?? (await (values.release === undefined ? currentPrograms() : buildRelease(values.release, work))),
+  );
+  const results = await Promise.allSettled(Array.from({ length: labs }, (_, index) => playRange(programs, index)));
+  for (const result of results) if (result.status === 'rejected') console.error(result.reason);
+} finally {
+  await rm(work, { recursive: true });
+}
+console.log(`\ncommands:\n${tally.toString()}`);
+console.log(
+  `${totals.passed} of ${sequences} sequences passed, ${totals.failed} failed; ${totals.rows} rows acknowledged`,
+);
+process.exitCode = totals.passed === sequences ? 0 : 1;

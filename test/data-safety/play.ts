@@ -1,0 +1,49 @@
+import { inspect } from 'node:util';
+import type { Tally } from '../sim/tally.ts';
+import { describeCommand, hosts, type Command, type Host, type Place } from './commands.ts';
+import { problemsOf, type Ledgers } from './ledger.ts';
+
+/** Carries out commands on a cluster, in the lab or in the simulation. */
+export interface Player {
+  readonly ledgers: Ledgers;
+  /** Returns why the command was refused or did not finish, or else undefined. */
+  run(command: Command): Promise<string | undefined>;
+  /** Ends all waits without giving up data, and checks both databases once they take writes again. Throws if they never do. */
+  recoverAndCheck(): Promise<void>;
+}
+
+export interface Outcome {
+  readonly problems: readonly string[];
+  /** The commands that ran, with their results. */
+  readonly transcript: readonly string[];
+}
+
+/** Plays a sequence up to its first problem. A refused command is not a problem. */
+export async function play(player: Player, commands: readonly Command[], tally: Tally): Promise<Outcome> {
+  const transcript: string[] = [];
+  try {
+    for (const command of commands) {
+      const refusal = await player.run(command);
+      tally.add(refusal === undefined ? command.kind : `${command.kind} (refused or unfinished)`);
+      transcript.push(`${describeCommand(command)}: ${refusal ?? 'done'}`);
+      if (problemsOf(player.ledgers).length > 0) return { problems: problemsOf(player.ledgers), transcript };
+    }
+    await player.recoverAndCheck();
+    return { problems: problemsOf(player.ledgers), transcript };
+  } catch (error) {
+    return { problems: [...problemsOf(player.ledgers), inspect(error, { depth: 0 })], transcript };
+  }
+}
+
+export function describeOutcome({ problems, transcript }: Outcome): string {
+  return [...problems, ...transcript.map((line) => `  ${line}`)].join('\n');
+}
+
+export function hostAt(ledgers: Ledgers, { database, offset }: Place): Host {
+  return hosts[(hosts.indexOf(ledgers[database].host) + offset) % hosts.length] ?? 'h1';
+}
+
+/** The source that a waiting task's message offers to adopt on this host. */
+export function offeredAdoption(message: string, hostname: string): string | undefined {
+  return [...message.matchAll(/`tsctl volume adopt (\S+) (\S+)`/g)].find((match) => match[2] === hostname)?.[1];
+}

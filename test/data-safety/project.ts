@@ -1,0 +1,77 @@
+import { constants, globSync, openSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { routerName } from '../../deploy/lab/index.ts';
+import { run } from '../../deploy/lab/run.ts';
+import type { ImageRecipe } from '../../deploy/stacks/make-image.ts';
+import type { Checkout, Database, Deploy, Release } from './commands.ts';
+import type { Ledger } from './ledger.ts';
+
+/** This machine's PostgreSQL and SQLite, with the scripts in `image/bin`. */
+export function writersImage(): ImageRecipe {
+  const [postgres = ''] = globSync('/usr/lib/postgresql/*');
+  return {
+    name: 'writers:1',
+    programs: [...['postgres', 'initdb', 'psql'].map((name) => `${postgres}/bin/${name}`), 'sqlite3', '/usr/bin/flock'],
+    files: [
+      ...['plpgsql', 'dict_snowball', 'amcheck'].map((name) => `${postgres}/lib/${name}.so`),
+      postgres.replace('/lib/', '/share/'),
+      '/usr/share/zoneinfo/UTC',
+    ],
+    overlay: join(import.meta.dirname, 'image'),
+    environment: [`PATH=${postgres}/bin:/usr/bin:/bin`],
+    command: [],
+  };
+}
+
+/** Lab hosts share most of the machine's file system. These directories are each host's own, and survive a power failure. */
+export function locate(checkout: Checkout): { host: string; directory: string } {
+  const host = checkout === 'server' || checkout === 'second' ? 'h1' : routerName;
+  return { host, directory: `/etc/tallship/checkouts/${checkout}` };
+}
+
+const readme = 'mkdir -p data; echo "Data goes here." >data/README.md';
+
+/** Scripts that prepare each checkout for a deploy. The laptop's own application has just been killed, so its log is on disk. */
+export const preparations: Readonly<Record<Checkout, string>> = {
+  server: `[ -e compose.yaml ] || { ${readme}; }`,
+  second: `[ -e compose.yaml ] || { ${readme}; }`,
+  laptop: `${readme}; sqlite3 data/app.db '.dbconfig no_ckpt_on_close on' 'pragma journal_mode = wal' \
+    'create table if not exists rows (n integer primary key, writer text)' "insert into rows (writer) values ('laptop')" >/dev/null`,
+  ci: 'rm -rf data',
+};
+
+export function composeFile(release: Release, { startFirst }: Deploy, image: string, ledgerDirectory: string): string {
+  const policy = { monitor: '200ms', order: startFirst ? 'start-first' : 'stop-first' };
+  const service = (database: Database, mount: string): object => ({
+    image,
+    command: [`serve-${database}`],
+    environment: { NODE: '{{.Node.Hostname}}', RELEASE: `${release.version}` },
+    // A read-only bind pins nothing, and a FIFO in it can still be written.
+    volumes: [mount, `${ledgerDirectory}:/ledger:ro`],
+    deploy: { update_config: policy, rollback_config: policy, restart_policy: { delay: '200ms' } },
+  });
+  return JSON.stringify({
+    services: {
+      [release.nameOf('postgres')]: service('postgres', 'data:/var/lib/postgresql/data'),
+      [release.nameOf('sqlite')]: service('sqlite', './data:/data'),
+    },
+    volumes: { data: {} },
+  });
+}
+
+/** Creates the FIFO to which a database's writers report, and feeds the ledger until the result is destroyed. */
+export async function listenToWriters(path: string, ledger: Ledger): Promise<Socket> {
+  await run('mkfifo', [path]);
+  // Opened for writing too, so that it does not end with its last writer.
+  const input = new Socket({ fd: openSync(path, constants.O_RDWR | constants.O_NONBLOCK), writable: false });
+  createInterface({ input }).on('line', (line) => {
+    const [event, writer = '', host = '', row] = line.split(' ');
+    if (event === 'row') ledger.acknowledge(Number(row), writer, host);
+    else if (event === 'empty') ledger.startedEmpty(writer, host);
+    else if (event === 'overlap') ledger.overlapped(writer, host);
+    else ledger.problems.push(`unexpected output of a writer: ${line}`);
+  });
+  return input;
+}

@@ -1,0 +1,9 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runDataSafety } from './data-safety.ts';
+
+for (const seed of [0, 1, 2, 3]) {
+  test(`random commands lose no acknowledged row (seed ${seed})`, async () => {
+    assert.ifError((await runDataSafety({ seed })).violation);
+  });
+}
