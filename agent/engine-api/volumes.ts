@@ -46,15 +46,18 @@ export function showVolume(volume: Volume): object {
   };
 }
 
-function list({ volumes }: ApiContext, exchange: Exchange): void {
+async function list({ volumes, pruneGuard }: ApiContext, exchange: Exchange): Promise<void> {
   const filters = exchange.filters(['dangling', 'driver', 'label', 'name']);
   const dangling = filters.flag('dangling');
   const found = volumes
     .list()
     .filter((volume) => filters.matches('name', volume.name) && filters.any('driver', (name) => name === volume.driver))
-    .filter((volume) => filters.labels(volume.labels))
-    .filter((volume) => dangling === undefined || (volumes.users(volume.name).length === 0) === dangling);
-  exchange.send(200, { Volumes: found.map(showVolume), Warnings: null });
+    .filter((volume) => filters.labels(volume.labels));
+  const unused = new Set(dangling === undefined ? [] : found.filter(({ name }) => volumes.users(name).length === 0));
+  // Scripts prune by passing the dangling volumes to `volume rm`.
+  const kept = await pruneGuard.keptVolumes([...unused], exchange.signal);
+  const shown = found.filter((one) => dangling === undefined || dangling === (unused.has(one) && !kept.has(one.name)));
+  exchange.send(200, { Volumes: shown.map(showVolume), Warnings: null });
 }
 
 async function create(context: ApiContext, exchange: Exchange): Promise<void> {

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { problemsOfVolumeAccess } from '../../proto/model/data-access.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { makeDiskFile, readJsonIfValid, writeFileAtomic } from '../host/index.ts';
 import { databaseIn } from './databases.ts';
@@ -65,6 +66,8 @@ class LocalVolumes implements VolumeStore {
       );
     }
     checkOptions(request.driverOptions);
+    const [problem] = problemsOfVolumeAccess(request.labels);
+    if (problem !== undefined) throw new AppError('invalid', problem);
     const name = request.name === '' ? randomBytes(32).toString('hex') : request.name;
     checkName(name);
     return await this.#lock.run(name, async () => {

@@ -113,6 +113,11 @@ test('says what is wrong with a request', async () => {
   assert.deepEqual(store.users('data'), []);
 });
 
+test('refuses a misspelled access label', async () => {
+  const labels = { 'tallship.access': 'shard' };
+  await assert.rejects(store.ensure({ ...request('data'), labels }), { code: 'invalid', message: /tallship.access/ });
+});
+
 test('remembers that a task has used a volume', async () => {
   for (const name of ['plain', 'used']) await store.ensure(request(name));
   await store.markUsedByTask('used');

@@ -27,9 +27,12 @@ export function retainedVolumes(view: View, nodeId: string, volumes: readonly Pr
   return volumes.flatMap(({ name, serviceIds }) => {
     if (moving.has(name)) return { name, reason: 'it is being moved', isSuperseded: false };
     const [owner] = serviceIds.flatMap((id) => view.get('SERVICE', id) ?? []);
-    const reason = owner === undefined ? reasonOf(name) : `service ${owner.spec.name} uses it`;
+    const volume = view.get('VOLUME', name);
+    // It outlives its service, and its random name tells nobody what a prune would delete.
+    const database = volume?.anonymous && `it holds the database of service ${volume.anonymous.service}`;
+    const reason = owner === undefined ? (reasonOf(name) ?? database) : `service ${owner.spec.name} uses it`;
     if (reason === undefined) return [];
-    const copy = view.get('VOLUME', name)?.copies.find((one) => one.nodeId === nodeId);
+    const copy = volume?.copies.find((one) => one.nodeId === nodeId);
     return { name, reason, isSuperseded: copy?.state === 'COPY_STALE' && copy.isSuperseded };
   });
 }

@@ -45,6 +45,8 @@ if (inOwnMounts(import.meta.filename)) {
     for (const name of ['needed', 'idle']) await docker.createVolume({ Name: name, Labels: { kept: '' } });
     engine.kept.set('needed', 'service db uses it');
     context.after(() => engine.kept.clear());
+    assert.equal((await tsctl('volume ls -q --filter dangling=true')).out, 'idle\n');
+    assert.equal((await tsctl('volume ls -q --filter dangling=false')).out, 'needed\n');
     const old = new Docker({ socketPath: engine.socketPath, version: 'v1.41' });
     assert.deepEqual((await old.pruneVolumes({ filters: { label: ['kept'] } })).VolumesDeleted, ['idle']);
     const { out, err } = await tsctl('volume prune --all --force --filter label=kept');

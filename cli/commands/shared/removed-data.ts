@@ -13,13 +13,17 @@ export async function describeRemovedData(control: Control, services: readonly S
   const kept = copies
     .filter((copy) => sources.has(copy.source) || copy.services.some((name) => ownNames.has(name)))
     .filter(({ status }) => status !== 'missing' && status !== 'reserved');
-  const keeps = kept.map(({ source, hostname, status, projectKey }) => {
+  const keeps = kept.map(({ source, hostname, status, projectKey, anonymousTarget }) => {
     const kind = isBindSource(source) ? `${projectKey === '' ? 'bind' : 'project'} path` : 'volume';
-    return `keeping ${kind} ${source} on ${hostname}${status === 'stale' ? ' (a stale copy)' : ''}`;
+    const database = anonymousTarget ? ` (the database at ${anonymousTarget})` : '';
+    return `keeping ${kind} ${source} on ${hostname}${database}${status === 'stale' ? ' (a stale copy)' : ''}`;
   });
-  const deletes = anonymous.map(({ serviceId, hostname }) => {
+  const deletes = anonymous.map(({ serviceId, nodeId, hostname }) => {
     const name = names.get(serviceId) ?? serviceId;
-    return `deleting the anonymous volumes of ${name} on ${hostname}`;
+    const hasDatabase = kept.some(
+      (copy) => copy.anonymousTarget && copy.nodeId === nodeId && copy.services.includes(name),
+    );
+    return `deleting ${hasDatabase ? 'any other' : 'the'} anonymous volumes of ${name} on ${hostname}`;
   });
   return [...keeps, ...deletes];
 }
