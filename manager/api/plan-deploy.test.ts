@@ -256,3 +256,11 @@ test('settings that an older manager would drop are refused', async () => {
   const spec = service('web', { task: { container: { imageContent: 'sha256:1' } } });
   assert.match(await plan({ services: [spec] }), /upgrade old first/);
 });
+
+test('a node that hangs is skipped with a warning', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  options = { ...options, openTunnel: () => new Promise(() => undefined) };
+  const result = plan({ services: [publishing('web', { publishedPort: 80 })] });
+  t.mock.timers.tick(3000);
+  assert.match(await result, /^warning: h1, h2 did not answer/);
+});

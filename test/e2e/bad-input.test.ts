@@ -134,6 +134,21 @@ test('a published port that another service has is refused by its number', async
   await tsctl(cluster, ['service', 'rm', 'first']);
 });
 
+test("a port of a node's own program is refused, by a dry run too", async (t) => {
+  const start = 'busybox httpd -f -p 8304 >/dev/null 2>&1 & echo $!';
+  const pid = (await onHost(cluster, 'h4', ['sh', '-c', start])).trim();
+  t.after(() => onHost(cluster, 'h4', ['sh', '-c', `kill ${pid}`]));
+  await eventually('the program listens', async () => (await onHost(cluster, 'h4', ['ss', '-ltn'])).includes(':8304'));
+  const planned = await withFile('compose.yaml', 'services: { git: { image: a, ports: ["8304:22"] } }', (path) =>
+    tryTsctl(cluster, ['stack', 'deploy', '--dry-run', '--no-resolve-image', '-c', path, 'bad']),
+  );
+  const created = await tryTsctl(cluster, 'service create -d --no-resolve-image --name git -p 8304:22 a'.split(' '));
+  for (const { code, stderr } of [planned, created]) {
+    assert.equal(code, 1, stderr);
+    assert.match(stderr, /port 8304\/tcp is in use by busybox on h4/);
+  }
+});
+
 test('subnets that overlap are refused; a subnet that is full leaves the rest waiting with a reason', async () => {
   const create = ['network', 'create', '--driver', 'overlay', '--subnet'];
   await tsctl(cluster, [...create, '10.199.0.0/29', 'small']);
