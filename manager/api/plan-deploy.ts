@@ -2,6 +2,7 @@ import type { Change } from '../../proto/gen/tallship/v1/Change.ts';
 import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual } from '../../proto/model/index.ts';
+import { manualScaleWarnings } from '../../proto/model/kept-scale.ts';
 import { AppError, toAppError } from '../../proto/rpc/index.ts';
 import { allocationProblems, capacityProblems } from '../allocator/index.ts';
 import { deployChanges } from '../deployments/index.ts';
@@ -14,6 +15,7 @@ import { checkHosts, definesVolume } from './host-conflicts.ts';
 import { parseChange, type AnyObjectChange } from './object-change.ts';
 import { rehearse, rehearseChanges } from './rehearse.ts';
 import { find } from './resolve.ts';
+import { revisionsOf } from './stack-history.ts';
 import type { OpenTunnel } from './tunnel.ts';
 
 export interface CheckOptions {
@@ -44,7 +46,9 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
     ...problems.map(invalid),
     ...hosts.errors,
   ]);
-  return [...hosts.warnings];
+  const deployed = revisionsOf(before, stack).findLast(({ summary }) => summary.action !== 'untracked');
+  const storedOf = (name: string): ServiceSpec | undefined => before.byName('SERVICE', name)?.spec;
+  return [...hosts.warnings, ...manualScaleWarnings(desired.services, storedOf, deployed?.services ?? [])];
 }
 
 /** The same checks for one transaction of any client. They run only if it asks for new ports, addresses, subnets or mounts. */

@@ -2,6 +2,7 @@ import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { RestoreStackRevisionRequest } from '../../proto/gen/tallship/v1/RestoreStackRevisionRequest.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { Service } from '../../proto/model/index.ts';
+import { deployedReplicas } from '../../proto/model/kept-scale.ts';
 import { registryOf } from '../../proto/model/registry.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import { stopped } from '../deployments/index.ts';
@@ -63,7 +64,8 @@ function restoringChanges(view: View, { networks, services }: Revision, live: re
       const { image, registryAuth } = current?.spec.task.container ?? container;
       if (registryAuth !== '' && registryOf(image) === registryOf(container.image))
         container.registryAuth = registryAuth;
-      const service = { id: current?.id ?? '', spec: { ...rest, task: { ...task, container } } };
+      const replicas = deployedReplicas(rest, current?.spec ?? rest);
+      const service = { id: current?.id ?? '', spec: { ...rest, replicas, task: { ...task, container } } };
       return { action: current === undefined ? 'CREATE' : 'UPDATE', object: { service } };
     }),
   ];

@@ -2,12 +2,15 @@ import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
 import { isEqual, isGlobal, mountsOf, type Service } from '../../proto/model/index.ts';
+import { keepScaleLabel } from '../../proto/model/kept-scale.ts';
 
 const noNode = 'node.id==none';
 
 /** A spec that runs no task and holds no port. A global service cannot be scaled, so it gets a constraint that no node meets. */
 export function stopped(spec: ServiceSpec): ServiceSpec {
-  if (!isGlobal(spec.mode)) return { ...spec, ports: [], replicas: 0 };
+  // The next deploy must not keep this count.
+  const { [keepScaleLabel]: _, ...labels } = spec.labels;
+  if (!isGlobal(spec.mode)) return { ...spec, labels, ports: [], replicas: 0 };
   const placement = { ...spec.task.placement, constraints: [noNode] };
   return { ...spec, ports: [], task: { ...spec.task, placement } };
 }

@@ -3,6 +3,7 @@ import type { DataSpec } from '../gen/tallship/v1/DataSpec.ts';
 import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
+import { deployedReplicas } from './kept-scale.ts';
 import { imageLabel } from './stack.ts';
 
 /** Specs of a stack with all their defaults filled in, so that they can be compared with stored ones. */
@@ -66,9 +67,11 @@ function keepData(wanted: DataSpec, stored: DataSpec): DataSpec {
 }
 
 /** `service update --force` raises `forceUpdate`, and a deploy must not lower it again. */
-function preserveDeployedFields(wanted: ServiceSpec, { task: before }: ServiceSpec): ServiceSpec {
+function preserveDeployedFields(wanted: ServiceSpec, stored: ServiceSpec): ServiceSpec {
+  const before = stored.task;
   const forceUpdate = Math.max(wanted.task.forceUpdate, before.forceUpdate);
-  return { ...wanted, task: { ...keepExactImage(wanted.task, before), forceUpdate } };
+  const task = { ...keepExactImage(wanted.task, before), forceUpdate };
+  return { ...wanted, replicas: deployedReplicas(wanted, stored), task };
 }
 
 /** An image that was neither built nor resolved this time keeps the digest or id that it was deployed with. */

@@ -112,6 +112,23 @@ function testStacks(version: number): void {
     assert.equal((await tsctl('stack history a')).code, 3);
   });
 
+  it('warns before it reduces a manual scale, and keeps it with the label', async () => {
+    const file = (image: string, labels = {}): object => ({
+      services: { web: { image, deploy: { replicas: 1, labels } } },
+    });
+    const keep = { 'tallship.keep-scale': 'true' };
+    await check('deployed 0', 'deploy scaled', file('v1'));
+    await tsctl('service scale -d scaled_web=2');
+    const plan = await tsctl('stack deploy --dry-run -c - --no-resolve-image scaled', file('v1'));
+    assert.match(plan.out + plan.err, /scaled_web was scaled to 2 outside the file, and this deploy reduces it to 1/);
+    assert.doesNotMatch((await check('deployed 0', 'deploy scaled', file('v1', keep))).err, /reduces/);
+    await check('deployed 0', 'deploy scaled', file('v2', keep));
+    assert.deepEqual(imagesOf('scaled'), ['2 v2']);
+    await tsctl('service scale -d scaled_web=3');
+    await check('rolled-back 0', 'rollback scaled 3');
+    assert.deepEqual(imagesOf('scaled'), ['3 v1']);
+  });
+
   it('rolls the whole stack back, with its manual changes, and keeps anonymous volumes', async () => {
     await check('deployed 0', 'deploy b', { services: { api: { image: 'api1' }, web: { image: 'v1' } } });
     await tsctl('service scale b_api=2');
