@@ -30,7 +30,7 @@ export function applyAction(tx: Transaction, action: Action, nowMs: number): voi
     case 'wait': {
       const task = tx.get('TASK', action.id);
       if (task?.status.state !== 'NEW') return;
-      tx.patch('TASK', task.id, { status: { ...task.status, atMs: nowMs, message: action.message } });
+      tx.patch('TASK', task.id, { status: { ...task.status, atMs: nowMs, message: action.message, blocked: true } });
       return;
     }
     case 'release':
@@ -68,6 +68,6 @@ function writeTask(tx: Transaction, { id, endpoints }: Action & { type: 'task' }
   );
   tx.patch('TASK', id, {
     endpointIds: created.map((endpoint) => endpoint.id),
-    status: { ...task.status, state: 'PENDING', atMs: nowMs, message: 'waits for a node' },
+    status: { ...task.status, state: 'PENDING', atMs: nowMs, message: 'waits for a node', blocked: false },
   });
 }

@@ -21,8 +21,8 @@ interface Context {
 /** How far a waiting task has come. `needsAddress` and `needsNode`: the allocator or the scheduler has said why it waits. */
 export function preparationOf({ status }: Task): 'preparing' | 'prepared' | 'needsAddress' | 'needsNode' {
   if (status.state === 'TASK_READY') return 'prepared';
-  if (status.state === 'NEW' && status.message !== 'created') return 'needsAddress';
-  return status.state === 'PENDING' && status.blocked === true ? 'needsNode' : 'preparing';
+  if (status.blocked !== true) return 'preparing';
+  return status.state === 'NEW' ? 'needsAddress' : 'needsNode';
 }
 
 /** The healthy task that stays until its successor is prepared. One that only has to leave its node does not wait. */

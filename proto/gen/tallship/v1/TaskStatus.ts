@@ -30,7 +30,7 @@ export interface TaskStatusInput {
    */
   'goodSinceMs'?: (number | string | Long);
   /**
-   * Up to ASSIGNED: whether `message` says why the scheduler cannot place the task.
+   * Up to ASSIGNED: whether `message` says why the task gets no address or no node.
    */
   'blocked'?: (boolean);
   'reload'?: (_tallship_v1_ReloadStatusInput);
@@ -60,7 +60,7 @@ export interface TaskStatus {
    */
   'goodSinceMs': (number);
   /**
-   * Up to ASSIGNED: whether `message` says why the scheduler cannot place the task.
+   * Up to ASSIGNED: whether `message` says why the task gets no address or no node.
    */
   'blocked'?: (boolean);
   'reload'?: (_tallship_v1_ReloadStatus);
