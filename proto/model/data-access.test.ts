@@ -13,6 +13,8 @@ test('a server is recognized by its image or its command, and its tools are not'
     ['own', ['sh', '-ec', 'initdb /d || :; exec gosu postgres /usr/bin/postgres -D /d/'], 'PostgreSQL /d'],
     ['own', ['su', 'postgres', '-c', 'pg_ctl -D /d start; sleep 1d'], 'PostgreSQL /d'],
     ['own', ['mariadbd', '--datadir=/d'], 'MySQL /d'],
+    ['own', ['/bin/start-postgres.sh'], 'PostgreSQL /var/lib/postgresql/data'],
+    ['own', ['run-postgres-backup'], undefined],
     ['valkey/valkey:8', [], 'Redis /data'],
     ['postgres', ['pg_dump', '-U', 'postgres', '-h', 'postgres'], undefined],
     ['postgres', ['sh', '-c', 'chown postgres /d && su postgres -c pg_basebackup'], undefined],

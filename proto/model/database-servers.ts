@@ -28,7 +28,12 @@ const engines: readonly Engine[] = [
     programs: /^(postgres|postmaster)$/,
     option: /\s(?:-D\s*|(?:-c\s*|--)data[_-]directory=)["']?(\/[^\s"';]*)/,
     variable: 'PGDATA',
-    directories: ['/var/lib/postgresql/data', '/bitnami/postgresql/data', '/home/postgres/pgdata/data'],
+    directories: [
+      '/var/lib/postgresql/data',
+      '/bitnami/postgresql/data',
+      '/home/postgres/pgdata/data',
+      '/var/lib/pgsql/data',
+    ],
   },
   {
     name: 'MySQL',
@@ -90,8 +95,12 @@ export function serverOf({ image, argv, env }: Process): { engine: string; direc
   const isDefault =
     (argv[0] ?? '-').startsWith('-') || /^\/opt\/bitnami\/scripts\/.*\/run\.sh$/.test(argv.at(-1) ?? '');
   const name = lastComponent(repositoryOf(image));
+  // Images often start the server with a script that is named after it, such as `run-postgresql`.
+  const scripted = programs.flatMap((word) => /^(?:start|run)[-_](.+?)(?:\.sh)?$/.exec(word)?.[1] ?? []);
   const engine = engines.find(
-    (one) => (isDefault && one.images.test(name)) || programs.some((word) => one.programs.test(word)),
+    (one) =>
+      [...(isDefault ? [name] : []), ...scripted].some((word) => one.images.test(word)) ||
+      [...programs, ...scripted].some((word) => one.programs.test(word)),
   );
   if (engine === undefined) return undefined;
   const prefix = `${engine.variable}=`;

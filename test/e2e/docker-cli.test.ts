@@ -55,6 +55,21 @@ describe("Docker's command line on a manager", { skip: reason }, () => {
     await docker('service', 'rm', 'web');
   });
 
+  it('is warned of a second copy of a volume, and refused one of a database', async () => {
+    const create = (name: string, target: string): ReturnType<typeof tryDocker> => {
+      const mount = `--mount=source=${name},target=${target}`;
+      const nowhere = ['--replicas=2', '--reserve-memory=1000000G'];
+      return tryDocker(['service', 'create', '--detach', `--name=${name}`, mount, ...nowhere, cluster.image]);
+    };
+    const warning = /separate copy of volume uploads on each node/;
+    assert.match((await create('uploads', '/files')).text, warning);
+    assert.match(await docker('service', 'scale', '--detach', 'uploads=3'), warning);
+    await docker('service', 'rm', 'uploads');
+    const { code, text } = await create('rows', '/var/lib/postgresql/data');
+    assert.equal(code, 1);
+    assert.match(text, /volume rows holds a database, so a second task would be a second server/);
+  });
+
   it('deploys a stack with all that belongs to it, and takes it away', async () => {
     const compose = {
       version: '3.9',
