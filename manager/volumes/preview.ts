@@ -11,6 +11,7 @@ import {
 } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import { findContradiction, isLocal } from './affinity.ts';
+import { anonymousReplicaProblems } from './anonymous-replicas.ts';
 import { copiesOf } from './copies.ts';
 import { copyOn, Volumes } from './volumes.ts';
 import { explainAmbiguity, explainUnavailable, explainUnusable } from './messages.ts';
@@ -57,7 +58,10 @@ export class DataPreview {
 
   #serverErrors(counts: (other: VolumeUser) => boolean): string[] {
     const writing = this.#users.filter((user) => writersOfService(user, this.#volumes).length > 0);
-    return writing.flatMap((user) => serverErrors(user, counts, this.#context));
+    return [
+      ...writing.flatMap((user) => serverErrors(user, counts, this.#context)),
+      ...this.#users.flatMap((user) => anonymousReplicaProblems(user, this.#volumes.view).errors),
+    ];
   }
 
   /** Changes that would separate a service from its data. A service that is stuck already can still be updated. */
@@ -87,6 +91,7 @@ export class DataPreview {
     const warnings = [
       ...sources.flatMap(([source, own]) => this.#sharingWarnings(source, own)),
       ...this.#users.flatMap((user) => this.#pinsBySlot(user).flat()).flatMap((pin) => this.#pinWarnings(pin)),
+      ...this.#users.flatMap((user) => anonymousReplicaProblems(user, volumes.view).warnings),
     ];
     // The deploy may remove a stored service first, which only its transactions show.
     const errors = [...this.#separationErrors(), ...this.#serverErrors((other) => this.#users.includes(other))];

@@ -206,3 +206,19 @@ test('the label of a volume that was created by hand admits one writer, and any 
   );
   assert.match(errorsOf(cluster, 'third', ['db'], other), /volume db is labelled single-writer/);
 });
+
+test('scaling up a server whose database is in an anonymous volume needs the label', async (t) => {
+  const { cluster } = await start(t);
+  await cluster.deploy('db', at(''), { on: 3 });
+  const host = cluster.agent(3);
+  host.machine.disk.put(`${host.containers.list()[0]?.mounts[0]?.source}/PG_VERSION`, '17');
+  await cluster.sim.clock.advance(20_000);
+  assert.equal(errorsOf(cluster, 'db', at('')), '');
+  assert.match(
+    errorsOf(cluster, 'db', at(''), { replicas: 2 }),
+    /anonymous volume at \S+, and each new replica gets an empty/,
+  );
+  assert.equal(errorsOf(cluster, 'db', at(''), { replicas: 2, labels: { 'tallship.access': 'shared' } }), '');
+  await cluster.deploy('db', at(''), { replicas: 2 });
+  assert.match(warningsOf(cluster, 'db'), /each new replica gets an empty one/);
+});
