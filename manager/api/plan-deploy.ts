@@ -8,7 +8,7 @@ import { allocationProblems, capacityProblems } from '../allocator/index.ts';
 import { deployChanges } from '../deployments/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store, View } from '../store/index.ts';
-import { DataPreview } from '../volumes/index.ts';
+import { DataPreview, renameProblems } from '../volumes/index.ts';
 import { planChanges } from './change.ts';
 import { requireUpgraded } from './feature-gate.ts';
 import { checkHosts, definesVolume } from './host-conflicts.ts';
@@ -30,15 +30,17 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
   const changes = deployChanges(before, stack, desired);
   const transactions = changes.map((list) => list.map(parseChange));
   const { view: after, errors } = rehearseChanges(before, transactions, options.raft.status());
+  const removed = removedServices(before, transactions.flat());
   const hosts = await checkHosts(before, options.openTunnel, {
     specs: desired.services,
-    removed: removedServices(before, transactions.flat()),
+    removed,
     externalVolumes: desired.externalVolumes,
   });
   const problems = [
     ...allocationProblems(before, after),
     ...capacityProblems(before, after),
     ...new DataPreview(before, desired.services).plan().errors,
+    ...renameProblems(before, removed, desired.services),
   ];
   refuseAll([
     ...changes.flat().flatMap((change) => upgradeErrors(before, change)),

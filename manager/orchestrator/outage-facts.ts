@@ -43,9 +43,11 @@ export class OutageFacts {
     const directory = this.#view.get('NODE', task.nodeId)?.description.storage?.projectsDirectory;
     const mounts = container.mounts.flatMap((mount) => asData(mount, directory));
     const spec = { ...task.spec, container: { ...container, mounts } };
-    return dataMountsOf({ ...task, labels, spec }, optionsOf(service ?? task)).flatMap(
+    const named = dataMountsOf({ ...task, labels, spec }, optionsOf(service ?? task)).flatMap(
       ({ source }) => this.#view.get('VOLUME', source) ?? [],
     );
+    const databases = this.#view.lookup('VOLUME', 'anonymous', task.serviceName);
+    return [...named, ...databases.filter(({ anonymous }) => anonymous?.slot === task.slot)];
   }
 }
 

@@ -7,6 +7,7 @@ export { reasonsToStay } from './placement.ts';
 export { followProjectData, keepProjectData } from './project-data.ts';
 export { changeWarnings, DataPreview } from './preview.ts';
 export { anonymousHolders, retainedVolumes } from './retention.ts';
+export { renameProblems } from './renames.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './upcoming.ts';
 export { markRestored } from './verify.ts';

@@ -7,7 +7,7 @@ import type { Pin } from './pin.ts';
 import { replacedCopyOf, silentNodesOf } from './verify.ts';
 
 /** A command that a user can paste into a shell. */
-function command(...words: readonly string[]): string {
+export function command(...words: readonly string[]): string {
   const quoted = words.map((word) => (/^[\w./@:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`));
   return `\`tsctl ${quoted.join(' ')}\``;
 }

@@ -79,16 +79,18 @@ function withDatabase({ database: known, ...volume }: Volume, view: View): Volum
 }
 
 /** Whether an existing service would start on this copy. Deleting it then gives up nothing: only `volume forget` does. */
-function isNeeded(volume: Volume, { nodeId }: Copy, { users, volumes }: DataContext): boolean {
+function isNeeded(volume: Volume, { nodeId, isGlobal }: Copy, { users, volumes }: DataContext): boolean {
   const { id, anonymous, database, ownerNodeId, claims } = volume;
   // The directory was in /tmp or on a tmpfs.
   if (isBindSource(id) && database === undefined) return false;
   if (ownerNodeId === nodeId && users.sharing(id).length > 0) return true;
+  const mounts = (user: VolumeUser, slot: number): boolean => mountsOf(user, slot).some(({ source }) => source === id);
+  if (isGlobal && volumes.view.lookup('SERVICE', 'global').some((one) => !one.removing && mounts(one, 0))) return true;
   return claims.some((claim) => {
     const user = claim.nodeId === nodeId ? users.get(claim.service) : undefined;
     if (user === undefined) return false;
     if (user.spec.replicas > 0 && !slotsOf(user, volumes.view).includes(claim.slot)) return false;
-    return anonymous !== undefined || mountsOf(user, claim.slot).some(({ source }) => source === id);
+    return anonymous !== undefined || mounts(user, claim.slot);
   });
 }
 

@@ -3,6 +3,7 @@ import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
 import type { StorageInventory } from '../../../proto/gen/tallship/v1/StorageInventory.ts';
 import type { StorageRequest } from '../../../proto/gen/tallship/v1/StorageRequest.ts';
+import { accessLabel } from '../../../proto/model/data-access.ts';
 import { isWritableProjectFile } from '../../../proto/model/data-mounts.ts';
 import {
   dataMountsOf,
@@ -343,7 +344,7 @@ export class NodeStorage {
 
   #entryOf(source: string): StorageEntry {
     const { mark, database, anonymous } = this.#copies.get(source);
-    const access = this.#options.volumes.find(source)?.labels['tallship.access'];
+    const access = this.#options.volumes.find(source)?.labels[accessLabel];
     const details = { ...(mark && { mark }), ...(database && { database }), ...(anonymous && { anonymous }) };
     return { source, state: this.#inspect(source), ...details, ...(access && { access }) };
   }

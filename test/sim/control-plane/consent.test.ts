@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { adoptVolume, forgetVolume, moveVolume } from '../../../manager/api/volumes.ts';
-import { listCopies, markRestored } from '../../../manager/volumes/index.ts';
-import { DataCluster } from './data-cluster.ts';
+import { listCopies, markRestored, renameProblems } from '../../../manager/volumes/index.ts';
+import { DataCluster, specOf } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
 
 const pathOf = (source: string): string =>
@@ -292,4 +292,27 @@ test('a disposable anonymous database pins nothing, and goes with its service', 
   assert.deepEqual(cluster.copies(), []);
   await cluster.remove('db');
   assert.equal(cluster.agent(3).disk.driver.exists(pathOf(name)), false);
+});
+
+test('a rename must take the anonymous database along, as a named volume', async (t) => {
+  const { cluster, name } = await startAnonymousDatabase(t);
+  const view = cluster.sim.store.view();
+  const problems = (source: string, image: string): string =>
+    renameProblems(view, ['db'], [specOf('postgres', [source], { container: { image } })]).join();
+  assert.match(problems('', 'registry:5000/app:2'), new RegExp(`mount the external volume ${name} at /mount0`));
+  assert.deepEqual([problems('', 'unrelated'), problems(name, 'app')], ['', '']);
+  await cluster.remove('db');
+  await cluster.deploy('postgres', [name]);
+  assert.deepEqual(mounted(cluster, 3), [name]);
+});
+
+test('a global service waits for a copy that was removed from a drained node', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('db', ['db'], { mode: 'GLOBAL', replicas: 0 });
+  await cluster.setAvailability(3, 'DRAIN');
+  await cluster.setDisk(3, 'db', 'STORAGE_REMOVED');
+  await cluster.setAvailability(3, 'ACTIVE');
+  assert.deepEqual(cluster.nodesOf('db'), [1, 2]);
+  await forget(cluster, 'db', 3);
+  assert.deepEqual(cluster.nodesOf('db'), [1, 2, 3]);
 });
