@@ -1,8 +1,9 @@
 /** An anonymous volume that holds a database is recorded under its generated name, and pins its slot like a named one. */
 import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
 import type { TaskStorage } from '../../proto/gen/tallship/v1/TaskStorage.ts';
+import { versionOf } from '../../proto/model/format.ts';
 import { dataMountsOf, isEqual, normalizeSource } from '../../proto/model/index.ts';
-import type { DataMount, Node, Task, Volume } from '../../proto/model/index.ts';
+import type { DataMount, Task, Volume } from '../../proto/model/index.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { entryOn } from './inventory.ts';
@@ -10,6 +11,9 @@ import { isLive } from './tasks.ts';
 import { newCopy, withoutCurrentCopies, type Volumes } from './volumes.ts';
 
 type Owner = Parameters<typeof dataMountsOf>[0];
+
+/** A task that has run on other volumes for longer than this is left there until it is replaced. */
+const recallMsMax = 60_000;
 
 const blankMount = decode('Mount', encode('Mount', { type: 'VOLUME' }));
 
@@ -63,6 +67,9 @@ export function discoverAnonymous(source: string, volumes: Volumes): void {
     .toSorted((a, b) => (b.mark?.sinceMs ?? 0) - (a.mark?.sinceMs ?? 0));
   if (found?.anonymous === undefined || found.anonymous.slot === 0) return;
   const { node, anonymous, mark } = found;
+  // An older agent cannot say whether the volume that the task uses now holds a newer database.
+  const hosts = liveTasksOf(anonymous, view).flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
+  if (hosts.some((host) => versionOf(host) < 3)) return;
   const volume: Volume = {
     ...volumes.get(source),
     anonymous,
@@ -86,7 +93,21 @@ function sinceOf({ copies, ownerNodeId, anonymous }: Volume, view: View): number
   return sinceMs ?? (anonymous !== undefined && runsOn(anonymous, ownerNodeId, view) ? Infinity : 0);
 }
 
-function runsOn({ service, slot }: AnonymousMount, nodeId: Node['id'], view: View): boolean {
-  const tasks = view.tasksOfSlot(view.byName('SERVICE', service)?.id ?? '', { slot, nodeId });
-  return tasks.some((task) => isLive(task) && task.nodeId === nodeId);
+/** Tasks that have just moved away from a database, which was found only when its container stopped. */
+export function strayTasks(volumes: Volumes, nowMs: number): Task[] {
+  const { view } = volumes;
+  return volumes.changes().flatMap(({ id, anonymous, ownerNodeId }) => {
+    if (anonymous === undefined || ownerNodeId === '' || view.get('VOLUME', id) !== undefined) return [];
+    return liveTasksOf(anonymous, view).filter(
+      ({ nodeId, createdAtMs }) => nodeId !== '' && nodeId !== ownerNodeId && nowMs - createdAtMs < recallMsMax,
+    );
+  });
+}
+
+function runsOn(anonymous: AnonymousMount, nodeId: string, view: View): boolean {
+  return liveTasksOf(anonymous, view).some((task) => task.nodeId === nodeId);
+}
+
+function liveTasksOf({ service, slot }: AnonymousMount, view: View): Task[] {
+  return view.tasksOfSlot(view.byName('SERVICE', service)?.id ?? '', { slot, nodeId: '' }).filter(isLive);
 }

@@ -45,6 +45,8 @@ function adoptTask(task: Task, service: Service, volumes: Volumes): void {
   for (const mount of mountsOfTask(task, volumes.view)) {
     const volume = volumes.get(mount.source);
     if (copyOn(volume, node.id)?.state === 'COPY_STALE') continue;
+    // A task that started before the database was found has a volume of its own.
+    if (volume.anonymous !== undefined && copyOn(volume, node.id) === undefined) continue;
     // The task may be from a snapshot.
     if (volume.isUnverified || entryOn(volumes.view, node, mount.source)?.mark?.isStale === true) continue;
     const isClaimed = volume.claims.some((claim) => claim.service === task.serviceName && claim.slot === task.slot);

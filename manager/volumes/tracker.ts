@@ -19,6 +19,7 @@ import {
   type View,
   type Write,
 } from '../store/index.ts';
+import { strayTasks } from './anonymous.ts';
 import { entriesBySource } from './inventory.ts';
 import { pendingMarks, stampCopies } from './marks.ts';
 import type { DataContext } from './pin.ts';
@@ -104,7 +105,8 @@ class VolumeTracker implements DataRules {
       this.#requests.setMarks(source, pendingMarks(source, volumes.view));
     }
     const writes: Write[] = volumes.changes().map((volume) => (tx) => volumes.write(tx, volume));
-    for (const { id } of supersededTasks(volumes)) writes.push((tx) => tx.patch('TASK', id, { leaving: true }));
+    for (const { id } of [...supersededTasks(volumes), ...strayTasks(volumes, nowMs)])
+      writes.push((tx) => tx.patch('TASK', id, { leaving: true }));
     for (const { nodeId, storageRequest } of this.#requests.takeChanges(context)) {
       writes.push((tx) => putStorageRequest(tx, nodeId, storageRequest));
     }

@@ -316,3 +316,14 @@ test('a global service waits for a copy that was removed from a drained node', a
   await forget(cluster, 'db', 3);
   assert.deepEqual(cluster.nodesOf('db'), [1, 2, 3]);
 });
+
+test('a task returns to an anonymous database that was found only as it moved away', async (t) => {
+  const cluster = await startOnNode3(t, '');
+  const [name = ''] = mounted(cluster, 3);
+  write(cluster, 3, name);
+  await cluster.setAvailability(3, 'DRAIN');
+  await cluster.settle();
+  cluster.assertWaits('db', /is on node3, which is drained/);
+  await cluster.setAvailability(3, 'ACTIVE');
+  assert.deepEqual(mounted(cluster, 3), [name]);
+});
