@@ -4,7 +4,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import { storageOf, type Transaction, type View } from '../store/index.ts';
 import { blocks, involves, isActive, isReady } from './move/state.ts';
 import { isMissing, pinsNothing, stateOn } from './inventory.ts';
-import { rivalsOf } from './anonymous.ts';
+import { rivalsOf } from './discovery.ts';
 import {
   copyOn,
   Volumes,

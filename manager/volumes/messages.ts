@@ -1,10 +1,14 @@
 import { describeSource, isBindSource, type Node, type Task } from '../../proto/model/index.ts';
 import { blocks, hasMember, involves } from './move/state.ts';
-import { rivalsOf } from './anonymous.ts';
+import { rivalsOf } from './discovery.ts';
 import { entryOn, isMissing, localSource, stateOn } from './inventory.ts';
 import { copyOn, type Volumes } from './volumes.ts';
-import type { Pin } from './pin.ts';
 import { replacedCopyOf, silentNodesOf } from './verify.ts';
+
+interface Place {
+  readonly source: string;
+  readonly nodeIds: readonly string[];
+}
 
 /** A command that a user can paste into a shell. */
 export function command(...words: readonly string[]): string {
@@ -12,7 +16,7 @@ export function command(...words: readonly string[]): string {
   return `\`tsctl ${quoted.join(' ')}\``;
 }
 
-export function describePin({ source, nodeIds }: Pin, volumes: Volumes): string {
+export function describePin({ source, nodeIds }: Place, volumes: Volumes): string {
   const hostnames = nodeIds.map((nodeId) => volumes.hostnameOf(nodeId, source)).toSorted();
   return `${describeSource(source)} is on ${hostnames.join(', ')}`;
 }
@@ -21,16 +25,16 @@ function moveAdvice(source: string): string {
   return `move the data with ${command('volume', 'move', source, 'NODE')}`;
 }
 
-export function explainAmbiguity(pin: Pin, volumes: Volumes): string {
+export function explainAmbiguity(pin: Place, volumes: Volumes): string {
   return `${describePin(pin, volumes)}, as separate copies; choose one with ${command('volume', 'adopt', pin.source, 'NODE')}`;
 }
 
-export function explainSplit(pins: readonly Pin[], volumes: Volumes): string {
+export function explainSplit(pins: readonly Place[], volumes: Volumes): string {
   const places = pins.map((pin) => describePin(pin, volumes)).join(', but ');
   return `${places}; a task needs all its data on one node, so ${moveAdvice('NAME')}`;
 }
 
-export function explainConstraint(pin: Pin, reason: string, volumes: Volumes): string {
+export function explainConstraint(pin: Place, reason: string, volumes: Volumes): string {
   return `${describePin(pin, volumes)}, which ${reason}; change the placement, or ${moveAdvice(pin.source)}`;
 }
 

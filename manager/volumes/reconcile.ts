@@ -10,7 +10,7 @@ import {
   type VolumeUser,
 } from '../../proto/model/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
-import { discoverAnonymous } from './anonymous.ts';
+import { discoverAnonymous } from './discovery.ts';
 import { entryOn, pinsNothing, stateOn, successorOf } from './inventory.ts';
 import { currentTasks, isLive, unfinishedTasks } from './tasks.ts';
 import { copyOn, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';

@@ -19,7 +19,7 @@ import {
   type View,
   type Write,
 } from '../store/index.ts';
-import { strayTasks } from './anonymous.ts';
+import { strayTasks } from './discovery.ts';
 import { entriesBySource } from './inventory.ts';
 import { pendingMarks, stampCopies } from './marks.ts';
 import type { DataContext } from './pin.ts';
