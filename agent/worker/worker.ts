@@ -124,7 +124,11 @@ export class Worker {
         this.#options.storage.verify(wanted);
         return this.#options.storage.attach(wanted, await this.#prepare(wanted, signal));
       },
-      admit: (...request) => this.#writers.admit(...request),
+      admit: async (wanted, ...request) => {
+        await this.#writers.admit(wanted, ...request);
+        // The container may have been created long before its turn.
+        this.#options.storage.verify(wanted);
+      },
       serve: (changed, ready) => this.#serve(changed, ready),
       reload: (changed) => reloadContainer(changed, this.#options.runtime, this.#taskContext()),
       processEnd: this.#options.processEnd ?? processEnd,

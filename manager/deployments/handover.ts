@@ -2,6 +2,7 @@ import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
 import { isEqual, isGlobal, mountsOf, type Service } from '../../proto/model/index.ts';
+import type { View } from '../store/index.ts';
 import { keepScaleLabel } from '../../proto/model/kept-scale.ts';
 
 const noNode = 'node.id==none';
@@ -30,6 +31,7 @@ export interface Handover {
  * A service that is going away is stopped rather than removed, so that a rollback finds its anonymous volumes.
  */
 export class Handovers {
+  readonly #view: View;
   readonly #services: readonly Service[];
   /** The final specs by name. */
   readonly #wanted: ReadonlyMap<string, ServiceSpec>;
@@ -38,7 +40,8 @@ export class Handovers {
   readonly #written = new Map<string, ServiceSpec>();
 
   /** `services` include those that are being removed, and refer to other objects by name. */
-  constructor(services: readonly Service[], wanted: readonly ServiceSpec[], leavingIds: readonly string[]) {
+  constructor(view: View, services: readonly Service[], wanted: readonly ServiceSpec[], leavingIds: readonly string[]) {
+    this.#view = view;
     this.#services = services;
     this.#wanted = new Map(wanted.map((spec) => [spec.name, spec]));
     this.#leavingIds = leavingIds;
@@ -52,7 +55,7 @@ export class Handovers {
     const resources = new Set(
       running.flatMap((spec) => {
         const before = live.get(spec.name)?.spec;
-        return gained(spec, before && !isStopped(before) ? before : undefined, resourcesOf);
+        return gained(spec, before && !isStopped(before) ? before : undefined, (one) => resourcesOf(one, this.#view));
       }),
     );
     const parts = this.#services.map((service) => this.#release(service, ports, resources));
@@ -63,7 +66,7 @@ export class Handovers {
   #release(service: Service, ports: ReadonlySet<string>, resources: ReadonlySet<string>): Handover {
     const { id, spec: original } = service;
     const { name } = original;
-    const holdsResource = resourcesOf(original).some((key) => resources.has(key));
+    const holdsResource = resourcesOf(original, this.#view).some((key) => resources.has(key));
     if (service.removing) return { specs: [], conditions: holdsResource ? [{ id, name, until: 'UNTIL_STOPPED' }] : [] };
     const held = [...original.ports, ...service.ports].filter((port) => ports.has(portKey(port)));
     const spec = this.#written.get(id) ?? original;
@@ -109,7 +112,7 @@ function portsOf({ ports }: ServiceSpec): string[] {
 }
 
 /** What a service holds until its tasks have ended: the data that it writes to, and its fixed addresses. */
-function resourcesOf(spec: ServiceSpec): string[] {
+function resourcesOf(spec: ServiceSpec, view: View): string[] {
   const { container, networks } = spec.task;
   const local = mountsOf({ id: spec.name, spec }, 1).filter(({ mount }) => !mount.readOnly);
   // These include volumes on network file systems, which tie no task to a node.
@@ -118,6 +121,7 @@ function resourcesOf(spec: ServiceSpec): string[] {
   );
   return [
     ...[...local, ...volumes].map(({ source }) => `data ${source}`),
+    ...view.lookup('VOLUME', 'anonymous', spec.name).map(({ id }) => `data ${id}`),
     ...networks.flatMap(({ network, ipv4, ipv6 }) =>
       [ipv4, ipv6].filter(Boolean).map((ip) => `address ${network} ${ip}`),
     ),

@@ -49,7 +49,11 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   const prune = pruneSteps(prunedIds);
   const steps = [
     ...networkSteps(view, plan.networks),
-    ...groupSteps(desired, written, new Handovers([...stored.services, ...stored.removing], specs.services, prunedIds)),
+    ...groupSteps(
+      desired,
+      written,
+      new Handovers(view, [...stored.services, ...stored.removing], specs.services, prunedIds),
+    ),
     ...(options.detach ? [...prune, recordStep('unverified'), verify] : [verify, ...prune]),
     recordStep('healthy'),
     ...removalSteps(stored, prunedIds),
@@ -75,7 +79,7 @@ export function rollbackSteps(
   const { optionalServices } = summary;
   const steps = [
     ...waitSteps(blockingNetworks(view, missing)),
-    ...handoverSteps(new Handovers([...stored.services, ...stored.removing], specs, addedIds).before(specs)),
+    ...handoverSteps(new Handovers(view, [...stored.services, ...stored.removing], specs, addedIds).before(specs)),
     { action: 'STEP_RESTORE' } as const,
     ...(options.detach ? [recordStep('unverified')] : []),
     { ...verifyStep(specs, new Set([...changed, ...options.unverified]), optionalServices), settleMs },

@@ -57,6 +57,13 @@ async function startOnNode3(t: TestContext, source: string): Promise<DataCluster
   return cluster;
 }
 
+/** An update would keep the old task for as long as the new one waits. */
+async function crash(cluster: DataCluster, node: number): Promise<void> {
+  const { containers } = cluster.agent(node);
+  for (const { id } of containers.list()) containers.exit(id, 1);
+  await cluster.settle();
+}
+
 async function move(cluster: DataCluster, source: string, node: number): Promise<void> {
   const request = { id: `m${node}`, source, node: `node${node}`, from: '', force: false, cancel: false };
   await moveVolume(cluster.sim.store, request);
@@ -132,7 +139,7 @@ for (const source of ['db', '/srv/db']) {
     await cluster.settle();
     assert.equal(cluster.sim.store.view().get('VOLUME', source)?.database, 'DATABASE_SERVER');
     empty(cluster, 3, source);
-    await cluster.deploy('db', [source]);
+    await crash(cluster, 3);
     cluster.assertWaits('db', /is missing on node3/);
   });
 }
@@ -213,19 +220,18 @@ for (const mount of [
   test(`${mount.source} waits for its disk, until it is mounted or given up`, async (t) => {
     const cluster = await DataCluster.start(t);
     const { mountTable } = cluster.agent(3).disk.driver;
-    const restart = (): Promise<void> => cluster.deploy('db', [mount], { on: 3 });
     mountTable.set('/disk', 'xfs');
     write(cluster, 3, '/disk', 'rows');
-    await restart();
+    await cluster.deploy('db', [mount], { on: 3 });
     mountTable.delete('/disk');
-    await restart();
+    await crash(cluster, 3);
     cluster.assertWaits('db', /is missing on node3; mount its file system/);
     mountTable.set('/disk', 'xfs');
     await cluster.settle();
     assert.deepEqual(cluster.nodesOf('db'), [3]);
     mountTable.delete('/disk');
     empty(cluster, 3, '/disk');
-    await restart();
+    await crash(cluster, 3);
     await forget(cluster, mount.source, 3);
     assert.deepEqual(cluster.nodesOf('db'), [3]);
   });
@@ -245,6 +251,7 @@ test('an anonymous database holds its task through drain, constraint, outage and
   await cluster.setAvailability(3, 'DRAIN');
   cluster.assertWaits('db', /is on node3, which is drained/);
   await cluster.setAvailability(3, 'ACTIVE');
+  await cluster.deploy('db', [''], { replicas: 0 });
   await cluster.deploy('db', [''], { on: 1 });
   cluster.assertWaits('db', /is on node3, which .*change the placement/);
   await cluster.remove('db');

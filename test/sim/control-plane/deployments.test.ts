@@ -434,3 +434,15 @@ test('what a later step needs is retained, and neither secrets nor credentials a
   assert.doesNotMatch(stored(), /token/);
   assert.equal(store.view().byName('SERVICE', 'web')?.spec.task.container.registryAuth, 'token');
 });
+
+test('a rename that mounts an anonymous database by name stops the old server first', async (t) => {
+  const stack = await Stack.start(t);
+  await stack.mustDeploy(chain(service('db', 'app', { volume: '' })));
+  const agent = stack.cluster.agents.find((one) => one.running().length > 0) ?? assert.fail();
+  const { name, source } = agent.containers.list()[0]?.mounts[0] ?? assert.fail();
+  agent.machine.disk.put(`${source}/PG_VERSION`, '17');
+  await stack.until(() => stack.cluster.store.view().get('VOLUME', name) !== undefined);
+  stack.onTick = () => assert.ok(agent.running().length <= 1);
+  await stack.mustDeploy({ ...chain(service('postgres', 'app', { volume: name })), prune: true });
+  assert.equal(agent.running()[0]?.serviceName, 'postgres');
+});
