@@ -14,6 +14,7 @@ import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredSt
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { keepScaleLabel } from '../../../proto/model/kept-scale.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { SimulatedCluster } from './cluster.ts';
@@ -212,6 +213,17 @@ test('each new leader resumes the rollback of a failed rename, with one writer a
   );
   assert.deepEqual([stack.specs(), stack.running(), stack.services()[0]?.id], [['db v1 5432'], ['db'], old?.id]);
   assert.deepEqual(stack.history(), ['deploy healthy', 'deploy failed', 'rollback healthy']);
+});
+
+test('deploying the old file after a failed rename starts the old service again, even if it keeps its scale', async (t) => {
+  const stack = await Stack.start(t);
+  const db = { ...service('db', 'v1', { volume: 'data' }), labels: { ...labels, [keepScaleLabel]: 'true' } };
+  await stack.mustDeploy({ services: [db] });
+  stack.onTick = () => assert.ok(stack.running().length <= 1);
+  const { state } = await stack.deploy({ services: [service('postgres', 'bad', { volume: 'data' })], prune: true });
+  assert.equal(state, 'DEPLOYMENT_FAILED');
+  await stack.mustDeploy({ services: [db], prune: true });
+  assert.deepEqual(stack.running(), ['db']);
 });
 
 test('ports are swapped within a group, across groups and by a rollback', async (t) => {
