@@ -186,7 +186,7 @@ export class LabPlayer implements Player {
       compare(new Map(rows), isDamaged ? stderr : integrity);
       return true;
     }
-    return this.#check(database);
+    return false;
   }
 
   #deploy(deploy: Deploy, wait: readonly string[]): Promise<Refusal> {

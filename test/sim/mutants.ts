@@ -14,7 +14,7 @@ import { Violation } from './violation.ts';
  * `npm run sim:mutants -- [--only TEXT] [--worlds N]`
  */
 
-const troubleMs = { core: 40_000, raft: 20_000, controlPlane: 0, cluster: 40_000, agent: 0 };
+const troubleMs = { core: 40_000, raft: 20_000, controlPlane: 0, cluster: 40_000, agent: 0, data: 0 };
 
 interface Found {
   readonly seed: number;
@@ -84,6 +84,7 @@ async function look(mutation: Mutation): Promise<void> {
   const { runWholeChaos } = await import('./cluster/chaos.ts');
   const controlPlane = await import('./control-plane/chaos.ts');
   const { runCrashes } = await import('./agent/crashes.ts');
+  const { runDataSafety } = await import('./control-plane/data-safety.ts');
   const runControlPlane = async ({ seed }: ChaosOptions): Promise<Pick<Outcome, 'violation'>> =>
     controlPlane.runChaos(seed).then(
       () => ({ violation: undefined }),
@@ -94,6 +95,7 @@ async function look(mutation: Mutation): Promise<void> {
     raft: runChaos,
     controlPlane: runControlPlane,
     cluster: runWholeChaos,
+    data: runDataSafety,
     agent: (options: ChaosOptions) => runCrashes(options, mutation.scenario),
   };
   const run = runs[mutation.world];

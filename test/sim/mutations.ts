@@ -5,7 +5,7 @@ import type { FaultName } from './raft/faults.ts';
 /** One planted fault: a mistake that somebody could make, as one change of the sources. */
 export interface Mutation extends Edit {
   readonly name: string;
-  readonly world: 'core' | 'raft' | 'controlPlane' | 'cluster' | 'agent';
+  readonly world: 'core' | 'raft' | 'controlPlane' | 'cluster' | 'agent' | 'data';
   /** What goes wrong in the worlds that look for it; absent: anything. */
   readonly only?: readonly FaultName[];
   /** In the `agent` world, the scenario that shows it. */
@@ -525,5 +525,26 @@ export const mutations: readonly Mutation[] = [
     file: 'agent/worker/feed-replica.ts',
     find: 'removedEndpointIds: removed,',
     replace: 'removedEndpointIds: [],',
+  },
+  {
+    name: 'data: a second server may start on a database',
+    world: 'data',
+    file: 'manager/volumes/placement.ts',
+    find: 'servers.restrict(task, user, constraintOf(task, user, context))',
+    replace: 'constraintOf(task, user, context)',
+  },
+  {
+    name: 'data: prune deletes the volume of a stopped service',
+    world: 'data',
+    file: 'manager/volumes/retention.ts',
+    find: 'if (reason === undefined) return [];',
+    replace: 'if (reason !== null) return [];',
+  },
+  {
+    name: 'data: a restored snapshot is trusted',
+    world: 'data',
+    file: 'manager/seed.ts',
+    find: 'markRestored(tx);',
+    replace: '',
   },
 ];
