@@ -97,13 +97,7 @@ export class LabPlayer implements Player {
       case 'undrain':
         return this.#undrain();
       case 'move':
-        return this.#try(
-          'volume',
-          'move',
-          ...flag(command.detach, '--detach'),
-          await this.#source(command.database),
-          host,
-        );
+        return this.#move(command.database, host, command.detach);
       case 'remove-stale':
         return this.#removeStale();
       case 'forget':
@@ -210,6 +204,14 @@ export class LabPlayer implements Player {
     for (const { id, spec } of await listNodes(this.#cluster))
       if (spec.availability !== 'ACTIVE')
         await tsctl(this.#cluster, ['node', 'update', '--availability', 'active', id]);
+  }
+
+  /** After a restore, a move no longer replaces the copy that an earlier one left, so the user removes it as told. */
+  async #move(database: Database, host: Host, detach: boolean): Promise<Refusal> {
+    const args = ['volume', 'move', ...flag(detach, '--detach'), await this.#source(database), host];
+    const refusal = await this.#try(...args);
+    if (refusal?.includes(`${host} already has other data in volume ${volumeName}`) !== true) return refusal;
+    return (await this.#try('--node', host, 'volume', 'rm', volumeName)) ?? this.#try(...args);
   }
 
   /** Trusts the cluster about which copies are stale, as a user would. */
