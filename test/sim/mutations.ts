@@ -536,6 +536,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'data: prune deletes the volume of a stopped service',
     world: 'data',
+    seed: 2,
     file: 'manager/volumes/retention.ts',
     find: 'if (reason === undefined) return [];',
     replace: 'if (reason !== null) return [];',
@@ -543,6 +544,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'data: a restored snapshot is trusted',
     world: 'data',
+    seed: 17,
     file: 'manager/seed.ts',
     find: 'markRestored(tx);',
     replace: '',
