@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Service, Task } from './index.ts';
 import { decode, encode } from '../rpc/index.ts';
-import { hasStoppedByFailure, judge, restartingAfterSuccess } from './judge.ts';
+import { hasStoppedByFailure, judge, progressProblem, restartingAfterSuccess } from './judge.ts';
 
 type TaskFields = Parameters<typeof encode<'Task'>>[1];
 type ServiceFields = Parameters<typeof encode<'Service'>>[1];
@@ -93,4 +93,13 @@ test('a service has stopped by failure only if nothing came after the failure', 
   assert.ok(hasStoppedByFailure([task(1, failed)]));
   assert.ok(!hasStoppedByFailure([task(1, failed), task(1)]));
   assert.ok(!hasStoppedByFailure([task(1, { status: { state: 'COMPLETE', atMs: 5 } }), task(1, failed)]));
+});
+
+test('a failed update says that the previous version still runs', () => {
+  const paused = service({ update: { state: 'UPDATE_PAUSED', specVersion: 10, message: 'update paused: no image' } });
+  const old = task(1, { specVersion: 5, spec: { container: { image: 'old' } } });
+  assert.equal(
+    progressProblem(paused.spec, judge(paused, [old], service())),
+    'web has 0 of 2 tasks running the new version, and 1 the previous one; update paused: no image',
+  );
 });

@@ -11,6 +11,8 @@ export interface Progress {
   readonly wanted: number;
   /** The status of the task that is waiting or has failed. */
   readonly detail: string;
+  /** After a failure: the tasks of an earlier spec that still run. */
+  readonly outdated?: number;
   /** The task that failed last. */
   readonly failedTask?: Task;
   /** The task that `detail` describes waits for an address or a node. */
@@ -53,8 +55,17 @@ export function judge(service: Service, tasks: readonly Task[], before: Service,
       failures.filter((task) => !recovered.has(slotOf(task))),
     ) ??
     failedReload(current);
-  if (failure !== undefined)
-    return { state: 'failed', running, wanted, detail: failure, ...(failedTask === undefined ? {} : { failedTask }) };
+  if (failure !== undefined) {
+    const outdated = live.filter((task) => task.status.state === 'RUNNING' && !isUpToDate(task, service)).length;
+    return {
+      state: 'failed',
+      running,
+      wanted,
+      detail: failure,
+      ...(failedTask && { failedTask }),
+      ...(outdated > 0 && { outdated }),
+    };
+  }
   const settled = !['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
   const done = settled && running >= wanted && live.length === current.length && live.length <= wanted;
   const waiting = done ? undefined : current.find((task) => !isGood(task, goal));
@@ -154,8 +165,9 @@ export function progressLine({ name, mode }: ServiceSpec, { running, wanted }: P
 }
 
 /** Why a service is not done. */
-export function progressProblem({ name }: ServiceSpec, { running, wanted, detail }: Progress): string {
-  return `${name} has ${running} of ${wanted} tasks running; ${detail}`;
+export function progressProblem({ name }: ServiceSpec, { running, wanted, outdated, detail }: Progress): string {
+  const previous = outdated === undefined ? '' : ` the new version, and ${outdated} the previous one`;
+  return `${name} has ${running} of ${wanted} tasks running${previous}; ${detail}`;
 }
 
 /** For a service that exits with code 0 and is started again, which is rarely intended. */
