@@ -21,7 +21,6 @@ const spec = {
   name: process.env['TALLSHIP_QUICKSTART_LAB'] ?? 'lab',
   hostCount: 5,
   managerCount: 3,
-  ...(bundledPrograms === undefined ? {} : { programs: bundledPrograms }),
 };
 const labCommand = bundledPrograms === undefined ? 'deploy/lab/lab' : 'tsctl quickstart lab';
 const downCommand = bundledPrograms === undefined ? 'npm run quickstart -- down' : 'tsctl quickstart down';

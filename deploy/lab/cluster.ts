@@ -13,7 +13,7 @@ const askAgent = ['curl', '-sS', '--fail', '--max-time', '10', '--unix-socket', 
 
 /** Waits until a host's agent answers. */
 export async function waitForAgent(lab: Lab, host: string): Promise<void> {
-  let said = '';
+  let said = `it has no socket; see ${lab.root}/${host}/log`;
   const answers = async (): Promise<true | undefined> => {
     // A look costs nothing, a question four processes, which would keep the agents from starting.
     const init = await initOf(lab, host);

@@ -1,15 +1,13 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { bundledPrograms } from '../location.ts';
 import { initOf } from './init.ts';
-import type { Lab } from './lab-state.ts';
+import { programDirectories, type Lab } from './lab-state.ts';
 import { runAttached } from './run.ts';
 
 /** Runs `tsctl dashboard` outside the lab, because a browser cannot reach a lab host's loopback interface. */
 export async function runDashboard(lab: Lab, host: string, port: string): Promise<number> {
   const socket = `/proc/${await initOf(lab, host)}/root/run/tallship/manager.sock`;
   if (!existsSync(socket)) throw new Error(`no manager is running on ${host}; name a host that runs one`);
-  const tsctl = join(lab.spec.programs ?? bundledPrograms ?? join(import.meta.dirname, '../../cli'), 'tsctl');
+  const path = `PATH=${programDirectories(lab)}:${process.env['PATH']}`;
   const variables = ['TALLSHIP_MANAGER=', `TALLSHIP_MANAGER_SOCKET=${socket}`];
-  return runAttached('env', [...variables, tsctl, '--context', 'default', 'dashboard', '--port', port]);
+  return runAttached('env', [...variables, path, 'tsctl', '--context', 'default', 'dashboard', '--port', port]);
 }

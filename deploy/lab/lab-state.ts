@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { bundledPrograms } from '../location.ts';
 import type { Fault } from './faults.ts';
 import type { LabSpec } from './plan.ts';
 
@@ -26,8 +27,9 @@ export function describeLab(spec: LabSpec, root: string | undefined): Lab {
 
 /** Where the hosts of a lab find the product's programs, for PATH: the bundle that the lab was made with, or the sources. */
 export function programDirectories(lab: Lab): string {
-  if (lab.spec.programs !== undefined) return lab.spec.programs;
-  return ['cli', 'agent', 'manager'].map((part) => join(lab.project, part)).join(':');
+  return (
+    lab.spec.programs ?? bundledPrograms ?? ['cli', 'agent', 'manager'].map((part) => join(lab.project, part)).join(':')
+  );
 }
 
 export async function saveLab(lab: Lab): Promise<void> {
