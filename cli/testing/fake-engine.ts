@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 
 /** What a test's engine answers for `GET /containers/json` and the like: a value is sent as JSON. */
 export type Answer = object | undefined | ((request: Received, response: ServerResponse) => unknown);
@@ -74,9 +75,10 @@ export class FakeEngine {
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const chunks: Buffer[] = [];
-    for await (const chunk of request) chunks.push(chunk as Buffer);
-    const received = this.#note(request, Buffer.concat(chunks));
+    const body = await buffer(request).catch(() => undefined);
+    // The client has aborted the request.
+    if (body === undefined) return;
+    const received = this.#note(request, body);
     const key = `${received.method} ${received.path}`;
     const answer = this.#answers[key];
     const value: unknown = typeof answer === 'function' ? await answer(received, response) : answer;

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { encryptBackup } from '../../../proto/rpc/encrypted-backup.ts';
 import { FakeEngine } from '../../testing/fake-engine.ts';
 import { runTsctl, type Outcome } from '../../testing/run-tsctl.ts';
 
@@ -15,6 +20,7 @@ beforeEach(async () => {
     'POST /volume-data/backup': (_, response) => {
       response.writeHead(200, headers).write('new', () => (isCutOff ? response.destroy() : response.end()));
     },
+    'POST /volume-data/restore': undefined,
   });
   writeFileSync(join(engine.directory, 'db.tar'), 'good');
 });
@@ -42,4 +48,60 @@ test('a backup that does not fit or is cut off leaves the previous one', async (
   [headers, isCutOff] = [{}, true];
   assert.match((await backUp()).err, /did not complete/);
   assert.deepEqual([saved(), readdirSync(engine.directory).toSorted()], ['good', ['agent.sock', 'db.tar']]);
+});
+
+const secret = Buffer.from('correct horse battery staple');
+
+function runWithKey(line: string): Promise<Outcome> {
+  writeFileSync(join(engine.directory, 'key'), secret);
+  return runTsctl(line, { env: engine.env, cwd: engine.directory });
+}
+
+for (const flags of ['-o db.tgz', '-o db.tgz --key-file key', '-o db.enc --key-file key', '--key-file key']) {
+  test(`a backup with ${flags} that is cut off fails in one line and leaves no file`, async () => {
+    isCutOff = true;
+    const { code, err } = await runWithKey(`volume backup db ${flags}`);
+    assert.notEqual(code, 0);
+    assert.match(err.trimEnd(), /^.*the backup of db did not complete.*$/);
+    assert.deepEqual(readdirSync(engine.directory).toSorted(), ['agent.sock', 'db.tar', 'key']);
+  });
+}
+
+const content = randomBytes(200_000);
+const encrypted = (data: Buffer): Promise<Buffer> => buffer(encryptBackup(Readable.from([data]), secret, 'generated'));
+const flipped = (data: Buffer, at: number): Buffer => Buffer.from(data.with(at, (data.at(at) ?? 0) ^ 0xff));
+const damages: readonly ((data: Buffer) => Buffer)[] = [
+  (data) => data.subarray(0, 12),
+  (data) => data.subarray(0, 100_000),
+  (data) => data.subarray(0, -1),
+  (data) => flipped(data, 100_000),
+  (data) => flipped(data, -6),
+];
+const formats: Record<string, (damage: (data: Buffer) => Buffer) => Buffer | Promise<Buffer>> = {
+  'a gzipped archive': (damage) => damage(gzipSync(content)),
+  'an encrypted archive': async (damage) => damage(await encrypted(content)),
+  'an encrypted, gzipped archive': async (damage) => damage(await encrypted(gzipSync(content))),
+  'the gzip data inside an encrypted archive': (damage) => encrypted(damage(gzipSync(content))),
+};
+
+for (const [format, archiveWith] of Object.entries(formats)) {
+  test(`damage to ${format} fails a restore in one line, and the agent gets no complete request`, async () => {
+    const restore = async (damage: (data: Buffer) => Buffer): Promise<Outcome> => {
+      writeFileSync(join(engine.directory, 'archive'), await archiveWith(damage));
+      return runWithKey(`volume restore db -i archive ${format.includes('encrypted') ? '--key-file key' : ''}`);
+    };
+    for (const damage of damages) {
+      const { code, err } = await restore(damage);
+      assert.notEqual(code, 0);
+      assert.match(err.trimEnd(), /^.*is damaged or truncated.*$/);
+    }
+    assert.equal(engine.received('POST /volume-data/restore'), undefined);
+    assert.equal((await restore((data) => data)).code, 0);
+    assert.deepEqual(engine.received('POST /volume-data/restore')?.body, content);
+  });
+}
+
+test('a restore from a missing file or a directory fails in one line', async () => {
+  for (const input of ['none.tgz', '.'])
+    assert.match((await runWithKey(`volume restore db -i ${input}`)).err.trimEnd(), /^.*cannot read the input.*$/);
 });

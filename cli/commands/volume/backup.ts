@@ -212,5 +212,19 @@ async function* decompressed(
     yield head;
     yield* chunks;
   }
-  yield* head[0] === 0x1f && head[1] === 0x8b ? Readable.from(whole()).compose(createGunzip()) : whole();
+  yield* head[0] === 0x1f && head[1] === 0x8b ? gunzipped(whole()) : whole();
+}
+
+/** `Readable.compose` would raise the errors of both streams where nobody can catch them. */
+async function* gunzipped(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const gunzip = createGunzip();
+  // The pipeline destroys `gunzip` with any error, so reading it reports them all.
+  pipeline(chunks, gunzip).catch(() => undefined);
+  try {
+    yield* gunzip;
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error && String(error.code).startsWith('Z_'))) throw error;
+    const message = `the archive is damaged or truncated (${error.message}); the volume is unchanged`;
+    throw new AppError('invalid', message, error);
+  }
 }
