@@ -183,7 +183,10 @@ test('refuses damaged and huge manifests', async () => {
 });
 
 test('reports a missing image, registry or default registry', async () => {
-  await assert.rejects(store.pull(`${registry.host}/nothing:1`), { code: 'notFound', message: /manifest unknown/ });
+  for (const reference of [`${registry.host}/nothing:1`, `${registry.host}/nothing@sha256:${'0'.repeat(64)}`]) {
+    const message = new RegExp(`${reference} not found: manifest unknown`);
+    await assert.rejects(store.pull(reference), { code: 'notFound', message });
+  }
   await assert.rejects(store.pull('127.0.0.1:1/nothing'), {
     code: 'unavailable',
     message: /cannot reach registry 127.0.0.1:1/,

@@ -56,7 +56,7 @@ export class RegistryClient implements Disposable {
   async fetchManifest(repository: string, tagOrDigest: string, signal?: AbortSignal): Promise<RemoteManifest> {
     return await this.#read(
       repository,
-      `/manifests/${tagOrDigest}`,
+      { kind: 'manifests', reference: tagOrDigest },
       signal,
       { accept: manifestTypes.join(', ') },
       async (response) => {
@@ -76,7 +76,7 @@ export class RegistryClient implements Disposable {
   /** Opens a blob at an offset. The caller checks the digest, and reads or destroys the body. */
   async openBlob(repository: string, digest: string, offset: number, signal?: AbortSignal): Promise<RemoteBlob> {
     const headers: Record<string, string> = offset === 0 ? {} : { range: `bytes=${offset}-` };
-    return await this.#read(repository, `/blobs/${digest}`, signal, headers, (response) =>
+    return await this.#read(repository, { kind: 'blobs', reference: digest }, signal, headers, (response) =>
       Promise.resolve({ body: response.body, offset: response.status === 206 ? offset : 0 }),
     );
   }
@@ -191,16 +191,17 @@ export class RegistryClient implements Disposable {
   /** Tries the mirrors, then falls back to the registry. */
   async #read<T>(
     repository: string,
-    path: string,
+    { kind, reference }: { readonly kind: 'manifests' | 'blobs'; readonly reference: string },
     signal: AbortSignal | undefined,
     headers: Readonly<Record<string, string>>,
     use: (response: HttpResponse) => Promise<T>,
   ): Promise<T> {
-    const request = { method: 'GET', path: `/v2/${repository}${path}`, scope: pullScope(repository), headers };
+    const path = `/v2/${repository}/${kind}/${reference}`;
+    const request = { method: 'GET', path, scope: pullScope(repository), headers };
     const readFrom = async (endpoint: Endpoint): Promise<T> => {
       const response = await this.#send(endpoint, request, signal);
       if (response.status === 200 || response.status === 206) return await use(response);
-      throw await this.#responseError(response, repository);
+      throw await this.#responseError(response, repository, `${reference.includes(':') ? '@' : ':'}${reference}`);
     };
     for (const mirror of this.#mirrors) {
       try {
@@ -231,8 +232,8 @@ export class RegistryClient implements Disposable {
     }
   }
 
-  /** Combines the registry's error with the phrases that Docker clients match. */
-  async #responseError(response: HttpResponse, repository: string): Promise<AppError> {
+  /** Combines the registry's error with the phrases that Docker clients match. `suffix` is `:TAG` or `@DIGEST`. */
+  async #responseError(response: HttpResponse, repository: string, suffix = ''): Promise<AppError> {
     const text = errorText(await readBody(response.body, manifestBytesMax).catch(() => Buffer.alloc(0)));
     const name = `${this.#registry}/${repository}`;
     switch (response.status) {
@@ -244,7 +245,7 @@ export class RegistryClient implements Disposable {
       case 403:
         return new AppError('forbidden', `access denied for ${name}: ${text}`);
       case 404:
-        return new AppError('notFound', `${name} not found: ${text}`);
+        return new AppError('notFound', `${name}${suffix} not found: ${text}`);
       default: {
         const message = `registry ${this.#registry} returned HTTP ${response.status}: ${text}`;
         return isTransientStatus(response.status)
