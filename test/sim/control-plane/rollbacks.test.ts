@@ -107,3 +107,16 @@ test('a version that worked stays the rollback target when its tasks fail later'
   await deploy('v3', 0);
   assert.equal(service().previousSpec?.task.container.image, 'v2');
 });
+
+for (const [update, expected] of [
+  [{}, 'UPDATE_PAUSED'],
+  [{ order: 'START_FIRST' }, 'UPDATE_PAUSED v1'],
+  [{ failureAction: 'FAILURE_ROLLBACK' }, 'ROLLBACK_COMPLETED v1'],
+] as const) {
+  test(`a release that crashes leaves a single replica with ${JSON.stringify(update)} as ${expected}`, async (t) => {
+    const { deploy, state } = await start(t, update);
+    await deploy('v1', longMs, { replicas: 1 });
+    await deploy('bad', longMs, { replicas: 1 });
+    assert.equal(state(), expected);
+  });
+}
