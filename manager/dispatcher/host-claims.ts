@@ -99,11 +99,13 @@ export function isSameHost({ host }: Node, claim: HostClaim | undefined): boolea
   return host === undefined || host.bootId === '' || host.bootId === claim?.bootId;
 }
 
+/** The refused host may be the original, if a copy was accepted while it was off or cut off. */
 function copyError({ id, description, status }: Node): AppError {
   return new AppError(
     'nodeTaken',
-    `this host's disk is an outdated copy of node ${description.hostname} (${id}), last seen at ${status.address}. ` +
-      'To join as a new node, run `tsctl cluster leave` and then `tsctl cluster join` on this host. ' +
-      'If the original is gone for good, run `tsctl cluster reconnect --take-over MANAGER` instead',
+    `another host with a copy of this disk is node ${description.hostname} (${id}), last seen at ${status.address}. ` +
+      'If this host is the clone, run `tsctl cluster leave` and then `tsctl cluster join` to make it a new node. ' +
+      'If it is the original, its volumes may hold the newest data: keep them. ' +
+      'To make this host the node, shut the other one down and run `tsctl cluster reconnect --take-over MANAGER`',
   );
 }

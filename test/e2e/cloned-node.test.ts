@@ -24,7 +24,9 @@ async function cloneToH3(original: string): Promise<void> {
 
 function refused(host: string): Promise<void> {
   return eventually(`${host} is refused`, async () =>
-    /outdated copy of node .*tsctl cluster leave/.test((await tryTsctl(cluster, ['node', 'ls'], { on: host })).stderr),
+    /a copy of this disk is node .*tsctl cluster leave.*may hold the newest data/.test(
+      (await tryTsctl(cluster, ['node', 'ls'], { on: host })).stderr,
+    ),
   );
 }
 
