@@ -167,7 +167,7 @@ export class DataPreview {
     const isDatabase = databasesOf(user, this.#context).some(({ source }) => source === mount.source);
     if (!this.#needsOneCopy(use) && !isDatabase) {
       return [
-        `service ${user.spec.name} gets a separate copy of ${what} on each node; new copies start empty, and are not synchronized`,
+        `service ${user.spec.name} gets a separate copy of ${what} on each node; new copies start empty, and are not synchronized; for one shared copy, constrain the service to one node, or use a network file system such as NFS`,
       ];
     }
     return user.spec.replicas > 1 ? [`new replicas of service ${user.spec.name} all run on the node of ${what}`] : [];

@@ -98,7 +98,7 @@ test('the plan warns of separate copies and overlapping writers', async (t) => {
   const cluster = await DataCluster.start(t);
   const { warnings } = await plan(cluster, specOf('web', ['files'], { replicas: 2, update: { order: 'START_FIRST' } }));
   assert.deepEqual(warnings, [
-    'service web gets a separate copy of volume files on each node; new copies start empty, and are not synchronized',
+    'service web gets a separate copy of volume files on each node; new copies start empty, and are not synchronized; for one shared copy, constrain the service to one node, or use a network file system such as NFS',
     'service web updates start-first, so two of its tasks will write to volume files at once',
   ]);
 });
@@ -136,4 +136,12 @@ test('a task that mounts the Docker socket prefers a manager', async (t) => {
   await cluster.sim.store.update((tx) => tx.patch('NODE', 'node3', { spec }));
   await cluster.deploy('proxy', ['/var/run/docker.sock', 'acme']);
   assert.deepEqual(cluster.nodesOf('proxy'), [3]);
+});
+
+test('replicas that are constrained to one node share one copy, without a warning', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const options = { replicas: 2, on: 2 };
+  assert.deepEqual((await plan(cluster, specOf('web', ['files'], options))).warnings, []);
+  await cluster.deploy('web', ['files'], options);
+  assert.deepEqual([cluster.nodesOf('web'), cluster.copies()], [[2, 2], ['files node2 active']]);
 });
