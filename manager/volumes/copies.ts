@@ -54,15 +54,22 @@ export function copiesOf(source: string, volumes: Volumes): VolumeCopy[] {
       (move) => isActive(move) && move.sources.includes(source) && [move.fromId, move.toId].includes(nodeId),
     );
     const status = isMoving ? 'moving' : statusOf(volumes.view, source, node, copyOn(volume, nodeId));
+    const hostname = volumes.hostnameOf(nodeId, source);
     // This copy only guards against the host joining again.
-    if (node === undefined && status === 'stale') return [];
+    if (node === undefined && status === 'stale' && !isRejoining(volumes.view, hostname)) return [];
     const services = [
       ...new Set(volume.claims.filter((claim) => claim.nodeId === nodeId).map(({ service }) => service)),
     ];
-    const hostname = volumes.hostnameOf(nodeId, source);
     return [{ source, nodeId, hostname, status, services, projectKey: volume.projectKey, ...details }];
   });
   return copies.toSorted((a, b) => a.hostname.localeCompare(b.hostname));
+}
+
+/** The host has a new node, which takes over the copies of its former one with its first report. */
+function isRejoining(view: View, hostname: string): boolean {
+  return view
+    .nodesWithHostname(hostname)
+    .some(({ status, description }) => status.state !== 'READY' && description.storage === undefined);
 }
 
 function exists(view: View, node: Node, source: string): boolean | undefined {

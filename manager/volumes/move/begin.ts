@@ -138,7 +138,9 @@ function occupied(node: Node, { sources }: MoveGroup, volumes: Volumes): string 
     if (copy !== undefined) return copy.isSuperseded !== true;
     return !isBindSource(source) && stateOn(volumes.view, node, source) === 'STORAGE_USED';
   });
-  return taken && `${hostname} already has other data in ${describeSource(taken)}; back it up and remove it first`;
+  if (taken === undefined) return undefined;
+  const status = copiesOf(taken, volumes).find(({ nodeId }) => nodeId === node.id)?.status;
+  return `${hostname} already has other data in ${describeSource(taken)}, listed as ${status} by \`tsctl volume ls --cluster\`; back it up and remove it first`;
 }
 
 /** Why the slots could not run on the node. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { moveVolume } from '../../../manager/api/volumes.ts';
-import { adoptCopy } from '../../../manager/volumes/index.ts';
+import { adoptCopy, markRestored } from '../../../manager/volumes/index.ts';
 import type { MoveVolumeRequest } from '../../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
 import { DataCluster } from './data-cluster.ts';
@@ -82,6 +82,30 @@ test('the copy of a failed move is kept while the source is down, and can be ado
   await cluster.power(1, 'on');
   assert.deepEqual(cluster.nodesOf('db'), [2]);
   assert.deepEqual(cluster.agent(2).disk.rows.get('data'), ['row']);
+});
+
+test('a stale copy stays listed while its host rejoins after a restore, and a move back names it', async (t) => {
+  const cluster = await start(t);
+  const { sim } = cluster;
+  const saved = sim.store.view().get('VOLUME', 'data') ?? assert.fail();
+  await move(cluster, 'node3');
+  await cluster.settle();
+  await sim.abdicate();
+  for (const agent of sim.agents) agent.powerOff();
+  await sim.store.update((tx) => {
+    tx.put('VOLUME', saved);
+    markRestored(tx);
+    tx.remove('NODE', 'node1');
+  });
+  sim.lead();
+  for (const node of [2, 3]) await cluster.power(node, 'on');
+  assert.deepEqual(cluster.copies(), ['data node3 active']);
+  await sim.store.update((tx) => tx.create('NODE', { id: 'rejoined', description: { hostname: 'node1' } }));
+  assert.deepEqual(cluster.copies(), ['data node1 stale', 'data node3 active']);
+  cluster.agent(1).nodeId = 'rejoined';
+  await cluster.power(1, 'on');
+  assert.deepEqual(cluster.copies(), ['data node1 stale', 'data node3 active']);
+  await assert.rejects(move(cluster, 'node1'), /node1 already has other data in volume data, listed as stale/);
 });
 
 test('a move is refused for other data, a constraint, an old node, a second move and a global service', async (t) => {
