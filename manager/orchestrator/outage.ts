@@ -89,7 +89,8 @@ function explainWait(task: Task, node: Node, context: Context): string | undefin
   // A replacement would take a fixed address from the task, and could not run anywhere else with it.
   if (wait === undefined && task.spec.networks.every(({ ipv4, ipv6 }) => ipv4 === '' && ipv6 === '')) return undefined;
   const word = /^[\w./@:=+-]+$/.test(source) ? source : 'SOURCE';
-  const advice = `bring it back, or give up the data with \`tsctl volume forget ${word} ${hostname}\``;
+  const replace = `restore a backup on another node and run \`tsctl volume adopt ${word} NODE\``;
+  const advice = `bring it back, or ${replace}, or give up the data with \`tsctl volume forget ${word} ${hostname}\``;
   return `${describeSource(source)} is on ${hostname}, which is down; ${advice}`;
 }
 

@@ -43,9 +43,10 @@ export function explainUnavailable(source: string, nodeId: string, volumes: Volu
   const node = volumes.view.get('NODE', nodeId);
   const hostname = volumes.hostnameOf(nodeId, source);
   const place = `${describeSource(source)} is on ${hostname}`;
-  const giveUp = `give up the data with ${command('volume', 'forget', source, hostname)}`;
-  if (node === undefined) return `${place}, which was removed from the cluster; join it again, or ${giveUp}`;
-  if (node.status.state !== 'READY') return `${place}, which is down; bring it back, or ${giveUp}`;
+  const replace = `restore a backup on another node and run ${command('volume', 'adopt', source, 'NODE')}`;
+  const choices = `${replace}, or give up the data with ${command('volume', 'forget', source, hostname)}`;
+  if (node === undefined) return `${place}, which was removed from the cluster; join it again, or ${choices}`;
+  if (node.status.state !== 'READY') return `${place}, which is down; bring it back, or ${choices}`;
   if (node.spec.availability === 'ACTIVE') return undefined;
   const state = node.spec.availability === 'DRAIN' ? 'drained' : 'paused';
   const activate = command('node', 'update', '--availability', 'active', hostname);
