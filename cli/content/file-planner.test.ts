@@ -112,7 +112,10 @@ describe('planning project files', () => {
     onNode = { ...onNode, conflicts: ['a'] };
     const [mount] = await deploy(laptop, 'site:/site');
     assert.deepEqual([mount?.source, mount?.project?.nodeId, uploads.size], [join(directory, 'site'), '', 1]);
-    assert.match(warnings.join('\n'), /conflict: site\/a changed both here and on node n1/);
+    assert.match(
+      warnings.join('\n'),
+      /conflict: site\/a changed both here and on node n1.*to use yours, copy it there/,
+    );
   });
 
   it('finds the data of a removed stack from another checkout', async () => {

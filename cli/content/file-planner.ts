@@ -439,7 +439,7 @@ export class FilePlanner {
       this.#report(source, ` on ${node}`, changes);
       for (const path of conflicts.slice(0, conflictsShownMax)) {
         warn(
-          `conflict: ${join(name, path)} changed both here and on ${node}; the node keeps its version, ${join(root, path)}`,
+          `conflict: ${join(name, path)} changed both here and on ${node}, or the node has another checkout; the node keeps its version, ${join(root, path)}; to use yours, copy it there`,
         );
       }
       if (conflicts.length > conflictsShownMax)
