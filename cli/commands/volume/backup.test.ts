@@ -105,3 +105,9 @@ test('a restore from a missing file or a directory fails in one line', async () 
   for (const input of ['none.tgz', '.'])
     assert.match((await runWithKey(`volume restore db -i ${input}`)).err.trimEnd(), /^.*cannot read the input.*$/);
 });
+
+test('a relative path is refused with the way to find the absolute one', async () => {
+  for (const line of ['backup ./data -o out.tar', 'backup app/data -o out.tar', 'restore . -i db.tar'])
+    assert.match((await runWithKey(`volume ${line}`)).err, /is a relative path; .*`tsctl volume ls --cluster`/);
+  assert.deepEqual(engine.requests, []);
+});
