@@ -25,6 +25,8 @@ export interface FakeBehaviour {
   /** Throws to refuse a call, by name. */
   beforeCall?: (method: string) => void;
   onTunnel?: (stream: Duplex<TunnelFrame, object>) => Promise<void>;
+  /** Adds or replaces methods. */
+  readonly methods?: Partial<Implementation<'Control'>>;
 }
 
 /** A small Control API on a unix socket: a table in memory without any component behind it. */
@@ -48,7 +50,7 @@ export class FakeManager {
     const errors: unknown[] = [];
     manager.#server = await serve({
       address: `unix:${manager.socket}`,
-      services: { Control: manager.#control() },
+      services: { Control: { ...manager.#control(), ...behaviour.methods } },
       onError: (method, error) => errors.push(method, error),
     });
     return manager;

@@ -103,14 +103,34 @@ export async function moveVolumesOff(context: Context, node: Node): Promise<void
   try {
     for (const { source, services } of await copiesOn(context, node)) {
       if (services.length === 0 || moved.has(source)) continue;
-      const move = await callOrRefuse(await context.control(), 'moveVolume', { id: newId(), source, from: node.id });
-      await follow(context, move, {});
+      const move = await moveOff(context, node, source).catch(async (error: unknown) => {
+        await noteIfUnused(context, node, source, services);
+        throw error;
+      });
       for (const one of move.sources) moved.add(one);
     }
   } catch (error) {
     note(context.io, `the availability of ${node.description.hostname} was not changed`);
     throw error;
   }
+}
+
+async function moveOff(context: Context, node: Node, source: string): Promise<VolumeMoveStatus> {
+  const move = await callOrRefuse(await context.control(), 'moveVolume', { id: newId(), source, from: node.id });
+  await follow(context, move, {});
+  return move;
+}
+
+/** The data of a removed stack moves too, because the stack would wait for it if it were deployed again. */
+async function noteIfUnused(context: Context, node: Node, source: string, names: readonly string[]): Promise<void> {
+  // The hint must not hide the error.
+  const services = await context
+    .control()
+    .then((control) => control.list('SERVICE'))
+    .catch(() => undefined);
+  if (services === undefined || services.some(({ spec }) => names.includes(spec.name))) return;
+  const forget = `tsctl volume forget NAME ${node.description.hostname}`;
+  note(context.io, `the services of ${source} were removed; if you no longer need it, give it up with \`${forget}\``);
 }
 
 export async function reportVolumesOn(context: Context, node: Node): Promise<void> {
