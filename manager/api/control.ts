@@ -80,7 +80,7 @@ function objectMethods({ store, raft, openTunnel }: ControlOptions) {
       if (changes.length > changesMax)
         throw new AppError('invalid', `too many changes in one request: ${changes.length} (limit ${changesMax})`);
       const requests = changes.map(parseChange);
-      await checkChanges({ store, raft, openTunnel }, requests);
+      const warnings = await checkChanges({ store, raft, openTunnel }, requests);
       let changed: Changed[] = [];
       await store.update((tx) => {
         changed = planChanges(tx, requests, raft.status());
@@ -88,12 +88,10 @@ function objectMethods({ store, raft, openTunnel }: ControlOptions) {
       const view = store.view();
       const status = raft.status();
       const objects = changed.map(({ kind, object }) => present(kind, view.get(kind, object.id) ?? object, status));
+      const serviceIds = objects.flatMap(({ service }) => service?.id ?? []);
       return {
         objects,
-        warnings: changeWarnings(
-          view,
-          objects.flatMap(({ service }) => service?.id ?? []),
-        ),
+        warnings: [...warnings, ...changeWarnings(view, serviceIds)],
       };
     },
     PlanDeployment: async ({ stack, desired }) => ({

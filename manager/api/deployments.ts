@@ -19,6 +19,7 @@ import type { RaftNode } from '../raft/index.ts';
 import { clusterVersion, type NewObject, type Store, type Transaction, type View } from '../store/index.ts';
 import { requireUpgraded } from './feature-gate.ts';
 import { refuse } from './object-change.ts';
+import { checkRollbackData } from './plan-deploy.ts';
 import { rehearse } from './rehearse.ts';
 import { listRevisions, recordRevision, unverifiedServices } from './stack-history.ts';
 import { stackWriter } from './stack-writer.ts';
@@ -157,6 +158,7 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   const { revision } = choice.target;
   const target = tx.view.get('REVISION', `${stack}/${revision}`);
   if (target === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
+  checkRollbackData(tx.view, target);
   const update = new DeploymentUpdate(
     tx,
     stackWriter(raft),

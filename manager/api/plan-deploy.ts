@@ -1,5 +1,6 @@
 import type { Change } from '../../proto/gen/tallship/v1/Change.ts';
 import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { manualScaleWarnings } from '../../proto/model/kept-scale.ts';
@@ -8,14 +9,14 @@ import { allocationProblems, capacityProblems } from '../allocator/index.ts';
 import { deployChanges } from '../deployments/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store, View } from '../store/index.ts';
-import { DataPreview, renameProblems } from '../volumes/index.ts';
+import { DataPreview, followProjectData, leftBehind } from '../volumes/index.ts';
 import { planChanges } from './change.ts';
 import { requireUpgraded } from './feature-gate.ts';
 import { checkHosts, definesVolume } from './host-conflicts.ts';
 import { parseChange, type AnyObjectChange } from './object-change.ts';
 import { rehearse, rehearseChanges } from './rehearse.ts';
 import { find } from './resolve.ts';
-import { revisionsOf } from './stack-history.ts';
+import { revisionsOf, servicesOfStack } from './stack-history.ts';
 import type { OpenTunnel } from './tunnel.ts';
 
 export interface CheckOptions {
@@ -36,11 +37,12 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
     removed,
     externalVolumes: desired.externalVolumes,
   });
+  const left = leftBehind(before, desired.services, { pruned: removed });
   const problems = [
     ...allocationProblems(before, after),
     ...capacityProblems(before, after),
     ...new DataPreview(before, desired.services).plan().errors,
-    ...renameProblems(before, removed, desired.services),
+    ...left.errors,
   ];
   refuseAll([
     ...changes.flat().flatMap((change) => upgradeErrors(before, change)),
@@ -50,21 +52,51 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
   ]);
   const deployed = revisionsOf(before, stack).findLast(({ summary }) => summary.action !== 'untracked');
   const storedOf = (name: string): ServiceSpec | undefined => before.byName('SERVICE', name)?.spec;
-  return [...hosts.warnings, ...manualScaleWarnings(desired.services, storedOf, deployed?.services ?? [])];
+  return [
+    ...hosts.warnings,
+    ...left.warnings,
+    ...manualScaleWarnings(desired.services, storedOf, deployed?.services ?? []),
+  ];
 }
 
-/** The same checks for one transaction of any client. They run only if it asks for new ports, addresses, subnets or mounts. */
-export async function checkChanges(options: CheckOptions, changes: readonly AnyObjectChange[]): Promise<void> {
+/** Refuses a requested rollback that would take a service off its database. */
+export function checkRollbackData(view: View, { stack, services }: Revision): void {
+  const specs = services.map((spec) => followProjectData(view, spec, view.byName('SERVICE', spec.name)?.spec));
+  const pruned = addedSince(view, stack, specs);
+  refuseAll(leftBehind(view, specs, { pruned, isRollback: true }).errors.map(invalid));
+}
+
+function addedSince(view: View, stack: string, specs: readonly ServiceSpec[]): string[] {
+  const names = new Set(specs.map(({ name }) => name));
+  return servicesOfStack(view, stack).flatMap(({ spec }) => (names.has(spec.name) ? [] : spec.name));
+}
+
+/** The same checks for one transaction of any client. Hosts are asked only about new ports, addresses, subnets or mounts. Returns warnings. */
+export async function checkChanges(options: CheckOptions, changes: readonly AnyObjectChange[]): Promise<string[]> {
   const before = options.store.view();
-  if (!changes.some((change) => mayClaim(before, change))) return;
+  const removed = removedServices(before, changes);
+  const written = changes.flatMap((change) => specAfter(before, change) ?? []);
+  // Removing a service by its name is no rename.
+  const left = leftBehind(before, written, { pruned: written.length === 0 ? [] : removed });
+  refuseAll(left.errors.map(invalid));
+  if (!changes.some((change) => mayClaim(before, change))) return left.warnings;
   const after = rehearse(before, [(tx) => planChanges(tx, changes, options.raft.status())]);
   const specs = after
     .list('SERVICE')
     .filter(({ id, specVersion }) => before.get('SERVICE', id)?.specVersion !== specVersion)
     .map(({ spec }) => spec);
-  const removed = removedServices(before, changes);
   const hosts = await checkHosts(before, options.openTunnel, { specs, removed, externalVolumes: [] });
   refuseAll([...allocationProblems(before, after).map(invalid), ...hosts.errors]);
+  return left.warnings;
+}
+
+function specAfter(view: View, change: AnyObjectChange): ServiceSpec | undefined {
+  if (change.kind !== 'SERVICE' || change.action === 'DELETE') return undefined;
+  if (change.action === 'CREATE')
+    return view.byName('SERVICE', change.object.spec.name) ? undefined : change.object.spec;
+  if (change.action !== 'ROLLBACK') return change.object.spec;
+  const { spec, previousSpec } = find(view, 'SERVICE', change.object.id);
+  return previousSpec && followProjectData(view, previousSpec, spec);
 }
 
 function mayClaim(view: View, change: AnyObjectChange): boolean {

@@ -1,5 +1,6 @@
 export { adoptCopy, forgetCopy, listCopies } from './copies.ts';
 export { claimsFormerId, hasAnonymousVolumes } from './inventory.ts';
+export { leftBehind } from './left-behind.ts';
 export { beginMove } from './move/begin.ts';
 export { startMover } from './move/mover.ts';
 export { applyMoveRequest, moveStatusOf } from './move/request.ts';
@@ -7,7 +8,6 @@ export { reasonsToStay } from './placement.ts';
 export { followProjectData, keepProjectData } from './project-data.ts';
 export { changeWarnings, DataPreview } from './preview.ts';
 export { anonymousHolders, retainedVolumes } from './retention.ts';
-export { renameProblems } from './renames.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './upcoming.ts';
 export { markRestored } from './verify.ts';

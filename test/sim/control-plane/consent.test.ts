@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { adoptVolume, forgetVolume, moveVolume } from '../../../manager/api/volumes.ts';
-import { listCopies, markRestored, renameProblems } from '../../../manager/volumes/index.ts';
+import { leftBehind, listCopies, markRestored } from '../../../manager/volumes/index.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
 
@@ -305,8 +305,8 @@ test('a rename must take the anonymous database along, as a named volume', async
   const { cluster, name } = await startAnonymousDatabase(t);
   const view = cluster.sim.store.view();
   const problems = (source: string, image: string): string =>
-    renameProblems(view, ['db'], [specOf('postgres', [source], { container: { image } })]).join();
-  assert.match(problems('', 'registry:5000/app:2'), new RegExp(`mount the external volume ${name} at /mount0`));
+    leftBehind(view, [specOf('postgres', [source], { container: { image } })], { pruned: ['db'] }).errors.join();
+  assert.match(problems('', 'registry:5000/app:2'), new RegExp(`mount ${name} at /mount0`));
   assert.deepEqual([problems('', 'unrelated'), problems(name, 'app')], ['', '']);
   await cluster.remove('db');
   await cluster.deploy('postgres', [name]);

@@ -1,0 +1,300 @@
+/** Refuses a change after which a service would run without its database, and names any other data that it leaves behind. */
+import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isWithin } from '../../proto/model/content.ts';
+import { overlaps } from '../../proto/model/data-access.ts';
+import { programOf, serverOf, type Process } from '../../proto/model/database-servers.ts';
+import { describeSource, isBindSource, isEqual, isGlobal, mountsOf, optionsOf } from '../../proto/model/index.ts';
+import { normalizeSource, type Service, type VolumeUser } from '../../proto/model/index.ts';
+import { disposableLabel } from '../../proto/model/service-options.ts';
+import { clusterVersion, type View } from '../store/index.ts';
+import { anonymousMountsOf } from './anonymous.ts';
+import { hasAnonymousVolumes, stateOn } from './inventory.ts';
+import { command, describePin } from './messages.ts';
+import { slotsOf, Users } from './users.ts';
+import { copyOn, Volumes } from './volumes.ts';
+import { writersOfService, type SpecWriter } from './writers.ts';
+
+interface Findings {
+  readonly errors: string[];
+  readonly warnings: string[];
+}
+
+/** Data that one slot of a stored service writes to. */
+interface Held {
+  readonly service: Service;
+  readonly slot: number;
+  readonly writer: SpecWriter;
+  readonly nodeIds: readonly string[];
+}
+
+/** Bounds the work of one request. */
+const slotsMax = 256;
+
+interface Removal {
+  readonly pruned?: readonly string[];
+  /** A rollback returns to services that have run before, so those that still exist are on their own data. */
+  readonly isRollback?: boolean;
+}
+
+/** `specs` are about to be written. A pruned service lives on in those of them that have its image. */
+export function leftBehind(
+  view: View,
+  specs: readonly ServiceSpec[],
+  { pruned = [], isRollback = false }: Removal,
+): Findings {
+  if (clusterVersion(view) < 3) return { errors: [], warnings: [] };
+  const check = new Check(view, specs, pruned);
+  for (const spec of specs) check.update(spec);
+  for (const name of pruned) check.prune(name, isRollback);
+  return { errors: [...check.errors], warnings: [...check.warnings] };
+}
+
+class Check {
+  readonly errors = new Set<string>();
+  readonly warnings = new Set<string>();
+  readonly #view: View;
+  readonly #volumes: Volumes;
+  readonly #specs: readonly ServiceSpec[];
+  readonly #pruned: readonly string[];
+  #users: Users | undefined;
+
+  constructor(view: View, specs: readonly ServiceSpec[], pruned: readonly string[]) {
+    this.#pruned = pruned;
+    this.#view = view;
+    this.#volumes = new Volumes(view);
+    this.#specs = specs;
+  }
+
+  update(spec: ServiceSpec): void {
+    const service = this.#stored(spec.name);
+    if (service === undefined || isEqual(service.spec.task.container, spec.task.container)) return;
+    this.#checkUnreported(service, spec);
+    for (const held of this.#heldBy(service, spec.labels)) {
+      if (this.#keeps(spec, held)) continue;
+      const next = this.#replacement(spec, held);
+      const isHandedOver = next === undefined && held.writer.engine === '' && this.#othersOn(held, true).length > 0;
+      if (this.#isDatabase(held) && !isHandedOver && !this.#isFilled(next, held)) this.#refuse(spec, held, next);
+      else if (!this.#writers(spec, held.slot).some(({ source }) => source === held.writer.source))
+        this.warnings.add(`service ${spec.name} no longer mounts its data at ${held.writer.target}; ${this.#at(held)}`);
+    }
+  }
+
+  prune(name: string, isRollback: boolean): void {
+    const service = this.#stored(name);
+    if (service === undefined) return;
+    const peers = this.#specs.filter((spec) => imageNameOf(spec) === imageNameOf(service.spec));
+    if (peers.length === 1) for (const peer of peers) this.#checkUnreported(service, peer);
+    for (const held of this.#heldBy(service, service.spec.labels)) {
+      const mounts = (spec: ServiceSpec): boolean =>
+        this.#writers(spec, held.slot).some((writer) => overlaps(writer, held.writer));
+      const isKept = peers.some(
+        (spec) => this.#keeps(spec, held) || (this.#stored(spec.name) !== undefined && mounts(spec)),
+      );
+      if (isKept) continue;
+      const candidates = peers.filter((spec) => !isRollback || this.#stored(spec.name) === undefined);
+      const successor = this.#isDatabase(held) ? this.#successor(candidates, held) : undefined;
+      if (successor !== undefined) this.#refuse(successor, held, this.#replacement(successor, held));
+      else if (!this.#specs.some(mounts)) this.warnings.add(`service ${name} is removed; ${this.#at(held)}`);
+    }
+  }
+
+  /** A service that exists may be from an earlier deploy without `--prune`, so data of its own proves nothing. */
+  #successor(peers: readonly ServiceSpec[], held: Held): ServiceSpec | undefined {
+    const added = peers.filter(({ name }) => this.#stored(name) === undefined);
+    if (added.some((spec) => this.#isFilled(this.#replacement(spec, held), held))) return undefined;
+    const program = programOf(processOf(held.service.spec));
+    return added[0] ?? peers.find((spec) => this.#replacement(spec, held) ?? programOf(processOf(spec)) === program);
+  }
+
+  #stored(name: string): Service | undefined {
+    const service = this.#view.byName('SERVICE', name);
+    return service?.removing === false ? service : undefined;
+  }
+
+  #user(spec: ServiceSpec): VolumeUser {
+    return { id: this.#view.byName('SERVICE', spec.name)?.id ?? '{{.Service.ID}}', spec };
+  }
+
+  /** The spec with its anonymous databases under their names. */
+  #named(spec: ServiceSpec, slot: number): VolumeUser {
+    const { id } = this.#user(spec);
+    const { name: serviceName, labels, task } = spec;
+    const anonymous = anonymousMountsOf({ serviceId: id, serviceName, labels, slot, spec: task }, this.#view);
+    const mounts = [...task.container.mounts, ...anonymous.map(({ mount }) => mount)];
+    return { id, spec: { ...spec, task: { ...task, container: { ...task.container, mounts } } } };
+  }
+
+  /** A mount that has become read-only, or disposable, still shows the data. */
+  #writers(spec: ServiceSpec, slot: number): SpecWriter[] {
+    const { task } = this.#named({ ...spec, labels: withoutDisposable(spec.labels) }, slot).spec;
+    const mounts = task.container.mounts.map((mount) => ({ ...mount, readOnly: false }));
+    const writable = { ...spec, task: { ...task, container: { ...task.container, mounts } } };
+    return writersOfService(this.#user(writable), this.#volumes, slot);
+  }
+
+  /** Leaves out what is disposable by the stored labels or by `labels`. */
+  #heldBy(service: Service, labels: ServiceSpec['labels']): Held[] {
+    const { spec } = service;
+    const replicas = Math.min(Math.max(spec.replicas, 1), slotsMax);
+    const slots = isGlobal(spec.mode) ? [0] : slotsOf({ ...service, spec: { ...spec, replicas } }, this.#view);
+    const seen = new Set<string>();
+    return slots.flatMap((slot) => {
+      const user = this.#named(spec, slot);
+      const lists = [user, { ...user, spec: { ...user.spec, labels } }].map((one) => mountsOf(one, slot));
+      return writersOfService(user, this.#volumes, slot).flatMap((writer) => {
+        const { source, target } = writer;
+        const isData = lists.every((mounts) => mounts.some((mount) => mount.source === source));
+        if (!isData || seen.has(`${source} ${target}`)) return [];
+        seen.add(`${source} ${target}`);
+        const nodeIds = this.#nodesWith(source);
+        return nodeIds.length === 0 ? [] : [{ service, slot, writer, nodeIds }];
+      });
+    });
+  }
+
+  #nodesWith(source: string): string[] {
+    const { copies } = this.#volumes.get(source);
+    return copies.filter(({ state }) => state === 'COPY_PRESENT' || state === 'COPY_ASSUMED').map((one) => one.nodeId);
+  }
+
+  /** A job, a sidecar, or a server's directory for backups may see a database, but does not run on it. */
+  #isDatabase(held: Held): boolean {
+    const { engine, program, source } = held.writer;
+    if (engine !== '') return true;
+    if (program === '' || this.#volumes.get(source).database === undefined) return false;
+    return this.#othersOn(held, false).every((other) => other.engine === '');
+  }
+
+  /** How other services write to the same data, before or after the change. */
+  #othersOn({ service, writer }: Held, isAfter: boolean): SpecWriter[] {
+    this.#users ??= Users.of(this.#view);
+    return this.#users
+      .sharing(writer.source)
+      .filter(({ id, spec }) => id !== service.id && !(isAfter && this.#pruned.includes(spec.name)))
+      .map(({ id, spec }) => ({ id, spec: (isAfter && this.#specs.find(({ name }) => name === spec.name)) || spec }))
+      .flatMap((user) => writersOfService(user, this.#volumes))
+      .filter((other) => overlaps(other, writer));
+  }
+
+  /** Whether the program still finds the data. */
+  #keeps(spec: ServiceSpec, { service, slot, writer: old }: Held): boolean {
+    const before = mountAt(service.spec, old.target);
+    // `keepProjectData` decides where a project source is.
+    const project = mountAt(spec, old.target)?.project;
+    if (project !== undefined && (project.key === before?.project?.key || project.replaces.includes(old.source)))
+      return true;
+    const writers = this.#writers(spec, slot);
+    if (old.engine !== '' && serverOf(processOf(spec))?.engine === old.engine)
+      return writers.some(({ engine, path }) => engine !== '' && path === old.path);
+    // Unless the image declares this anonymous volume too, which only nodes know, nothing mounts it any more.
+    if (before?.source === '' && mountAt(spec, old.target) === undefined) return false;
+    const { env, argv } = processOf(spec);
+    const isOtherImage = imageNameOf(spec) !== imageNameOf(service.spec);
+    return writers.some((next) => {
+      if (isSamePlace(old, next) || isSamePlace(next, old)) return true;
+      if (next.source !== old.source) return false;
+      // Only the path of a server includes its data directory.
+      if (next.target === old.target) return next.engine !== old.engine;
+      return isOtherImage || next.engine !== '' || [...env, ...argv].some((word) => word.includes(next.target));
+    });
+  }
+
+  /** What the spec mounts where the data was. */
+  #replacement(spec: ServiceSpec, { slot, writer: old }: Held): SpecWriter | undefined {
+    const writers = this.#writers(spec, slot);
+    const served = old.engine === '' ? undefined : writers.find(({ engine }) => engine !== '');
+    return served ?? writers.find(({ target }) => target === old.target);
+  }
+
+  #isFilled(next: SpecWriter | undefined, held?: Held): boolean {
+    if (next === undefined || next.source === held?.writer.source) return false;
+    const { source } = next;
+    const volume = this.#volumes.get(source);
+    return (
+      this.#nodesWith(source).length > 0 ||
+      this.#volumes.nodes.some(
+        (node) =>
+          copyOn(volume, node.id)?.state !== 'COPY_STALE' &&
+          ['STORAGE_USED', 'STORAGE_FOUND'].includes(stateOn(this.#view, node, source) ?? ''),
+      )
+    );
+  }
+
+  /** A node takes some seconds to find a new database in an anonymous volume. Redis may never write one. */
+  #checkUnreported(service: Service, spec: ServiceSpec): void {
+    const { name } = service.spec;
+    const engine = serverOf(processOf(service.spec))?.engine ?? 'Redis';
+    if (engine === 'Redis' || this.#view.lookup('VOLUME', 'anonymous', name).length > 0) return;
+    if (this.#writers(service.spec, 1).some((writer) => writer.engine !== '')) return;
+    const next = this.#writers(spec, 1).find((writer) => writer.engine !== '');
+    const isChanged = spec.name === name ? next !== undefined : this.#stored(spec.name) === undefined;
+    const isDisposable = [service.spec, spec]
+      .map((one) => optionsOf(one))
+      .some(({ disposable, disposableMounts }) => disposable || disposableMounts.length > 0);
+    if (!isChanged || isDisposable || isGlobal(spec.mode) || this.#isFilled(next)) return;
+    if (!this.#volumes.nodes.some((node) => hasAnonymousVolumes(this.#view, node, service.id))) return;
+    this.errors.add(
+      `service ${name} runs ${engine} on an anonymous volume that its node has not reported yet, and ${spec.name} would start without it; try again in 15 seconds, or delete it with ${command('service', 'rm', name)}`,
+    );
+  }
+
+  #at({ writer: { source }, nodeIds }: Held): string {
+    return `${describePin({ source, nodeIds }, this.#volumes)}, and is kept`;
+  }
+
+  #refuse(spec: ServiceSpec, held: Held, next: SpecWriter | undefined): void {
+    const { source, target } = held.writer;
+    const { name, mode } = held.service.spec;
+    const hostnames = held.nodeIds.map((nodeId) => this.#volumes.hostnameOf(nodeId, source));
+    const [hostname = ''] = hostnames;
+    const remove = command('service', 'rm', name);
+    const stop = isGlobal(mode) ? remove : command('service', 'scale', `${name}=0`);
+    const forget = hostnames.map((one) => command('volume', 'forget', source, one));
+    const isMounted = this.#writers(spec, held.slot).some((writer) => writer.source === source);
+    const isNew = next !== undefined && next.source !== source && !next.isRemote && !next.source.includes('{{');
+    const declaration = this.#volumes.get(source).anonymous ? `\`external: true\` and ` : '';
+    const naming = isBindSource(source)
+      ? ''
+      : ` (in a Compose file, give the volume ${declaration}\`name: ${source}\`)`;
+    const copy = isNew && [
+      stop,
+      command('volume', 'backup', source, '-o', 'data.tar.gz'),
+      command('--node', hostname, 'volume', 'restore', next.source, '-i', 'data.tar.gz'),
+      ...(isBindSource(next.source) ? [command('volume', 'adopt', next.source, hostname)] : []),
+    ];
+    const isAdded = this.#stored(spec.name) === undefined;
+    const owner = spec.name === name ? 'its database' : `the database of ${name}`;
+    const lines = [
+      `service ${spec.name} would run without ${owner}, which is in ${describeSource(source)} on ${hostnames.join(', ')}`,
+      isMounted
+        ? `  to keep it, leave its mount at ${target} and the data directory as they were; if the program does find it, run ${remove} first`
+        : `  to keep it, mount ${source} at ${target}${naming}`,
+      ...(copy && (spec.name === name || isAdded) ? [`  to copy it, first run ${copy.join(', ')}`] : []),
+      `  to go on without it, first run ${[stop, ...forget].join(', ')}`,
+    ];
+    this.errors.add(lines.join('\n'));
+  }
+}
+
+function processOf({ task: { container } }: ServiceSpec): Process {
+  return { ...container, argv: [...container.command, ...container.args], isOneOff: false };
+}
+
+function imageNameOf(spec: ServiceSpec): string {
+  return programOf({ ...processOf(spec), argv: [] });
+}
+
+function mountAt({ task }: ServiceSpec, target: string): Mount | undefined {
+  return task.container.mounts.find((mount) => normalizeSource(mount.target) === target);
+}
+
+function withoutDisposable(all: ServiceSpec['labels']): ServiceSpec['labels'] {
+  const { [disposableLabel]: _, ...labels } = all;
+  return labels;
+}
+
+/** Whether `inner` shows the same files as `outer` does at that place in the container. */
+function isSamePlace(outer: SpecWriter, inner: SpecWriter): boolean {
+  return isWithin(inner.target, outer.target) && inner.path === outer.path + inner.target.slice(outer.target.length);
+}
