@@ -35,9 +35,14 @@ test('retains the volumes of services without tasks, of their rollbacks and of m
     tx.create('VOLUME_MOVE', { id: 'n', sources: ['moved'], phase: 'MOVE_DONE' });
     tx.create('DEPLOYMENT', { id: 'shop/3', steps: [{ services: [specOf('new', 'next')] }] });
     tx.create('VOLUME', { id: 'rows', anonymous: { service: 'removed' } });
+    const claims = [{ service: 'removed' }];
+    tx.create('VOLUME', { id: 'named', database: 'DATABASE_SERVER', claims });
+    tx.create('VOLUME', { id: 'other', claims });
     tx.create('VOLUME', { id: 'left', copies: [{ nodeId: 'n1', state: 'COPY_STALE', isSuperseded: true }] });
   });
-  const names = 'data db-7 db-x log-a.b log-axb tmp-1 old older moving along moved left next rows other'.split(' ');
+  const names = 'data db-7 db-x log-a.b log-axb tmp-1 old older moving along moved left next rows named other'.split(
+    ' ',
+  );
   const volumes = [
     ...names.map((name) => ({ name, serviceIds: [] })),
     { name: 'anonymous', serviceIds: ['s'] },
@@ -55,6 +60,7 @@ test('retains the volumes of services without tasks, of their rollbacks and of m
     left: 'service db uses it',
     next: 'service new is being deployed with it',
     rows: 'it holds the database of service removed',
+    named: 'it holds the database of service removed',
     anonymous: 'service db uses it',
   });
   assert.deepEqual(

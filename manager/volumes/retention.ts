@@ -28,8 +28,9 @@ export function retainedVolumes(view: View, nodeId: string, volumes: readonly Pr
     if (moving.has(name)) return { name, reason: 'it is being moved', isSuperseded: false };
     const [owner] = serviceIds.flatMap((id) => view.get('SERVICE', id) ?? []);
     const volume = view.get('VOLUME', name);
-    // It outlives its service, and its random name tells nobody what a prune would delete.
-    const database = volume?.anonymous && `it holds the database of service ${volume.anonymous.service}`;
+    // A database outlives its service: only a command that names it gives it up.
+    const user = volume?.anonymous?.service ?? (volume?.database ? volume.claims[0]?.service : undefined);
+    const database = user === undefined ? undefined : `it holds the database of service ${user}`;
     const reason = owner === undefined ? (reasonOf(name) ?? database) : `service ${owner.spec.name} uses it`;
     if (reason === undefined) return [];
     const copy = volume?.copies.find((one) => one.nodeId === nodeId);
