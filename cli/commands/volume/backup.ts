@@ -125,7 +125,7 @@ async function locate(context: Context, source: string): Promise<Location> {
   // No volume has such a name, and the current directory need not be on the node that has the data.
   if (!source.startsWith('/') && (source.startsWith('.') || source.includes('/'))) {
     const advice = 'use the absolute path that `tsctl volume ls --cluster` shows';
-    throw new AppError('invalid', `${source} is a relative path; ${advice}`);
+    throw new AppError('notFound', `${source} is a relative path; ${advice}`);
   }
   const all = context.hasManager ? await listVolumeCopies(await context.control()) : [];
   const copies = all.filter((copy) => copy.source === normalizeSource(source));
