@@ -1,6 +1,7 @@
 import { hostNames, until } from '../../deploy/lab/index.ts';
 import type { Lab } from '../../deploy/lab/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
+import { formatVersion } from '../../proto/model/format.ts';
 import { toAppError, type ErrorCode } from '../../proto/rpc/index.ts';
 import { Manager } from './manager.ts';
 
@@ -58,7 +59,7 @@ async function join(lab: Lab, host: string, first: Manager): Promise<Manager> {
   );
   const { key, signingRequest } = await createSigningRequest();
   const issued = await withRetries(`${host} has a certificate`, (options) =>
-    first.authority.issue({ signingRequest, token: cluster?.managerToken ?? '' }, options),
+    first.authority.issue({ formatVersion, signingRequest, token: cluster?.managerToken ?? '' }, options),
   );
   const credentials = { key, certificate: issued.certificate, root: issued.rootCertificate };
   return Manager.start({ lab, host, nodeId: issued.nodeId, credentials }, { mode: 'join', join: [first.address] });

@@ -7,6 +7,7 @@ import { groupDirectories, processesOf } from '../../../deploy/lab/cgroups.ts';
 import * as lab from '../../../deploy/lab/index.ts';
 import { pushImage } from '../../../deploy/stacks/push-image.ts';
 import type { Node } from '../../../proto/model/index.ts';
+import { formatVersion } from '../../../proto/model/format.ts';
 import { createSigningRequest } from '../../../proto/rpc/certificates.ts';
 import { connect, type Client } from '../../../proto/rpc/index.ts';
 import type { AgentIdentity } from './agent.ts';
@@ -80,7 +81,7 @@ export class ScaleCluster {
     const issue = async (at: number): Promise<AgentIdentity> => {
       // Requests are slow to make. A node's id is the hash of its request's text, so padding is enough for a new node.
       const signingRequest = request + '\n'.repeat(at);
-      const { certificate, rootCertificate: root } = await authority.issue({ token, signingRequest });
+      const { certificate, rootCertificate: root } = await authority.issue({ formatVersion, token, signingRequest });
       return {
         hostname: `sim${at}`,
         address: `${hostPrefix}.${Math.floor(at / 250)}.${(at % 250) + 1}`,
