@@ -203,8 +203,11 @@ await describeUpgrade('dd273dc', () => {
     await restore('old.snapshot');
     const restored = await show('$new', 'h4', 'spare');
     assert.deepEqual({ ...restored, volumes: '' }, { ...backedUp, volumes: '' });
-    assert.match(restored.volumes, /store_rows h2 (active|unavailable)/);
-    assert.match(restored.volumes, /store_rows h3 stale/);
+    await eventually('the copy that was moved after the backup is found', async () => {
+      const { volumes } = await show('$new', 'h4', 'spare');
+      assert.match(volumes, /store_rows h2 stale\nstore_rows h3 stale\nstore_rows h4 active/);
+      return true;
+    });
     await eventually('the records are stored as kinds', async () => {
       await shell('h4', 'rm -f restored.snapshot; $new cluster snapshot restored.snapshot');
       return (await recordTypesIn('restored.snapshot')).length === 0;
