@@ -193,11 +193,9 @@ export class LabPlayer implements Player {
     return lab.execResult(this.#cluster.lab, host, ['sh', '-ec', script], { input }).then(refusalOf);
   }
 
-  /** The volume of a removed stack is unused, and pruning it is what the user asked for. */
   async #prune(host: Host): Promise<Refusal> {
-    const isUsed = (await this.#services('postgres')).length > 0;
     const refusal = await this.#try('--node', host, 'system', 'prune', '--force', '--volumes');
-    return refusal ?? this.#try('--node', host, 'volume', 'prune', '--force', ...flag(isUsed, '--all'));
+    return refusal ?? this.#try('--node', host, 'volume', 'prune', '--force', '--all');
   }
 
   async #undrain(): Promise<undefined> {
