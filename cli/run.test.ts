@@ -53,6 +53,7 @@ test('completes commands, subcommands, flags and choices', async () => {
   assert.deepEqual(await complete('sta'), ['stack', 'start', 'stats', '']);
   assert.deepEqual(await complete("stack ''"), [
     'deploy',
+    'wait',
     'diff',
     'history',
     'rollback',
