@@ -17,7 +17,8 @@ async function publish(cluster: Cluster, version: string): Promise<void> {
     environment: [`VERSION=${version}`],
     overlay: join(import.meta.dirname, '../box'),
   };
-  await Promise.all(tags.map((tag) => pushImage(cluster.lab, { ...recipe, name: `test/moving:${tag}` })));
+  // The registry can answer 500 when one blob is pushed to a repository twice at once.
+  for (const tag of tags) await pushImage(cluster.lab, { ...recipe, name: `test/moving:${tag}` });
 }
 
 /** The node has the old image under this tag, and the registry the new one. */
