@@ -3,5 +3,5 @@ export { stopped } from './handover.ts';
 export { startDeployer } from './loop.ts';
 export { statusOf } from './progress.ts';
 export { changesOfStep, deployChanges, deploySteps } from './steps.ts';
-export { namesIn, storedStack } from './stored-stack.ts';
+export { namesIn } from './stored-stack.ts';
 export type { StackWriter } from './writer.ts';
