@@ -13,7 +13,7 @@ import { hostAt, offeredAdoption, type Player } from './play.ts';
 import { composeFile, listenToWriters, locate, preparations, writersImage } from './project.ts';
 
 /** The user interrupts a command that takes longer. */
-const patienceSeconds = 20;
+const timeoutSeconds = 20;
 /** How long a database may be silent during recovery before the user steps in again. */
 const silenceMs = 10_000;
 
@@ -188,7 +188,7 @@ export class LabPlayer implements Player {
     const credential = host === 'h1' ? '' : `TALLSHIP_CREDENTIAL_FILE=${this.#work}/credential`;
     const flags = [...wait, ...flag(deploy.prune, '--prune')].join(' ');
     const script = `mkdir -p ${directory}; cd ${directory}; ${preparations[deploy.checkout]}; cat >compose.yaml
-      ${credential} timeout ${patienceSeconds} tsctl stack deploy -c compose.yaml ${flags} ${stack}`;
+      ${credential} timeout ${timeoutSeconds} tsctl stack deploy -c compose.yaml ${flags} ${stack}`;
     const input = composeFile(this.#release, deploy, this.#image, join(this.#work, 'ledger'));
     return lab.execResult(this.#cluster.lab, host, ['sh', '-ec', script], { input }).then(refusalOf);
   }
@@ -267,7 +267,7 @@ export class LabPlayer implements Player {
   }
 
   #try(...args: string[]): Promise<Refusal> {
-    return lab.execResult(this.#cluster.lab, 'h1', ['timeout', `${patienceSeconds}`, 'tsctl', ...args]).then(refusalOf);
+    return lab.execResult(this.#cluster.lab, 'h1', ['timeout', `${timeoutSeconds}`, 'tsctl', ...args]).then(refusalOf);
   }
 }
 

@@ -10,7 +10,7 @@ import { wireguardDeviceOf } from './lab.ts';
  */
 
 const [, , directory = ''] = process.argv;
-// Tests put programs there that stand in for the real ones.
+// Tests put fake programs there.
 process.env['PATH'] = `${directory}/bin:${process.env['PATH']}`;
 const warnings: string[] = [];
 const network = await openNetwork({
