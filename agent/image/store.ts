@@ -1,7 +1,7 @@
-import { closeSync, mkdirSync, openSync } from 'node:fs';
+import { closeSync, lstatSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { readTextIfReadable, tryLock, writeFileAtomic } from '../host/index.ts';
+import { tryLock, writeFileAtomic } from '../host/index.ts';
 import type { RootDriver } from './drivers/driver.ts';
 import { importImage } from './archive/import.ts';
 import { receiveArchive } from './archive/incoming.ts';
@@ -130,7 +130,7 @@ async function chooseDriver(
   workers: WorkerPool,
 ): Promise<RootDriver> {
   const path = join(root, 'driver');
-  const stored = readTextIfReadable(path)?.trim();
+  const stored = lstatSync(path, { throwIfNoEntry: false }) && readFileSync(path, 'utf8').trim();
   const name = wanted ?? (stored === undefined ? 'overlay' : driverName(stored));
   if (stored !== undefined && stored !== name) {
     throw new AppError(
