@@ -17,24 +17,36 @@ function anchorsOf(page: string): string[] {
   );
 }
 
+function targetOf(page: string, link: string): string {
+  const [path] = link.split('#');
+  return path ? join(dirname(page), path) : page;
+}
+
 function isBroken(page: string, link: string): boolean {
-  const [path, anchor] = link.split('#');
-  const target = path ? join(dirname(page), path) : page;
+  const [, anchor] = link.split('#');
+  const target = targetOf(page, link);
   return !existsSync(join(root, target)) || (anchor !== undefined && !anchorsOf(target).includes(anchor));
 }
 
+const linksOf = (page: string): string[] => read(page).match(/(?<=\]\()[^):\s]+(?=\))/g) ?? [];
+
 test('every link in the manual leads to a file and a heading', () => {
-  const broken = ['README.md', ...pages].flatMap((page) => {
-    const links = read(page).match(/(?<=\]\()[^):\s]+(?=\))/g) ?? [];
-    return links.filter((link) => isBroken(page, link)).map((link) => `${page}: ${link}`);
-  });
+  const broken = ['README.md', ...pages].flatMap((page) =>
+    linksOf(page)
+      .filter((link) => isBroken(page, link))
+      .map((link) => `${page}: ${link}`),
+  );
   assert.deepEqual(broken, []);
 });
 
-test('the README lists every page of the manual', () => {
-  const readme = read('README.md');
+test('every page of the manual is reachable by links from the README', () => {
+  const reached = new Set(['README.md']);
+  for (const page of reached) {
+    const targets = linksOf(page).map((link) => targetOf(page, link));
+    for (const target of targets) if (pages.includes(target)) reached.add(target);
+  }
   assert.deepEqual(
-    pages.filter((page) => !readme.includes(`(${page})`)),
+    pages.filter((page) => !reached.has(page)),
     [],
   );
 });
