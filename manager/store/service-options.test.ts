@@ -9,12 +9,14 @@ const labels = {
   'tallship.outage-policy': 'fence',
   'tallship.schedule': 'CRON_TZ=Europe/Berlin 0 3 * * *',
   'tallship.disposable': 'cache, /tmp//x/',
+  'tallship.behavior': 'compose',
 };
 const options = {
   outagePolicy: 'OUTAGE_FENCE',
   schedule: { pattern: '0 3 * * *', timezone: 'Europe/Berlin' },
   disposable: false,
   disposableMounts: ['cache', '/tmp/x'],
+  compose: true,
 };
 
 function writtenByOlderLeader(): Store {

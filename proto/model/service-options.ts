@@ -10,6 +10,8 @@ export const outagePolicyLabel = 'tallship.outage-policy';
 export const scheduleLabel = 'tallship.schedule';
 /** On a volume: `true`. On a service: `true`, or a comma-separated list of mount sources or targets. */
 export const disposableLabel = 'tallship.disposable';
+/** `compose`, which `tsctl stack deploy` sets, or `swarm`, the default elsewhere. */
+export const behaviorLabel = 'tallship.behavior';
 
 export const outagePolicies: ReadonlyMap<string, OutagePolicy> = new Map([
   ['replace', 'OUTAGE_REPLACE'],
@@ -21,6 +23,7 @@ export const defaultOptions: ServiceOptions = {
   outagePolicy: 'OUTAGE_REPLACE',
   disposable: false,
   disposableMounts: [],
+  compose: false,
 };
 
 /** A service, a task or a spec. */
@@ -35,7 +38,8 @@ export function optionsOf(object: WithOptions): ServiceOptions {
 /** Undefined if no option is set. The API refuses invalid values; a release that ignored a label may have stored one. */
 export function parseOptions(labels: Task['labels']): ServiceOptions | undefined {
   const { [outagePolicyLabel]: policy, [scheduleLabel]: cron, [disposableLabel]: disposable } = labels;
-  if ((policy ?? cron ?? disposable) === undefined) return undefined;
+  const compose = labels[behaviorLabel] === 'compose';
+  if ((policy ?? cron ?? disposable) === undefined && !compose) return undefined;
   const [, timezone = 'UTC', pattern = cron] = /^CRON_TZ=(\S+)\s+(.+)$/.exec(cron ?? '') ?? [];
   const mounts = disposable === 'true' ? [] : (disposable?.split(',') ?? []);
   return {
@@ -43,5 +47,13 @@ export function parseOptions(labels: Task['labels']): ServiceOptions | undefined
     ...(pattern !== undefined && { schedule: { pattern, timezone } }),
     disposable: disposable === 'true',
     disposableMounts: mounts.map((item) => normalizeSource(item.trim())),
+    compose,
   };
+}
+
+export function problemsOfBehavior({ labels }: Pick<ServiceSpec, 'labels'>): string[] {
+  const value = labels[behaviorLabel] ?? 'swarm';
+  return value === 'compose' || value === 'swarm'
+    ? []
+    : [`label ${behaviorLabel} must be "compose" or "swarm", not ${JSON.stringify(value)}`];
 }

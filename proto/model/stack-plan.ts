@@ -4,6 +4,7 @@ import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
 import { deployedReplicas } from './kept-scale.ts';
+import { behaviorLabel } from './service-options.ts';
 import { imageLabel } from './stack.ts';
 
 /** Specs of a stack with all their defaults filled in, so that they can be compared with stored ones. */
@@ -71,7 +72,10 @@ function preserveDeployedFields(wanted: ServiceSpec, stored: ServiceSpec): Servi
   const before = stored.task;
   const forceUpdate = Math.max(wanted.task.forceUpdate, before.forceUpdate);
   const task = { ...keepExactImage(wanted.task, before), forceUpdate };
-  return { ...wanted, replicas: deployedReplicas(wanted, stored), task };
+  const spec = { ...wanted, replicas: deployedReplicas(wanted, stored), task };
+  // A service from an earlier release switches to Compose's behavior with its next change. The label alone would rerun a job.
+  const { [behaviorLabel]: _behavior, ...labels } = spec.labels;
+  return isEqual({ ...spec, labels }, stored) ? stored : spec;
 }
 
 /** An image that was neither built nor resolved this time keeps the digest or id that it was deployed with. */

@@ -9,6 +9,7 @@ import { problemsOfOutagePolicy } from './outage.ts';
 import { isGlobal } from './service-mode.ts';
 import { problemsOfContainer } from './validate-container.ts';
 import { problemsOfKeptScale } from './kept-scale.ts';
+import { problemsOfBehavior } from './service-options.ts';
 import { problemsOfLabels, problemsOfName, repeated } from './validate-name.ts';
 import { problemsOfPorts } from './validate-ports.ts';
 
@@ -23,6 +24,7 @@ export function problemsOfService(spec: ServiceSpec): string[] {
     ...problemsOfName('service', spec.name),
     ...problemsOfLabels(spec.labels),
     ...problemsOfKeptScale(spec),
+    ...problemsOfBehavior(spec),
     ...problemsOfContainer(spec.task.container),
     ...problemsOfPorts(spec),
     ...(spec.replicas > replicasMax ? [`${spec.replicas} replicas exceed the limit of ${replicasMax}`] : []),

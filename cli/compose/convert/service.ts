@@ -1,4 +1,5 @@
 import { isGlobal } from '../../../proto/model/index.ts';
+import { behaviorLabel } from '../../../proto/model/service-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { Fields } from '../fields.ts';
 import type { Conversion, ProjectService } from '../project.ts';
@@ -58,7 +59,7 @@ export function convertService(
   const { attachments, canPublish } = convertAttachments(fields, { key, ...relations }, sections.networks, conversion);
   const spec = {
     name: serviceName(key, conversion),
-    labels: { ...deployment.labels, [stackLabel]: conversion.stack },
+    labels: { [behaviorLabel]: 'compose', ...deployment.labels, [stackLabel]: conversion.stack },
     mode: deployment.mode,
     replicas: deployment.replicas,
     update: deployment.update,

@@ -15,6 +15,10 @@ export interface ServiceOptionsInput {
    */
   'disposable'?: (boolean);
   'disposableMounts'?: (string)[];
+  /**
+   * Health checks, names and placement follow Compose instead of Swarm.
+   */
+  'compose'?: (boolean);
 }
 
 /**
@@ -28,4 +32,8 @@ export interface ServiceOptions {
    */
   'disposable': (boolean);
   'disposableMounts': (string)[];
+  /**
+   * Health checks, names and placement follow Compose instead of Swarm.
+   */
+  'compose': (boolean);
 }
