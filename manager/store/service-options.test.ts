@@ -46,7 +46,7 @@ test('options follow the labels, whoever changes them', async () => {
   await store.update((tx) =>
     tx.patch('SERVICE', 's', { spec: { ...spec, labels: { 'tallship.disposable': 'true' } } }),
   );
-  const disposable = { outagePolicy: 'OUTAGE_REPLACE', disposable: true, disposableMounts: [] };
+  const disposable = { outagePolicy: 'OUTAGE_REPLACE', disposable: true, disposableMounts: [], compose: false };
   assert.deepEqual(store.view().get('SERVICE', 's')?.options, disposable);
   await store.update((tx) => tx.patch('SERVICE', 's', { spec: { ...spec, labels: {} } }));
   assert.equal(store.view().get('SERVICE', 's')?.options, undefined);
