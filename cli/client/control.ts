@@ -7,11 +7,14 @@ import {
   type KnownKind,
   type Node,
   type ObjectOfKind,
+  type Service,
   type StoredObject,
 } from '../../proto/model/index.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import { AppError, connect, type Client, type ConnectOptions, type Credentials } from '../../proto/rpc/index.ts';
 import { listAll } from '../../proto/rpc/list.ts';
+import { ifFound } from '../base/if-found.ts';
 import { note, type Io } from '../base/io.ts';
 import { requireUpgraded } from '../legacy/change-gate.ts';
 import { isLeaderless, isUnexplained } from '../legacy/reasons.ts';
@@ -83,8 +86,27 @@ export class Control {
     return objects.map((stored) => objectOfKind(kind, stored));
   }
 
-  /** By ID, unique ID prefix or name. Throws `notFound`. */
+  /** Like `getExact`, but a service of the working directory's project also has its short name. */
   async get<K extends KnownKind>(kind: K, reference: string): Promise<ObjectOfKind[K]> {
+    if (kind !== 'SERVICE') return this.getExact(kind, reference);
+    const found = await ifFound(this.getExact('SERVICE', reference));
+    const isExact = found?.id === reference || found?.spec.name === reference;
+    const service = (isExact ? found : await this.#projectService(reference)) ?? found;
+    if (service === undefined) throw new AppError('notFound', `service ${reference} not found`);
+    return service as ObjectOfKind[K];
+  }
+
+  async #projectService(key: string): Promise<Service | undefined> {
+    // Imported here, because the Compose loader is large.
+    const { fullServiceName, localStackName } = await import('./local-project.ts');
+    const stack = await localStackName(this.#io, {}).catch(() => undefined);
+    if (stack === undefined) return undefined;
+    const narrow = { names: [fullServiceName(stack, key)], labels: [`${stackLabel}=${stack}`] };
+    return (await this.list('SERVICE', narrow)).find(({ removing }) => !removing);
+  }
+
+  /** By ID, unique ID prefix or name. Throws `notFound`. */
+  async getExact<K extends KnownKind>(kind: K, reference: string): Promise<ObjectOfKind[K]> {
     return objectOfKind(kind, await this.call((api, options) => api.get({ kind, reference }, options)));
   }
 

@@ -5,7 +5,7 @@ import { FileLoader } from './files.ts';
 import { interpolate, lookupIn, type Variables } from './interpolate.ts';
 import { parseFile } from './parse.ts';
 import { selectProfiles } from './profiles.ts';
-import { childOf, FatalProblem, mapServices, textOf, type Table } from './tree.ts';
+import { childOf, entriesOf, FatalProblem, mapServices, textOf, type Table } from './tree.ts';
 
 /** Which files make up a project, and the settings to read them with. */
 export interface ProjectSettings {
@@ -57,6 +57,13 @@ export function mergeProject(
   const loader = new FileLoader({ context, home, interpolates, includedVariables }, lookupIn(variables));
   const file = loader.load(documents, first.at);
   return { stack, file, variables: { ...Object.fromEntries(includedVariables), ...variables } };
+}
+
+/** The stack name and the files' own service keys. Nothing but `name` is interpolated or checked, so other errors do not matter. */
+export function outlineProject(settings: ProjectSettings, context: LoadContext): { stack: string; keys: string[] } {
+  const documents = settings.paths.flatMap((path) => parseFile(path, settings.directory, context));
+  const keys = documents.flatMap((document) => [...entriesOf(childOf(document, 'services'))].map(([key]) => key));
+  return { stack: settings.stack ?? nameOf(documents, settings, context), keys: [...new Set(keys)] };
 }
 
 function nameOf(documents: readonly Table[], { directory, variables }: ProjectSettings, context: LoadContext): string {

@@ -13,7 +13,8 @@ export function removeObjectCommand(context: Context, kind: 'NODE' | 'SERVICE' |
     .action(async (references: string[], { force }: { force?: boolean }) => {
       const control = await context.control();
       await forEachArgument(context.io, references, async (reference) => {
-        const object = await control.get(kind, reference);
+        // A script's `service rm web` must not remove a project's service because of the directory that it runs in.
+        const object = await control.getExact(kind, reference);
         const data = 'specVersion' in object ? await describeRemovedData(control, [object]) : [];
         await control.remove(kind, object.id, force);
         for (const line of data) note(context.io, line);

@@ -7,7 +7,8 @@ import { tableOf, textScalar, withChild, type Table } from '../../compose/tree.t
 import type { Context } from '../../context.ts';
 import { interruptible } from '../../base/interruptible.ts';
 import type { Io } from '../../base/io.ts';
-import { composeRequest, reported, withComposeFlags, type ComposeFlags, type FileRequest } from './read.ts';
+import { composeRequest, reported, type ComposeFlags, type FileRequest } from '../../client/compose-request.ts';
+import { withComposeFlags } from './read.ts';
 
 interface ConfigFlags extends ComposeFlags {
   readonly skipInterpolation?: boolean;

@@ -4,8 +4,8 @@ import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { ago, shorten } from '../../output/units.ts';
 import { loadStack } from './changes.ts';
-import { noStack } from './remove.ts';
 import { listRevisions, requireHistory } from './revisions.ts';
+import { noStack, resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 
 const textLengthMax = 50;
 
@@ -23,11 +23,14 @@ const listing: Listing<StackRevision> = {
 };
 
 export function historyCommand(context: Context): Command {
-  const command = new Command('history').description('List the revisions of a stack').argument('<stack>');
-  return withListFlags(command).action(async (stack: string, flags: ListFlags) => {
-    const revisions = requireHistory(await listRevisions(context, stack));
-    if (revisions.length === 0 && (await loadStack(await context.control(), stack)).services.length === 0)
-      throw noStack(stack);
-    await printList(context.io, listing, revisions, flags);
-  });
+  const command = new Command('history').description('List the revisions of a stack').argument(...stackArgument);
+  return withStackFlags(withListFlags(command)).action(
+    async (given: string | undefined, flags: ListFlags & StackFlags) => {
+      const stack = await resolveStack(context, flags, given);
+      const revisions = requireHistory(await listRevisions(context, stack));
+      if (revisions.length === 0 && (await loadStack(await context.control(), stack)).services.length === 0)
+        throw await noStack(context, flags, stack);
+      await printList(context.io, listing, revisions, flags);
+    },
+  );
 }

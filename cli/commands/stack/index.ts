@@ -10,13 +10,15 @@ import {
   type ServiceRow,
   type TaskFlags,
 } from '../service/show.ts';
+import { repeated } from '../shared/repeated.ts';
 import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 import { configCommand } from './config.ts';
 import { deployCommand } from './deploy.ts';
 import { diffCommand } from './diff.ts';
 import { historyCommand } from './history.ts';
 import { rollbackCommand } from './rollback.ts';
-import { noStack, removeCommand } from './remove.ts';
+import { removeCommand } from './remove.ts';
+import { noStack, pickService, resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 import { waitCommand } from './wait.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
 
@@ -62,30 +64,42 @@ function listCommand(context: Context): Command {
   );
 }
 
-async function servicesOf(context: Context, stack: string): Promise<ServiceRow[]> {
-  const services = await loadServices(context, { labels: [`${stackLabel}=${stack}`] });
-  if (services.length === 0) throw noStack(stack);
-  return services;
-}
+type ListFlags = StackFlags & { readonly service?: string[] };
 
-function tasksCommand(context: Context): Command {
-  const command = new Command('ps').description('List the tasks of a stack').argument('<stack>');
-  return withTaskFlags(command).action((stack: string, flags: TaskFlags) =>
-    showTasks(
-      context,
-      async (narrow) => {
-        const serviceIds = (await servicesOf(context, stack)).map(({ service }) => service.id);
-        return (await context.control()).list('TASK', { ...narrow, serviceIds });
-      },
-      flags,
-    ),
+function listingCommand(name: string, description: string): Command {
+  return withStackFlags(new Command(name).description(description).argument(...stackArgument)).addOption(
+    repeated('-s, --service <name>', 'show only this service'),
   );
 }
 
+async function servicesOf(context: Context, stack: string, flags: ListFlags): Promise<ServiceRow[]> {
+  const rows = await loadServices(context, { labels: [`${stackLabel}=${stack}`] });
+  if (rows.length === 0) throw await noStack(context, flags, stack);
+  const byName = new Map(rows.map((row) => [row.service.spec.name, row]));
+  const named = flags.service?.map((name) => pickService(stack, byName, name)) ?? [];
+  return named.length === 0 ? rows : rows.filter((row) => named.includes(row));
+}
+
+function tasksCommand(context: Context): Command {
+  const command = listingCommand('ps', 'List the tasks of a stack');
+  return withTaskFlags(command).action(async (given: string | undefined, flags: TaskFlags & ListFlags) => {
+    const stack = await resolveStack(context, flags, given);
+    await showTasks(
+      context,
+      async (narrow) => {
+        const serviceIds = (await servicesOf(context, stack, flags)).map(({ service }) => service.id);
+        return (await context.control()).list('TASK', { ...narrow, serviceIds });
+      },
+      flags,
+    );
+  });
+}
+
 function servicesCommand(context: Context): Command {
-  const command = new Command('services').description('List the services of a stack').argument('<stack>');
-  return withShowFlags(command).action(async (stack: string, flags: ShowFlags) => {
-    const load = (): Promise<ServiceRow[]> => servicesOf(context, stack);
+  const command = listingCommand('services', 'List the services of a stack');
+  return withShowFlags(command).action(async (given: string | undefined, flags: ShowFlags & ListFlags) => {
+    const stack = await resolveStack(context, flags, given);
+    const load = (): Promise<ServiceRow[]> => servicesOf(context, stack, flags);
     await showList(context, { listing: serviceListing, load, from: 'cluster' }, flags);
   });
 }

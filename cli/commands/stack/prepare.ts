@@ -14,6 +14,7 @@ import { desiredStack } from './desired.ts';
 import { checkImplicitName } from './implicit-name.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import type { Report } from './report.ts';
+import { namedStack } from './select.ts';
 import { planVolumes } from './volume-plan.ts';
 
 export interface PlanFlags extends ComposeFlags, WaitFlags, ContentFlags {
@@ -31,12 +32,12 @@ export interface PreparedStack {
 /** Loads a project, builds and sends its content, and prints the plan. A dry run changes nothing. */
 export async function prepareStack(context: Context, flags: PlanFlags, report: Report): Promise<PreparedStack> {
   const { dryRun = false, prune = false } = flags;
-  const loaded = await readCompose(context.io, flags, report.stack ?? undefined);
+  const named = namedStack(flags, report.stack ?? undefined);
+  const loaded = await readCompose(context.io, flags, named);
   const { project, inactiveServices } = loaded;
-  const isNamed = Boolean(report.stack);
   report.stack = project.name;
   const control = await context.control();
-  if (!isNamed) await checkImplicitName(control, loaded);
+  if (!named) await checkImplicitName(control, loaded);
   const specs = specsOf(project);
   const fileLines = await prepareContent(context, loaded, specs.services, {
     ...flags,

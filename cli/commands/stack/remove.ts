@@ -8,6 +8,7 @@ import { watchLive } from '../../client/live.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { loadStack } from './changes.ts';
+import { noStack, resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 import { forEachArgument } from '../shared/for-each.ts';
 import { describeRemovedData } from '../shared/removed-data.ts';
 
@@ -41,23 +42,23 @@ export async function waitUntilGone(context: Context, serviceIds: readonly strin
   throw new AppError('cancelled', 'interrupted; the cluster continues to stop the tasks');
 }
 
-export function noStack(name: string): AppError {
-  return new AppError('notFound', `no such stack: ${name}; see \`tsctl stack ls\``);
-}
-
 export function removeCommand(context: Context): Command {
-  return new Command('rm')
+  return withStackFlags(new Command('rm'))
     .aliases(['down', 'remove'])
     .description('Remove stacks with their services, networks, secrets and configs; named volumes are kept')
-    .argument('<stack...>')
+    .argument('[stack...]', stackArgument[1])
     .option('-d, --detach', 'remove only the services and return at once; run again to remove the rest')
-    .action(async (stacks: string[], { detach = false }: { detach?: boolean }) => {
+    .action(async (given: string[], flags: StackFlags & { detach?: boolean }) => {
+      const { detach = false } = flags;
+      const stacks = await Promise.all(
+        (given.length > 0 ? given : [undefined]).map((one) => resolveStack(context, flags, one)),
+      );
       const control = await context.control();
       await forEachArgument(context.io, stacks, async (stack) => {
         const { services, networks, secrets, configs } = await loadStack(control, stack);
         const removing = await control.list('SERVICE', { labels: [`${stackLabel}=${stack}`] });
         if (removing.length + networks.length + secrets.length + configs.length === 0) {
-          throw noStack(stack);
+          throw await noStack(context, flags, stack);
         }
         for (const line of await describeRemovedData(control, services)) note(context.io, line);
         await removeObjects(control, 'SERVICE', idsOf(services));

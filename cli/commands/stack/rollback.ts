@@ -1,26 +1,38 @@
 import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
+import { loadStack } from './changes.ts';
 import { deploymentOptionsOf, withRevisionFlags, type RevisionFlags } from './flags.ts';
 import { followDeployment, submit } from './follow.ts';
 import { chooseTarget, rollBack } from './legacy/rollback.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { reporting } from './report.ts';
+import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 
 export function rollbackCommand(context: Context): Command {
   const command = new Command('rollback')
     .description('Restore an earlier revision of a stack; volumes are kept as they are')
-    .argument('<stack>')
+    .argument(...stackArgument)
     .argument('[revision]', 'number from `tsctl stack history` (default: the last earlier one that was healthy)');
-  return withRevisionFlags(command).action((stack: string, revision: string | undefined, flags: RevisionFlags) =>
-    reporting(context, stack, flags, async (report) => {
-      const rollbackTo = parseRevision(stack, revision);
-      if (!(await runsDeployments(context)))
-        return rollBack(context, { stack, target: await chooseTarget(context, stack, rollbackTo) }, flags, report);
-      const status = await submit(context, { stack, rollbackTo, options: deploymentOptionsOf(flags) });
-      return followDeployment(context, status, flags, report);
-    }),
+  return withStackFlags(withRevisionFlags(command)).action(
+    (first: string | undefined, second: string | undefined, flags: RevisionFlags & StackFlags) =>
+      reporting(context, first, flags, async (report) => {
+        const [given, revision] =
+          second === undefined && (await isRevision(context, first)) ? [undefined, first] : [first, second];
+        const stack = await resolveStack(context, flags, given);
+        report.stack = stack;
+        const rollbackTo = parseRevision(stack, revision);
+        if (!(await runsDeployments(context)))
+          return rollBack(context, { stack, target: await chooseTarget(context, stack, rollbackTo) }, flags, report);
+        const status = await submit(context, { stack, rollbackTo, options: deploymentOptionsOf(flags) });
+        return followDeployment(context, status, flags, report);
+      }),
   );
+}
+
+/** A lone number is a revision, unless a stack has that name. */
+async function isRevision(context: Context, text = ''): Promise<boolean> {
+  return /^\d+$/.test(text) && (await loadStack(await context.control(), text)).services.length === 0;
 }
 
 function parseRevision(stack: string, text: string | undefined): number {

@@ -4,14 +4,19 @@ import type { Context } from '../../context.ts';
 import { followDeployment, type FollowFlags } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
+import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 
 export function waitCommand(context: Context): Command {
   const command = new Command('wait')
     .description("Follow a stack's latest deploy or rollback, and exit with its outcome")
-    .argument('<stack>')
+    .argument(...stackArgument)
     .option('-q, --quiet', 'do not print progress');
-  return withReportFlag(command).action((stack: string, flags: FollowFlags & ReportFlags) =>
-    reporting(context, stack, flags, (report) => wait(context, stack, flags, report)),
+  return withStackFlags(withReportFlag(command)).action(
+    (given: string | undefined, flags: FollowFlags & ReportFlags & StackFlags) =>
+      reporting(context, given, flags, async (report) => {
+        report.stack = await resolveStack(context, flags, given);
+        await wait(context, report.stack, flags, report);
+      }),
   );
 }
 

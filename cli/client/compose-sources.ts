@@ -1,11 +1,11 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { addAbortSignal, PassThrough } from 'node:stream';
-import type { ReadFile } from '../../compose/context.ts';
-import { limits } from '../../compose/limits.ts';
-import { isRemote, remoteUnsupported } from '../../compose/paths.ts';
-import { bad, good } from '../../values/parsed.ts';
-import type { Io } from '../../base/io.ts';
+import type { ReadFile } from '../compose/context.ts';
+import { limits } from '../compose/limits.ts';
+import { isRemote, remoteUnsupported } from '../compose/paths.ts';
+import { bad, good } from '../values/parsed.ts';
+import type { Io } from '../base/io.ts';
 
 const failures: Readonly<Record<string, ReturnType<ReadFile>>> = {
   ENOENT: { ...bad('no such file'), isMissing: true },

@@ -1,0 +1,84 @@
+import { createHash, scryptSync } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { resolve } from 'node:path';
+import { AppError } from '../../proto/rpc/error.ts';
+import { LoadContext, type LoadResult, type ReadFile } from '../compose/context.ts';
+import type { ComposeRequest } from '../compose/load.ts';
+import { findProject, type Invocation } from '../compose/settings.ts';
+import { formatPosition, type Problem } from '../compose/tree.ts';
+import { interruptible } from '../base/interruptible.ts';
+import { note, type Io } from '../base/io.ts';
+import { posixPath } from '../base/posix-path.ts';
+import { readBytes } from '../base/read-file.ts';
+import { readInput, sourceReader } from './compose-sources.ts';
+
+export interface ComposeFlags {
+  readonly projectName?: string;
+  readonly composeFile?: string[];
+  readonly file?: string[];
+  readonly envFile?: string[];
+  readonly profile?: string[];
+  readonly projectDirectory?: string;
+}
+
+export type FileRequest = ComposeRequest & { readonly readSource: ReadFile };
+
+/** Works out which files to load, and with which settings. */
+export async function composeRequest(
+  io: Io,
+  flags: ComposeFlags,
+  stack = flags.projectName,
+  isQuiet = false,
+): Promise<FileRequest> {
+  const local = (path: string): string => posixPath(path, io.cwd);
+  const invocation: Invocation = {
+    files: [...(flags.composeFile ?? []).flatMap((value) => splitFiles(io.cwd, value)), ...(flags.file ?? [])].map(
+      local,
+    ),
+    envFiles: (flags.envFile ?? []).map(local),
+    profiles: flags.profile ?? [],
+    projectDirectory: flags.projectDirectory && local(flags.projectDirectory),
+    stack,
+    env: io.env,
+    cwd: local(io.cwd),
+    home: local(io.env['HOME'] ?? homedir()),
+    exists: existsSync,
+  };
+  const context = new LoadContext(sourceReader(io.cwd));
+  const found = await interruptible(io, () => context.run(() => ({ settings: findProject(invocation, context) })));
+  const { settings } = reported(io, found, isQuiet);
+  return {
+    ...settings,
+    readSource: sourceReader(io.cwd, settings.paths.includes('-') ? await readInput(io) : undefined),
+    read: (path) => readBytes(resolve(io.cwd, path)),
+    digest: digestOf,
+  };
+}
+
+/** `docker stack deploy` accepts `-c a.yaml,b.yaml`. */
+function splitFiles(cwd: string, value: string): string[] {
+  return existsSync(resolve(cwd, value)) ? [value] : value.split(',');
+}
+
+/** Prints a result's warnings, or throws its errors. */
+export function reported<T>(io: Io, result: LoadResult<T>, isQuiet = false): T {
+  if (!result.ok) throw problemsError(result.problems);
+  for (const { at, message } of isQuiet ? [] : result.warnings) note(io, `${formatPosition(at)}: warning: ${message}`);
+  return result;
+}
+
+/** All problems at once, each on a line of its own that editors understand. */
+function problemsError(problems: readonly Problem[]): AppError {
+  const lines = problems.map(({ at, message }) => `${formatPosition(at)}: ${message}`);
+  return new AppError('invalid', lines.length === 1 ? lines.join('') : `${lines.length} problems\n${lines.join('\n')}`);
+}
+
+const digestLength = 10;
+
+/** The digest is part of the object's name, so a secret's must resist brute-force guessing. */
+export function digestOf(data: Uint8Array, kind: 'secret' | 'config'): string {
+  const bytes =
+    kind === 'secret' ? scryptSync(data, 'tallship secret', 16) : createHash('sha256').update(data).digest();
+  return bytes.toString('hex').slice(0, digestLength);
+}

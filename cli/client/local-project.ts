@@ -1,0 +1,24 @@
+import { interruptible } from '../base/interruptible.ts';
+import type { Io } from '../base/io.ts';
+import { LoadContext } from '../compose/context.ts';
+import { serviceName } from '../compose/convert/names.ts';
+import { outlineProject } from '../compose/resolve.ts';
+import { composeRequest, digestOf, reported, type ComposeFlags } from './compose-request.ts';
+
+/** The project that the flags name, or that the working directory belongs to. Throws `invalid` if there is none. */
+export async function findLocalProject(io: Io, flags: ComposeFlags): Promise<ReturnType<typeof outlineProject>> {
+  const request = await composeRequest(io, flags, undefined, true);
+  const context = new LoadContext(request.readSource);
+  const outline = await interruptible(io, () => context.run(() => outlineProject(request, context)));
+  return reported(io, outline, true);
+}
+
+/** The name that `stack deploy` would use. A name from the flags or the environment needs no file. */
+export async function localStackName(io: Io, flags: ComposeFlags): Promise<string> {
+  return flags.projectName ?? (io.env['COMPOSE_PROJECT_NAME'] || (await findLocalProject(io, flags)).stack);
+}
+
+/** The cluster's name for a service of a Compose file. */
+export function fullServiceName(stack: string, key: string): string {
+  return serviceName(key, { stack, digest: digestOf });
+}

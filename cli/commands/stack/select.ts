@@ -1,0 +1,89 @@
+import type { Service } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { findLocalProject, fullServiceName, localStackName } from '../../client/local-project.ts';
+import type { Context } from '../../context.ts';
+import type { ComposeFlags } from './read.ts';
+
+export { withStackFlags } from './read.ts';
+
+export type StackFlags = ComposeFlags;
+
+export const stackArgument = ['[stack]', 'stack name (default: the Compose project name)'] as const;
+
+/** The stack that the command line names, as an argument or with `-p`. */
+export function namedStack({ projectName }: StackFlags, given: string | undefined): string | undefined {
+  if (projectName === '') throw new AppError('invalid', '--project-name is empty');
+  if (given === undefined || projectName === undefined || given === projectName) return given ?? projectName;
+  throw new AppError('invalid', `the argument names stack ${given}, but --project-name names ${projectName}`);
+}
+
+/** The stack that a command acts on: the named one, or else the one that `stack deploy` would deploy from here. */
+export async function resolveStack({ io }: Context, flags: StackFlags, given?: string): Promise<string> {
+  try {
+    return namedStack(flags, given) ?? (await localStackName(io, flags));
+  } catch (error) {
+    if (!(error instanceof AppError) || flags.projectName !== undefined) throw error;
+    throw new AppError(
+      error.code,
+      `${error.message}\nto name the stack instead, use -p; see \`tsctl stack ls\``,
+      error,
+    );
+  }
+}
+
+export interface Selection {
+  readonly stack: string;
+  /** The named services, or all if none was named. */
+  readonly services: Service[];
+  /** Sorted by name, without those that are being removed. */
+  readonly all: Service[];
+}
+
+/** Finds deployed services by their short or full names. Throws `notFound`. */
+export async function selectServices(
+  context: Context,
+  flags: StackFlags,
+  names: readonly string[],
+  given?: string,
+): Promise<Selection> {
+  const stack = await resolveStack(context, flags, given);
+  const listed = await (await context.control()).list('SERVICE', { labels: [`${stackLabel}=${stack}`] });
+  const all = listed.filter(({ removing }) => !removing).toSorted((a, b) => a.spec.name.localeCompare(b.spec.name));
+  if (all.length === 0) throw await noStack(context, flags, stack);
+  const byName = new Map(all.map((service) => [service.spec.name, service]));
+  const named = names.map((name) => pickService(stack, byName, name));
+  return { stack, all, services: names.length === 0 ? all : [...new Set(named)] };
+}
+
+/** The entry for a short or full service name. Throws `notFound`. */
+export function pickService<T>(stack: string, byName: ReadonlyMap<string, T>, name: string): T {
+  const found = byName.get(fullServiceName(stack, name)) ?? byName.get(name);
+  if (found !== undefined) return found;
+  const known = [...byName.keys()].map((full) => shortName(stack, full)).join(', ');
+  const hint = name === stack ? '; name the stack with -p' : '';
+  throw new AppError('notFound', `no such service: ${name}; stack ${stack} has ${known}${hint}`);
+}
+
+export function shortName(stack: string, name: string): string {
+  return name.startsWith(`${stack}_`) ? name.slice(stack.length + 1) : name;
+}
+
+/**
+ * The project may run under a name that was given to `stack deploy`. That stack is only suggested, because it may as well be the
+ * production copy of a staging checkout.
+ */
+export async function noStack(context: Context, flags: StackFlags, stack: string): Promise<AppError> {
+  const readsInput = [...(flags.composeFile ?? []), ...(flags.file ?? [])].includes('-');
+  const local = readsInput ? undefined : await findLocalProject(context.io, flags).catch(() => undefined);
+  const keys = local?.stack === stack ? local.keys : [];
+  const services = keys.length === 0 ? [] : await (await context.control()).list('SERVICE', { labels: [stackLabel] });
+  const similar = [...Map.groupBy(services, ({ spec }) => spec.labels[stackLabel] ?? '')]
+    .filter(([other, own]) => own.every(({ spec }) => keys.some((key) => fullServiceName(other, key) === spec.name)))
+    .map(([other]) => other);
+  const hint =
+    similar.length === 0
+      ? 'see `tsctl stack ls`'
+      : `this project's services run as ${similar.join(' and ')}: use -p ${similar[0]}, or add "name: ${similar[0]}" to the Compose file`;
+  return new AppError('notFound', `no such stack: ${stack}; ${hint}`);
+}
