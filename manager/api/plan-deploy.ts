@@ -37,7 +37,8 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
     removed,
     externalVolumes: desired.externalVolumes,
   });
-  const left = leftBehind(before, desired.services, { pruned: removed });
+  const isEmpty = servicesOfStack(before, stack).length === 0;
+  const left = leftBehind(before, desired.services, { pruned: removed, ...(isEmpty && { emptyStack: stack }) });
   const problems = [
     ...allocationProblems(before, after),
     ...capacityProblems(before, after),

@@ -31,7 +31,9 @@ const lookupKeys: KeysOfKind = {
     joinKey('stack', status.stack, String(status.number).padStart(10, '0')),
     ...(status.state === 'DEPLOYMENT_RUNNING' ? [joinKey('running')] : []),
   ],
-  VOLUME: ({ copies, anonymous, isUnverified }) => [
+  VOLUME: ({ copies, anonymous, isUnverified, database, claims, stack }) => [
+    ...new Set(database === undefined ? [] : claims.map(({ service }) => joinKey('database', service))),
+    ...(stack === undefined ? [] : [joinKey('stack', stack)]),
     ...copies.map(({ nodeId }) => joinKey('node', nodeId)),
     ...(anonymous === undefined ? [] : [joinKey('anonymous', anonymous.service)]),
     ...(isUnverified ? [joinKey('unverified')] : []),

@@ -4,13 +4,14 @@ import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../proto/model/content.ts';
 import { overlaps } from '../../proto/model/data-access.ts';
 import { programOf, serverOf, type Process } from '../../proto/model/database-servers.ts';
-import { describeSource, isBindSource, isEqual, isGlobal, mountsOf, optionsOf } from '../../proto/model/index.ts';
-import { normalizeSource, type Service, type VolumeUser } from '../../proto/model/index.ts';
+import { isEqual, isGlobal, mountsOf, optionsOf } from '../../proto/model/index.ts';
+import { normalizeSource, type Service, type Volume, type VolumeUser } from '../../proto/model/index.ts';
 import { disposableLabel } from '../../proto/model/service-options.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { anonymousMountsOf } from './anonymous.ts';
 import { hasAnonymousVolumes, stateOn } from './inventory.ts';
 import { command, describePin } from './messages.ts';
+import { explainRefusal } from './refusal.ts';
 import { slotsOf, Users } from './users.ts';
 import { copyOn, Volumes } from './volumes.ts';
 import { writersOfService, type SpecWriter } from './writers.ts';
@@ -35,17 +36,20 @@ interface Removal {
   readonly pruned?: readonly string[];
   /** A rollback returns to services that have run before, so those that still exist are on their own data. */
   readonly isRollback?: boolean;
+  /** A stack that has no services, and of which `specs` are the whole. */
+  readonly emptyStack?: string;
 }
 
 /** `specs` are about to be written. A pruned service lives on in those of them that have its image. */
 export function leftBehind(
   view: View,
   specs: readonly ServiceSpec[],
-  { pruned = [], isRollback = false }: Removal,
+  { pruned = [], isRollback = false, emptyStack }: Removal,
 ): Findings {
   if (clusterVersion(view) < 3) return { errors: [], warnings: [] };
   const check = new Check(view, specs, pruned);
   for (const spec of specs) check.update(spec);
+  for (const spec of specs) check.create(spec, emptyStack);
   for (const name of pruned) check.prune(name, isRollback);
   return { errors: [...check.errors], warnings: [...check.warnings] };
 }
@@ -78,6 +82,58 @@ class Check {
       else if (!this.#writers(spec, held.slot).some(({ source }) => source === held.writer.source))
         this.warnings.add(`service ${spec.name} no longer mounts its data at ${held.writer.target}; ${this.#at(held)}`);
     }
+  }
+
+  /** A database outlives its service. It belongs to the next service of that name, or else to a server of the stack that returns. */
+  create(spec: ServiceSpec, emptyStack: string | undefined): void {
+    if (this.#stored(spec.name) !== undefined) return;
+    const own = this.#view.lookup('VOLUME', 'database', spec.name);
+    const ofStack = emptyStack === undefined ? [] : this.#view.lookup('VOLUME', 'stack', emptyStack);
+    for (const volume of new Set([...own, ...ofStack])) {
+      const { id: source, claims, anonymous } = volume;
+      const claim = claims.find(({ service }) => service === spec.name) ?? claims.at(-1);
+      const nodeIds = this.#nodesWith(source);
+      if (claim === undefined || nodeIds.length === 0 || this.#isTakenOver(volume, spec, claim.slot)) continue;
+      const writers = this.#writers(spec, claim.slot);
+      const engine = serverOf(processOf(spec))?.engine;
+      const uses = writers.filter((one) => (engine === undefined ? one.program !== '' : one.engine !== ''));
+      const hasData = (writer: SpecWriter): boolean =>
+        engine === undefined ? this.#volumes.get(writer.source).database !== undefined : this.#isFilled(writer);
+      const empty = uses.filter((writer) => !this.#isFilled(writer));
+      const next = empty.find(({ target }) => target === anonymous?.target) ?? empty[0];
+      const isOwn = own.includes(volume);
+      const isMissed =
+        engine === undefined
+          ? isOwn && next !== undefined
+          : volume.database === 'DATABASE_SERVER' && (isOwn || engine !== 'Redis');
+      if (isMissed && !uses.some(hasData) && !givesUp(spec, volume)) {
+        const target = anonymous?.target ?? next?.target ?? 'the data directory';
+        const left = { owner: claim.service, source, target, nodeIds, isMounted: false };
+        this.errors.add(explainRefusal(spec.name, left, next, this.#volumes));
+      } else if (isOwn || !this.#specs.some(({ name }) => name === claim.service)) {
+        const place = describePin({ source, nodeIds }, this.#volumes);
+        this.warnings.add(
+          `no service mounts the database of the removed service ${claim.service}; ${place}, and is kept`,
+        );
+      }
+    }
+  }
+
+  /** A sidecar's mount does not stand in for the server's. */
+  #isTakenOver({ id, projectKey }: Volume, spec: ServiceSpec, slot: number): boolean {
+    this.#users ??= Users.of(this.#view);
+    const isServer = serverOf(processOf(spec)) !== undefined;
+    const isOn = ({ source }: SpecWriter): boolean => overlaps({ path: source }, { path: id });
+    return [...this.#specs, ...this.#users.sharing(id).map((user) => user.spec)].some(
+      (user) =>
+        // `keepProjectData` decides where a project source is.
+        user.task.container.mounts.some(
+          ({ project }) => project?.key === projectKey || project?.replaces.includes(id),
+        ) ||
+        this.#writers(user, slot).some(
+          (writer) => isOn(writer) && (user === spec || !isServer || writer.engine !== ''),
+        ),
+    );
   }
 
   prune(name: string, isRollback: boolean): void {
@@ -245,35 +301,10 @@ class Check {
 
   #refuse(spec: ServiceSpec, held: Held, next: SpecWriter | undefined): void {
     const { source, target } = held.writer;
-    const { name, mode } = held.service.spec;
-    const hostnames = held.nodeIds.map((nodeId) => this.#volumes.hostnameOf(nodeId, source));
-    const [hostname = ''] = hostnames;
-    const remove = command('service', 'rm', name);
-    const stop = isGlobal(mode) ? remove : command('service', 'scale', `${name}=0`);
-    const forget = hostnames.map((one) => command('volume', 'forget', source, one));
+    const { name: owner } = held.service.spec;
     const isMounted = this.#writers(spec, held.slot).some((writer) => writer.source === source);
-    const isNew = next !== undefined && next.source !== source && !next.isRemote && !next.source.includes('{{');
-    const declaration = this.#volumes.get(source).anonymous ? `\`external: true\` and ` : '';
-    const naming = isBindSource(source)
-      ? ''
-      : ` (in a Compose file, give the volume ${declaration}\`name: ${source}\`)`;
-    const copy = isNew && [
-      stop,
-      command('volume', 'backup', source, '-o', 'data.tar.gz'),
-      command('--node', hostname, 'volume', 'restore', next.source, '-i', 'data.tar.gz'),
-      ...(isBindSource(next.source) ? [command('volume', 'adopt', next.source, hostname)] : []),
-    ];
-    const isAdded = this.#stored(spec.name) === undefined;
-    const owner = spec.name === name ? 'its database' : `the database of ${name}`;
-    const lines = [
-      `service ${spec.name} would run without ${owner}, which is in ${describeSource(source)} on ${hostnames.join(', ')}`,
-      isMounted
-        ? `  to keep it, leave its mount at ${target} and the data directory as they were; if the program does find it, run ${remove} first`
-        : `  to keep it, mount ${source} at ${target}${naming}`,
-      ...(copy && (spec.name === name || isAdded) ? [`  to copy it, first run ${copy.join(', ')}`] : []),
-      `  to go on without it, first run ${[stop, ...forget].join(', ')}`,
-    ];
-    this.errors.add(lines.join('\n'));
+    const left = { owner, source, target, nodeIds: held.nodeIds, isMounted };
+    this.errors.add(explainRefusal(spec.name, left, next, this.#volumes));
   }
 }
 
@@ -287,6 +318,11 @@ function imageNameOf(spec: ServiceSpec): string {
 
 function mountAt({ task }: ServiceSpec, target: string): Mount | undefined {
   return task.container.mounts.find((mount) => normalizeSource(mount.target) === target);
+}
+
+function givesUp(spec: ServiceSpec, { id, anonymous }: Volume): boolean {
+  const { disposable, disposableMounts } = optionsOf(spec);
+  return disposable || disposableMounts.some((name) => name === id || name === anonymous?.target);
 }
 
 function withoutDisposable(all: ServiceSpec['labels']): ServiceSpec['labels'] {

@@ -9,6 +9,7 @@ import {
   type Volume,
   type VolumeUser,
 } from '../../proto/model/index.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { discoverAnonymous } from './discovery.ts';
 import { entryOn, pinsNothing, stateOn, successorOf } from './inventory.ts';
@@ -71,13 +72,16 @@ export function reconcile(source: string, context: DataContext): void {
 }
 
 /** It stays a database until its last current copy is gone. */
-function withDatabase({ database: known, ...volume }: Volume, view: View): Volume {
+function withDatabase({ database: known, stack: last, ...volume }: Volume, view: View): Volume {
   const current = volume.copies.filter(({ state }) => state !== 'COPY_STALE');
   if (current.length === 0 || clusterVersion(view) < 3) return volume;
   const nodes = current.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
   const kinds = [known, ...nodes.map((node) => entryOn(view, node, volume.id)?.database)];
   const database = kinds.includes('DATABASE_SERVER') ? 'DATABASE_SERVER' : kinds.find(Boolean);
-  return { ...volume, ...(database && { database }) };
+  if (database === undefined) return volume;
+  const stacks = volume.claims.map(({ service }) => view.byName('SERVICE', service)?.spec.labels[stackLabel]);
+  const stack = stacks.find(Boolean) ?? last;
+  return { ...volume, database, ...(stack !== undefined && { stack }) };
 }
 
 /** Whether an existing service would start on this copy. Deleting it then gives up nothing: only `volume forget` does. */

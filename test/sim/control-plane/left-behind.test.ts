@@ -65,7 +65,7 @@ function plan(cluster: DataCluster, ...inputs: Input[]): Promise<string> {
   return outcomeOf(checkDeploy(optionsOf(cluster), 's', decode('DesiredStack', desired)));
 }
 
-function change(cluster: DataCluster, action: 'UPDATE' | 'ROLLBACK', spec: ServiceSpec): Promise<string> {
+function change(cluster: DataCluster, action: 'CREATE' | 'UPDATE' | 'ROLLBACK', spec: ServiceSpec): Promise<string> {
   const input: ChangeInput = { action, object: { service: { id: spec.name, spec } } };
   return outcomeOf(checkChanges(optionsOf(cluster), [parseChange(decode('Change', encode('Change', input)))]));
 }
@@ -170,4 +170,41 @@ test('a sidecar may drop its mount of a database', async (t) => {
   const { cluster } = await start(t, service('db', ['data']));
   await cluster.deploy(...app('backup', [{ source: 'data', target: '/source' }]));
   assert.match(await plan(cluster, service('db', ['data']), app('backup', [])), /^service backup no longer mounts/);
+});
+
+for (const source of ['data', '']) {
+  test(`a removed stack does not return without its ${source ? 'named' : 'anonymous'} database`, async (t) => {
+    const { cluster, name } = await start(t, service('db', [source]));
+    await cluster.remove('db');
+    const backup = app('backup', [{ source: name, target: '/source' }]);
+    const edits: Input[][] = [
+      [service('db', ['pgdata'])],
+      [service('db', ['/srv/db'])],
+      [service('db', ['pgdata']), backup],
+      [service('pg', [''])],
+      [service('pg', ['pgdata'])],
+    ];
+    for (const edit of edits) assert.match(await plan(cluster, ...edit), refused);
+    assert.match(await change(cluster, 'CREATE', specOf(...service('db', ['pgdata']))), refused);
+    const cache = service('cache', [{ source: 'cache', target: '/data' }], { container: { image: 'redis' } });
+    for (const edit of [[service('db', [source]), cache, service('second', ['other'])], [service('pg', [name])]])
+      assert.equal(await plan(cluster, ...edit), '');
+    assert.match(await plan(cluster, cache), /^no service mounts the database of the removed service db; .* is kept$/);
+    assert.match(
+      await plan(cluster, service('db', ['pgdata'])),
+      /without it, first run `tsctl volume forget \S+ node3`$/,
+    );
+    await forgetVolume(cluster.sim.store, { source: name, node: 'node3' });
+    assert.equal(await plan(cluster, service('db', ['pgdata'])), '');
+  });
+}
+
+test('an unknown program does not return without its database, unless it has another one', async (t) => {
+  const at = (source: string): MountInput[] => [{ source, target: '/files' }];
+  const { cluster } = await start(t, app('web', at('data')));
+  await fill(cluster, app('web', at('copy')));
+  await cluster.remove('web');
+  assert.match(await plan(cluster, app('web', at('other'))), refused);
+  assert.doesNotMatch(await plan(cluster, app('web', [...at('copy'), { source: 'uploads', target: '/up' }])), refused);
+  assert.doesNotMatch(await plan(cluster, app('web', [])), refused);
 });

@@ -50,6 +50,10 @@ export interface VolumeInput {
    * Set for an anonymous volume, which has a record only if it holds a database.
    */
   'anonymous'?: (_tallship_v1_AnonymousMountInput);
+  /**
+   * For a database: the stack of the service that used it last.
+   */
+  'stack'?: (string);
 }
 
 /**
@@ -94,4 +98,8 @@ export interface Volume {
    * Set for an anonymous volume, which has a record only if it holds a database.
    */
   'anonymous'?: (_tallship_v1_AnonymousMount);
+  /**
+   * For a database: the stack of the service that used it last.
+   */
+  'stack'?: (string);
 }
