@@ -3,6 +3,7 @@
 
 import type { TaskStateInput as _tallship_v1_TaskStateInput, TaskState as _tallship_v1_TaskState } from '../../tallship/v1/TaskState.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
+import type { CheckFailureInput as _tallship_v1_CheckFailureInput, CheckFailure as _tallship_v1_CheckFailure } from '../../tallship/v1/CheckFailure.ts';
 import type { ReloadStatusInput as _tallship_v1_ReloadStatusInput, ReloadStatus as _tallship_v1_ReloadStatus } from '../../tallship/v1/ReloadStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -33,6 +34,10 @@ export interface TaskStatusInput {
    * Up to ASSIGNED: whether `message` says why the task gets no address or no node.
    */
   'blocked'?: (boolean);
+  /**
+   * Set while a task of a Compose service runs, fails its health check and has never passed it. `error` has the details.
+   */
+  'checkFailure'?: (_tallship_v1_CheckFailureInput);
   'reload'?: (_tallship_v1_ReloadStatusInput);
 }
 
@@ -63,5 +68,9 @@ export interface TaskStatus {
    * Up to ASSIGNED: whether `message` says why the task gets no address or no node.
    */
   'blocked'?: (boolean);
+  /**
+   * Set while a task of a Compose service runs, fails its health check and has never passed it. `error` has the details.
+   */
+  'checkFailure'?: (_tallship_v1_CheckFailure);
   'reload'?: (_tallship_v1_ReloadStatus);
 }

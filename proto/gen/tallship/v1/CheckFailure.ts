@@ -1,0 +1,27 @@
+// @ts-nocheck
+// Original file: objects.proto
+
+export const CheckFailure = {
+  /**
+   * The task may only be slow to start.
+   */
+  CHECK_FAILS: 'CHECK_FAILS',
+  /**
+   * The check's program is missing or not executable.
+   */
+  CHECK_CANNOT_RUN: 'CHECK_CANNOT_RUN',
+} as const;
+
+export type CheckFailureInput =
+  /**
+   * The task may only be slow to start.
+   */
+  | 'CHECK_FAILS'
+  | 0
+  /**
+   * The check's program is missing or not executable.
+   */
+  | 'CHECK_CANNOT_RUN'
+  | 1
+
+export type CheckFailure = typeof CheckFailure[keyof typeof CheckFailure]
