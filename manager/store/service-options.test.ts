@@ -17,6 +17,7 @@ const options = {
   disposable: false,
   disposableMounts: ['cache', '/tmp/x'],
   compose: true,
+  oneOff: false,
 };
 
 function writtenByOlderLeader(): Store {
@@ -46,7 +47,13 @@ test('options follow the labels, whoever changes them', async () => {
   await store.update((tx) =>
     tx.patch('SERVICE', 's', { spec: { ...spec, labels: { 'tallship.disposable': 'true' } } }),
   );
-  const disposable = { outagePolicy: 'OUTAGE_REPLACE', disposable: true, disposableMounts: [], compose: false };
+  const disposable = {
+    outagePolicy: 'OUTAGE_REPLACE',
+    disposable: true,
+    disposableMounts: [],
+    compose: false,
+    oneOff: false,
+  };
   assert.deepEqual(store.view().get('SERVICE', 's')?.options, disposable);
   await store.update((tx) => tx.patch('SERVICE', 's', { spec: { ...spec, labels: {} } }));
   assert.equal(store.view().get('SERVICE', 's')?.options, undefined);

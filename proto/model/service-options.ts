@@ -12,6 +12,8 @@ export const scheduleLabel = 'tallship.schedule';
 export const disposableLabel = 'tallship.disposable';
 /** `compose`, which `tsctl stack deploy` sets, or `swarm`, the default elsewhere. */
 export const behaviorLabel = 'tallship.behavior';
+/** The stack for which `stack run` made a job. The job is no part of that stack's plans or revisions. */
+export const oneOffLabel = 'tallship.one-off';
 
 export const outagePolicies: ReadonlyMap<string, OutagePolicy> = new Map([
   ['replace', 'OUTAGE_REPLACE'],
@@ -24,6 +26,7 @@ export const defaultOptions: ServiceOptions = {
   disposable: false,
   disposableMounts: [],
   compose: false,
+  oneOff: false,
 };
 
 /** A service, a task or a spec. */
@@ -39,7 +42,8 @@ export function optionsOf(object: WithOptions): ServiceOptions {
 export function parseOptions(labels: Task['labels']): ServiceOptions | undefined {
   const { [outagePolicyLabel]: policy, [scheduleLabel]: cron, [disposableLabel]: disposable } = labels;
   const compose = labels[behaviorLabel] === 'compose';
-  if ((policy ?? cron ?? disposable) === undefined && !compose) return undefined;
+  const oneOff = oneOffLabel in labels;
+  if ((policy ?? cron ?? disposable) === undefined && !compose && !oneOff) return undefined;
   const [, timezone = 'UTC', pattern = cron] = /^CRON_TZ=(\S+)\s+(.+)$/.exec(cron ?? '') ?? [];
   const mounts = disposable === 'true' ? [] : (disposable?.split(',') ?? []);
   return {
@@ -48,6 +52,7 @@ export function parseOptions(labels: Task['labels']): ServiceOptions | undefined
     disposable: disposable === 'true',
     disposableMounts: mounts.map((item) => normalizeSource(item.trim())),
     compose,
+    oneOff,
   };
 }
 

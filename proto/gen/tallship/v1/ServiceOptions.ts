@@ -19,6 +19,10 @@ export interface ServiceOptionsInput {
    * Health checks, names and placement follow Compose instead of Swarm.
    */
   'compose'?: (boolean);
+  /**
+   * A job from `stack run`: it runs at most once, and is removed when it has ended.
+   */
+  'oneOff'?: (boolean);
 }
 
 /**
@@ -36,4 +40,8 @@ export interface ServiceOptions {
    * Health checks, names and placement follow Compose instead of Swarm.
    */
   'compose': (boolean);
+  /**
+   * A job from `stack run`: it runs at most once, and is removed when it has ended.
+   */
+  'oneOff': (boolean);
 }
