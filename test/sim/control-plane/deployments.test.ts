@@ -458,3 +458,37 @@ test('a rename that mounts an anonymous database by name stops the old server fi
   await stack.mustDeploy({ ...chain(service('postgres', 'app', { volume: name })), prune: true });
   assert.equal(agent.running()[0]?.serviceName, 'postgres');
 });
+
+test('a rename hands over a fixed address', async (t) => {
+  const stack = await Stack.start(t);
+  const networks = [{ name: 'lan', driver: 'overlay', labels, subnets: [{ cidr: '10.77.0.0/24' }] }];
+  const fixed = (name: string): DesiredStackInput => {
+    const spec = service(name, 'v1');
+    const task = { ...spec.task, networks: [{ network: 'lan', ipv4: '10.77.0.53' }] };
+    return { ...chain({ ...spec, task }), networks, prune: true };
+  };
+  await stack.mustDeploy(fixed('dns'));
+  stack.onTick = () => assert.ok(stack.running().length <= 1);
+  await stack.mustDeploy(fixed('resolver'));
+  assert.deepEqual(stack.running(), ['resolver']);
+  assert.match(JSON.stringify(stack.cluster.store.view().list('ENDPOINT')), /10\.77\.0\.53/);
+});
+
+test('after a day, only the last deployment of a stack that still exists is kept', async (t) => {
+  const stack = await Stack.start(t);
+  const { store, clock } = stack.cluster;
+  await stack.mustDeploy(chain(service('web', 'v1')));
+  await stack.mustDeploy(chain(service('web', 'v2')));
+  await stack.submit({ stack: 'gone', desired: {} });
+  await clock.advance(10_000);
+  const tomorrowMs = clock.now() + 25 * 3600_000;
+  t.mock.method(clock, 'now', () => tomorrowMs);
+  await stack.submit({ stack: 'other', desired: {} });
+  assert.deepEqual(
+    store
+      .view()
+      .list('DEPLOYMENT')
+      .map(({ id }) => id),
+    ['other/1', 's/2'],
+  );
+});
