@@ -49,6 +49,10 @@ export interface ServiceInput {
    * Never stored; set in a list that asks for it.
    */
   'taskCounts'?: (_tallship_v1_TaskCountsInput);
+  /**
+   * Set by `stack stop`: it runs no task, but keeps its spec, slots, addresses and ports.
+   */
+  'stopped'?: (boolean);
 }
 
 export interface Service {
@@ -91,4 +95,8 @@ export interface Service {
    * Never stored; set in a list that asks for it.
    */
   'taskCounts'?: (_tallship_v1_TaskCounts);
+  /**
+   * Set by `stack stop`: it runs no task, but keeps its spec, slots, addresses and ports.
+   */
+  'stopped'?: (boolean);
 }
