@@ -3,6 +3,7 @@ import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
 import { contentTunnelPrefix } from '../proto/model/content.ts';
 import { probeTunnelAddress } from '../proto/model/host-probe.ts';
+import { keepaliveTunnelPrefix } from '../proto/model/one-off.ts';
 import { moveTunnelAddress } from '../proto/model/volume-move.ts';
 import { AppError } from '../proto/rpc/index.ts';
 import type { Content } from './content/index.ts';
@@ -119,8 +120,10 @@ export class WorkerNode {
     if (tunnel.address === moveTunnelAddress) return serveMoveTunnel(client, tunnel, this.#moves);
     if (tunnel.address.startsWith(contentTunnelPrefix))
       return serveContentTunnel(client, tunnel, (digest, blobs) => content.store.read(digest, blobs));
+    const isKeepalive = tunnel.address.startsWith(keepaliveTunnelPrefix);
+    if (isKeepalive) this.worker.oneOffs.keepAlive(tunnel.address.slice(keepaliveTunnelPrefix.length));
     return serveTunnel(client, tunnel, (address) =>
-      address === '' ? dial({ path: socket }) : dialTask(address, this.worker.tasks(), runtime),
+      address === '' || isKeepalive ? dial({ path: socket }) : dialTask(address, this.worker.tasks(), runtime),
     );
   }
 }

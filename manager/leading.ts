@@ -1,7 +1,7 @@
 import { createLog, createRandom, systemClock, type Running } from '../proto/base/index.ts';
 import type { RunMoveSteps } from '../proto/model/volume-move.ts';
 import { startAllocator } from './allocator/index.ts';
-import { stackWriter, startEvents, startSweeper, startVersionCollector } from './api/index.ts';
+import { stackWriter, startEvents, startOneOffCollector, startSweeper, startVersionCollector } from './api/index.ts';
 import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
 import { startDeployer } from './deployments/index.ts';
@@ -59,6 +59,7 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
     startDeployer({ ...common('deployer'), writer: stackWriter(raft) }),
     startSweeper(common('sweeper')),
     startVersionCollector(common('sweeper')),
+    startOneOffCollector(common('sweeper')),
     startRootRotation(common('ca')),
     startMembers({ ...common('members'), raft }),
     startRejoinCleanup({ ...common('members'), raft }),

@@ -3,6 +3,7 @@ import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { Config, Endpoint, Network, Secret, Task } from '../../proto/model/index.ts';
 import { genericResourceEnv } from '../../proto/model/generic-resources.ts';
 import { writableMountsOf } from '../../proto/model/data-mounts.ts';
+import { needsClient } from '../../proto/model/one-off.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { gatewayNetworkName, type AttachmentRequest, type PortBinding } from '../network/index.ts';
 import { propagations, resolvedSpecFields } from '../runtime/config.ts';
@@ -45,6 +46,7 @@ export function containerConfigOf(task: Task, context: TaskContext): ContainerCo
     ...(spec.command.length > 0 || spec.clearEntrypoint ? { entrypoint: spec.command } : {}),
     ...(spec.args.length > 0 || spec.clearCommand ? { command: spec.args } : {}),
     env,
+    ...(needsClient(task) && { stdinOnce: true }),
     labels: { ...composeLabels(task), ...spec.labels, ...clusterLabels(task) },
     ...(spec.stopGraceMs === undefined ? {} : { stopTimeoutMs: spec.stopGraceMs }),
     ...(spec.healthCheck === undefined ? {} : { healthcheck: spec.healthCheck }),

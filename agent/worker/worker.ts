@@ -11,6 +11,7 @@ import { LogShipper, type LogShipperPorts } from './log-shipper.ts';
 import { Fence, type FenceOptions } from './fence.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import type { NetworkSync } from './network-sync.ts';
+import { OneOffClients } from './one-off-clients.ts';
 import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
 import { TaskRunner, type TaskRuntime } from './task-runner.ts';
@@ -34,6 +35,7 @@ export interface WorkerOptions extends FenceOptions, Omit<LogShipperPorts, 'node
 
 /** Runs the tasks assigned to this node, with one TaskRunner each. */
 export class Worker {
+  readonly oneOffs: OneOffClients;
   readonly #options: WorkerOptions;
   readonly #store: TaskStore;
   readonly #images: ImageFetcher;
@@ -51,6 +53,7 @@ export class Worker {
     this.#store = new TaskStore(join(options.directory, 'tasks'), options.log);
     this.#images = new ImageFetcher(options.images, options.clock);
     this.#writers = new WriterGate({ ...options, runnerOf: (taskId) => this.#runners.get(taskId) });
+    this.oneOffs = new OneOffClients(options.clock, (taskId) => void this.#runners.get(taskId)?.stop());
     this.#logs = new LogShipper({ ...options, nodeId: options.node.nodeId });
   }
 
@@ -97,6 +100,7 @@ export class Worker {
   /** Leaves containers running for the next agent to adopt. */
   async stop(): Promise<void> {
     this.#unsubscribe();
+    this.oneOffs.close();
     for (const runner of this.#runners.values()) runner.leave();
     await this.#logs.close();
   }
@@ -117,6 +121,7 @@ export class Worker {
   }
 
   #add(task: Task): TaskRunner {
+    this.oneOffs.adopt(task);
     const runner = new TaskRunner(task, containerNameOf(task), {
       runtime: this.#options.runtime,
       prepare: async (wanted, signal) => {
@@ -124,8 +129,9 @@ export class Worker {
         this.#options.storage.verify(wanted);
         return this.#options.storage.attach(wanted, await this.#prepare(wanted, signal));
       },
-      admit: async (wanted, ...request) => {
-        await this.#writers.admit(wanted, ...request);
+      admit: async (wanted, container, onWaiting, signal) => {
+        await this.oneOffs.admit(wanted, signal);
+        await this.#writers.admit(wanted, container, onWaiting, signal);
         // The container may have been created long before its turn.
         this.#options.storage.verify(wanted);
       },

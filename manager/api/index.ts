@@ -4,6 +4,7 @@ export { startEvents } from './events.ts';
 export { forwardToLeader } from './forward.ts';
 export { LeaderClient } from './leader-client.ts';
 export { stackWriter } from './stack-writer.ts';
+export { startOneOffCollector } from './one-off-collector.ts';
 export { startSweeper } from './sweeper.ts';
 export { startVersionCollector } from './version-collector.ts';
 export { telemetryService } from './telemetry.ts';

@@ -1,4 +1,11 @@
-import { isGlobal, type StoredKind, type ObjectOfKind, type Service, type Task } from '../../proto/model/index.ts';
+import {
+  isGlobal,
+  optionsOf,
+  type StoredKind,
+  type ObjectOfKind,
+  type Service,
+  type Task,
+} from '../../proto/model/index.ts';
 import { countersOf } from '../../proto/model/task-counts.ts';
 
 /**
@@ -24,6 +31,7 @@ const lookupKeys: KeysOfKind = {
   SERVICE: (service) => [
     ...(service.removing ? [] : referencesOf(service).map((id) => joinKey('uses', id))),
     ...(isGlobal(service.spec.mode) ? [joinKey('global')] : []),
+    ...(optionsOf(service).oneOff && !service.removing ? [joinKey('one-off')] : []),
   ],
   CREDENTIAL: ({ details }) => [joinKey('fingerprint', details.fingerprint)],
   REVISION: ({ stack, summary }) => [joinKey('stack', stack, String(summary.revision).padStart(10, '0'))],

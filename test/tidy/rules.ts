@@ -41,6 +41,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['commands/cluster', 'commands/image', 'commands/stats', 'commands/volume'],
     ['commands/container', 'commands/machine', 'commands/network', 'commands/service'],
     ['commands/data', 'commands/stack'],
+    ['commands/compose'],
     ['commands'],
     ['reference'],
   ],
