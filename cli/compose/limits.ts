@@ -1,6 +1,6 @@
 import { FatalProblem, type SourcePosition, type Tree } from './tree.ts';
 
-/** Bounds on the time and memory that loading a project can take. deploy/docs/compose-files.md lists them. */
+/** Bounds on the time and memory that loading a project can take. deploy/docs/reference/compose-files.md lists them. */
 export const limits = {
   fileBytes: 4 * 2 ** 20,
   fileLines: 500_000,

@@ -42,7 +42,7 @@ type Previews = ReadonlyMap<string, SyncPreview>;
 const conflictsShownMax = 10;
 
 /**
- * Decides what is sent for each relative bind source, and where it lives on the nodes. deploy/docs/project-files.md has the rules.
+ * Decides what is sent for each relative bind source, and where it lives on the nodes. deploy/docs/reference/project-files.md has the rules.
  * The local files decide the kind only of a source that the cluster has no data for.
  */
 export class FilePlanner {

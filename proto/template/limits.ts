@@ -1,6 +1,6 @@
 import { AppError } from '../rpc/error.ts';
 
-/** Bounds on the time and memory that a template can take. deploy/docs/limits.md lists them. */
+/** Bounds on the time and memory that a template can take. deploy/docs/reference/limits.md lists them. */
 export const limits = { blockDepth: 500, actionTokens: 1000, characters: 32 << 20 } as const;
 
 /** What one step of evaluation or one list item counts as, in characters. */

@@ -21,7 +21,8 @@ import {
 import type { Cluster } from './cluster.ts';
 
 const deployDirectory = join(import.meta.dirname, '../../deploy');
-const manual = readFileSync(join(deployDirectory, 'docs/metrics.md'), 'utf8');
+const guide = readFileSync(join(deployDirectory, 'docs/monitoring.md'), 'utf8');
+const reference = readFileSync(join(deployDirectory, 'docs/reference/metrics.md'), 'utf8');
 const rules = readFileSync(join(deployDirectory, 'prometheus/alerts.yaml'), 'utf8');
 let cluster: Cluster;
 
@@ -38,7 +39,7 @@ async function holds(...expressions: string[]): Promise<void> {
 
 /** Uses the manual's configuration. It ends with its host. */
 async function startPrometheus(): Promise<void> {
-  const config = (/rule_files:[^`]+/.exec(manual)?.[0] ?? '').replace('/usr/lib/tallship', deployDirectory);
+  const config = (/rule_files:[^`]+/.exec(guide)?.[0] ?? '').replace('/usr/lib/tallship', deployDirectory);
   const flags = '--config.file=prometheus.yml --storage.tsdb.path=tsdb --web.listen-address=127.0.0.1:9090';
   const script = `cd /run; echo "$0" >prometheus.yml; setsid -f prometheus ${flags} >prometheus.log 2>&1 </dev/null`;
   await onHost(cluster, 'h1', [
@@ -87,7 +88,7 @@ describe('metrics', { skip: skipUnless(findProgram('prometheus'), 'prometheus is
 
   it('exports every metric that an alert uses, and exactly those in the manual', async () => {
     await holds(...new Set(rules.match(/\btallship_\w+/g) ?? assert.fail()));
-    const documented = manual.slice(manual.indexOf('\n## Metrics')).match(/(?<=^\|[^|\n]*`)\w+(?=`)/gm);
+    const documented = reference.slice(reference.indexOf('\n## Metrics')).match(/(?<=^\|[^|\n]*`)\w+(?=`)/gm);
     let input = '';
     await eventually('every documented metric is exported', async () => {
       input = await scrape('h1');

@@ -5,6 +5,8 @@ import { test } from 'node:test';
 
 const root = resolve(import.meta.dirname, '../..');
 const pages = globSync('deploy/docs/**/*.md', { cwd: root });
+/** Rules, formats and limits belong in `reference/`, which has no budget. */
+const guideWordsMax = 20_000;
 const read = (path: string): string => readFileSync(join(root, path), 'utf8').replaceAll(/^```.*?^```/gms, '');
 
 function anchorsOf(page: string): string[] {
@@ -49,4 +51,19 @@ test('every page of the manual is reachable by links from the README', () => {
     pages.filter((page) => !reached.has(page)),
     [],
   );
+});
+
+test('the manual links only to its own files, because packages contain no sources', () => {
+  const outside = ['README.md', ...pages].flatMap((page) =>
+    linksOf(page)
+      .filter((link) => !/^(README\.md$|deploy\/docs\/)/.test(targetOf(page, link)))
+      .map((link) => `${page}: ${link}`),
+  );
+  assert.deepEqual(outside, []);
+});
+
+test('the guides stay within their word budget', () => {
+  const guides = pages.filter((page) => dirname(page) === 'deploy/docs');
+  const words = guides.flatMap((page) => readFileSync(join(root, page), 'utf8').match(/\S+/g) ?? []).length;
+  assert.ok(words <= guideWordsMax, `the guides have ${words} words; cut them to ${guideWordsMax}`);
 });

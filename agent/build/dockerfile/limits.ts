@@ -1,4 +1,4 @@
-/** Bounds on the time and memory that a Dockerfile can cost the agent. deploy/docs/limits.md lists them. */
+/** Bounds on the time and memory that a Dockerfile can cost the agent. deploy/docs/reference/limits.md lists them. */
 export const limits = {
   fileBytes: 4 << 20,
   instructionLength: 1 << 20,
