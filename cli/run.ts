@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { Command, CommanderError } from 'commander';
 import { buildName, commit, version } from '../proto/base/version.ts';
 import { AppError, toAppError } from '../proto/rpc/error.ts';
@@ -7,6 +8,7 @@ import { commandOf, findCommand, dockerAliases, commandTable } from './commands/
 import { Context } from './context.ts';
 import { exitCodeOf, exitCodes } from './base/exit-codes.ts';
 import { isTerminal, note, type Io } from './base/io.ts';
+import { installRoot } from './distribution/location.ts';
 import { acceptFlagValues } from './flag-values.ts';
 import { splitGlobalOptions } from './global-options.ts';
 
@@ -54,6 +56,7 @@ async function programFor(args: readonly string[], context: Context): Promise<Co
     .enablePositionalOptions()
     .commandsGroup('Other commands:')
     .helpCommand(true)
+    .addHelpText('after', `\nManual: ${join(installRoot, 'README.md')}`)
     .showSuggestionAfterError();
   const wanted = commandNameOf(args);
   const equivalent = dockerAliases[wanted ?? ''];

@@ -70,7 +70,7 @@ for (const name of ['cli/tsctl', 'agent/tsagent', 'manager/tsmanager', 'deploy/l
 await bundleDashboard(project, join(target, 'dashboard'));
 await copy('proto/tallship', 'tallship');
 await copy('node_modules/koffi', 'bin/node_modules/koffi', /koffi[/\\](vendor|doc|lib)$|\.(cc|hh|inc|S|asm)$/);
-for (const name of ['LICENSE', 'README.md']) await copy(name, name);
+for (const name of ['LICENSE', 'README.md', 'deploy/docs']) await copy(name, name);
 // With these the directory installs itself on any host that it is copied to.
 for (const name of [
   'install',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, globSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { after, before, it } from 'node:test';
 import { run } from '../../../deploy/lab/run.ts';
 import { version } from '../../../proto/base/version.ts';
@@ -15,6 +15,8 @@ const path = (process.env['PATH'] ?? '')
   .filter((entry) => !entry.includes('node_modules'))
   .join(delimiter);
 const install = 'npm install --global --prefer-offline --no-audit --no-fund';
+/** test/tidy/docs.test.ts checks that the manual links to nothing else. */
+const manualFiles = listFiles().filter((file) => file === 'README.md' || file.startsWith('deploy/docs/'));
 let build: string;
 
 function shell(script: string): Promise<string> {
@@ -30,6 +32,13 @@ async function expectFewLines(script: string): Promise<void> {
 async function expectWorkingClient(tsctl: string): Promise<void> {
   assert.equal(await shell(`${tsctl} --version`), `${build}\n`);
   assert.match(await shell(`${tsctl} stack config --env-file app.env`), /image: registry:5000\/web:7/);
+  const manual = /^Manual: (.+)$/m.exec(await shell(`${tsctl} --help`))?.[1] ?? assert.fail('help names no manual');
+  assert.ok(manual.startsWith(directory), manual);
+  assert.deepEqual(
+    manualFiles.filter((file) => !existsSync(join(dirname(manual), file))),
+    [],
+  );
+  assert.match(readFileSync(manual, 'utf8'), /^# Tallship\n/);
 }
 
 before(async () => {
@@ -71,5 +80,11 @@ it('installs from npm pack, with no native code on macOS', async () => {
     ${install} --prefix "$PWD/packed" --os darwin --ignore-scripts ./source/tallship-${version}.tgz`);
   const root = join(directory, 'packed/lib/node_modules/tallship');
   assert.deepEqual(globSync(['**/*.node', '**/bin/node'], { cwd: root }), []);
+  const packed = (await shell(`tar -tzf source/tallship-${version}.tgz`)).split('\n');
+  assert.ok(manualFiles.includes('deploy/docs/dashboard.png'));
+  assert.deepEqual(
+    manualFiles.filter((file) => !packed.includes(`package/${file}`)),
+    [],
+  );
   await expectWorkingClient('packed/bin/tsctl');
 });
