@@ -41,7 +41,7 @@ export class ClusterMetrics {
     scrape.table(rows, (row) => ({ ...labelsOf(row), mode: row.spec.mode.toLowerCase().replace('_', '-') }), {
       service_desired_tasks: [
         'Tasks that should be running',
-        ({ spec, desired }) => (isGlobal(spec.mode) || isJob(spec.mode) ? desired : spec.replicas),
+        ({ spec, desired, stopped }) => (stopped || isGlobal(spec.mode) || isJob(spec.mode) ? desired : spec.replicas),
       ],
       service_running_tasks: ['Running tasks that have passed their health check', ({ running }) => running],
       service_completed_tasks: [

@@ -2,6 +2,7 @@ import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { Kind } from '../../proto/gen/tallship/v1/Kind.ts';
 import { fieldOfKind, type KnownKind, type StoredObject } from '../../proto/model/index.ts';
+import { stoppedWarnings } from '../../proto/model/stack-changes.ts';
 import { AppError, type Implementation } from '../../proto/rpc/index.ts';
 import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
@@ -91,7 +92,11 @@ function objectMethods({ store, raft, openTunnel }: ControlOptions) {
       const serviceIds = objects.flatMap(({ service }) => service?.id ?? []);
       return {
         objects,
-        warnings: [...warnings, ...changeWarnings(view, serviceIds)],
+        warnings: [
+          ...warnings,
+          ...changeWarnings(view, serviceIds),
+          ...stoppedWarnings(serviceIds.flatMap((id) => view.get('SERVICE', id) ?? [])),
+        ],
       };
     },
     PlanDeployment: async ({ stack, desired }) => ({

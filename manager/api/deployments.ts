@@ -1,9 +1,11 @@
 import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { LifecycleRequest } from '../../proto/gen/tallship/v1/LifecycleRequest.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { SubmitDeploymentRequest } from '../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import type { Deployment } from '../../proto/model/index.ts';
 import { chooseRevision } from '../../proto/model/revisions.ts';
+import { withStarts } from '../../proto/model/stack-changes.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import { repeated } from '../../proto/model/validate-name.ts';
 import { AppError } from '../../proto/rpc/index.ts';
@@ -13,6 +15,7 @@ import {
   DeploymentUpdate,
   deploySteps,
   expectationOf,
+  lifecycleSteps,
   statusOf,
 } from '../deployments/index.ts';
 import type { RaftNode } from '../raft/index.ts';
@@ -56,7 +59,9 @@ export async function submitDeployment(
   try {
     await store.update((tx) => {
       if (submitted(tx.view) !== undefined) return;
-      if (request.desired === undefined) startRollback(tx, raft, request, actor);
+      if (request.lifecycle !== undefined)
+        startLifecycle(tx, raft, { ...request, lifecycle: request.lifecycle }, actor);
+      else if (request.desired === undefined) startRollback(tx, raft, request, actor);
       else startDeploy(tx, raft, { ...request, desired: request.desired }, actor);
       trim(tx, request.stack);
     }, actor);
@@ -76,12 +81,12 @@ export function deploymentsOf(view: View, stack: string): Deployment[] {
   return view.lookup('DEPLOYMENT', 'stack', stack);
 }
 
-function problemsOf({ stack, requestId, options, desired, rollbackTo }: SubmitDeploymentRequest): string[] {
+function problemsOf({ stack, requestId, options, desired, rollbackTo, lifecycle }: SubmitDeploymentRequest): string[] {
   return [
     ...(stack === '' || /\p{Cc}/u.test(stack) ? ['a deployment needs a stack name without control characters'] : []),
     ...(requestId === '' || requestId.length > 64 ? ['a deployment needs a request ID of 1 to 64 characters'] : []),
-    ...((desired === undefined) === (rollbackTo === undefined)
-      ? ['a deployment needs either a desired stack or a revision to roll back to']
+    ...([desired, rollbackTo, lifecycle].filter((one) => one !== undefined).length !== 1
+      ? ['a deployment needs either a desired stack or a revision to roll back to, or services to start or stop']
       : []),
     ...(options.timeoutMs < 0 ? ['the timeout is negative'] : []),
     ...(options.rollbackOnFailure && desired === undefined ? ['a rollback cannot be rolled back on failure'] : []),
@@ -141,12 +146,43 @@ function startDeploy(
       expectationOf(service, unverified.includes(service.spec.name) ? service.specVersion : view.version),
     );
   const common = newDeployment(tx, request, actor);
+  // A revision holds the whole stack, so it is not known to work while a service that was left out is not.
+  const isPartial = desired.inactiveServices.some((name) => unverified.includes(name));
   tx.create('DEPLOYMENT', {
     ...common,
-    status: { ...common.status, changes: changesFor(plan, desired.prune) },
-    steps: [...steps],
+    status: { ...common.status, changes: changesFor(withStarts(plan, view.list('SERVICE')), desired.prune) },
+    steps: steps.map((step) => (isPartial && step.status === 'healthy' ? { ...step, status: 'unverified' } : step)),
     services,
     optionalServices: [...optionalServices],
+  });
+}
+
+function startLifecycle(
+  tx: Transaction,
+  raft: Raft,
+  request: SubmitDeploymentRequest & { readonly lifecycle: LifecycleRequest },
+  actor: string,
+): void {
+  const { view } = tx;
+  const { stack, lifecycle } = request;
+  const last = deploymentsOf(view, stack).at(-1);
+  const { services, steps, warnings } = lifecycleSteps(view, stack, lifecycle, last?.dependencies ?? []);
+  const verb = lifecycle.action.replace('LIFECYCLE_', '').toLowerCase();
+  if (last?.status.state === 'DEPLOYMENT_RUNNING') {
+    if (verb !== 'stop' && last.recorded !== 'exempt')
+      throw new AppError(
+        'failedPrecondition',
+        `stack ${stack} is being deployed; ${verb} it after \`tsctl stack wait ${stack}\``,
+      );
+    takeOver(tx, raft, stack, { by: `a ${verb} by ${actor}`, keep: 0 });
+  }
+  const common = newDeployment(tx, request, actor);
+  tx.create('DEPLOYMENT', {
+    ...common,
+    status: { ...common.status, warnings: [...warnings] },
+    steps: [...steps],
+    services: services.map((service) => expectationOf(service, view.version)),
+    recorded: 'exempt',
   });
 }
 
@@ -191,10 +227,15 @@ function takeOver(
 
 function newDeployment(
   { view, nowMs }: Transaction,
-  { stack, requestId, options }: SubmitDeploymentRequest,
+  { stack, requestId, options, desired }: SubmitDeploymentRequest,
   actor: string,
 ): NewObject<'DEPLOYMENT'> {
-  const number = (deploymentsOf(view, stack).at(-1)?.status.number ?? 0) + 1;
+  const last = deploymentsOf(view, stack).at(-1);
+  const number = (last?.status.number ?? 0) + 1;
+  const replaced = new Set(desired?.services.map(({ name }) => name));
+  const kept = (last?.dependencies ?? []).filter(
+    ({ service }) => !replaced.has(service) && view.byName('SERVICE', service),
+  );
   return {
     id: `${stack}/${number}`,
     requestId,
@@ -202,6 +243,7 @@ function newDeployment(
     status: { stack, number, actor },
     stepStartedAtMs: nowMs,
     startVersion: view.version,
+    dependencies: [...kept, ...(desired?.dependencies ?? [])],
   };
 }
 

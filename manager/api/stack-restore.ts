@@ -5,6 +5,7 @@ import type { Service } from '../../proto/model/index.ts';
 import { deployedReplicas } from '../../proto/model/kept-scale.ts';
 import { registryOf } from '../../proto/model/registry.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
+import { stoppedWarnings } from '../../proto/model/stack-changes.ts';
 import { stopped } from '../deployments/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { announceServices, followProjectData, hasAnonymousVolumes } from '../volumes/index.ts';
@@ -46,10 +47,11 @@ export function restoreRevision(
   }
   // Withdraws the services that a failed deploy announced and never submitted.
   announceServices(tx, stack, []);
-  return kept.map(
+  const warnings = kept.map(
     ({ spec: { name } }) =>
       `service ${name} was stopped instead of removed, to keep its anonymous volumes; \`tsctl service rm ${name}\` deletes them`,
   );
+  return [...warnings, ...stoppedWarnings(live.filter(({ spec }) => names.has(spec.name)))];
 }
 
 function restoringChanges(view: View, { networks, services }: Revision, live: readonly Service[]): ChangeInput[] {

@@ -12,6 +12,7 @@ import { withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import { isActive, isServing, slotOf } from '../../proto/model/task-status.ts';
 import { AppError, decode } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
+import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
 import { changesOfStep, rollbackSteps } from './steps.ts';
 import { namesIn, storedStack } from './stored-stack.ts';
@@ -102,6 +103,8 @@ export class DeploymentUpdate {
   #perform(step: DeploymentStep): void {
     if (step.action === 'STEP_RESTORE') return this.#restore();
     if (step.action === 'STEP_RECORD') return void this.#record(step.status);
+    if (step.action === 'STEP_STOP') return void performLifecycle(this.#tx, step);
+    if (step.action === 'STEP_START') return this.#expect(performLifecycle(this.#tx, step));
     const { view } = this.#tx;
     const written = this.#writer.change(this.#tx, changesOfStep(view, this.#deployment.status.stack, step));
     if (step.action === 'STEP_RELEASE') return this.#expect(written);
@@ -115,6 +118,7 @@ export class DeploymentUpdate {
 
   /** Deploying the same spec again retries a paused update, whose cause may have been a registry that was down. */
   #resumed(id: string): Service | undefined {
+    resume(this.#tx, id);
     const service = this.#tx.get('SERVICE', id);
     if (service?.update.state === 'UPDATE_PAUSED' && isAtFullStrength(service, this.#tx.view.tasksOfService(id)))
       this.#tx.patch('SERVICE', id, { specVersion: 0, update: decode('UpdateStatus', Buffer.alloc(0)) });
@@ -164,7 +168,8 @@ export class DeploymentUpdate {
   #fail(error: DeploymentError): void {
     const { options, recorded, status } = this.#deployment;
     this.#setError(error);
-    if (recorded === 'healthy' || status.rollback?.restored === false) return this.#end('DEPLOYMENT_FAILED');
+    if (recorded === 'healthy' || recorded === 'exempt' || status.rollback?.restored === false)
+      return this.#end('DEPLOYMENT_FAILED');
     const working = lastWorkingOf(this.#record('failed', error.message));
     if (status.rollback !== undefined) return this.#end('DEPLOYMENT_FAILED');
     this.#setStatus({ workingRevision: working?.summary.revision ?? 0 });

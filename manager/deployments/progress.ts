@@ -50,6 +50,7 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
     case 'UNTIL_PORTS_RELEASED':
       return simple(condition, hasReleasedPorts(view, id), ['releasing its ports', 'ports released']);
     case 'UNTIL_STOPPED': {
+      if (deployment.recorded === 'exempt') return assessStop(view, condition);
       const running = view.tasksOfService(id).find((task) => !hasEnded(task));
       const isDone = running === undefined && hasReleasedPorts(view, id);
       return simple(condition, isDone, ['stopping before its successor starts', 'stopped'], whereIs(view, running));
@@ -67,6 +68,19 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
     case 'UNTIL_NETWORK_REMOVED':
       return simple(condition, view.get('NETWORK', id) === undefined, ['being removed', 'removed']);
   }
+}
+
+/** A node that is down must not keep the rest of the stack running. */
+function assessStop(view: View, condition: WaitCondition): Assessment {
+  const left = view.tasksOfService(condition.id).filter((task) => !hasEnded(task));
+  const running = left.find(
+    ({ nodeId }) => (view.get('NODE', nodeId)?.status.state ?? 'DOWN') !== 'DOWN' || nodeId === '',
+  );
+  const where = whereIs(view, running ?? left[0]);
+  const result = simple(condition, running === undefined, ['stopping', 'stopped'], where);
+  const warning =
+    running === undefined && where !== '' ? `${condition.name}: ${where}; it may run until the node returns` : '';
+  return { ...result, shown: { ...result.shown, warning } };
 }
 
 function assessService(view: View, deployment: Deployment, condition: WaitCondition, goal: Goal): Assessment {

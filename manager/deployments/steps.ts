@@ -15,7 +15,7 @@ import { Handovers, type Handover } from './handover.ts';
 import { storedStack, type ViewedStack } from './stored-stack.ts';
 
 /** Even a program that exits immediately is briefly running. */
-const settleMs = 2000;
+export const settleMs = 2000;
 
 const nothing = { services: [], networks: [], secrets: [], configs: [] };
 
@@ -39,7 +39,8 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   const specs = { ...desired, services: desired.services.map(withoutRegistryAuth) };
   const plan = keepInactive(planStack(specs, stored), desired.inactiveServices);
   const changed = new Set(plan.services.filter(isWritten).map(({ name }) => name));
-  for (const { spec, update } of stored.services) if (update.state === 'UPDATE_PAUSED') changed.add(spec.name);
+  for (const { spec, update, stopped } of stored.services)
+    if (stopped || update.state === 'UPDATE_PAUSED') changed.add(spec.name);
   // New credentials are stored too, and any write runs a job again.
   const written = desired.services.filter(({ name, task }) => changed.has(name) || task.container.registryAuth !== '');
   for (const { name, mode } of written) if (isJob(mode)) changed.add(name);
@@ -123,6 +124,8 @@ function changeInputsOf(view: View, stack: string, { action, services, networks,
     case 'STEP_WAIT':
     case 'STEP_RESTORE':
     case 'STEP_RECORD':
+    case 'STEP_STOP':
+    case 'STEP_START':
       return [];
   }
 }
@@ -230,7 +233,7 @@ function isWritten({ action }: Step<unknown>): boolean {
   return action === 'create' || action === 'update';
 }
 
-function completeStep(step: DeploymentStepInput): DeploymentStep {
+export function completeStep(step: DeploymentStepInput): DeploymentStep {
   return decode('DeploymentStep', encode('DeploymentStep', step));
 }
 

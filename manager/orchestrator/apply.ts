@@ -114,6 +114,7 @@ function expectSameSpec(tx: Transaction, planned: Service): Service {
 
 function startTask(tx: Transaction, planned: Service, action: Action & { type: 'start' }, nowMs: number): void {
   const service = expectSameSpec(tx, planned);
+  if (service.stopped) return;
   const model = action.likeTaskId === '' ? undefined : tx.get('TASK', action.likeTaskId);
   tx.create('TASK', {
     serviceId: service.id,

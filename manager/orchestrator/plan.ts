@@ -70,7 +70,8 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
 
   const common = { service, findNode, nowMs, plan, nodes: snapshot.nodes, outage: snapshot.outage };
   const context = { ...common, held: new Set(wanted.slots.filter((slot) => planOutage(slot, common))) };
-  if (isJob(service.spec.mode)) planJob(wanted.slots, context);
+  if (service.stopped) for (const slot of wanted.slots) stopAll(slot.runners, plan);
+  else if (isJob(service.spec.mode)) planJob(wanted.slots, context);
   else keepRunning(wanted.slots, context);
   for (const slot of wanted.slots) {
     endCrashSeries(slot, context);

@@ -1,5 +1,5 @@
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
-import { isFinal, isGlobal, isJob, isUpToDate, type Service, type Task } from './index.ts';
+import { isFinal, isGlobal, isJob, isUpToDate, isWanted, type Service, type Task } from './index.ts';
 import { stackLabel } from './stack.ts';
 import { hasFailed, isActive, isUnplaced, slotOf } from './task-status.ts';
 
@@ -32,8 +32,8 @@ const rejectionsMax = 2;
  */
 export function judge(service: Service, tasks: readonly Task[], before: Service, until: Goal = 'healthy'): Progress {
   const { mode, replicas } = service.spec;
-  // Its schedule decides when it runs.
-  if (service.waits) return { state: 'done', running: 0, wanted: replicas, detail: '' };
+  // Its schedule, or `stack start`, decides when it runs.
+  if (service.waits || service.stopped) return { state: 'done', running: 0, wanted: replicas, detail: '' };
   const goal = isJob(mode) ? 'completed' : until;
   const own = tasks.filter((task) => task.serviceId === service.id);
   const live = own.filter(isActive);
@@ -114,7 +114,7 @@ export function completedTasks(service: Service, own: readonly Task[]): readonly
   // Each spec version runs a job again, even if its task spec is unchanged.
   if (isJob(service.spec.mode)) return ended.filter((task) => task.specVersion === service.specVersion);
   if (service.spec.task.restart.condition === 'RESTART_ANY') return [];
-  return ended.filter((task) => isUpToDate(task, service));
+  return ended.filter((task) => isWanted(task) && isUpToDate(task, service));
 }
 
 function updateFailure({ update, specVersion }: Service, before: Service): string | undefined {

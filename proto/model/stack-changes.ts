@@ -1,6 +1,8 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+import type { Service } from './objects.ts';
 import type { StackPlan, Step } from './stack-plan.ts';
+import { stackLabel } from './stack.ts';
 
 const fields = { networks: 'network', secrets: 'secret', configs: 'config', services: 'service' } as const;
 type Section = keyof typeof fields;
@@ -79,6 +81,27 @@ export function keepInactive(plan: StackPlan, inactiveServices: readonly string[
     secrets: without(plan.secrets, specs.flatMap(filesOf)),
     configs: without(plan.configs, specs.flatMap(filesOf)),
   };
+}
+
+/** A deploy also starts stopped services, which the plan shows as an update. */
+export function withStarts(plan: StackPlan, stored: readonly Service[]): StackPlan {
+  const ids = new Set(stored.filter(({ stopped }) => stopped).map(({ id }) => id));
+  const services = plan.services.map((step): Step<ServiceSpec> => {
+    if (step.action === 'create' || step.action === 'extra' || !ids.has(step.stored.id)) return step;
+    const { spec = step.stored.spec, differences = [] } = step.action === 'update' ? step : {};
+    return { ...step, action: 'update', spec, differences: [...differences, 'state: stopped -> running'] };
+  });
+  return { ...plan, services };
+}
+
+/** For services whose spec was changed by anything but a deploy. */
+export function stoppedWarnings(services: readonly Service[]): string[] {
+  return services
+    .filter(({ stopped, removing }) => stopped && !removing)
+    .map(
+      ({ spec }) =>
+        `service ${spec.name} stays stopped; start it with \`tsctl stack start -p ${spec.labels[stackLabel]} ${spec.name}\``,
+    );
 }
 
 export function extrasOf(steps: readonly Step<unknown>[]): string[] {

@@ -5,6 +5,7 @@ import type { DeploymentStatusInput as _tallship_v1_DeploymentStatusInput, Deplo
 import type { DeploymentOptionsInput as _tallship_v1_DeploymentOptionsInput, DeploymentOptions as _tallship_v1_DeploymentOptions } from '../../tallship/v1/DeploymentOptions.ts';
 import type { DeploymentStepInput as _tallship_v1_DeploymentStepInput, DeploymentStep as _tallship_v1_DeploymentStep } from '../../tallship/v1/DeploymentStep.ts';
 import type { DeployedServiceInput as _tallship_v1_DeployedServiceInput, DeployedService as _tallship_v1_DeployedService } from '../../tallship/v1/DeployedService.ts';
+import type { ServiceDependencyInput as _tallship_v1_ServiceDependencyInput, ServiceDependency as _tallship_v1_ServiceDependency } from '../../tallship/v1/ServiceDependency.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -33,7 +34,7 @@ export interface DeploymentInput {
    */
   'failedServices'?: (string)[];
   /**
-   * The status with which the current specs are in the history; empty while they are not.
+   * The status with which the current specs are in the history; empty while they are not. `exempt` for a LifecycleRequest.
    */
   'recorded'?: (string);
   /**
@@ -44,6 +45,10 @@ export interface DeploymentInput {
    * The store's version when the deploy or the rollback began.
    */
   'startVersion'?: (number | string | Long);
+  /**
+   * Of the whole stack. Each deployment passes them on to the next.
+   */
+  'dependencies'?: (_tallship_v1_ServiceDependencyInput)[];
 }
 
 /**
@@ -72,7 +77,7 @@ export interface Deployment {
    */
   'failedServices': (string)[];
   /**
-   * The status with which the current specs are in the history; empty while they are not.
+   * The status with which the current specs are in the history; empty while they are not. `exempt` for a LifecycleRequest.
    */
   'recorded': (string);
   /**
@@ -83,4 +88,8 @@ export interface Deployment {
    * The store's version when the deploy or the rollback began.
    */
   'startVersion': (number);
+  /**
+   * Of the whole stack. Each deployment passes them on to the next.
+   */
+  'dependencies': (_tallship_v1_ServiceDependency)[];
 }

@@ -17,13 +17,14 @@ export interface DeploymentStepInput {
    */
   'settleMs'?: (number | string | Long);
   /**
-   * The objects to remove.
+   * The objects to remove, stop or start.
    */
   'ids'?: (string)[];
   /**
    * The revision's status, for STEP_RECORD.
    */
   'status'?: (string);
+  'taskIds'?: (string)[];
 }
 
 export interface DeploymentStep {
@@ -36,11 +37,12 @@ export interface DeploymentStep {
    */
   'settleMs': (number);
   /**
-   * The objects to remove.
+   * The objects to remove, stop or start.
    */
   'ids': (string)[];
   /**
    * The revision's status, for STEP_RECORD.
    */
   'status': (string);
+  'taskIds': (string)[];
 }

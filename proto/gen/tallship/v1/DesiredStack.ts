@@ -5,6 +5,7 @@ import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as 
 import type { NetworkSpecInput as _tallship_v1_NetworkSpecInput, NetworkSpec as _tallship_v1_NetworkSpec } from '../../tallship/v1/NetworkSpec.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from '../../tallship/v1/DataSpec.ts';
 import type { StartGroupInput as _tallship_v1_StartGroupInput, StartGroup as _tallship_v1_StartGroup } from '../../tallship/v1/StartGroup.ts';
+import type { ServiceDependencyInput as _tallship_v1_ServiceDependencyInput, ServiceDependency as _tallship_v1_ServiceDependency } from '../../tallship/v1/ServiceDependency.ts';
 
 /**
  * Everything that a stack should consist of. References inside specs are names.
@@ -30,6 +31,10 @@ export interface DesiredStackInput {
    * Volumes that must exist already.
    */
   'externalVolumes'?: (string)[];
+  /**
+   * Of `services`, for later stops, starts and restarts.
+   */
+  'dependencies'?: (_tallship_v1_ServiceDependencyInput)[];
 }
 
 /**
@@ -56,4 +61,8 @@ export interface DesiredStack {
    * Volumes that must exist already.
    */
   'externalVolumes': (string)[];
+  /**
+   * Of `services`, for later stops, starts and restarts.
+   */
+  'dependencies': (_tallship_v1_ServiceDependency)[];
 }

@@ -24,6 +24,14 @@ export const StepAction = {
    * Removes secrets and configs, unless a service or a rollback needs them.
    */
   STEP_CLEAN_UP: 'STEP_CLEAN_UP',
+  /**
+   * Marks the services in `ids` as stopped.
+   */
+  STEP_STOP: 'STEP_STOP',
+  /**
+   * Removes that mark, and replaces the tasks in `task_ids`.
+   */
+  STEP_START: 'STEP_START',
 } as const;
 
 export type StepActionInput =
@@ -56,5 +64,15 @@ export type StepActionInput =
    */
   | 'STEP_CLEAN_UP'
   | 6
+  /**
+   * Marks the services in `ids` as stopped.
+   */
+  | 'STEP_STOP'
+  | 30
+  /**
+   * Removes that mark, and replaces the tasks in `task_ids`.
+   */
+  | 'STEP_START'
+  | 31
 
 export type StepAction = typeof StepAction[keyof typeof StepAction]

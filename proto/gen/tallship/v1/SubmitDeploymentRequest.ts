@@ -3,6 +3,7 @@
 
 import type { DeploymentOptionsInput as _tallship_v1_DeploymentOptionsInput, DeploymentOptions as _tallship_v1_DeploymentOptions } from '../../tallship/v1/DeploymentOptions.ts';
 import type { DesiredStackInput as _tallship_v1_DesiredStackInput, DesiredStack as _tallship_v1_DesiredStack } from '../../tallship/v1/DesiredStack.ts';
+import type { LifecycleRequestInput as _tallship_v1_LifecycleRequestInput, LifecycleRequest as _tallship_v1_LifecycleRequest } from '../../tallship/v1/LifecycleRequest.ts';
 
 export interface SubmitDeploymentRequestInput {
   'stack'?: (string);
@@ -12,13 +13,14 @@ export interface SubmitDeploymentRequestInput {
   'requestId'?: (string);
   'options'?: (_tallship_v1_DeploymentOptionsInput);
   /**
-   * Exactly one of these two is set.
+   * Exactly one of these three is set.
    */
   'desired'?: (_tallship_v1_DesiredStackInput);
   /**
    * 0: the last earlier revision that worked.
    */
   'rollbackTo'?: (number);
+  'lifecycle'?: (_tallship_v1_LifecycleRequestInput);
 }
 
 export interface SubmitDeploymentRequest {
@@ -29,11 +31,12 @@ export interface SubmitDeploymentRequest {
   'requestId': (string);
   'options': (_tallship_v1_DeploymentOptions);
   /**
-   * Exactly one of these two is set.
+   * Exactly one of these three is set.
    */
   'desired'?: (_tallship_v1_DesiredStack);
   /**
    * 0: the last earlier revision that worked.
    */
   'rollbackTo'?: (number);
+  'lifecycle'?: (_tallship_v1_LifecycleRequest);
 }

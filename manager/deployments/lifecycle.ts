@@ -1,0 +1,189 @@
+/** Stops, starts and restarts services without changing their specs, so that neither the history nor a rollback sees it. */
+import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { LifecycleRequest } from '../../proto/gen/tallship/v1/LifecycleRequest.ts';
+import type { ServiceDependency } from '../../proto/gen/tallship/v1/ServiceDependency.ts';
+import {
+  compareTaskStates,
+  isFinal,
+  isJob,
+  isWanted,
+  optionsOf,
+  type Service,
+  type Task,
+} from '../../proto/model/index.ts';
+import { hasFailed, isActive, isServing, slotOf } from '../../proto/model/task-status.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import type { Transaction, View } from '../store/index.ts';
+import { completeStep, settleMs } from './steps.ts';
+import { storedStack } from './stored-stack.ts';
+
+/** Bounds the steps of a rolling restart. */
+const batchesMax = 20;
+
+export interface LifecycleSteps {
+  readonly services: readonly Service[];
+  readonly steps: readonly DeploymentStep[];
+  readonly warnings: readonly string[];
+}
+
+/** Pure. Dependencies start first and stop last. */
+export function lifecycleSteps(
+  view: View,
+  stack: string,
+  request: LifecycleRequest,
+  dependencies: readonly ServiceDependency[],
+): LifecycleSteps {
+  const services = select(storedStack(view, stack).services, request, dependencies);
+  if (services.length === 0) throw new AppError('notFound', `no such stack: ${stack}`);
+  const names = new Set(services.map(({ spec }) => spec.name));
+  const edges = dependencies.filter(({ service, on }) => names.has(service) && names.has(on.name));
+  const groups = startGroups(services, edges);
+  if (request.action === 'LIFECYCLE_STOP')
+    return { services: [], warnings: [], steps: groups.toReversed().flatMap(stopSteps).map(completeStep) };
+  const batches = new Map(services.map((service) => [service, batchesOf(view, service, request, dependencies)]));
+  // These were not working before, or run on their own schedule, so they must not hold up the others.
+  const ignored = services.filter((one) => isPaused(one) || isScheduled(one)).map(({ spec }) => spec.name);
+  const isOptional = (name: string): boolean =>
+    !request.services.includes(name) &&
+    edges.some(({ on }) => on.name === name) &&
+    edges.every(({ on }) => on.name !== name || on.optional);
+  const wait = (conditions: readonly Partial<ServiceDependency['on']>[], settles: boolean): DeploymentStepInput[] => {
+    const all = conditions.map((one) => ({ ...one, unchanged: ignored.includes(one.name ?? '') }));
+    return all.length === 0 ? [] : [{ action: 'STEP_WAIT', conditions: all, settleMs: settles ? settleMs : 0 }];
+  };
+  const healthy = (some: readonly Service[]): DeploymentStepInput[] =>
+    wait(
+      some.map(({ spec: { name } }) => ({ name, optional: isOptional(name) })),
+      true,
+    );
+  const steps = groups.flatMap((group) => {
+    const needs = edges.filter(({ service }) => group.some(({ spec }) => spec.name === service)).map(({ on }) => on);
+    const rounds = Math.max(...group.map((service) => batches.get(service)?.length ?? 1));
+    return [
+      // Settling gives the orchestrator time to replace a global service's tasks, which would otherwise not be missed.
+      ...wait(
+        [...new Map(needs.map((on) => [JSON.stringify(on), on])).values()],
+        request.action === 'LIFECYCLE_RESTART',
+      ),
+      ...Array.from({ length: rounds }, (_, round): DeploymentStepInput[] => {
+        const due = group.filter((service) => batches.get(service)?.[round] !== undefined);
+        const taskIds = idsOf(due.flatMap((service) => batches.get(service)?.[round] ?? []));
+        return [...healthy(round === 0 ? [] : due), { action: 'STEP_START', ids: idsOf(due), taskIds }];
+      }).flat(),
+    ];
+  });
+  const warnings = services
+    .filter(
+      (service) =>
+        isScheduled(service) && request.action === 'LIFECYCLE_RESTART' && request.services.includes(service.spec.name),
+    )
+    .map(({ spec }) => `${spec.name} runs only on its schedule; to run it now, use \`tsctl stack run\``);
+  return { services, warnings, steps: [...steps, ...healthy(services)].map(completeStep) };
+}
+
+/** As in Compose, a start includes dependencies, and a restart the dependents that have `restart: true`. */
+function select(all: readonly Service[], request: LifecycleRequest, edges: readonly ServiceDependency[]): Service[] {
+  const missing = request.services.find((name) => !all.some(({ spec }) => spec.name === name));
+  if (missing !== undefined) throw new AppError('notFound', `no such service: ${missing}`);
+  const names = new Set(request.services);
+  for (const name of request.noDependencies ? [] : names) {
+    for (const { service, on, restart } of edges) {
+      if (request.action === 'LIFECYCLE_START' && service === name) names.add(on.name);
+      // A dependent that was stopped on purpose stays so.
+      const follows = restart && on.name === name && all.some(({ spec, stopped }) => spec.name === service && !stopped);
+      if (request.action === 'LIFECYCLE_RESTART' && follows) names.add(service);
+    }
+  }
+  return all.filter(({ spec }) => names.size === 0 || names.has(spec.name));
+}
+
+/** Services that wait for health or completion go last, because that may itself need the others to run. */
+function startGroups(services: readonly Service[], edges: readonly ServiceDependency[]): Service[][] {
+  const left = new Map(services.map((service) => [service.spec.name, service]));
+  const needs = Map.groupBy(edges, ({ service }) => service);
+  const every = ({ spec }: Service, test: (edge: ServiceDependency) => boolean): boolean =>
+    (needs.get(spec.name) ?? []).every(test);
+  const groups: Service[][] = [];
+  while (left.size > 0) {
+    const ready = [...left.values()].filter((service) => every(service, ({ on }) => !left.has(on.name)));
+    const eager = ready.filter((service) => every(service, ({ on }) => on.until === 'UNTIL_STARTED'));
+    // Deploys of single services can leave a cycle behind.
+    const group = [eager, ready].find(({ length }) => length > 0) ?? [...left.values()];
+    for (const { spec } of group) left.delete(spec.name);
+    groups.push(group);
+  }
+  return groups;
+}
+
+function stopSteps(group: readonly Service[]): DeploymentStepInput[] {
+  return [
+    { action: 'STEP_STOP', ids: idsOf(group) },
+    { action: 'STEP_WAIT', conditions: group.map(({ id, spec }) => ({ id, name: spec.name, until: 'UNTIL_STOPPED' })) },
+  ];
+}
+
+/** The tasks to replace, in at least one batch. What has completed, or is a job that runs now, is replaced only if it was named. */
+function batchesOf(
+  view: View,
+  service: Service,
+  request: LifecycleRequest,
+  edges: readonly ServiceDependency[],
+): Task[][] {
+  const { id, spec } = service;
+  if (isScheduled(service)) return [[]];
+  const isNamed = request.services.includes(spec.name);
+  const tasks = view.tasksOfService(id).toSorted((a, b) => a.createdAtMs - b.createdAtMs);
+  const active = tasks.filter(isActive);
+  const busy = new Set(active.map(slotOf));
+  const ended = [...new Map(tasks.map((task) => [slotOf(task), task])).values()].filter(
+    (task) => !busy.has(slotOf(task)) && isWanted(task) && (hasFailed(task) || isNamed),
+  );
+  const isOneShot = isJob(spec.mode) || edges.some(({ on }) => on.name === spec.name && on.until === 'UNTIL_COMPLETED');
+  if (request.action === 'LIFECYCLE_START' || (isOneShot && !isNamed)) return [ended];
+  const serving = isOneShot ? [] : active.filter(isServing);
+  const size = Math.max(spec.update.parallelism || serving.length, Math.ceil(serving.length / batchesMax), 1);
+  const [first = [], ...rest] = Array.from({ length: Math.ceil(serving.length / size) }, (_, index) =>
+    serving.slice(index * size, (index + 1) * size),
+  );
+  const idle = [...ended, ...active.filter((task) => isOneShot || !isServing(task))];
+  // Tasks that serve nobody go first, so that the others keep serving until those are back.
+  return idle.length === 0 ? [first, ...rest] : [idle, ...(first.length === 0 ? [] : [first]), ...rest];
+}
+
+/** Carries out STEP_STOP or STEP_START. */
+export function performLifecycle(tx: Transaction, { action, ids, taskIds }: DeploymentStep): Service[] {
+  for (const id of ids) {
+    if (action === 'STEP_START') resume(tx, id);
+    else if (tx.get('SERVICE', id) !== undefined) tx.patch('SERVICE', id, { stopped: true });
+  }
+  for (const task of taskIds.flatMap((id) => tx.get('TASK', id) ?? [])) {
+    // No agent would report that a task without a node has stopped.
+    if (!isWanted(task) || compareTaskStates(task.status.state, 'ASSIGNED') < 0) continue;
+    // The orchestrator replaces a task that was told to stop, whatever the restart policy says.
+    tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN' });
+    const mode = tx.get('SERVICE', task.serviceId)?.spec.mode;
+    if (mode !== undefined && isJob(mode) && isFinal(task.status.state) && !hasFailed(task))
+      tx.patch('SERVICE', task.serviceId, { specVersion: 0 });
+  }
+  return ids.flatMap((id) => tx.get('SERVICE', id) ?? []);
+}
+
+/** Lets a stopped service run again. Scheduled times that it has missed are skipped. */
+export function resume(tx: Transaction, id: string): void {
+  const stored = tx.get('SERVICE', id);
+  if (stored?.stopped !== true) return;
+  const { stopped: _, ...service } = stored;
+  tx.update('SERVICE', { ...service, scheduledAtMs: tx.nowMs });
+}
+
+function isScheduled(service: Service): boolean {
+  return optionsOf(service).schedule !== undefined;
+}
+
+function isPaused({ update }: Service): boolean {
+  return update.state === 'UPDATE_PAUSED' || update.state === 'ROLLBACK_PAUSED';
+}
+
+function idsOf(objects: readonly { readonly id: string }[]): string[] {
+  return objects.map(({ id }) => id);
+}
