@@ -67,7 +67,7 @@ export class WorkerNode {
       storage: this.storage,
       networks: this.#networks,
       leader: () => (this.session.connected ? this.#client : undefined),
-      serve: (containerId, serviceId) => options.network.serve(containerId, serviceId),
+      serve: (...request) => options.network.serve(...request),
       report: (task) => this.session.report(task.id, task.status),
     });
   }
