@@ -1,13 +1,14 @@
 import { hostname } from 'node:os';
 import { Notifier, Reconciler, type Clock, type Input } from '../proto/base/index.ts';
 import { hasNatsServer } from './membership/index.ts';
+import { cdiDeviceNames } from './runtime/index.ts';
 
 const pollPeriodMs = 5000;
 
-/** Changes when the host is renamed, or nats-server is installed or removed. */
+/** Changes when the host is renamed, or nats-server or a CDI device is installed or removed. */
 export function watchHostFacts(clock: Clock): Input & { stop(): Promise<void> } {
   const changes = new Notifier();
-  const read = (): string => `${hostname()} ${hasNatsServer()}`;
+  const read = (): string => `${hostname()} ${hasNatsServer()} ${cdiDeviceNames().join(' ')}`;
   let known = read();
   const reconcile = (): void => {
     const before = known;

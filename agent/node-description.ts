@@ -4,11 +4,13 @@ import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescript
 import { commit, version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { cgroupV2Capability } from '../proto/model/cgroup-limits.ts';
+import { cdiCapabilityPrefix } from '../proto/model/host-ties.ts';
 import { wireguardCapability } from '../proto/model/encryption.ts';
 import { noNatsServerCapability } from '../proto/rpc/nats-server.ts';
 import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, run, type LinkKind } from './host/index.ts';
 import { legacyCapabilities } from './legacy/capabilities.ts';
 import { hasNatsServer } from './membership/index.ts';
+import { cdiDeviceNames } from './runtime/index.ts';
 
 /** Node's architecture names that differ from OCI's. */
 const architectures: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386' };
@@ -28,6 +30,7 @@ export function describeNode(
   const current = [
     ...(facts.cgroupMode === 'v2' ? [cgroupV2Capability] : []),
     ...(hasNatsServer() ? [] : [noNatsServerCapability]),
+    ...cdiDeviceNames().map((name) => cdiCapabilityPrefix + name),
   ];
   return {
     hostname: hostname(),

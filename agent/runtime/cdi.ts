@@ -54,6 +54,17 @@ function editsOf(name: string, directories: readonly string[]): Edits[] {
   );
 }
 
+/** The names of this host's CDI devices. With a malformed spec, no container can get any of them. */
+export function cdiDeviceNames(directories: readonly string[] = specDirectories): string[] {
+  try {
+    return directories
+      .flatMap(readDirectory)
+      .flatMap(({ kind, devices }) => devices.map(({ name }) => `${kind}=${name}`));
+  } catch {
+    return [];
+  }
+}
+
 function readDirectory(directory: string): z.infer<typeof file>[] {
   let names: string[];
   try {

@@ -13,3 +13,4 @@ export type * from './container.ts';
 export type * from './port.ts';
 export type { StopOptions } from './stop.ts';
 export { findAppArmor } from './apparmor.ts';
+export { cdiDeviceNames } from './cdi.ts';

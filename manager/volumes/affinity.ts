@@ -8,6 +8,16 @@ import {
   type VolumeUser,
 } from '../../proto/model/index.ts';
 import type { DataConstraint } from '../store/index.ts';
+import {
+  hostPeersOf,
+  isAvailable,
+  namedHostsOf,
+  pathPreferences,
+  probeHostPaths,
+  withRequiredPaths,
+  withSharedHost,
+  type Assigned,
+} from './host-ties.ts';
 import { holdsSlot, pinsNothing, stateOn } from './inventory.ts';
 import { followersOf, joinTargetsOf, newestFirst } from './tasks.ts';
 import type { Volumes } from './volumes.ts';
@@ -29,8 +39,14 @@ function wait(reason: string): DataConstraint {
   return { nodes: [], reason };
 }
 
-export function constraintOf(task: Task, user: VolumeUser, context: DataContext): DataConstraint {
+export function constraintOf(
+  task: Task,
+  user: VolumeUser,
+  context: DataContext,
+  assigned: Assigned = new Map(),
+): DataConstraint {
   const { volumes, users } = context;
+  const { view } = volumes;
   const mounts = mountsOfTask(task, volumes.view);
   const pins = task.slot === 0 ? [] : mounts.map((mount) => pinOf(user, task.slot, mount, context));
   const obstacle = explainStopped(task, volumes) ?? findObstacle(user, pins, volumes);
@@ -38,20 +54,37 @@ export function constraintOf(task: Task, user: VolumeUser, context: DataContext)
   const readOnly = readOnlyPathsOf(task);
   // Even a read-only bind creates its source, which would hide that another service's data is missing.
   const sources = [...new Set([...mounts, ...pins].map(({ source }) => source)), ...readOnly];
-  const own = withoutUnusable(requiredNodes(task, pins, volumes), sources, pins, volumes);
-  const unknown = readOnly.filter((path) => probePath(user, path, own.nodes, context).length > 0);
-  if (unknown.length > 0) return wait(`looking for ${unknown.join(', ')} on the nodes`);
+  const usable = withoutUnusable(requiredNodes(task, pins, volumes), sources, pins, volumes);
+  const group =
+    usable.nodes.length <= 1
+      ? []
+      : users.groupOf(
+          user,
+          (source) => isLocal(source, volumes),
+          (member) => hostPeersOf(member, context),
+        );
+  const unknown = new Set([
+    ...readOnly.filter((path) => probePath(user, path, usable.nodes, context).length > 0),
+    ...[user, ...group].flatMap((member) => probeHostPaths(member, usable.nodes, context)),
+  ]);
+  if (unknown.size > 0) return wait(`looking for ${[...unknown].join(', ')} on the nodes`);
+  const own = withRequiredPaths(usable, user, view);
   if (own.nodes.length <= 1) return own;
-  const group = users.groupOf(user, (source) => isLocal(source, volumes));
   const preferences = [
     mounts.flatMap(({ mount }) => mount.project?.nodeId || []),
     ...pins.filter(({ type }) => type === 'prefer').map(({ nodeIds }) => nodeIds),
     followersOf(task, users, volumes.view).map(({ nodeId }) => nodeId),
     ...readOnlyPreferences(task, own.nodes, volumes),
+    ...[user, ...group].flatMap((member) => pathPreferences(member, own.nodes, view)),
     [user, ...group].some(mountsDockerSocket) ? managersOf(own.nodes) : [],
+    [user, ...group].filter(isSingle).flatMap((member) => namedHostsOf(member, own.nodes).map(({ id }) => id)),
   ].filter((nodeIds) => nodeIds.length > 0);
   const narrowed = group.reduce((constraint, peer) => narrowForPeer(constraint, { task, user, peer }, context), own);
-  return { ...narrowed, preferences, group };
+  const shared = withSharedHost(narrowed, { user, group, assigned }, context);
+  // Sharing a host is no reason to leave anonymous volumes behind.
+  const home = shared === narrowed ? undefined : anonymousHomeOf(task, volumes);
+  const staysHome = home !== undefined && !shared.nodes.includes(home) && isAvailable(home) && isEligible(user, home);
+  return { ...(staysHome ? narrowed : shared), preferences, group };
 }
 
 export function isLocal(source: string, volumes: Volumes): boolean {
@@ -140,7 +173,8 @@ function narrowForPeer(
   if (obstacle !== undefined) return wait(obstacle);
   const binding = pins.filter(isBinding);
   const sources = pins.filter((pin) => !binding.includes(pin)).map(({ source }) => source);
-  const nodes = withoutUnusable(constraint, sources, pins, volumes).nodes.filter(
+  const usable = withoutUnusable(constraint, sources, pins, volumes);
+  const nodes = withRequiredPaths(usable, peer, volumes.view).nodes.filter(
     (node) => isEligible(peer, node) && binding.every(({ nodeIds }) => nodeIds.includes(node.id)),
   );
   if (nodes.length === constraint.nodes.length || !nodes.some((node) => isEligible(user, node))) return constraint;

@@ -1,13 +1,15 @@
-import { joinedServicesOf, optionsOf, type Node, type Task } from '../../proto/model/index.ts';
+import { noTies } from '../../proto/model/host-ties.ts';
+import { isJob, joinedServicesOf, optionsOf, type Node, type Task, type VolumeUser } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { DataPass, Reservation, Transaction, View } from '../store/index.ts';
 import { anonymousHomeOf, constraintOf, mountsDockerSocket } from './affinity.ts';
 import { anonymousNames, anonymousVolumesOf } from './anonymous.ts';
+import { gatewayWarnings, hostPeersOf, tiesOf, type Assigned } from './host-ties.ts';
 import { hasAnonymousVolumes, holdsSlot, pinsNothing, stateOn } from './inventory.ts';
 import { followersOf, isLive } from './tasks.ts';
 import { marksFor } from './marks.ts';
 import { explainMoving } from './messages.ts';
-import type { DataContext } from './pin.ts';
+import { isEligible, type DataContext } from './pin.ts';
 import { readOnlyWarnings } from './read-only.ts';
 import { refreshAccess, ServerRule } from './server-rule.ts';
 import { mountsOfTask, Users } from './users.ts';
@@ -18,15 +20,17 @@ export function placementOf(context: DataContext): Omit<DataPass, 'finish'> {
   const { volumes, users } = context;
   const { view } = volumes;
   const servers = new ServerRule(context);
+  const assigned = new Map<string, string>();
   return {
     constrains: ({ spec, serviceId, serviceName }) =>
       spec.container.mounts.some(({ type }) => type === 'VOLUME' || type === 'BIND') ||
       joinedServicesOf(spec.container).length > 0 ||
       users.joining(serviceName).length > 0 ||
+      hasTies(users.get(serviceName), view) ||
       view.lookup('VOLUME', 'anonymous', serviceName).length > 0 ||
       volumes.nodes.some((node) => hasAnonymousVolumes(view, node, serviceId)),
     constraintOf(task, user) {
-      const constraint = servers.restrict(task, user, constraintOf(task, user, context));
+      const constraint = servers.restrict(task, user, constraintOf(task, user, context, assigned));
       if (constraint.nodes.length === 0)
         return { ...constraint, stopFirst: constraint.stopFirst ?? isDrained(task, volumes) };
       return { ...constraint, home: anonymousHomeOf(task, volumes) };
@@ -37,9 +41,36 @@ export function placementOf(context: DataContext): Omit<DataPass, 'finish'> {
       !optionsOf(view.get('SERVICE', task.serviceId) ?? task).disposable,
     reserve(task, node) {
       servers.noteAssignment(task, node);
-      return reserve(task, node, context);
+      assigned.set(task.serviceName, node.id);
+      return reserve(task, node, context, assigned);
     },
   };
+}
+
+function hasTies(user: VolumeUser | undefined, view: View): boolean {
+  return user !== undefined && tiesOf(user, view) !== noTies;
+}
+
+/** The tasks on other nodes that need this task's host, and whether each would be placed there if it were replaced. */
+function separatedPeers(
+  user: VolumeUser,
+  node: Node,
+  context: DataContext,
+  assigned: Assigned,
+): { task: Task; canFollow: boolean }[] {
+  const { view } = context.volumes;
+  return hostPeersOf(user, context)
+    .filter(({ spec }) => !assigned.has(spec.name))
+    .flatMap((peer) =>
+      view
+        .tasksOfService(peer.id)
+        .filter((task) => isLive(task) && !task.leaving && task.nodeId !== '' && task.nodeId !== node.id)
+        .map((task) => {
+          const { nodes } = constraintOf({ ...task, nodeId: '' }, peer, context, assigned);
+          const canFollow = nodes.length === 1 && nodes[0]?.id === node.id && isEligible(peer, node);
+          return { task, canFollow: canFollow && !isJob(peer.spec.mode) };
+        }),
+    );
 }
 
 /** A drain must empty the node even when the replacement has nowhere to go. */
@@ -53,13 +84,25 @@ function isDrained(task: Task, volumes: Volumes): boolean {
     .some(({ nodeId }) => view.get('NODE', nodeId)?.spec.availability === 'DRAIN' && holdsData(nodeId));
 }
 
-function reserve(task: Task, node: Node, { volumes, users }: DataContext): Reservation {
+function reserve(task: Task, node: Node, context: DataContext, assigned: Assigned): Reservation {
+  const { volumes, users } = context;
   const mounts = mountsOfTask(task, volumes.view);
   for (const mount of mounts) volumes.claim(task, mount, node);
   const held = mounts.map(({ source }) => source).filter((source) => copyOn(volumes.get(source), node.id));
   const required = held.filter((source) => copyOn(volumes.get(source), node.id)?.state === 'COPY_PRESENT');
   const stranded = followersOf(task, users, volumes.view).filter(({ nodeId }) => nodeId !== node.id);
   const warnings = readOnlyWarnings(volumes.view, task, node);
+  const user = users.get(task.serviceName);
+  if (user !== undefined) {
+    warnings.push(...gatewayWarnings(user, node, volumes.view));
+    for (const { task: peer, canFollow } of separatedPeers(user, node, context, assigned)) {
+      if (canFollow) stranded.push(peer);
+      else
+        warnings.push(
+          `it does not share a host with ${peer.serviceName}, which stays on ${volumes.hostnameOf(peer.nodeId)}`,
+        );
+    }
+  }
   const home = anonymousHomeOf(task, volumes);
   if (home !== undefined && home.id !== node.id) {
     warnings.push(`moved to ${node.description.hostname}; its anonymous volumes stay on ${home.description.hostname}`);
@@ -105,6 +148,11 @@ export function reasonsToStay(view: View): (task: Task) => string {
     const partner = joinedServicesOf(task.spec.container)[0] ?? users.joining(task.serviceName)[0]?.spec.name;
     if (partner !== undefined) return `it runs together with ${partner}`;
     const user = users.get(task.serviceName);
+    const ties = user === undefined ? noTies : tiesOf(user, view);
+    const needsHost = ties.dials || ties.cdiDevices.length > 0 || ties.paths.some(({ isRequired }) => isRequired);
+    if (needsHost) return "it uses its node's devices or network";
+    const [peer] = user === undefined ? [] : hostPeersOf(user, { users, volumes: new Volumes(view) });
+    if (peer !== undefined) return `it runs together with ${peer.spec.name}`;
     const needsManager = node.spec.role === 'MANAGER' && user !== undefined && mountsDockerSocket(user);
     return needsManager ? "it uses a manager's Docker socket" : '';
   };

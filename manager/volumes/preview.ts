@@ -13,6 +13,7 @@ import type { View } from '../store/index.ts';
 import { findContradiction, isLocal } from './affinity.ts';
 import { anonymousReplicaProblems } from './anonymous-replicas.ts';
 import { copiesOf } from './copies.ts';
+import { hostPeersOf } from './host-ties.ts';
 import { copyOn, Volumes } from './volumes.ts';
 import { explainAmbiguity, explainUnavailable, explainUnusable } from './messages.ts';
 import { isEligible, pinOf, type DataContext, type Pin } from './pin.ts';
@@ -111,7 +112,13 @@ export class DataPreview {
   grouped(): ServiceSpec[] {
     const names = new Set<string>();
     for (const user of this.#users) {
-      const group = names.has(user.spec.name) ? [] : this.#context.users.groupOf(user, () => true);
+      const group = names.has(user.spec.name)
+        ? []
+        : this.#context.users.groupOf(
+            user,
+            () => true,
+            (member) => hostPeersOf(member, this.#context),
+          );
       for (const peer of group) names.add(peer.spec.name).add(user.spec.name);
     }
     return this.#users.map(({ spec }) => spec).filter(({ name }) => names.has(name));

@@ -10,20 +10,24 @@ export function announceServices(tx: Transaction, stack: string, specs: readonly
   const { view } = tx;
   const changed = specs.filter((spec) => {
     const stored = view.byName('SERVICE', spec.name);
-    return stored === undefined || !isEqual(placementPart(stored.spec), placementPart(spec));
+    return stored === undefined || !isEqual(placementPart(stored.spec, view), placementPart(spec, view));
   });
   const names = new Set(changed.map(({ name }) => name));
   for (const { id } of view.lookup('UPCOMING_SERVICE', 'stack', stack))
     if (!names.has(id)) tx.remove('UPCOMING_SERVICE', id);
   const common = { stack, announcedVersion: view.version, expiresAtMs: tx.nowMs + lifetimeMs };
-  for (const spec of changed) tx.put('UPCOMING_SERVICE', { ...common, id: spec.name, spec: placementPart(spec) });
+  for (const spec of changed) tx.put('UPCOMING_SERVICE', { ...common, id: spec.name, spec: placementPart(spec, view) });
 }
 
-function placementPart({ name, labels, mode, replicas, task }: ServiceSpec): ServiceSpecInput {
+function placementPart({ name, labels, mode, replicas, ports, task }: ServiceSpec, view: View): ServiceSpecInput {
   const { mounts, networkMode, pidMode, ipcMode, volumesFrom } = task.container;
-  const container = { mounts, networkMode, pidMode, ipcMode, volumesFrom };
+  const { devices, cdiDevices, privileged, extraHosts } = task.container;
+  const container = { mounts, networkMode, pidMode, ipcMode, volumesFrom, devices, cdiDevices, privileged, extraHosts };
   const { placement, reservations } = task;
-  return { name, labels, mode, replicas, task: { container, placement, reservations } };
+  const networks = task.networks.map(({ network }) => ({
+    network: view.get('NETWORK', network)?.spec.name ?? network,
+  }));
+  return { name, labels, mode, replicas, ports, task: { container, placement, reservations, networks } };
 }
 
 export function isObsolete({ id, announcedVersion, expiresAtMs }: UpcomingService, view: View, nowMs: number): boolean {

@@ -10,6 +10,7 @@ import {
   type Task,
   type VolumeUser,
 } from '../../proto/model/index.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
 import { claimedSlots, type View } from '../store/index.ts';
 import { anonymousMountsOf } from './anonymous.ts';
 import { writtenFilesOf } from './written-files.ts';
@@ -71,20 +72,32 @@ export class Users {
     return [...(this.#byKey.get(`joins ${name}`) ?? [])];
   }
 
+  inStack(stack: string): VolumeUser[] {
+    return [...(this.#byKey.get(`stack ${stack}`) ?? [])];
+  }
+
   /** Whether every user of the mount needs the same copy, as opposed to one copy per node. */
   needsOneCopy(user: VolumeUser, { source, perSlot, mount }: DataMount): boolean {
     return isSingle(user) || perSlot || Boolean(mount.project?.nodeId) || this.sharing(source).some(isSingle);
   }
 
   /** The other services that must run on the same node as this one, directly or through others. */
-  groupOf(user: VolumeUser, isLocal: (source: string) => boolean): VolumeUser[] {
+  groupOf(
+    user: VolumeUser,
+    isLocal: (source: string) => boolean,
+    hostPeersOf: (member: VolumeUser) => VolumeUser[] = () => [],
+  ): VolumeUser[] {
     const group = new Map([[user.spec.name, user]]);
     const seen = new Set<string>();
     for (const member of group.values()) {
       const mounts = mountsOf(member, 1).filter(({ source, perSlot }) => !perSlot && !seen.has(source));
       for (const { source } of mounts) seen.add(source);
       const shared = mounts.filter((mount) => this.needsOneCopy(member, mount) && isLocal(mount.source));
-      for (const peer of [...shared.flatMap(({ source }) => this.sharing(source)), ...this.#joinedWith(member)]) {
+      for (const peer of [
+        ...shared.flatMap(({ source }) => this.sharing(source)),
+        ...this.#joinedWith(member),
+        ...hostPeersOf(member),
+      ]) {
         if (!group.has(peer.spec.name)) group.set(peer.spec.name, peer);
       }
     }
@@ -117,5 +130,6 @@ function keysOf(user: VolumeUser): string[] {
   return [
     ...sources.flatMap((source) => [`mounts ${source}`, ...ancestorsOf(source).map((path) => `below ${path}`)]),
     ...joinedServicesOf(user.spec.task.container).map((name) => `joins ${name}`),
+    ...(stackLabel in user.spec.labels ? [`stack ${user.spec.labels[stackLabel]}`] : []),
   ];
 }

@@ -35,6 +35,10 @@ export function isNetworkFileSystem(type: string): boolean {
   return networkFileSystem.test(type);
 }
 
+export function isHostPath(path: string): boolean {
+  return hostPath.test(path);
+}
+
 /** For the labels of a volume. */
 export function isDisposable(labels: Readonly<Record<string, string>>): boolean {
   return labels[disposableLabel] === 'true';

@@ -6,12 +6,14 @@ import { adaptNetworks, forceRestarts } from '../../compose/redeploy.ts';
 import { hasStoppedByFailure } from '../../../proto/model/judge.ts';
 import { note, type Io } from '../../base/io.ts';
 import { loadStack } from './changes.ts';
+import { prepareHost } from './host.ts';
 
 /** Changes `specs` where their meaning depends on what the cluster already runs. Call it last before planning. */
 export async function adaptToCluster(io: Io, control: Control, project: Project, specs: StackSpecs): Promise<void> {
   const stored = await loadStack(control, project.name);
   for (const warning of adaptNetworks(specs, stored)) note(io, `warning: ${warning}`);
   await warnOfV1Limits(io, control, specs);
+  await prepareHost(control, specs.services, stored.services);
   // Like `docker compose up`, a deploy retries what has failed and will not be restarted, such as a migration.
   const serviceIds = stored.services
     .filter(({ spec }) => spec.task.restart.condition === 'RESTART_NONE' || spec.task.restart.maxAttempts > 0)

@@ -2,6 +2,7 @@ import type { PlannedVolume } from '../../../proto/gen/tallship/v1/PlannedVolume
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { describeSource, joinedServicesOf } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { hostLines, needsHost } from '../../compose/project-host.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { callIfSupported, noVolumeTracking } from '../../legacy/managers.ts';
@@ -16,8 +17,10 @@ export async function planVolumes(
   specs: readonly ServiceSpec[],
   dryRun: boolean,
 ): Promise<void> {
-  if (specs.every(({ task: { container } }) => container.mounts.length + joinedServicesOf(container).length === 0))
-    return;
+  for (const line of hostLines(specs)) print(context.io, line);
+  const isFree = ({ task: { container } }: ServiceSpec): boolean =>
+    container.mounts.length + joinedServicesOf(container).length === 0;
+  if (specs.every(isFree) && !needsHost(specs)) return;
   const control = await context.control();
   const request = { stack, services: [...specs], dryRun };
   const plan = await callIfSupported(control, 'planVolumes', request);

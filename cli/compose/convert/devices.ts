@@ -25,12 +25,6 @@ export function convertDevices(
   const requested = [...listed.filter(isCdiName), ...gpus, ...reserved];
   const implied = runtimeDevices(service, conversion);
   const cdiDevices = [...new Set(requested.length > 0 ? requested : implied)];
-  if (cdiDevices.length > 0) {
-    conversion.warn(
-      service.at,
-      'GPUs and CDI devices do not affect placement; select nodes with deploy.placement.constraints',
-    );
-  }
   return {
     devices: listed.filter((device) => !isCdiName(device)),
     cdiDevices,

@@ -1,7 +1,7 @@
 import { unsupportedKeys } from './support.ts';
 
 const sameNode = '`service:x` runs the task on the node of x. `container:x` is refused unless x is in this project';
-const gpus = 'requested through CDI; does not affect placement. Tested with CDI specifications, not with a GPU';
+const gpus = 'requested through CDI, on a node that has them. Tested with CDI specifications, not with a GPU';
 const mac = 'applied on macvlan networks; warned on overlay networks';
 
 /** The build converter reports these itself. */
