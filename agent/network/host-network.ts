@@ -254,8 +254,8 @@ export class HostNetwork implements ContainerNetwork {
    * Sets the service whose published ports a container serves, or none. Resolves once the host routes them accordingly, which must
    * be before other nodes learn of the container, and before it is stopped.
    */
-  serve(containerId: string, serviceId: string | undefined): Promise<void> {
-    return this.#announce(containerId, this.#sandboxes.serve(containerId, serviceId));
+  serve(containerId: string, serviceId: string | undefined, isFallback = false): Promise<void> {
+    return this.#announce(containerId, this.#sandboxes.serve(containerId, serviceId, isFallback));
   }
 
   async #announce<T>(containerId: string, change: Promise<T>): Promise<T> {

@@ -254,13 +254,19 @@ function portRules(sandbox: SandboxRecord, gatewayNetworks: ReadonlySet<string>)
   return sandbox.ports.map((port) => ({ ...port, ...addresses }));
 }
 
+/** The leader lists a node without a healthy task only while the service has none anywhere. */
+function localBackends({ serviceId, nodeIds }: PublishedService, model: HostModel): SandboxRecord[] {
+  const serving = model.sandboxes.filter((sandbox) => sandbox.serving === serviceId);
+  const healthy = serving.filter(({ isFallback }) => isFallback !== true);
+  return healthy.length === 0 && nodeIds.includes(model.cluster.self?.nodeId ?? '') ? serving : healthy;
+}
+
 function serviceRules(
   service: PublishedService,
   model: HostModel,
   gatewayNetworks: ReadonlySet<string>,
 ): ServiceRule[] {
-  const serving = model.sandboxes.filter((sandbox) => sandbox.serving === service.serviceId);
-  const local = serving
+  const local = localBackends(service, model)
     .flatMap((sandbox) => Object.values(gatewayEndpointOf(sandbox.endpoints, (id) => gatewayNetworks.has(id))))
     .filter((each) => each !== '');
   const remote = service.nodeIds

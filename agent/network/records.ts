@@ -54,6 +54,8 @@ export interface SandboxRecord {
   readonly nameServer?: NameServerHandle;
   /** The service whose published ports this container serves. */
   readonly serving?: string;
+  /** It is not healthy, and serves only while no other task of the service is. */
+  readonly isFallback?: boolean;
 }
 
 export { gatewayNetworkName, isGatewayName } from '../../proto/model/gateway-bridge.ts';

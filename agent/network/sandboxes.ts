@@ -151,14 +151,14 @@ export class Sandboxes {
   }
 
   /** Sets the service whose published ports the container serves; `undefined` for none. */
-  serve(containerId: string, serviceId: string | undefined): Promise<void> {
+  serve(containerId: string, serviceId: string | undefined, isFallback = false): Promise<void> {
     return this.#lock.run(containerId, async () => {
       const { model, firewall } = this.#context;
       const before = model.sandboxes.get(containerId);
       if (before === undefined) return;
-      const { serving, ...rest } = before;
-      const after = serviceId === undefined ? rest : { ...rest, serving: serviceId };
-      if (serving !== serviceId) await model.saveSandbox(after);
+      const { serving, isFallback: wasFallback = false, ...rest } = before;
+      const after = serviceId === undefined ? rest : { ...rest, serving: serviceId, ...(isFallback && { isFallback }) };
+      if (serving !== serviceId || wasFallback !== isFallback) await model.saveSandbox(after);
       if (model.isExposed(before) || model.isExposed(after)) await firewall.applied();
     });
   }

@@ -45,6 +45,8 @@ export interface ContainerConfig extends SpecFields {
   /** The container runs only until the deadline in this file, with or without an agent; see watchdog.ts. */
   readonly leaseFile?: string;
   readonly healthcheck?: HealthCheck;
+  /** Until the health check first passes, it also runs between its intervals. Those failures do not count. */
+  readonly probesEarly?: boolean;
   readonly mounts?: readonly MountSpec[];
   /** By target, what a task's service declares about other writers. It overrides the volume's label. */
   readonly mountAccess?: Readonly<Record<string, Access>>;

@@ -96,7 +96,7 @@ export class Execs {
     try {
       const output = collectOutput(streams, maxBytes);
       if (await settlesWithin(this.#context.clock, Promise.all([output, session.ended]), timeoutMs))
-        return { exitCode: await session.ended, output: await output };
+        return { exitCode: await session.ended, output: (await output) || session.snapshot.error };
       if (session.snapshot.pid > 0) signalProcess(session.snapshot.pid, 'SIGKILL');
       return { exitCode: -1, output: `exceeded timeout (${timeoutMs / 1000}s)` };
     } finally {

@@ -6,6 +6,7 @@ import { readExitCode } from './exits.ts';
 import { saveState } from './records.ts';
 import { restartDelay } from './restart-policy.ts';
 import { clearRun } from './start.ts';
+import { oomKills } from './stats.ts';
 import type { ContainerEntry } from './container-entry.ts';
 
 /** For an exit that was not recorded, because the host went down or conmon was killed. */
@@ -18,7 +19,8 @@ const unknownExitCode = 255;
 export async function handleExit(context: Context, entry: ContainerEntry): Promise<number | undefined> {
   const { shutdownExit } = entry.internal;
   const exitCode = shutdownExit?.exitCode ?? (await readExitCode(context.paths.exits, entry.id)) ?? unknownExitCode;
-  const oomKilled = existsSync(join(context.paths.bundle(entry.id), 'oom'));
+  // conmon can see the exit before the notification, and on cgroup v1 gets none when the whole host is out of memory.
+  const oomKilled = existsSync(join(context.paths.bundle(entry.id), 'oom')) || (await oomKills(context, entry)) > 0;
   entry.healthChecks?.abort();
   if (oomKilled) context.events.emit(entry.container, 'oom');
   await clearRun(context, entry.id).catch((error: unknown) => {

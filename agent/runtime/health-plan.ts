@@ -12,6 +12,7 @@ export interface ProbePlan {
 }
 
 const logEntriesMax = 5;
+const earlyProbeMsMin = 1000;
 
 /** Docker's defaults for what is 0 or absent; undefined when the container has no check. */
 export function probePlan(check: HealthCheck | undefined): ProbePlan | undefined {
@@ -30,12 +31,23 @@ export function probePlan(check: HealthCheck | undefined): ProbePlan | undefined
 export const startingHealth: Health = { status: 'starting', failingStreak: 0, log: [] };
 
 /** The health after one more probe. In the start period failures do not count; the first success ends it. */
-export function afterProbe(health: Health, probe: HealthProbe, plan: ProbePlan, ranMs: number): Health {
+export function afterProbe(
+  health: Health,
+  probe: HealthProbe,
+  plan: ProbePlan,
+  ranMs: number,
+  isEarly = false,
+): Health {
   const log = [...health.log, probe].slice(-logEntriesMax);
   if (probe.exitCode === 0) return { status: 'healthy', failingStreak: 0, log };
-  if (health.status === 'starting' && ranMs < plan.startPeriodMs) return { ...health, log };
+  if (isEarly || (health.status === 'starting' && ranMs < plan.startPeriodMs)) return { ...health, log };
   const failingStreak = health.failingStreak + 1;
   return { status: failingStreak >= plan.retries ? 'unhealthy' : health.status, failingStreak, log };
+}
+
+/** Early probes thin out, so that one notices a start at most a quarter late and a broken check costs little. */
+export function nextEarlyProbeMs(ranMs: number): number {
+  return Math.max(earlyProbeMsMin, Math.round(ranMs / 4));
 }
 
 export function nextProbeMs(health: Health, plan: ProbePlan, ranMs: number): number {

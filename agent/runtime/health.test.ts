@@ -38,3 +38,46 @@ test('health checks follow the interval, skip a paused container, and end with t
   assert.deepEqual(seen, ['1000 health_status: healthy', '5000 health_status: unhealthy']);
   assert.equal(probes, 3);
 });
+
+/** Runs a check with early probes for an hour. It passes from `passesAtMs` on. */
+async function probeEarly(passesAtMs: number): Promise<{ probesAtMs: number[]; seen: string[] }> {
+  const clock = new VirtualClock(0);
+  const healthcheck = { test: ['CMD', 'check'], intervalMs: 900_000, retries: 2 };
+  const config = { name: 'web', image: 'web', healthcheck, probesEarly: true };
+  const entry = new ContainerEntry({
+    ...blankContainer,
+    id: 'a',
+    name: 'web',
+    config,
+    imageId: '',
+    path: '',
+    args: [],
+    createdAt: '',
+  });
+  entry.change({ status: 'running', startedAt: new Date(0).toISOString() });
+  const events = new Events(clock);
+  const [probesAtMs, seen]: [number[], string[]] = [[], []];
+  events.subscribe(({ action, timeMs }) => seen.push(`${timeMs} ${action}`));
+  const collect = async () => {
+    probesAtMs.push(clock.now());
+    return { exitCode: clock.now() >= passesAtMs ? 0 : 1, output: '' };
+  };
+  const stop = new AbortController();
+  const monitoring = monitorHealth({ clock, events }, { collect }, entry, stop.signal);
+  await clock.advance(3_600_000);
+  stop.abort();
+  await monitoring;
+  return { probesAtMs, seen };
+}
+
+test('early probes find a start long before the interval, and end with the first success', async () => {
+  const { probesAtMs, seen } = await probeEarly(2500);
+  assert.deepEqual(seen, ['3000 health_status: healthy']);
+  assert.deepEqual(probesAtMs, [1000, 2000, 3000, 903_000, 1_803_000, 2_703_000]);
+});
+
+test('early failures neither count toward the retries nor postpone the regular probes', async () => {
+  const { probesAtMs, seen } = await probeEarly(Infinity);
+  assert.deepEqual(seen, ['1800000 health_status: unhealthy']);
+  assert.ok(probesAtMs.length < 40, `${probesAtMs.length} probes`);
+});

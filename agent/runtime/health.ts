@@ -1,7 +1,7 @@
 import { sleep } from '../../proto/base/index.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import { timestamp, type Context } from './context.ts';
-import { afterProbe, nextProbeMs, probePlan, startingHealth } from './health-plan.ts';
+import { afterProbe, nextEarlyProbeMs, nextProbeMs, probePlan, startingHealth } from './health-plan.ts';
 import type { Execs } from './execs.ts';
 import type { ContainerEntry } from './container-entry.ts';
 
@@ -13,24 +13,40 @@ export async function monitorHealth(
   execs: Pick<Execs, 'collect'>,
   entry: ContainerEntry,
   signal: AbortSignal,
+  onStatusChange?: () => void,
 ): Promise<void> {
   const plan = probePlan(entry.container.config.healthcheck);
   if (plan === undefined) return;
   const { command, timeoutMs } = plan;
   const current = () => entry.container.health ?? startingHealth;
   const ranMs = (): number => clock.now() - Date.parse(entry.container.startedAt);
-  for (;;) {
-    await sleep(clock, nextProbeMs(current(), plan, ranMs()), signal).catch(() => undefined);
-    if (signal.aborted) return;
-    if (entry.container.status !== 'running') continue;
+  const probe = async (isEarly: boolean): Promise<void> => {
+    if (signal.aborted || entry.container.status !== 'running') return;
     const start = timestamp(clock);
     const result = await execs
       .collect(entry, { command }, { timeoutMs, maxBytes: outputBytesMax })
       .catch((error: unknown) => ({ exitCode: -1, output: toAppError(error).message }));
     if (signal.aborted) return;
     const before = current();
-    const health = afterProbe(before, { start, end: timestamp(clock), ...result }, plan, ranMs());
+    const health = afterProbe(before, { start, end: timestamp(clock), ...result }, plan, ranMs(), isEarly);
     entry.change({ health });
-    if (health.status !== before.status) events.emit(entry.container, `health_status: ${health.status}`);
+    if (health.status === before.status) return;
+    events.emit(entry.container, `health_status: ${health.status}`);
+    onStatusChange?.();
+  };
+  let probesEarly = entry.container.config.probesEarly === true;
+  let earlyMs = nextEarlyProbeMs(0);
+  let regularMs = nextProbeMs(current(), plan, ranMs());
+  while (!signal.aborted) {
+    probesEarly &&= current().status !== 'healthy';
+    const isEarly = probesEarly && earlyMs < regularMs;
+    const sinceMs = clock.now();
+    await sleep(clock, isEarly ? earlyMs : regularMs, signal).catch(() => undefined);
+    await probe(isEarly);
+    // A failed early probe does not postpone the regular one.
+    if (isEarly && current().status !== 'healthy')
+      regularMs = Math.max(0, regularMs - Math.max(earlyMs, clock.now() - sinceMs));
+    else regularMs = nextProbeMs(current(), plan, ranMs());
+    earlyMs = nextEarlyProbeMs(ranMs());
   }
 }

@@ -67,7 +67,10 @@ export class Lifecycle {
   watch(entry: ContainerEntry): void {
     entry.healthChecks?.abort();
     entry.healthChecks = new AbortController();
-    void monitorHealth(this.#context, this.#execs, entry, entry.healthChecks.signal);
+    const { signal } = entry.healthChecks;
+    // Otherwise the next agent would find the container starting, and grant it the start period again.
+    const save = async (): Promise<void> => (signal.aborted ? undefined : saveState(this.#context, entry));
+    void monitorHealth(this.#context, this.#execs, entry, signal, () => void this.#locked(entry, save));
     this.followMonitor(entry);
   }
 

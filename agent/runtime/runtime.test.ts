@@ -369,6 +369,27 @@ if (inOwnMounts(import.meta.filename)) {
     await runtime.remove(id, { force: true });
   });
 
+  test('a probe whose program is missing says so', async () => {
+    const healthcheck = { test: ['CMD', 'absent'], intervalMs: 50, retries: 1 };
+    const { id } = await runtime.create({ name: '', image: 'busybox', command: ['sleep', '1000'], healthcheck });
+    await runtime.start(id);
+    await until(async () => runtime.get(id).health?.status === 'unhealthy');
+    const probe = runtime.get(id).health?.log.at(-1);
+    assert.equal(probe?.exitCode, 127);
+    assert.match(probe.output, /absent.*not found/);
+    await runtime.remove(id, { force: true });
+  });
+
+  test('an out-of-memory kill is recorded, also that of a child, and no other kill', async () => {
+    const limits = { memoryBytes: 16 << 20, memorySwapBytes: 16 << 20 };
+    const outcomes = [];
+    for (const script of ['exec tail /dev/zero', 'tail /dev/zero; exit 3', 'exit 137']) {
+      const { container } = await runToEnd(runtime, { command: ['sh', '-c', script], limits });
+      outcomes.push(`${container.exitCode} ${container.oomKilled}`);
+    }
+    assert.deepEqual(outcomes, ['137 true', '3 true', '137 false']);
+  });
+
   test('names are unique, may be changed, and are free again after removal', async () => {
     const create = (name: string) => runtime.create({ name, image: 'busybox', command: ['true'] });
     const { id } = await create('one');

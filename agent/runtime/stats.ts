@@ -124,6 +124,13 @@ async function readPairs(path: string): Promise<Record<string, number>> {
   return Object.fromEntries(lines.map((line) => line.split(' ')).map(([name = '', value]) => [name, Number(value)]));
 }
 
+/** How many of a container's processes the kernel has killed for lack of memory. 0 once its cgroup is gone. */
+export async function oomKills(context: Context, entry: ContainerEntry): Promise<number> {
+  const path = cgroupPathOf(context, entry);
+  const file = context.facts.cgroupMode === 'v2' ? [path, 'memory.events'] : ['memory', path, 'memory.oom_control'];
+  return (await readPairs(join(cgroupRoot, ...file)))['oom_kill'] ?? 0;
+}
+
 /** The host PIDs of all of a container's processes. */
 export async function processIds(context: Context, entry: ContainerEntry): Promise<number[]> {
   const path = cgroupPathOf(context, entry);

@@ -1,8 +1,9 @@
-import { SerialQueue, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
+import { Backoff, SerialQueue, sleep, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
 import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
+import { cannotRun, outOfMemoryCause, summarizeProbe, unhealthyCause } from './failure-cause.ts';
 import type { Fence } from './fence.ts';
 import { execHooks, removeInitContainer, runInitContainers, type HookRuntime } from './hooks.ts';
 import { needsReload } from './reload.ts';
@@ -10,6 +11,14 @@ import { joinSiblings, namespaceOwners } from './siblings.ts';
 import type { PendingHooks } from './task-store.ts';
 
 export type TaskRuntime = HookRuntime & Pick<Runtime, 'stop'>;
+
+/** A `fallback` gets the traffic of published ports only while its service has no healthy task. */
+export type BackendRole = 'ready' | 'fallback' | 'none';
+
+/** How often a task that has not been healthy yet reports its check's output. Each change is a write to the Raft log. */
+const checkReports = { firstMs: 2000, maxMs: 600_000 };
+/** An entrypoint may still be installing the check's program. */
+const installMs = 10_000;
 
 export interface TaskPorts {
   readonly runtime: TaskRuntime;
@@ -25,7 +34,7 @@ export interface TaskPorts {
     signal: AbortSignal,
   ) => Promise<void>;
   /** Adds the container to the backends of its published ports, or removes it. */
-  readonly serve: (task: Task, ready: boolean) => Promise<void>;
+  readonly serve: (task: Task, role: BackendRole) => Promise<void>;
   /** See `reloadContainer`. */
   readonly reload: (task: Task) => Promise<void>;
   /** Resolves when the process has ended, long before the runtime has cleaned up after it. */
@@ -51,11 +60,13 @@ export class TaskRunner {
   #done: Promise<void> | undefined;
   /** Why this runner stopped the container although the task was meant to run. */
   #failure: string | undefined;
+  #wasHealthy: boolean;
 
   constructor(task: Task, name: string, ports: TaskPorts) {
     this.#task = task;
     this.#name = name;
     this.#ports = ports;
+    this.#wasHealthy = task.status.state === 'RUNNING' && task.status.checkFailure === undefined;
   }
 
   get task(): Task {
@@ -70,6 +81,8 @@ export class TaskRunner {
   update(task: Task): void {
     if (compareTaskStates(task.desiredState, this.#task.desiredState) < 0) return;
     this.#task = { ...task, status: this.#task.status };
+    // The previous agent may have reported it and crashed before saving it.
+    this.#wasHealthy ||= task.status.goodSinceMs !== 0;
     if (compareTaskStates(task.desiredState, 'RUNNING') > 0) {
       this.#shutdown.abort(new AppError('cancelled', 'the task was shut down'));
     }
@@ -97,9 +110,57 @@ export class TaskRunner {
   observe(container: Container): void {
     // A stopping container may fail its health check, and a second signal would interrupt its shutdown.
     if (this.#shutdown.signal.aborted) return;
-    const isStarted = this.#task.status.state === 'STARTING' && !this.#hasPendingHooks();
-    if (isStarted && container.health?.status === 'healthy') void this.#markRunning(container);
-    if (container.health?.status === 'unhealthy' && !isFinal(this.#task.status.state)) this.#failUnhealthy(container);
+    const health = container.health?.status;
+    if (health === 'unhealthy' && !this.#isSpared()) {
+      if (!isFinal(this.#task.status.state)) this.#failUnhealthy(container);
+    } else if (this.#awaitsHealth() && !this.#hasPendingHooks()) {
+      if (health === 'healthy') void this.#markRunning(container);
+      else this.#reportCheck(container);
+    }
+  }
+
+  /**
+   * As in Compose, a failing check does not end a task that has never passed it. The labels alone do not decide, because an older
+   * leader would wait for such a task forever.
+   */
+  #isSpared(): boolean {
+    return this.#task.options?.compose === true && !this.#wasHealthy;
+  }
+
+  #awaitsHealth(): boolean {
+    const { state, checkFailure } = this.#task.status;
+    return state === 'STARTING' || checkFailure !== undefined;
+  }
+
+  /** Reports the last output of a check that has never passed. The task counts as running once the check has its verdict. */
+  #reportCheck(container: Container): void {
+    const probe = container.health?.log.at(-1);
+    if (probe === undefined || this.#wasHealthy) return;
+    const { status } = this.#task;
+    const ranMs = Date.parse(probe.start) - Date.parse(container.startedAt);
+    const isDue = ranMs >= Math.max(installMs, container.config.healthcheck?.startPeriodMs ?? 0);
+    const hasVerdict =
+      container.health?.status === 'unhealthy' || status.state === 'RUNNING' || (isDue && cannotRun(probe));
+    if (this.#isSpared() && hasVerdict) {
+      const error = unhealthyCause(this.#task, probe);
+      const checkFailure = cannotRun(probe) ? 'CHECK_CANNOT_RUN' : 'CHECK_FAILS';
+      if (error !== status.error) this.#set('RUNNING', { ...this.#started(container), error, checkFailure });
+    } else {
+      const message = `waiting for the health check: ${summarizeProbe(probe)}`;
+      if (message !== status.message) this.#set('STARTING', { message });
+    }
+  }
+
+  /** The runtime has no event for a probe that leaves the health as it is. */
+  async #followCheck(id: string, ended: AbortSignal): Promise<void> {
+    const signal = AbortSignal.any([ended, this.#detached.signal]);
+    const backoff = new Backoff(checkReports);
+    while (this.#awaitsHealth()) {
+      await sleep(this.#ports.clock, backoff.next(), signal).catch(() => undefined);
+      const container = this.#ports.runtime.find(id);
+      if (signal.aborted || container === undefined || !isLive(container)) return;
+      this.observe(container);
+    }
   }
 
   /** Stops the task in any state, and resolves when its container has exited. */
@@ -156,11 +217,12 @@ export class TaskRunner {
 
   async #prepare(task: Task, signal: AbortSignal): Promise<ContainerConfig> {
     const onWaiting = (service: string): void => this.#set('PREPARING', { message: `waiting for ${service} to start` });
-    const config = await joinSiblings(await this.#ports.prepare(task, signal), task, {
+    const joined = await joinSiblings(await this.#ports.prepare(task, signal), task, {
       ...this.#ports,
       onWaiting,
       signal,
     });
+    const config = task.options?.compose === true ? { ...joined, probesEarly: true } : joined;
     return this.#ports.fence === undefined ? config : { ...config, leaseFile: this.#ports.fence.leaseFile };
   }
 
@@ -229,7 +291,7 @@ export class TaskRunner {
 
   async #stopContainer(id: string): Promise<void> {
     const { runtime, log } = this.#ports;
-    await this.#ports.serve(this.#task, false);
+    await this.#ports.serve(this.#task, 'none');
     await execHooks(runtime, this.#task, id, 'pre_stop').catch((error: unknown) => {
       log.warn({ err: error, task: this.#task.id }, 'pre_stop hook failed; stopping the container anyway');
     });
@@ -252,8 +314,7 @@ export class TaskRunner {
     }
     if (isLive(current) && (current.health === undefined || current.health.status === 'healthy'))
       await this.#markRunning(current);
-    else if (isLive(current))
-      this.#set('STARTING', { containerId: current.id, pid: current.pid, message: 'waiting for the health check' });
+    else if (isLive(current)) await this.#markStarting(current);
     // The previous agent may have crashed before it acted on the event.
     if (isLive(current) && current.health?.status === 'unhealthy') this.observe(current);
     await this.#waitForExit(current);
@@ -268,27 +329,38 @@ export class TaskRunner {
     void this.#ports.processEnd(container.pid).then(() => this.#markUnhealthy());
     const ended = new AbortController();
     for (const id of namespaceOwners(container.config)) void this.#followOwner(id, ended.signal);
+    void this.#followCheck(container.id, ended.signal);
     const { exitCode, error } = await runtime.wait(container.id);
     ended.abort();
     signal.removeEventListener('abort', stop);
     const wanted = compareTaskStates(this.#task.desiredState, 'RUNNING') > 0 || signal.aborted;
     if (exitCode !== 0 && this.#ports.fence?.hasExpired === true) this.#failure ??= 'fenced: its lease expired';
+    const { status } = this.#task;
+    const exit = error || (exitCode === 0 ? '' : `task: non-zero exit (${exitCode})`);
+    const isOutOfMemory = runtime.find(container.id)?.oomKilled === true;
+    const cause = isOutOfMemory ? outOfMemoryCause(this.#task, exit || 'a child process was killed') : exit;
     if (this.#failure !== undefined) this.#set('FAILED', { exitCode, message: 'failed', error: this.#failure });
-    else if (wanted) this.#set('SHUTDOWN', { exitCode, message: 'shut down' });
-    else if (exitCode === 0 && error === '') this.#set('COMPLETE', { exitCode, message: 'finished' });
-    else
-      this.#set('FAILED', {
-        exitCode,
-        message: 'failed',
-        error: error === '' ? `task: non-zero exit (${exitCode})` : error,
-      });
+    // The history must still say why a failed update gave the task up.
+    else if (wanted)
+      this.#set('SHUTDOWN', { exitCode, message: 'shut down', error: status.checkFailure ? status.error : '' });
+    else if (exit === '') this.#set('COMPLETE', { exitCode, message: 'finished', error: cause });
+    else this.#set('FAILED', { exitCode, message: 'failed', error: cause });
+  }
+
+  async #markStarting({ id, pid }: Container): Promise<void> {
+    if (this.#isSpared() && !this.#shutdown.signal.aborted) await this.#ports.serve(this.#task, 'fallback');
+    this.#set('STARTING', { containerId: id, pid, message: 'waiting for the health check' });
   }
 
   /** The host must route to the container before other nodes learn that it is ready. */
   async #markRunning(container: Container): Promise<void> {
     if (this.#shutdown.signal.aborted) return;
-    await this.#ports.serve(this.#task, true);
-    if (this.#shutdown.signal.aborted) return;
+    this.#wasHealthy = true;
+    await this.#ports.serve(this.#task, 'ready');
+    if (!this.#shutdown.signal.aborted) this.#set('RUNNING', this.#started(container));
+  }
+
+  #started(container: Container): Partial<TaskStatus> {
     const ports = this.#task.hostPorts.map((port) => {
       if (port.publishedPort !== 0) return port;
       const protocol = port.protocol === 'UDP' ? 'udp' : 'tcp';
@@ -296,7 +368,7 @@ export class TaskRunner {
       const chosen = bound.find((own) => own.hostIp === port.hostIp) ?? bound[0];
       return { ...port, publishedPort: chosen?.hostPort ?? 0 };
     });
-    this.#set('RUNNING', { containerId: container.id, pid: container.pid, message: 'started', healthy: true, ports });
+    return { containerId: container.id, pid: container.pid, message: 'started', ports };
   }
 
   /** Takes the task out of load balancing without waiting for the runtime's cleanup. */
@@ -307,8 +379,7 @@ export class TaskRunner {
   }
 
   #failUnhealthy(container: Container): void {
-    const last = container.health?.log.at(-1)?.output.trim() ?? '';
-    const error = `the container is unhealthy${last === '' ? '' : `: ${last}`}`;
+    const error = unhealthyCause(this.#task, container.health?.log.at(-1));
     if (this.#ports.fence !== undefined) {
       this.#markUnhealthy();
       this.#abandon(error);
@@ -335,9 +406,10 @@ export class TaskRunner {
   #set(state: TaskStatus['state'], change: Partial<TaskStatus>): void {
     if (this.#detached.signal.aborted) return;
     if (isFinal(this.#task.status.state) || compareTaskStates(state, this.#task.status.state) < 0) return;
-    const healthy = state === 'RUNNING';
+    const healthy = state === 'RUNNING' && change.checkFailure === undefined;
     const atMs = this.#ports.clock.now();
-    const status: TaskStatus = { ...this.#task.status, error: '', ...change, healthy, state, atMs };
+    const { checkFailure: _, ...kept } = this.#task.status;
+    const status: TaskStatus = { ...kept, error: '', ...change, healthy, state, atMs };
     this.#task = { ...this.#task, status };
     this.#ports.onStatus(this.#task);
   }

@@ -14,7 +14,7 @@ import type { NetworkSync } from './network-sync.ts';
 import { OneOffClients } from './one-off-clients.ts';
 import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
-import { TaskRunner, type TaskRuntime } from './task-runner.ts';
+import { TaskRunner, type BackendRole, type TaskRuntime } from './task-runner.ts';
 import { TaskStore } from './task-store.ts';
 import { WriterGate } from './writer-gate.ts';
 
@@ -28,7 +28,7 @@ export interface WorkerOptions extends FenceOptions, Omit<LogShipperPorts, 'node
   readonly storage: NodeStorage;
   readonly volumes: WriterVolumes;
   /** Routes a service's published ports to a container, or stops doing so if `serviceId` is undefined. */
-  readonly serve: (containerId: string, serviceId: string | undefined) => Promise<void>;
+  readonly serve: (containerId: string, serviceId: string | undefined, isFallback: boolean) => Promise<void>;
   /** Reports a status change to the leader. */
   readonly report: (task: Task) => void;
 }
@@ -135,7 +135,7 @@ export class Worker {
         // The container may have been created long before its turn.
         this.#options.storage.verify(wanted);
       },
-      serve: (changed, ready) => this.#serve(changed, ready),
+      serve: (changed, role) => this.#serve(changed, role),
       reload: (changed) => reloadContainer(changed, this.#options.runtime, this.#taskContext()),
       processEnd: this.#options.processEnd ?? processEnd,
       pendingHooks: this.#store.pendingHooks(task.id),
@@ -178,9 +178,10 @@ export class Worker {
     };
   }
 
-  async #serve(task: Task, ready: boolean): Promise<void> {
+  async #serve(task: Task, role: BackendRole): Promise<void> {
     if (task.status.containerId === '') return;
-    await this.#options.serve(task.status.containerId, ready ? task.serviceId : undefined).catch((error: unknown) => {
+    const serviceId = role === 'none' ? undefined : task.serviceId;
+    await this.#options.serve(task.status.containerId, serviceId, role === 'fallback').catch((error: unknown) => {
       this.#options.log.warn({ err: error, task: task.id }, 'cannot update the published ports of a task');
     });
   }

@@ -2,7 +2,14 @@ import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentSta
 import type { WaitCondition } from '../../proto/gen/tallship/v1/WaitCondition.ts';
 import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
 import { compareTaskStates, isFinal, type Deployment, type Task } from '../../proto/model/index.ts';
-import { judge, progressLine, progressProblem, restartWarning, type Goal } from '../../proto/model/judge.ts';
+import {
+  healthWarning,
+  judge,
+  progressLine,
+  progressProblem,
+  restartWarning,
+  type Goal,
+} from '../../proto/model/judge.ts';
 import { hasFailed } from '../../proto/model/task-status.ts';
 import type { View } from '../store/index.ts';
 import { holdsOldPort } from './handover.ts';
@@ -105,7 +112,7 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
     name,
     summary: progressLine(service.spec, progress),
     detail: state === 'working' ? detail : '',
-    warning: restartWarning(service, tasks) ?? '',
+    warning: restartWarning(service, tasks) ?? healthWarning(service, tasks) ?? '',
   };
   return { condition, state, problem: progressProblem(service.spec, progress), shown, isUnplaced, failedTask };
 }

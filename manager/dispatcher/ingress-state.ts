@@ -6,12 +6,16 @@ import { nodesFeed } from '../../proto/rpc/feed-page.ts';
 import type { View } from '../store/index.ts';
 import { Feed } from './feed.ts';
 import { nodeEncryption } from './node-encryption.ts';
-import { isServing } from './readiness.ts';
+import { isServing, isStarting } from './readiness.ts';
 
 interface Placement {
   readonly serviceId: string;
   readonly nodeId: string;
+  readonly tier: Tier;
 }
+
+/** The `fallback` tasks of a Compose service have not been healthy yet. They get traffic while it has no `healthy` one. */
+type Tier = 'healthy' | 'fallback';
 
 /** What every node receives: the services with published ports and their nodes, and all nodes' addresses. */
 export class IngressState {
@@ -19,7 +23,7 @@ export class IngressState {
   readonly nodes = new Feed(nodesFeed, 0);
   /** Serving tasks, and how many of them each node has per service: one task more or less costs the same however many there are. */
   readonly #serving = new Map<string, Placement>();
-  readonly #counts = new Map<string, Map<string, number>>();
+  readonly #counts: Record<Tier, Map<string, Map<string, number>>> = { healthy: new Map(), fallback: new Map() };
 
   static *build(view: View): Steps<IngressState> {
     const state = new IngressState();
@@ -57,22 +61,23 @@ export class IngressState {
   /** Returns the task's service if its set of serving nodes has changed. */
   #updateTask(id: string, task: Task | undefined, view: View): string | undefined {
     const before = this.#serving.get(id);
-    const isNow = task !== undefined && isServing(task, view.get('NODE', task.nodeId));
-    if (isNow === (before !== undefined)) return undefined;
-    const placement = before ?? { serviceId: task?.serviceId ?? '', nodeId: task?.nodeId ?? '' };
-    if (isNow) this.#serving.set(id, placement);
-    else this.#serving.delete(id);
-    return this.#count(placement, isNow ? 1 : -1) ? placement.serviceId : undefined;
+    const now = task && placementOf(task, view.get('NODE', task.nodeId));
+    if (now?.tier === before?.tier) return undefined;
+    if (now === undefined) this.#serving.delete(id);
+    else this.#serving.set(id, now);
+    const hasLeft = before !== undefined && this.#count(before, -1);
+    const hasJoined = now !== undefined && this.#count(now, 1);
+    return hasLeft || hasJoined ? (now ?? before)?.serviceId : undefined;
   }
 
   /** Returns whether the node started or stopped serving. */
-  #count({ serviceId, nodeId }: Placement, by: 1 | -1): boolean {
-    const counts = this.#counts.get(serviceId) ?? new Map<string, number>();
+  #count({ serviceId, nodeId, tier }: Placement, by: 1 | -1): boolean {
+    const counts = this.#counts[tier].get(serviceId) ?? new Map<string, number>();
     const count = (counts.get(nodeId) ?? 0) + by;
     if (count === 0) counts.delete(nodeId);
     else counts.set(nodeId, count);
-    if (counts.size === 0) this.#counts.delete(serviceId);
-    else this.#counts.set(serviceId, counts);
+    if (counts.size === 0) this.#counts[tier].delete(serviceId);
+    else this.#counts[tier].set(serviceId, counts);
     return count === 0 || (count === 1 && by === 1);
   }
 
@@ -80,9 +85,16 @@ export class IngressState {
     const service = view.get('SERVICE', id);
     const ports = service?.ports.filter((port) => port.mode === 'INGRESS') ?? [];
     if (service === undefined || service.removing || ports.length === 0) return undefined;
-    const nodeIds = [...(this.#counts.get(id)?.keys() ?? [])].toSorted();
+    const counts = this.#counts.healthy.get(id) ?? this.#counts.fallback.get(id);
+    const nodeIds = [...(counts?.keys() ?? [])].toSorted();
     return { serviceId: id, name: service.spec.name, ports, nodeIds };
   }
+}
+
+function placementOf(task: Task, node: Node | undefined): Placement | undefined {
+  const { serviceId, nodeId, options } = task;
+  if (isServing(task, node)) return { serviceId, nodeId, tier: 'healthy' };
+  return options?.compose === true && isStarting(task, node) ? { serviceId, nodeId, tier: 'fallback' } : undefined;
 }
 
 function describeNode(node: Node | undefined, view: View): NodeAddress | undefined {

@@ -1,5 +1,6 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import { isEqual, isFinal, isJob, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
 import { claimedSlots, type Batch, type ChangeEvent, type Store, type View } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
@@ -62,6 +63,7 @@ function planAll(ids: readonly string[], view: View, clock: Clock, services: Dir
   const historyMax = view.cluster()?.spec.taskHistory ?? taskHistoryDefault;
   const findNode = (id: string): Node | undefined => view.get('NODE', id);
   const outage = new OutageFacts(view);
+  const deploying = new Set(view.lookup('DEPLOYMENT', 'running').map(({ status }) => status.stack));
   let planned = 0;
   return ids.flatMap((id) => {
     const nowMs = clock.now();
@@ -73,8 +75,9 @@ function planAll(ids: readonly string[], view: View, clock: Clock, services: Dir
     if (service === undefined) return [];
     const tasks = view.tasksOfService(id);
     const claimed = claimedSlots(view, service);
+    const isDeploying = deploying.has(service.spec.labels[stackLabel] ?? '');
     const plan = planService(
-      { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed, outage },
+      { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed, outage, isDeploying },
       nowMs,
     );
     const throttleMs = Math.floor(tasks.length / tasksPlannedPerMs);
@@ -162,6 +165,10 @@ class DirtyServices {
     // A task on a node that is down may wait for its volume to be given up.
     for (const { nodeId } of event.kind === 'VOLUME' ? (event.previous ?? event.object).copies : []) {
       if (view.get('NODE', nodeId)?.status.state !== 'READY') this.#addNode(nodeId, view);
+    }
+    // Its updates no longer wait for slow starts.
+    if (event.kind === 'DEPLOYMENT' && event.object.status.state === 'DEPLOYMENT_FAILED') {
+      for (const { id, update } of view.list('SERVICE')) if (update.state === 'UPDATING') this.#now.add(id);
     }
     if (event.kind === 'CLUSTER') this.addAll(view);
     if (event.kind === 'NODE' && (event.action !== 'updated' || nodeChanged(event.previous, event.object))) {

@@ -1,9 +1,10 @@
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import { managedPathOf } from '../../proto/model/content.ts';
-import { isWritableProjectFile } from '../../proto/model/data-mounts.ts';
+import { isWritableProjectFile, writableMountsOf } from '../../proto/model/data-mounts.ts';
 import { dataMountsOf, optionsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { outageTimingsOf } from '../../proto/model/outage.ts';
 import type { View } from '../store/index.ts';
+import { hasAnonymousVolumes } from '../volumes/index.ts';
 
 /** What decides about an evicted task, apart from its own service. */
 export class OutageFacts {
@@ -22,6 +23,18 @@ export class OutageFacts {
   /** A volume or bind directory that ties the task to its node. */
   pinOf(task: Task): string | undefined {
     return this.#volumesOf(task).find(({ copies }) => copies.some(({ nodeId }) => nodeId === task.nodeId))?.id;
+  }
+
+  /** The task can write to something that outlives it. Only its node knows of the volumes that its image declares. */
+  mayWriteData(task: Task): boolean {
+    if (optionsOf(task).disposable) return false;
+    const { mounts, volumesFrom } = task.spec.container;
+    const node = this.#view.get('NODE', task.nodeId);
+    return (
+      writableMountsOf(task).length + volumesFrom.length > 0 ||
+      mounts.some(({ type, source }) => type === 'VOLUME' && source === '') ||
+      (node !== undefined && hasAnonymousVolumes(this.#view, node, task.serviceId))
+    );
   }
 
   /** The task still owns its addresses, and its data was neither given up nor moved. */

@@ -1,14 +1,15 @@
 import { pastTime } from '../../proto/base/index.ts';
 import { isGlobal, isJob, isWanted, type Node, type Service, type Task } from '../../proto/model/index.ts';
-import { hasFailed } from '../../proto/model/task-status.ts';
+import { hasFailed, isNeverHealthy } from '../../proto/model/task-status.ts';
 import { Plan } from './action.ts';
 import { dirtyCheck, type IsDirty } from './dirty.ts';
 import { planJob } from './job.ts';
 import type { OutageFacts } from './outage-facts.ts';
 import { planOutage } from './outage.ts';
+import { restorableTask } from './restore.ts';
 import { attemptsUntil, crashesUntil, delayOf, restartTime, stableRunMs } from './restart.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
-import { groupSlots, isAssigned, isDrained, isGood, type FindNode, type Slot } from './slot.ts';
+import { groupSlots, isAssigned, isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
 import { incumbentOf, mustGiveWay, withoutFailedSuccessors } from './succession.ts';
 import { settleTimes } from './times.ts';
 import { globalSlots, replicatedSlots } from './desired-slots.ts';
@@ -26,6 +27,8 @@ export interface ServiceSnapshot {
   readonly outage: OutageFacts;
   /** See `claimedSlots`. */
   readonly claimed?: readonly number[] | undefined;
+  /** A deployment of the service's stack is running. */
+  readonly isDeploying?: boolean;
 }
 
 interface PlanContext extends Pick<ServiceSnapshot, 'service' | 'findNode' | 'nodes' | 'outage'> {
@@ -72,7 +75,7 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
   const context = { ...common, held: new Set(wanted.slots.filter((slot) => planOutage(slot, common))) };
   if (service.stopped) for (const slot of wanted.slots) stopAll(slot.runners, plan);
   else if (isJob(service.spec.mode)) planJob(wanted.slots, context);
-  else keepRunning(wanted.slots, context);
+  else keepRunning(wanted.slots, context, snapshot.isDeploying === true);
   for (const slot of wanted.slots) {
     endCrashSeries(slot, context);
     forgetOld(slot, Math.max(snapshot.historyMax, 1), plan);
@@ -80,16 +83,30 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
   return plan;
 }
 
-function keepRunning(slots: readonly Slot[], base: PlanContext): void {
+function keepRunning(slots: readonly Slot[], base: PlanContext, isDeploying: boolean): void {
   const { service, findNode, nowMs, plan } = base;
   const isDirty = dirtyCheck(service, findNode);
-  const rollout = assessRollout(service, slots, isDirty, nowMs, plan);
+  const rollout = assessRollout(service, slots, isDirty, nowMs, plan, isDeploying);
   const context = { ...base, isDirty, rollout, mayMove: slots.every(isStable) };
   let { allowance } = rollout;
   for (const slot of updateOrder(slots).filter((one) => !base.held.has(one))) {
+    if (rollout.keepsOldSpec && restoreOldTask(slot, context)) continue;
     const own = rollout.keepsOldSpec ? withoutFailedSuccessors(slot, isDirty) : slot;
     if (reconcileSlot(own, allowance > 0, context)) allowance -= 1;
   }
+}
+
+/** Gives a slot whose new task has failed a paused update back to the old spec. Returns whether it did. */
+function restoreOldTask(slot: Slot, context: Context): boolean {
+  const old = restorableTask(slot, context);
+  if (old === undefined) return false;
+  stopAll(
+    slot.runners.filter((task) => task !== old),
+    context.plan,
+  );
+  const waits = slot.runners.length + slot.stopping.length > 0;
+  if (!slot.runners.includes(old)) start(slot, { waits, notBeforeMs: 0, predecessor: old }, context);
+  return true;
 }
 
 /** Slots without a healthy task, or with one that has just crashed, are updated first, which costs no capacity. */
@@ -99,9 +116,9 @@ function updateOrder(slots: readonly Slot[]): readonly Slot[] {
   return [...idle, ...serving];
 }
 
-/** Exactly one task, which is healthy. */
+/** Exactly one task, which has finished starting. */
 function isStable({ runners: [task, other], stopping }: Slot): boolean {
-  return task !== undefined && isGood(task) && other === undefined && stopping.length === 0;
+  return task !== undefined && isUp(task) && other === undefined && stopping.length === 0;
 }
 
 function removeSlot(slot: Slot, desiredState: 'SHUTDOWN' | 'REMOVE', plan: Plan): void {
@@ -130,6 +147,12 @@ function reconcileSlot(slot: Slot, mayUpdate: boolean, context: Context): boolea
   if (current.desiredState === 'TASK_READY') advanceWaiting(slot, current, context);
   else if (needsRoomFirst(current, others, context)) prepareInstead(slot, current, context);
   else if (isGood(current) || !rollout.startFirst || current.storage?.stopFirst === true) stopAll(others, plan);
+  // A successor that is left running is not retried, so the move would never end.
+  else if (isNeverHealthy(current))
+    stopAll(
+      others.filter((task) => task.leaving || isDrained(task, context.findNode)),
+      plan,
+    );
   return false;
 }
 

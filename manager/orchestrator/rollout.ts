@@ -2,12 +2,15 @@ import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isFinal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
+import { isNeverHealthy } from '../../proto/model/task-status.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import { restartTime } from './restart.ts';
-import { isGood, type Slot } from './slot.ts';
+import { isGood, isUp, type Slot } from './slot.ts';
 
 const monitorMsDefault = 5000;
+/** How long a new task may stay unhealthy while a deployment waits for it, unless `monitor` is longer. */
+const slowStartMs = 60_000;
 
 /** What an update currently allows. */
 export interface Rollout {
@@ -27,6 +30,14 @@ interface Attempt {
   readonly failure: Task | undefined;
 }
 
+interface Timing {
+  readonly policy: UpdatePolicy;
+  readonly nowMs: number;
+  readonly plan: Plan;
+  /** Since when a running task is as healthy as the update expects it to become; undefined while the update waits for it. */
+  readonly upSince: (task: Task) => number | undefined;
+}
+
 /**
  * Derives the progress of an update from the tasks alone, so that a new leader can resume it. Adds status changes to the plan.
  */
@@ -36,6 +47,7 @@ export function assessRollout(
   isDirty: IsDirty,
   nowMs: number,
   plan: Plan,
+  isDeploying = false,
 ): Rollout {
   const update = currentUpdate(service, slots, isDirty, nowMs);
   const policy = policyOf(service, update.state);
@@ -49,7 +61,22 @@ export function assessRollout(
     const retries = !isPaused(update.state) && slots.some((slot) => needsUpdate(slot, isDirty));
     return { ...base, allowance: retries ? retryAllowance(slots, policy, base.startFirst, isDirty) : 0 };
   }
-  const attempts = slots.map((slot) => attemptOf(slot, update, policy, isDirty));
+  // A check that has never passed in any version says nothing about the new one, and must not block every update.
+  const wasHealthy = slots.some(({ tasks }) => tasks.some((task) => task.status.goodSinceMs !== 0));
+  const graceMs =
+    isDeploying && policy.failureAction !== 'FAILURE_ROLLBACK' ? Math.max(slowStartMs, monitorOf(policy)) : 0;
+  const failsUpdate = (task: Task): boolean =>
+    failedEarly(task, policy) ||
+    (wasHealthy &&
+      isNeverHealthy(task) &&
+      isWanted(task) &&
+      (task.status.checkFailure === 'CHECK_CANNOT_RUN' || plan.isDue(task.status.atMs + graceMs, nowMs)));
+  const upSince = (task: Task): number | undefined => {
+    if (isGood(task)) return task.status.goodSinceMs;
+    return isNeverHealthy(task) && (!wasHealthy || failsUpdate(task)) ? task.status.atMs : undefined;
+  };
+  const timing = { policy, nowMs, plan, upSince };
+  const attempts = slots.map((slot) => attemptOf(slot, update, failsUpdate, isDirty));
   const failures = attempts.filter((attempt) => attempt.failure !== undefined);
   if (failures.length > policy.maxFailureRatio * slots.length && policy.failureAction !== 'FAILURE_CONTINUE') {
     return fail(service, update, policy, describeFailures(failures, slots.length), plan);
@@ -57,14 +84,17 @@ export function assessRollout(
   // A rollback restores a spec that has worked.
   const isOnTrial =
     update.state === 'UPDATING' &&
-    !slots.some((slot) => newTasksOf(slot, isDirty).some((task) => provesSpec(task, service, nowMs, plan)));
+    !slots.some((slot) =>
+      newTasksOf(slot, isDirty).some(
+        (task) => (!wasHealthy || !isNeverHealthy(task)) && provesSpec(task, service, timing),
+      ),
+    );
   const busy = attempts.filter(
-    (attempt) => (isOnTrial && isMonitored(attempt, service, isDirty)) || isBusy(attempt, policy, nowMs, plan),
+    (attempt) => (isOnTrial && isMonitored(attempt, service, isDirty)) || isBusy(attempt, timing),
   );
   const isDone = (attempt: Attempt): boolean =>
     isTolerated(attempt, policy, isDirty) ||
-    (!needsUpdate(attempt.slot, isDirty) &&
-      isSettled(attempt.slot, currentTask(attempt.slot, isDirty), policy, nowMs, plan));
+    (!needsUpdate(attempt.slot, isDirty) && isSettled(attempt.slot, currentTask(attempt.slot, isDirty), timing));
   if (attempts.every(isDone)) {
     report(complete(update, nowMs, caveatOf(service, slots, failures)));
     return { ...base, allowance: 0 };
@@ -82,11 +112,11 @@ function retryAllowance(slots: readonly Slot[], policy: UpdatePolicy, startFirst
 }
 
 /** The task has outlasted the monitor period, or has completed as it was meant to. */
-function provesSpec(task: Task, { spec }: Service, nowMs: number, plan: Plan): boolean {
+function provesSpec(task: Task, { spec }: Service, { nowMs, plan, upSince }: Timing): boolean {
   const { state, goodSinceMs, atMs } = task.status;
   if (state === 'COMPLETE' && spec.task.restart.condition !== 'RESTART_ANY') return true;
-  const provenAtMs = goodSinceMs + monitorOf(spec.update);
-  if (isGood(task)) return plan.isDue(provenAtMs, nowMs);
+  const provenAtMs = (upSince(task) ?? goodSinceMs) + monitorOf(spec.update);
+  if (isUp(task)) return plan.isDue(provenAtMs, nowMs);
   return isFinal(state) && goodSinceMs !== 0 && atMs >= provenAtMs;
 }
 
@@ -128,7 +158,8 @@ function caveatOf(service: Service, slots: readonly Slot[], failures: readonly A
   if (failures.length > 0) return describeFailures(failures, slots.length);
   const works = (task: Task): boolean =>
     (isGood(task) || task.status.state === 'COMPLETE') && isUpToDate(task, service);
-  return slots.some(({ tasks }) => tasks.some(works)) ? '' : 'no task is running yet';
+  if (slots.some(({ tasks }) => tasks.some(works))) return '';
+  return slots.some(({ runners }) => runners.some(isNeverHealthy)) ? 'no task is healthy' : 'no task is running yet';
 }
 
 /** The update that the service's tasks call for: the one under way, or a new one when a newer spec has arrived. */
@@ -184,24 +215,26 @@ function newTasksOf(slot: Slot, isDirty: IsDirty): Task[] {
   return newestOld === -1 ? known : known.slice(0, newestOld);
 }
 
-function attemptOf(slot: Slot, update: UpdateStatus, policy: UpdatePolicy, isDirty: IsDirty): Attempt {
-  const made = knownTasksOf(slot).filter((task) => task.createdAtMs >= update.startedAtMs && !isDirty(task));
+function attemptOf(slot: Slot, update: UpdateStatus, failsUpdate: (task: Task) => boolean, isDirty: IsDirty): Attempt {
+  // An unhealthy task still runs when scaling has restarted the update.
+  const counts = (task: Task): boolean => task.createdAtMs >= update.startedAtMs || isNeverHealthy(task);
+  const made = knownTasksOf(slot).filter((task) => counts(task) && !isDirty(task));
   const tasks = newTasksOf(slot, isDirty);
   // A task that failed to prepare left the old one running, so its retry takes the slot's turn again.
   const first = tasks.findLast((task) => task.desiredState !== 'TASK_READY' || !isFinal(task.status.state)) ?? tasks[0];
-  return { slot, first, failure: made.find((task) => failedEarly(task, policy)) };
+  return { slot, first, failure: made.find(failsUpdate) };
 }
 
 /** The task failed before it had been healthy for the monitor period. */
-function failedEarly({ status }: Task, policy: UpdatePolicy): boolean {
+export function failedEarly({ status }: Task, policy: UpdatePolicy): boolean {
   if (status.state !== 'FAILED' && status.state !== 'REJECTED') return false;
   return status.goodSinceMs === 0 || status.atMs - status.goodSinceMs < monitorOf(policy);
 }
 
 /** A slot counts against `parallelism` until its new task is healthy or has failed, and `delay` has passed. */
-function isBusy({ first }: Attempt, policy: UpdatePolicy, nowMs: number, plan: Plan): boolean {
+function isBusy({ first }: Attempt, { policy, nowMs, plan, upSince }: Timing): boolean {
   if (first === undefined) return false;
-  const doneMs = isGood(first) ? first.status.goodSinceMs : endOf(first);
+  const doneMs = upSince(first) ?? endOf(first);
   return doneMs === undefined || !plan.isDue(doneMs + policy.delayMs, nowMs);
 }
 
@@ -210,9 +243,10 @@ function endOf({ status }: Task): number | undefined {
 }
 
 /** The slot's task has been healthy for the monitor period, or the slot was given up. */
-function isSettled(slot: Slot, current: Task | undefined, policy: UpdatePolicy, nowMs: number, plan: Plan): boolean {
+function isSettled(slot: Slot, current: Task | undefined, { policy, nowMs, plan, upSince }: Timing): boolean {
   if (current === undefined) return slot.stopping.length === 0 && slot.ended.length > 0;
-  return isGood(current) && plan.isDue(current.status.goodSinceMs + monitorOf(policy), nowMs);
+  const sinceMs = upSince(current);
+  return sinceMs !== undefined && plan.isDue(sinceMs + monitorOf(policy), nowMs);
 }
 
 function complete(update: UpdateStatus, nowMs: number, caveat = ''): UpdateStatus {

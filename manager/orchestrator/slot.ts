@@ -1,4 +1,5 @@
 import { compareTaskStates, isFinal, isWanted, type Node, type Task } from '../../proto/model/index.ts';
+import { isNeverHealthy } from '../../proto/model/task-status.ts';
 
 /** All attempts at one replica (or one node's task of a global service), sorted by what they mean now; newest first in each list. */
 export interface Slot {
@@ -22,6 +23,11 @@ export type FindNode = (id: string) => Node | undefined;
 /** The task runs and its health check, if any, has passed. */
 export function isGood(task: Task): boolean {
   return task.status.state === 'RUNNING' && task.status.healthy;
+}
+
+/** The task runs and its health check, if any, has a verdict. One that never passed may be all that its service has. */
+export function isUp(task: Task): boolean {
+  return isGood(task) || isNeverHealthy(task);
 }
 
 /** An agent may know of the task. */

@@ -4,7 +4,7 @@ import { isUpToDate, lackingPlacement, type Node, type Service, type Task } from
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import type { OutageFacts } from './outage-facts.ts';
-import { isDrained, isGood, type FindNode, type Slot } from './slot.ts';
+import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
 
 /** The scheduler may only be waiting for a node's report, or for another service to give way. */
 const blockedMsMax = 5000;
@@ -25,9 +25,10 @@ export function preparationOf({ status }: Task): 'preparing' | 'prepared' | 'nee
   return status.state === 'NEW' ? 'needsAddress' : 'needsNode';
 }
 
-/** The healthy task that stays until its successor is prepared. One that only has to leave its node does not wait. */
+/** The serving task that stays until its successor is prepared. One that only has to leave its node does not wait. */
 export function incumbentOf(tasks: readonly Task[], { service, findNode }: Context): Task | undefined {
-  return tasks.find((task) => isGood(task) && !isUpToDate(task, service) && !isDrained(task, findNode));
+  const old = tasks.filter((task) => isUp(task) && !isUpToDate(task, service) && !isDrained(task, findNode));
+  return old.find(isGood) ?? old[0];
 }
 
 /** Whether the incumbent has to stop now: its successor is prepared, or cannot be prepared while it runs. */

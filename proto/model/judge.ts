@@ -1,7 +1,7 @@
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
-import { isFinal, isGlobal, isJob, isUpToDate, isWanted, type Service, type Task } from './index.ts';
+import { isFinal, isGlobal, isJob, isUpToDate, isWanted, optionsOf, type Service, type Task } from './index.ts';
 import { stackLabel } from './stack.ts';
-import { hasFailed, isActive, isUnplaced, slotOf } from './task-status.ts';
+import { hasFailed, isActive, isNeverHealthy, isUnplaced, slotOf } from './task-status.ts';
 
 /** How far a service has converged. */
 export interface Progress {
@@ -47,13 +47,17 @@ export function judge(service: Service, tasks: readonly Task[], before: Service,
   const wanted = isGlobal(mode) ? Math.max(1, live.length + ended.length) : replicas;
   const recovered = new Set(good.map(slotOf));
   const failures = own.filter((task) => hasFailed(task) && task.version > before.version && isUpToDate(task, service));
-  const failedTask = latestOf(failures);
+  const unhealthy = goal === 'healthy' ? current.filter(isNeverHealthy) : [];
+  // Any other check may yet pass, after a slow start.
+  const hopeless = unhealthy.find(({ status }) => status.checkFailure === 'CHECK_CANNOT_RUN');
+  const failedTask = latestOf(failures) ?? hopeless;
   const failure =
     updateFailure(service, before) ??
     taskFailure(
       service,
       failures.filter((task) => !recovered.has(slotOf(task))),
     ) ??
+    (hopeless && reasonOf(hopeless)) ??
     failedReload(current);
   if (failure !== undefined) {
     const outdated = live.filter((task) => task.status.state === 'RUNNING' && !isUpToDate(task, service)).length;
@@ -67,8 +71,11 @@ export function judge(service: Service, tasks: readonly Task[], before: Service,
     };
   }
   const settled = !['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
-  const done = settled && running >= wanted && live.length === current.length && live.length <= wanted;
-  const waiting = done ? undefined : current.find((task) => !isGood(task, goal));
+  // An update waits for the health checks, but in Compose `service_started` does not.
+  const skipsUpdate = goal === 'started' && optionsOf(service).compose && good.some((task) => !task.status.healthy);
+  const done =
+    running >= wanted && (skipsUpdate || (settled && live.length === current.length && live.length <= wanted));
+  const waiting = done ? undefined : (unhealthy[0] ?? current.find((task) => !isGood(task, goal)));
   if (waiting === undefined) return { state: done ? 'done' : 'working', running, wanted, detail: '' };
   return { state: 'working', running, wanted, detail: waitingFor(waiting), isUnplaced: isUnplaced(waiting) };
 }
@@ -145,7 +152,8 @@ function reasonOf({ id, serviceName, slot, status }: Task): string {
   const exit =
     status.exitCode === undefined || why.includes(String(status.exitCode)) ? '' : ` (exit code ${status.exitCode})`;
   const name = slot === 0 ? serviceName : `${serviceName}.${slot}`;
-  return `task ${name} (${id.slice(0, 12)}) ${status.state.toLowerCase()}: ${why === '' ? 'no reason given' : why}${exit}`;
+  const state = status.state === 'RUNNING' ? 'keeps running' : status.state.toLowerCase();
+  return `task ${name} (${id.slice(0, 12)}) ${state}: ${why === '' ? 'no reason given' : why}${exit}`;
 }
 
 function waitingFor(waiting: Task): string {
@@ -168,6 +176,15 @@ export function progressLine({ name, mode }: ServiceSpec, { running, wanted }: P
 export function progressProblem({ name }: ServiceSpec, { running, wanted, outdated, detail }: Progress): string {
   const previous = outdated === undefined ? '' : ` the new version, and ${outdated} the previous one`;
   return `${name} has ${running} of ${wanted} tasks running${previous}; ${detail}`;
+}
+
+/** Says at once why a wait may take until its timeout. The text stays the same while the check's output changes. */
+export function healthWarning(service: Service, own: readonly Task[]): string | undefined {
+  const isWaitedFor = (task: Task): boolean =>
+    isActive(task) && task.status.checkFailure === 'CHECK_FAILS' && isUpToDate(task, service);
+  if (!own.some(isWaitedFor)) return undefined;
+  const { name } = service.spec;
+  return `${name} fails its health check, and is left running in case it is slow to start; see \`tsctl service ps ${name}\``;
 }
 
 /** For a service that exits with code 0 and is started again, which is rarely intended. */

@@ -9,6 +9,11 @@ export function isServing({ desiredState, status }: Task): boolean {
   return desiredState === 'RUNNING' && status.state === 'RUNNING' && status.healthy;
 }
 
+/** The task runs and fails a health check that it has never passed. Only a Compose service leaves one running. */
+export function isNeverHealthy({ status }: Task): boolean {
+  return status.state === 'RUNNING' && status.checkFailure !== undefined;
+}
+
 export function hasFailed({ status }: Task): boolean {
   return status.state === 'FAILED' || status.state === 'REJECTED';
 }

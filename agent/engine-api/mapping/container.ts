@@ -132,6 +132,7 @@ export const containerConfig = fields<ContainerConfig>(
     explicitLogDriver: 'computed',
     files: 'unmapped',
     leaseFile: 'unmapped',
+    probesEarly: 'unmapped',
     taskId: 'unmapped',
     mountAccess: 'unmapped',
     // These two are query parameters.

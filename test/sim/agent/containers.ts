@@ -37,6 +37,8 @@ export class Containers {
   readonly history = new Map<string, string[]>();
   /** IDs of the containers whose health check fails. */
   readonly unhealthy = new Set<string>();
+  /** IDs of the containers whose health check passes, whatever its program. */
+  readonly recovered = new Set<string>();
   /** Anonymous volumes of containers that are still being created. */
   readonly newVolumes = new Set<string>();
   onEvent: ((action: string, container: Container) => void) | undefined;

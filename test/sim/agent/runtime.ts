@@ -11,6 +11,8 @@ import { blankContainer } from './product.ts';
 
 const stepMsMax = 200;
 const probePeriodMs = 300;
+/** By the health check's program. Any other passes. */
+const checkExitCodes: Readonly<Record<string, number>> = { false: 1, absent: 127 };
 
 const image: Image = {
   id: 'sha256:1',
@@ -190,9 +192,11 @@ export class FakeRuntime implements WorkerRuntime {
     this.#process.after(probePeriodMs, () => {
       const { status, health, config, name } = this.find(id) ?? {};
       if (status !== 'running' || health === undefined || config?.healthcheck === undefined) return;
-      const result = this.#containers.unhealthy.has(id) ? 'unhealthy' : 'healthy';
+      const exitCode = this.#containers.unhealthy.has(id) ? 1 : (checkExitCodes[config.healthcheck.test[1] ?? ''] ?? 0);
+      const result = exitCode === 0 || this.#containers.recovered.has(id) ? 'healthy' : 'unhealthy';
+      const log = [{ start: '', end: '', exitCode, output: '' }];
       if (result !== health.status && this.#process.mayAct(`find ${name} ${result}`))
-        this.#containers.change(id, `health_status: ${result}`, { health: { ...health, status: result } });
+        this.#containers.change(id, `health_status: ${result}`, { health: { ...health, status: result, log } });
       this.#checkHealth(id);
     });
   }
