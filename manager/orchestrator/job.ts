@@ -65,6 +65,8 @@ function stopOthers(slot: Slot, job: Job): void {
 function isDue(slot: Slot, job: Job): boolean {
   const { service, nowMs, plan } = job;
   const last = slot.ended[0];
+  // A command such as a migration must not run again by itself after a drain or the loss of its node.
+  if (last !== undefined && optionsOf(service).oneOff) return false;
   const dueMs =
     last === undefined || isOld(last, job) ? 0 : restartTime(slot, service.spec.task.restart, crashesUntil(last));
   return dueMs !== undefined && plan.isDue(dueMs, nowMs);
