@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import { columnsOf, printable, printVerbatim, type Io } from '../base/io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
-import { fieldsOf, fittingColumns, renderTable, type RowFields } from './table.ts';
+import { fieldsOf, fitTable, renderTable, type RowFields } from './table.ts';
 
 /** How one kind of object is listed. */
 export interface Listing<Row> extends RowFields<Row> {
@@ -62,7 +62,9 @@ export async function listLines<Row>(
     case 'table':
     case 'wide': {
       const usual = columns.filter((column) => column.wide === undefined);
-      const shown = output === 'wide' ? columns : full ? usual : fittingColumns(usual, rows, width);
+      // A terminal whose size was never set reports 0.
+      if (output === 'table' && !full && Number.isFinite(width)) return fitTable(usual, rows, width || 80);
+      const shown = output === 'wide' ? columns : usual;
       const lines = rows.map((row) => shown.map((column) => column.value(row, full)));
       return renderTable(
         shown.map(({ title }) => title),

@@ -10,29 +10,79 @@ export interface Column<Row> {
   readonly wide?: true;
   /** Left out where the terminal is too narrow for all columns, the lowest number first. */
   readonly spare?: number;
+  /** Prose, such as an error. A terminal shows all of it, below its row if the table would be too wide. */
+  readonly detail?: true;
 }
 
 const gap = '  ';
 
-/** Drops spare columns until the table fits into `width`. */
-export function fittingColumns<Row>(
-  columns: readonly Column<Row>[],
-  rows: readonly Row[],
-  width: number,
-): readonly Column<Row>[] {
-  const lines = renderTable(
-    columns.map(({ title }) => title),
-    rows.map((row) => columns.map(({ value }) => value(row, false))),
-  );
-  const [next] = columns
-    .filter(({ spare }) => spare !== undefined)
-    .toSorted((a, b) => Number(a.spare) - Number(b.spare));
-  if (next === undefined || lines.every((line) => visibleLength(line) <= width)) return columns;
-  return fittingColumns(
-    columns.filter((column) => column !== next),
-    rows,
-    width,
-  );
+const detailIndent = '    ';
+/** Wrapping stops here; a terminal that is narrower still breaks the lines itself. */
+const cellWidthMin = 8;
+
+/**
+ * A table that fits into `width` and cuts no text. As far as necessary, it moves details below their rows, drops spare columns, and wraps
+ * cells: first between words, then within them.
+ */
+export function fitTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[], width: number): string[] {
+  const cellsOf = ({ title, value, detail }: Column<Row>): string[] =>
+    [title, ...rows.map((row) => value(row, detail === true))].map(printableCell);
+  const all = columns.map((column) => {
+    const cells = cellsOf(column);
+    return { column, cells, size: longest(cells) };
+  });
+  const excess = (some: typeof all): number =>
+    some.reduce((sum, { size }) => sum + size + gap.length, -gap.length) - width;
+  const details = excess(all) > 0 ? all.filter(({ column }) => column.detail) : [];
+  let shown = all.filter((one) => !details.includes(one));
+  const spares = shown.filter(({ column }) => column.spare !== undefined);
+  for (const spare of spares.toSorted((a, b) => Number(a.column.spare) - Number(b.column.spare))) {
+    if (excess(shown) > 0) shown = shown.filter((one) => one !== spare);
+  }
+  const longestWord = (cells: readonly string[]): number => longest(cells.flatMap(wordsOf));
+  for (const floorOf of [longestWord, () => cellWidthMin]) {
+    const floors = new Map(excess(shown) > 0 ? shown.map((one) => [one, floorOf(one.cells)]) : []);
+    while (excess(shown) > 0) {
+      const [widest] = shown.filter((one) => one.size > Number(floors.get(one))).toSorted((a, b) => b.size - a.size);
+      if (widest === undefined) break;
+      widest.size -= 1;
+    }
+  }
+  return Array.from({ length: rows.length + 1 }, (_, at) => {
+    const parts = shown.map(({ cells, size }) => wrap(cells[at] ?? '', size).map((part) => pad(part, size)));
+    const lines = Array.from({ length: Math.max(...parts.map(({ length }) => length)) }, (_line, index) =>
+      shown
+        .map(({ size }, column) => parts[column]?.[index] ?? pad('', size))
+        .join(gap)
+        .trimEnd(),
+    );
+    const notes = at === 0 ? [] : details.flatMap(({ cells }) => cells[at] || []);
+    const room = Math.max(cellWidthMin, width - detailIndent.length);
+    return [...lines, ...notes.flatMap((text) => wrap(text, room)).map((line) => detailIndent + line)];
+  }).flat();
+}
+
+function longest(texts: readonly string[]): number {
+  return texts.reduce((most, text) => Math.max(most, text.trimEnd().length), 0);
+}
+
+/** Each keeps the space or comma that ends it. */
+function wordsOf(text: string): string[] {
+  return text.split(/(?<=[ ,])(?! )/);
+}
+
+function wrap(text: string, width: number): string[] {
+  if (text.length <= width) return [text];
+  const lines: string[] = [];
+  let line = '';
+  for (const word of wordsOf(text)) {
+    if (line !== '' && (line + word).trimEnd().length > width) {
+      lines.push(line.trimEnd());
+      line = '';
+    }
+    for (line += word; line.trimEnd().length > width; line = line.slice(width)) lines.push(line.slice(0, width));
+  }
+  return [...lines, line.trimEnd()];
 }
 
 /** A cell stays on its line and in its column. */

@@ -6,6 +6,7 @@ import {
   isFinal,
   isGlobal,
   isJob,
+  isUpToDate,
   scheduleLabel,
   type Node,
   type Service,
@@ -15,6 +16,7 @@ import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
 import { nodesByAnyId } from '../../../proto/model/node-ids.ts';
 import { isAdoptable } from '../../../proto/model/outage.ts';
 import { listCountedServices, narrowByFilters, type CountedService } from '../../../proto/rpc/list.ts';
+import { isTerminal, note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import type { Listing } from '../../output/list.ts';
 import { withoutDigest } from '../image/names.ts';
@@ -35,7 +37,7 @@ export const serviceListing: Listing<ServiceRow> = {
     { title: 'ID', spare: 1, value: ({ service }, full) => shortId(service.id, full) },
     { title: 'NAME', value: ({ service }) => service.spec.name },
     { title: 'MODE', value: ({ service }) => modeOf(service) },
-    { title: 'REPLICAS', value: (row) => replicasOf(row) + crashLoopsOf(row) },
+    { title: 'REPLICAS', value: (row) => replicasOf(row) + remarkOf(row) },
     { title: 'IMAGE', spare: 2, value: ({ service }) => withoutDigest(service.spec.task.container.image) },
     { title: 'PORTS', value: ({ service }) => portsOf(service) },
     { title: 'UPDATE', wide: true, value: ({ service }) => updateOf(service) },
@@ -58,7 +60,8 @@ function replicasOf({ service, counts: { running, desired, completed } }: Servic
   return isJob(mode) ? `${counts} (${completed} completed)` : counts;
 }
 
-function crashLoopsOf({ counts: { crashing } }: ServiceRow): string {
+function remarkOf({ service, counts: { crashing } }: ServiceRow): string {
+  if (service.stopped === true) return ' (stopped)';
   return crashing === undefined ? '' : ` (${crashing} in a crash loop)`;
 }
 
@@ -120,7 +123,7 @@ const taskListing: Listing<TaskRow> = {
     service: ({ task }, name) => [task.serviceName, task.serviceId, shortId(task.serviceId)].includes(name),
   },
   columns: [
-    { title: 'ID', value: ({ task }, full) => shortId(task.id, full) },
+    { title: 'ID', spare: 3, value: ({ task }, full) => shortId(task.id, full) },
     { title: 'NAME', value: ({ task }) => taskName(task) },
     {
       title: 'IMAGE',
@@ -135,6 +138,7 @@ const taskListing: Listing<TaskRow> = {
     },
     {
       title: 'ERROR',
+      detail: true,
       value: ({ task, nowMs }, full) =>
         shorten(
           reasonOf(task) || (describeCrashLoop(task, nowMs) ?? ''),
@@ -187,10 +191,12 @@ async function taskRows(context: Context, tasks: readonly Task[]): Promise<TaskR
   return tasks.toSorted(order).map((task) => ({ task, node: names.get(task.nodeId) ?? task.nodeId, nowMs }));
 }
 
-export type TaskFlags = ShowFlags & { readonly resolve: boolean };
+export type TaskFlags = ShowFlags & { readonly resolve: boolean; readonly all?: boolean };
 
 export function withTaskFlags(command: Command): Command {
-  return withShowFlags(command).option('--no-resolve', 'show service and node IDs instead of names');
+  return withShowFlags(command)
+    .option('-a, --all', 'also show the ended tasks of earlier versions, which a terminal hides')
+    .option('--no-resolve', 'show service and node IDs instead of names');
 }
 
 const unresolved: Readonly<Record<string, (row: TaskRow) => string>> = {
@@ -207,8 +213,33 @@ export async function showTasks(
     ? taskListing.columns
     : taskListing.columns.map((column) => ({ ...column, value: unresolved[column.title] ?? column.value }));
   const filter = await Promise.all((flags.filter ?? []).map((text) => resolveNodeFilter(context, text)));
-  const load = async (): Promise<TaskRow[]> => taskRows(context, await tasks(requestOf(flags)));
+  const isForReader = isTerminal(context.io.stdout) && !flags.quiet && flags.format === undefined;
+  const isTable = [undefined, 'table', 'wide'].includes(flags.output);
+  const asksForHistory = flags.all === true || filter.some((text) => /^(id|desired-state|current-state)=/.test(text));
+  let hidden = 0;
+  const load = async (): Promise<TaskRow[]> => {
+    const all = await tasks(requestOf(flags));
+    const shown = isForReader && isTable && !asksForHistory ? await withoutHistory(context, all) : all;
+    hidden = all.length - shown.length;
+    return taskRows(context, shown);
+  };
   await showList(context, { listing: { ...taskListing, columns }, load, from: 'cluster' }, { ...flags, filter });
+  if (hidden > 0)
+    note(context.io, `${hidden} ended ${hidden === 1 ? 'task' : 'tasks'} of earlier versions not shown; use --all`);
+}
+
+async function withoutHistory(context: Context, tasks: readonly Task[]): Promise<readonly Task[]> {
+  const ids = [...new Set(tasks.filter(({ status }) => isFinal(status.state)).map(({ serviceId }) => serviceId))];
+  if (ids.length === 0) return tasks;
+  const services = new Map((await (await context.control()).list('SERVICE', { ids })).map((one) => [one.id, one]));
+  return tasks.filter((task) => !isHistory(task, services.get(task.serviceId)));
+}
+
+/** The failure that made a service roll back is of an earlier version too, but explains its present state. */
+export function isHistory(task: Task, service: Service | undefined): boolean {
+  const { state, error } = task.status;
+  if (service === undefined || !isFinal(state) || isUpToDate(task, service)) return false;
+  return error === '' || !service.update.state.startsWith('ROLL');
 }
 
 /** `node=h1` selects that node and not `h10`. A value that names no single node remains a hostname prefix. */

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { listLines, type Listing } from './list.ts';
+import { shorten } from './units.ts';
+
+type Row = Readonly<Record<'name' | 'ports' | 'error', string>>;
+
+const listing: Listing<Row> = {
+  id: ({ name }) => name,
+  columns: [
+    { title: 'ID', spare: 1, value: () => '0123456789ab' },
+    { title: 'NAME', value: ({ name }) => name },
+    { title: 'PORTS', value: ({ ports }) => ports },
+    { title: 'ERROR', detail: true, value: ({ error }, full) => shorten(error, 10, full) },
+  ],
+};
+
+const rows = [
+  {
+    name: 'shop_web',
+    ports: '*:80->80/tcp, *:443->443/tcp',
+    error: 'the container ran out of memory; raise its limit',
+  },
+  { name: 'shop_db', ports: '', error: '' },
+];
+
+test('a narrow terminal gets the whole error below its row, and cells that wrap between words', async () => {
+  assert.deepEqual(await listLines(listing, rows, {}, 36), [
+    'NAME      PORTS',
+    'shop_web  *:80->80/tcp,',
+    '          *:443->443/tcp',
+    '    the container ran out of memory;',
+    '    raise its limit',
+    'shop_db',
+  ]);
+});
+
+test('a wide terminal and a pipe get one line per row, with all columns', async () => {
+  const start = '0123456789ab  shop_web  *:80->80/tcp, *:443->443/tcp  the conta';
+  assert.equal((await listLines(listing, rows, {}, 200))[1], `${start}iner ran out of memory; raise its limit`);
+  assert.equal((await listLines(listing, rows, {}))[1], `${start}…`);
+});
+
+test('a terminal of unknown size counts as 80 columns', async () => {
+  assert.deepEqual(await listLines(listing, rows, {}, 0), await listLines(listing, rows, {}, 80));
+});
+
+test('any table fits 80 columns and loses no text', async () => {
+  const cell = fc.string({ unit: fc.constantFrom('x', 'x', 'x', 'x', ' ', ',', '\n'), maxLength: 200, size: 'max' });
+  const count = (texts: readonly string[]): number => texts.join('').replaceAll(/[^x]/g, '').length;
+  const property = fc.asyncProperty(fc.array(fc.record({ name: cell, ports: cell, error: cell })), async (some) => {
+    const lines = await listLines(listing, some, {}, 80);
+    assert.deepEqual(
+      lines.filter(({ length }) => length > 80),
+      [],
+    );
+    assert.equal(count(lines), count(some.flatMap((row) => Object.values(row))));
+  });
+  await fc.assert(property, { seed: 1 });
+});
