@@ -16,6 +16,8 @@ export interface EngineRequest {
   readonly body?: unknown;
   readonly stream?: Readable;
   readonly headers?: Readonly<Record<string, string>>;
+  /** Gives the request up, as Ctrl-C does. */
+  readonly signal?: AbortSignal;
 }
 
 /** What a command needs to reach one host's Engine API. */
@@ -90,11 +92,12 @@ export class Engine {
       ...extra,
     };
     const { promise, resolve, reject } = Promise.withResolvers<Result>();
+    const signal = request.signal === undefined ? this.#signal : AbortSignal.any([this.#signal, request.signal]);
     const sent = httpRequest({
       method,
       path: `/${apiVersion}${path}${queryOf(request.query)}`,
       headers,
-      signal: this.#signal,
+      signal,
       // One connection per request. Node uses this function only if no `agent` is given.
       createConnection: (_options, connected) => {
         const connection = this.#dialer.dial();
@@ -108,7 +111,7 @@ export class Engine {
       if (head.length > 0) socket.unshift(head);
       resolve({ response, socket });
     });
-    sent.on('error', (error) => reject(this.#unreachable(error)));
+    sent.on('error', (error) => reject(this.#unreachable(error, signal)));
     if (request.stream === undefined) sent.end(body);
     else {
       // The response may begin before the stream has any data.
@@ -118,9 +121,9 @@ export class Engine {
     return promise;
   }
 
-  #unreachable(error: Error): AppError {
+  #unreachable(error: Error, signal: AbortSignal): AppError {
     if (error instanceof AppError) return error;
-    if (this.#signal.aborted) return new AppError('cancelled', 'interrupted', error);
+    if (signal.aborted) return new AppError('cancelled', 'interrupted', error);
     return new AppError(
       'unavailable',
       `cannot connect to the agent on ${this.#dialer.name} (${error.message}); is tsagent running there?`,

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { withDefaults } from '../../client/defaults.ts';
+import { portProblemOf } from './listeners.ts';
+
+const ports = [{ targetPort: 80 }, { targetPort: 53, protocol: 'UDP' as const }];
+const web = { spec: withDefaults('ServiceSpec', { name: 'shop_web', ports }) };
+const logs = 'see `tsctl service logs shop_web`';
+
+test('a port that is open on any other address than localhost is no problem', () => {
+  const listeners = [true, false].map((loopback) => ({ port: 80, loopback }));
+  assert.equal(portProblemOf(web, listeners, 0), undefined);
+});
+
+test('a server on localhost is reported at once', () => {
+  const problem = portProblemOf(web, [{ port: 80, loopback: true }], 0);
+  assert.match(problem?.text ?? '', /port 80 only at localhost.*0\.0\.0\.0$/);
+  assert.equal(problem?.isCertain, true);
+});
+
+test('a closed port is certain only once the server has had time to start', () => {
+  assert.deepEqual(portProblemOf(web, [], 3000), {
+    text: `nothing listens on container port 80 yet; unless it is still starting, ${logs}`,
+    isCertain: false,
+  });
+  assert.deepEqual(portProblemOf(web, [{ port: 8080, loopback: false }], 90_000), {
+    text: `nothing listens on container port 80; it listens on port 8080; correct the container port in \`ports\`, or ${logs}`,
+    isCertain: true,
+  });
+});

@@ -1,0 +1,98 @@
+import type { Listener, Service, Task } from '../../../proto/model/index.ts';
+import { note } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { listSome } from '../../output/units.ts';
+
+export interface PortProblem {
+  readonly text: string;
+  /** False while the server may just not have opened the port yet. */
+  readonly isCertain: boolean;
+}
+
+/** How long a server may take to open its ports before that looks like a mistake. */
+const startMsMax = 60_000;
+const answerMsMax = 2000;
+const portsShownMax = 5;
+
+/** By service ID, the published TCP ports that lead nowhere. One task of each service is asked; a node that does not answer is skipped. */
+export async function findPortProblems(
+  context: Context,
+  services: readonly Service[],
+  tasks: readonly Task[],
+): Promise<Map<string, PortProblem>> {
+  const problems = new Map<string, PortProblem>();
+  const running = tasks.filter(({ status, desiredState }) => status.state === 'RUNNING' && desiredState === 'RUNNING');
+  const byService = Map.groupBy(
+    running.toSorted((a, b) => b.specVersion - a.specVersion || a.createdAtMs - b.createdAtMs),
+    ({ serviceId }) => serviceId,
+  );
+  const check = async (service: Service): Promise<void> => {
+    const [task] = byService.get(service.id) ?? [];
+    if (task === undefined || targetsOf(service).length === 0) return;
+    const engine = await context.engine(task.nodeId);
+    const path = `/tallship/network/listeners/${task.status.containerId}`;
+    const listeners = await engine.json<Listener[]>('GET', path, { signal });
+    const problem = portProblemOf(service, listeners, Date.now() - (task.status.goodSinceMs || task.status.atMs));
+    if (problem !== undefined) problems.set(service.id, problem);
+  };
+  const signal = AbortSignal.timeout(answerMsMax);
+  const timeout = new Promise((resolve) => signal.addEventListener('abort', resolve));
+  await Promise.race([Promise.allSettled(services.map(check)), timeout]);
+  return problems;
+}
+
+function targetsOf({ spec }: Pick<Service, 'spec'>): number[] {
+  return [...new Set(spec.ports.filter(({ protocol }) => protocol === 'TCP').map(({ targetPort }) => targetPort))];
+}
+
+export function portProblemOf(
+  service: Pick<Service, 'spec'>,
+  listeners: readonly Listener[],
+  ageMs: number,
+): PortProblem | undefined {
+  const targets = targetsOf(service);
+  const open = [...new Set(listeners.filter(({ loopback }) => !loopback).map(({ port }) => port))];
+  const closed = targets.filter((port) => !open.includes(port));
+  if (closed.length === 0) return undefined;
+  const local = closed.filter((target) => listeners.some(({ port }) => port === target));
+  if (local.length > 0) {
+    const text = `it listens on ${portsText(local)} only at localhost in the container, which a published port cannot reach; make it listen on 0.0.0.0`;
+    return { text, isCertain: true };
+  }
+  const isCertain = ageMs >= startMsMax;
+  const others = open.length > 0 ? `; it listens on ${portsText(open)}` : '';
+  const logs = `see \`tsctl service logs ${service.spec.name}\``;
+  const advice = open.some((port) => !targets.includes(port))
+    ? `correct the container port in \`ports\`, or ${logs}`
+    : logs;
+  const subject = `nothing listens on container ${portsText(closed)}`;
+  return {
+    text: isCertain
+      ? `${subject}${others}; ${advice}`
+      : `${subject} yet${others}; unless it is still starting, ${advice}`,
+    isCertain,
+  };
+}
+
+function portsText(ports: readonly number[]): string {
+  return `port${ports.length > 1 ? 's' : ''} ${listSome(ports.toSorted((a, b) => a - b).map(String), portsShownMax)}`;
+}
+
+/** For the end of a deploy. It looks once, and never fails. */
+export async function reportPortProblems(context: Context, specs: readonly Service['spec'][]): Promise<void> {
+  const names = specs.filter((spec) => targetsOf({ spec }).length > 0).map(({ name }) => name);
+  if (names.length === 0) return;
+  try {
+    const control = await context.control();
+    const services = (await control.list('SERVICE', { names })).filter(({ spec }) => names.includes(spec.name));
+    const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
+    const problems = await findPortProblems(context, services, tasks);
+    for (const { id, spec } of services) {
+      const problem = problems.get(id);
+      if (problem !== undefined)
+        note(context.io, `${problem.isCertain ? 'warning' : 'note'}: service ${spec.name}: ${problem.text}`);
+    }
+  } catch {
+    // The deploy has succeeded, whatever happens to the connection afterwards.
+  }
+}
