@@ -91,7 +91,7 @@ function isStoppedWhileServing({ status, desiredState }: Task): boolean {
 /** When a whole service stops, no task can take over its connections. */
 function hasSuccessors(task: Task, view: View): boolean {
   const service = view.get('SERVICE', task.serviceId);
-  if (service === undefined || service.removing) return false;
+  if (service === undefined || service.removing || service.stopped) return false;
   const isReachable = task.endpointIds.length > 0 || service.ports.length > 0;
   return isReachable && (isGlobal(service.spec.mode) || service.spec.replicas > 0);
 }
