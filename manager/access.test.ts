@@ -72,6 +72,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Dispatcher.FetchContent': nodes,
   'Dispatcher.ReplicateContent': ['manager'],
   'Dispatcher.RenewLease': nodes,
+  'Dispatcher.FindAttachableNetwork': nodes,
   'Dispatcher.Leave': nodes,
 };
 

@@ -1,6 +1,6 @@
 import { createLog, createRandom, systemClock, type Running } from '../proto/base/index.ts';
 import type { RunMoveSteps } from '../proto/model/volume-move.ts';
-import { startAllocator } from './allocator/index.ts';
+import { startAllocator, type Allocator } from './allocator/index.ts';
 import { stackWriter, startEvents, startOneOffCollector, startSweeper, startVersionCollector } from './api/index.ts';
 import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
@@ -39,12 +39,13 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
   const dispatcher = startDispatcher({
     ...common('dispatcher'),
     busAddresses: () => bus.addresses(),
+    attach: (nodeId, requests) => allocator.attach(nodeId, requests),
     async confirmTerm() {
       await raft.linearizableRead();
       return raft.status().term === term;
     },
   });
-  const allocator = startAllocator({
+  const allocator: Allocator = startAllocator({
     ...common('allocator'),
     random: createRandom(Date.now()),
     acknowledged: (networkId) => dispatcher.acknowledgedVersion(networkId),

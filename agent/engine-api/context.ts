@@ -1,4 +1,5 @@
 import type { Clock } from '../../proto/base/index.ts';
+import type { Attachments } from '../worker/attachments/index.ts';
 import type { Builder } from '../build/types.ts';
 import type { ImageStore } from '../image/index.ts';
 import type { HostNetwork } from '../network/index.ts';
@@ -49,6 +50,8 @@ export interface ApiContext {
   readonly volumes: VolumeStore;
   readonly pruneGuard: Pick<PruneGuard, 'keptVolumes' | 'keptImages'>;
   readonly networks: ApiNetworks;
+  /** Absent where no cluster is possible. */
+  readonly attachments?: Pick<Attachments, 'findNetwork'>;
   readonly builder: Builder;
   readonly host: HostDescription;
   readonly events: EventHub;

@@ -1,7 +1,8 @@
 import * as z from 'zod';
+import { extendsBridge } from '../../proto/model/attachable.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { isGatewayName, type NetworkInfo } from '../network/index.ts';
-import { describeNetwork, driverOf } from './resource-events.ts';
+import { describeNetwork, driverOf, type NetworkName } from './resource-events.ts';
 import { isIn } from './containers/list.ts';
 import type { ApiContext } from './context.ts';
 import { defined } from './defined.ts';
@@ -41,12 +42,14 @@ export type NetworkBody = z.infer<typeof createBody>;
 export interface ClusterNetworks {
   /** False on a node that is not a manager; `create` then fails with the reason. */
   isAvailable(): boolean;
-  /** Undefined while the managers do not answer. */
-  list(filters: Filters): Promise<object[] | undefined>;
+  /** Undefined while the managers do not answer. Leaves out the overlays that extend `bridges`, so that a name is listed once. */
+  list(filters: Filters, bridges: readonly string[]): Promise<object[] | undefined>;
   inspect(reference: string, containers: object | null): Promise<object>;
   /** Returns the new network's ID. */
   create(body: NetworkBody): Promise<string>;
   remove(reference: string): Promise<void>;
+  /** The overlays that extend bridges of the same name; none while the managers do not answer. */
+  extensions(): Promise<{ readonly id: string; readonly name: string; readonly isUsed: boolean }[]>;
   /** Returns the names of the removed networks. */
   prune(filters: Filters, prune: Prune): Promise<string[]>;
 }
@@ -62,7 +65,7 @@ export function networkRoutes(context: ApiContext, cluster?: ClusterNetworks): R
       const reference = exchange.parameter('id');
       const local = context.networks.inspectNetwork(reference);
       if (cluster?.isAvailable() && local?.scope !== 'local') await cluster.remove(local?.id ?? reference);
-      else await remove(context, find(context, reference));
+      else await removeWithExtension(context, find(context, reference), manager());
       exchange.send(204);
     },
     'POST /networks/{id}/connect': connect,
@@ -86,6 +89,18 @@ function find({ networks }: ApiContext, reference: string): NetworkInfo {
   const network = networks.inspectNetwork(reference);
   if (network === undefined) throw unknown(reference);
   return network;
+}
+
+/** An overlay is on this host only while a container here uses it. */
+async function findJoinable(context: ApiContext, reference: string): Promise<NetworkName> {
+  const local = context.networks.inspectNetwork(reference);
+  const overlay =
+    (local?.driver ?? 'overlay') === 'overlay'
+      ? await context.attachments?.findNetwork(local?.id ?? reference)
+      : undefined;
+  return overlay === undefined
+    ? find(context, reference)
+    : { id: overlay.id, name: overlay.spec.name, driver: 'overlay' };
 }
 
 function unknown(reference: string): AppError {
@@ -119,8 +134,13 @@ async function list({ networks }: ApiContext, exchange: Exchange, cluster?: Clus
   const filters = exchange.filters(['dangling', 'driver', 'id', 'label', 'name', 'scope', 'type']);
   filters.check('type', ['builtin', 'custom']);
   filters.check('scope', ['global', 'local', 'swarm']);
-  const shared = await cluster?.list(filters);
-  const own = networks.listNetworks().filter((one) => fits(one, filters) && (!shared || one.scope === 'local'));
+  const matching = networks.listNetworks().filter((one) => fits(one, filters));
+  const local = matching.filter(({ scope }) => scope === 'local');
+  const bridges = local.map(({ name }) => name);
+  const shared = await cluster?.list(filters, bridges);
+  const own = matching.filter(
+    (one) => local.includes(one) || (!shared && !(extendsBridge(one) && bridges.includes(one.name))),
+  );
   exchange.send(200, [...own.map((network) => showLocal(network, {})), ...(shared ?? [])]);
 }
 
@@ -183,7 +203,7 @@ export function subnetsOf({ IPAM }: NetworkBody) {
 
 async function connect(context: ApiContext, exchange: Exchange): Promise<void> {
   const body = await exchange.json(connectBody);
-  const network = find(context, exchange.parameter('id'));
+  const network = await findJoinable(context, exchange.parameter('id'));
   const { id, pid, config } = context.runtime.get(body.Container ?? '');
   const attachment = toAttachment(network.name, body.EndpointConfig ?? {});
   const own = config.network?.ownMac;
@@ -196,13 +216,21 @@ async function connect(context: ApiContext, exchange: Exchange): Promise<void> {
 
 async function disconnect(context: ApiContext, exchange: Exchange): Promise<void> {
   const body = await exchange.json(connectBody);
-  const network = find(context, exchange.parameter('id'));
+  const reference = exchange.parameter('id');
   const container = context.runtime.get(body.Container ?? '');
-  const { id } = container;
+  const { id, config, pid } = container;
+  // A stopped container's overlay need not be on this host, or exist at all.
+  const isNamed = (name: string): boolean => config.network?.attachments?.some((one) => one.network === name) === true;
+  const network =
+    context.networks.inspectNetwork(reference) ??
+    (isNamed(reference)
+      ? { id: reference, name: reference, driver: 'overlay' as const }
+      : await findJoinable(context, reference));
+  const name = pid === 0 && isNamed(network.id) ? network.id : network.name;
   // Docker has no better code for this, and clients match the text.
-  if (!isIn(context, container, network.id))
+  if (!isNamed(name) && !isIn(context, container, network.id))
     throw new AppError('internal', `container ${id} is not connected to the network ${network.name}`);
-  await context.runtime.disconnect(id, network.name);
+  await context.runtime.disconnect(id, name);
   context.events.emit('network', 'disconnect', network.id, describeNetwork(network, id));
   exchange.send(200);
 }
@@ -210,6 +238,17 @@ async function disconnect(context: ApiContext, exchange: Exchange): Promise<void
 async function remove({ networks, events }: ApiContext, { id, name, driver }: NetworkInfo): Promise<void> {
   await networks.removeNetwork(id);
   events.emit('network', 'destroy', id, { name, type: driver });
+}
+
+/** The overlay goes first, because it is refused while services use it. */
+async function removeWithExtension(
+  context: ApiContext,
+  network: NetworkInfo,
+  cluster?: ClusterNetworks,
+): Promise<void> {
+  const extensions = network.containers.length === 0 ? await cluster?.extensions() : [];
+  for (const { id, name } of extensions ?? []) if (name === network.name) await cluster?.remove(id);
+  await remove(context, network);
 }
 
 async function pruneUnused(
@@ -226,6 +265,7 @@ async function pruneUnused(
       .filter((one) => prune.counts(one))
       .flatMap(({ config }) => (config.network?.attachments ?? []).map((one) => one.network)),
   );
+  for (const { name, isUsed } of (await cluster?.extensions()) ?? []) if (isUsed) used.add(name);
   const unused = context.networks
     .listNetworks()
     .filter(({ name, id, scope }) => !isPredefined(name) && scope === 'local' && !used.has(name) && !used.has(id))
@@ -235,5 +275,5 @@ async function pruneUnused(
     .filter(({ id, name }) => prune.select(id, name));
   for (const network of unused) await remove(context, network);
   const names = [...unused.map(({ name }) => name), ...((await cluster?.prune(filters, prune)) ?? [])];
-  prune.finish(context, exchange, 'network', { NetworksDeleted: names.length === 0 ? null : names });
+  prune.finish(context, exchange, 'network', { NetworksDeleted: names.length === 0 ? null : [...new Set(names)] });
 }

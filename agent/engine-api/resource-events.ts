@@ -75,12 +75,14 @@ export class ResourceEvents {
   }
 }
 
+export type NetworkName = Pick<NetworkInfo, 'id' | 'name' | 'driver'>;
+
 /** Networks without devices are of the driver `null`. */
-export function driverOf({ driver }: NetworkInfo): string {
+export function driverOf({ driver }: NetworkName): string {
   return driver === 'none' ? 'null' : driver;
 }
 
-export function describeNetwork(network: NetworkInfo, containerId: string) {
+export function describeNetwork(network: NetworkName, containerId: string) {
   return { container: containerId, name: network.name, type: driverOf(network) };
 }
 

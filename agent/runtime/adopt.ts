@@ -72,7 +72,8 @@ async function adoptOne(context: Context, lifecycle: Lifecycle, entry: Container
     else await lifecycle.ended(entry);
     return;
   }
-  const sandbox = await context.network.setUp(sandboxRequest(context, entry));
+  // The request that built the sandbox lacks the networks that were connected since.
+  const sandbox = context.network.sandbox(entry.id) ?? (await context.network.setUp(sandboxRequest(context, entry)));
   entry.change({ endpoints: sandbox.endpoints, ports: sandbox.ports });
   await context.logs.begin(logTarget(context, entry));
   lifecycle.watch(entry);

@@ -48,6 +48,7 @@ describe('Session', () => {
         AcceptTunnel: async () => undefined,
         Leave: async () => ({}),
         RenewLease: async () => ({}),
+        FindAttachableNetwork: async () => ({}),
         async *FetchContent() {
           yield {};
         },

@@ -37,9 +37,3 @@ test('every schema key changes the result, or is listed as warned or refused', (
   // For these, the default is the only value that can be honoured.
   assert.deepEqual(inert, ['networks.*.enable_ipv4', 'networks.*.ipam.driver', 'services.*.gpus.capabilities']);
 });
-
-test('attachable deploys with a warning', () => {
-  const result = loadText('{ services: { web: { image: web } }, networks: { default: { attachable: true } } }');
-  assert.ok(result.ok);
-  assert.match(JSON.stringify(result), /attachable has no effect/);
-});

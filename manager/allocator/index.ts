@@ -1,3 +1,3 @@
-export { startAllocator, type AllocatorOptions } from './loop.ts';
+export { startAllocator, type Allocator, type AllocatorOptions } from './loop.ts';
 export type { AcknowledgedVersion } from './plan.ts';
 export { allocationProblems, assumeSubnets, capacityProblems } from './check.ts';

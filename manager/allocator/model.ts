@@ -47,6 +47,8 @@ export class AllocatorModel implements Model {
     tasks: new Set<string>(),
     /** Tasks that may have ended, whose endpoints must then be released. */
     ended: new Set<string>(),
+    /** Nodes that may be down or removed, whose standalone containers then lose their endpoints. */
+    goneNodes: new Set<string>(),
   };
 
   static *build(view: View): Steps<AllocatorModel> {
@@ -116,6 +118,7 @@ export class AllocatorModel implements Model {
   #node(now: Node | undefined, before: Node | undefined): void {
     for (const cidr of now?.description.networks ?? []) this.#countHostNetwork(cidr, 1);
     for (const cidr of before?.description.networks ?? []) this.#countHostNetwork(cidr, -1);
+    if (before !== undefined && now?.status.state !== 'READY') this.todo.goneNodes.add(before.id);
     if (now === undefined) {
       if (before !== undefined) this.nodeNumbers.release(before.network.number);
     } else if (now.network.number === 0) {
@@ -143,6 +146,11 @@ export class AllocatorModel implements Model {
     this.networks.get(endpoint.networkId)?.reserve(endpoint);
     this.macs.add(endpoint.mac);
     if (endpoint.released) this.quarantine.set(endpoint.id, endpoint.networkId);
+    else if (endpoint.containerName !== '') {
+      // A node that returns gets its endpoints back from the quarantine.
+      this.quarantine.delete(endpoint.id);
+      this.todo.goneNodes.add(endpoint.nodeId);
+    }
   }
 
   #endpointGone(endpoint: Endpoint): void {

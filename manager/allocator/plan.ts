@@ -52,6 +52,7 @@ export function planAllocation(input: AllocatorInput): Action[] {
     ...(known === undefined ? planMeshMove(input.view, mesh) : []),
     ...planFreeing(input),
     ...drain(todo.ended, (id) => planRelease(id, input), passActionsMax),
+    ...drain(todo.goneNodes, (id) => planNodeRelease(id, input)),
     ...drain(todo.nodes, (id) => planNode(id, mesh, input)),
     ...drain(todo.networks, (id) => planNetwork(id, input)),
     ...drain(todo.services, (id) => planService(id, input)),
@@ -81,6 +82,7 @@ function planFreeing({ model, view, acknowledged, nowMs }: AllocatorInput): Acti
   };
   return [...model.quarantine].flatMap(([endpointId, networkId]) => {
     const endpoint = view.get('ENDPOINT', endpointId);
+    if (endpoint?.released === false) return [];
     const isFree =
       endpoint !== undefined && reached(networkId, endpoint.version) && quarantineEndMs(endpoint, view, nowMs) <= nowMs;
     return isFree ? [{ type: 'free' as const, endpointId }] : [];
@@ -105,6 +107,13 @@ function planRelease(taskId: string, { view }: AllocatorInput): Action[] {
   });
 }
 
+function planNodeRelease(nodeId: string, { view }: AllocatorInput): Action[] {
+  if (view.get('NODE', nodeId)?.status.state === 'READY') return [];
+  return view
+    .attachmentsOfNode(nodeId)
+    .flatMap(({ id, released }) => (released ? [] : { type: 'release', endpointId: id }));
+}
+
 function planNode(id: string, mesh: string, { view, model, random }: AllocatorInput): Planned {
   const cluster = view.cluster();
   const node = view.get('NODE', id);
@@ -116,7 +125,7 @@ function planNode(id: string, mesh: string, { view, model, random }: AllocatorIn
 }
 
 /** Never derived from the IP address: a host with a stale FDB entry would send the new endpoint's frames to the old one's node. */
-function newMac(model: AllocatorModel, random: Random): string {
+export function newMac(model: AllocatorModel, random: Random): string {
   for (;;) {
     // The second-lowest bit of the first byte marks it as locally administered.
     const bytes = [0x02, ...Array.from({ length: 5 }, () => Math.floor(random() * 256))];

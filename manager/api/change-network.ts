@@ -1,4 +1,5 @@
 import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
+import { containersOn } from '../../proto/model/attachable.ts';
 import { parseEncryptedOption } from '../../proto/model/encryption.ts';
 import {
   containsAddress,
@@ -61,16 +62,17 @@ function problemsWithOthers(view: View, spec: NetworkSpec): string[] {
   });
 }
 
-/** Only labels can change, because any other change would disrupt running containers. */
+/** Only labels and `attachable` can change, because any other change would disrupt running containers. */
 export function updateNetwork(tx: Transaction, network: Network, { object }: ObjectChange<'NETWORK'>): void {
-  const { labels } = object.spec;
+  const { labels, attachable } = object.spec;
   refuse(problemsOfLabels(labels));
-  if (!isEqual({ ...object.spec, labels: {} }, { ...network.spec, labels: {} })) {
+  const spec = { ...network.spec, labels, attachable };
+  if (!isEqual(object.spec, spec)) {
     refuse([
-      `network ${network.spec.name} is immutable except for its labels; create a new one and move the services to it`,
+      `network ${network.spec.name} is immutable except for its labels and attachable; create a new one and move the services to it`,
     ]);
   }
-  if (!isEqual(labels, network.spec.labels)) tx.patch('NETWORK', network.id, { spec: { ...network.spec, labels } });
+  if (!isEqual(spec, network.spec)) tx.patch('NETWORK', network.id, { spec });
 }
 
 /** While tasks of removed services still use the network, it is only marked; sweeper.ts deletes it later. */
@@ -80,6 +82,12 @@ export function removeNetwork(tx: Transaction, network: Network): void {
     throw new AppError('failedPrecondition', `network ${name} is predefined and cannot be removed`);
   }
   refuseUsed(tx, 'NETWORK', network);
+  const containers = containersOn(tx.view.endpointsOfNetwork(network.id), tx.view.list('NODE'));
+  if (containers.length > 0)
+    throw new AppError(
+      'failedPrecondition',
+      `network ${name} has active endpoints: disconnect ${containers.join(', ')} first`,
+    );
   if (isIdle(tx.view, network.id)) tx.remove('NETWORK', network.id);
   else tx.patch('NETWORK', network.id, { removing: true });
 }

@@ -6,6 +6,7 @@ import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
 import { isJob, subnetsOverlap, type Network } from '../../proto/model/index.ts';
+import { releaseNetwork } from '../../proto/model/shared-network.ts';
 import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/stack-changes.ts';
 import { planStack, type StackPlan, type Step } from '../../proto/model/stack-plan.ts';
 import { withoutRegistryAuth } from '../../proto/model/stack.ts';
@@ -117,7 +118,10 @@ function changeInputsOf(view: View, stack: string, { action, services, networks,
     case 'STEP_PRUNE':
       return ids.flatMap((id): ChangeInput[] => {
         if (view.get('SERVICE', id)?.removing === false) return [{ action: 'DELETE', object: { service: { id } } }];
-        return view.get('NETWORK', id)?.removing === false ? [{ action: 'DELETE', object: { network: { id } } }] : [];
+        const network = view.get('NETWORK', id);
+        return network?.removing === false
+          ? releaseNetwork(network, view.servicesUsing(id), view.endpointsOfNetwork(id))
+          : [];
       });
     case 'STEP_CLEAN_UP':
       return unusedData(view, stack, ids);

@@ -47,7 +47,10 @@ export function assignmentSetOf(
   const live = tasks.filter((task) => !isFinal(task.status.state));
   const files = (kind: 'secrets' | 'configs'): string[] =>
     live.flatMap((task) => task.spec.container[kind].map((file) => file.source));
-  const networks = live.flatMap((task) => task.spec.networks.map((attachment) => attachment.network));
+  const networks = [
+    ...live.flatMap((task) => task.spec.networks.map((attachment) => attachment.network)),
+    ...view.attachmentsOfNode(nodeId).flatMap(({ released, networkId }) => (released ? [] : networkId)),
+  ];
   const endpoints = live.flatMap((task) => task.endpointIds);
   const occupied = new Set(live.filter((task) => compareTaskStates(task.desiredState, 'RUNNING') > 0).map(slotOf));
   const assignmentOf = (task: Task): Task => {

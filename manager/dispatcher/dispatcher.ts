@@ -7,6 +7,7 @@ import { isEqual } from '../../proto/model/index.ts';
 import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
 import { networkState } from '../legacy/legacy-sender.ts';
 import { putInventory, type Batch, type ChangeEvent, type Store, type Transaction } from '../store/index.ts';
+import { Attachments, type AttachmentOptions } from './attachments.ts';
 import { Broadcaster } from './broadcaster.ts';
 import { relayContent } from './content-relay.ts';
 import { ContentReplicator } from './content-replicator.ts';
@@ -26,7 +27,7 @@ import { HeartbeatMonitor } from './heartbeat-monitor.ts';
 import { StatusWriter } from './status-writer.ts';
 import { Tunnels, type Tunnel } from './tunnels.ts';
 
-export interface DispatcherOptions extends Pick<LeaseOptions, 'confirmTerm'> {
+export interface DispatcherOptions extends Pick<LeaseOptions, 'confirmTerm'>, Pick<AttachmentOptions, 'attach'> {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
@@ -55,6 +56,7 @@ export class Dispatcher implements Running {
       const [id = ''] = context.metadata.get('ts-tunnel');
       return this.#tunnels.accept(id.toString(), nodeIdOf(context), stream, context.signal);
     },
+    FindAttachableNetwork: async ({ reference }) => this.#attachments.findNetwork(reference),
     Leave: (_, context) => this.#leave(nodeIdOf(context)),
     RenewLease: ({ taskId }, context) => this.#leases.renew(nodeIdOf(context), taskId),
     FetchContent: (request, context) =>
@@ -80,6 +82,7 @@ export class Dispatcher implements Running {
   readonly #content: ContentReplicator;
   readonly #liveness: Liveness;
   readonly #leases: Leases;
+  readonly #attachments: Attachments;
   readonly #claims: HostClaims;
   readonly #running: Running;
   #cache = new NetworkStateCache();
@@ -112,6 +115,7 @@ export class Dispatcher implements Running {
     );
     this.#statusWriter = new StatusWriter(options);
     this.#leases = new Leases(options);
+    this.#attachments = new Attachments({ ...options, sessions: this.#sessions });
     this.#tunnels = new Tunnels(clock, options.newId ?? newId);
     this.#content = new ContentReplicator({
       clock,
@@ -181,6 +185,7 @@ export class Dispatcher implements Running {
     this.#cache = cache;
     this.#version = view.version;
     this.#needsRebuild = false;
+    this.#attachments.updateBridges(view);
     this.#built.resolve();
     for (const { id } of view.list('NODE')) this.#sessions.noteNode(id);
     for (const { nodeId } of this.#sessions.values()) this.#endIfGone(nodeId);
@@ -203,6 +208,7 @@ export class Dispatcher implements Running {
       this.#sessions.noteNode(nodeId);
       this.#endIfGone(nodeId);
     }
+    if (affected.networks) this.#attachments.updateBridges(view);
     if (!affected.heartbeats) return;
     // Agents learn the new period when they reconnect.
     for (const session of this.#sessions.values())
@@ -255,7 +261,7 @@ export class Dispatcher implements Running {
       const busAddresses = [...this.#options.busAddresses()];
       const { heartbeatPeriodMs } = sessionTiming(view(), 0);
       const clusterId = view().cluster()?.id ?? '';
-      await session.write({ welcome: { heartbeatPeriodMs, clusterId, busAddresses } });
+      await session.write({ welcome: { heartbeatPeriodMs, clusterId, busAddresses }, ...this.#attachments.initial() });
       session.flush();
       this.#claims.noteSession(session, before);
       await untilAborted(Promise.race([this.#readMessages(messages, session), session.ended]), context.signal);
@@ -330,6 +336,9 @@ export class Dispatcher implements Running {
     if (message.reports.length > 0) this.#statusWriter.add(nodeId, message.reports);
     if (message.content !== undefined && this.#sessions.get(nodeId) === session) {
       this.#content.report(nodeId, message.content);
+    }
+    if (message.attachments !== undefined && this.#sessions.get(nodeId) === session) {
+      this.#attachments.request(session, message.attachments);
     }
     if (message.heartbeat !== undefined) {
       session.acknowledge(message.heartbeat.networks);

@@ -17,6 +17,7 @@ export class AffectedObjects {
   /** Networks, secrets and configs. */
   readonly dependencies = new Set<string>();
   managers = false;
+  networks = false;
   /** The heartbeat period has changed. */
   heartbeats = false;
 
@@ -36,6 +37,7 @@ export class AffectedObjects {
         this.nodes.add(object.id);
         return;
       case 'NETWORK':
+        this.networks = true;
         if (action === 'removed') cache.forgetNetwork(object.id);
         else cache.addNetwork(object.id, event.version);
         this.dependencies.add(object.id);
@@ -74,6 +76,7 @@ export class AffectedObjects {
 
   #endpoint(endpoint: Endpoint, action: ChangeEvent['action'], cache: NetworkStateCache): void {
     this.endpoints.add(endpoint.id);
+    if (endpoint.containerName !== '') this.nodes.add(endpoint.nodeId);
     if (endpoint.released || action === 'removed') cache.removeEndpoint(endpoint);
   }
 

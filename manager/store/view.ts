@@ -8,6 +8,7 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
+import { attachmentPrefix } from '../../proto/model/attachable.ts';
 import { taskCountsOf } from '../../proto/model/task-counts.ts';
 import { joinKey, slotKey } from './keys.ts';
 import { emptyTable, type Table } from './table.ts';
@@ -85,6 +86,11 @@ export class View {
 
   endpointsOfTask(taskId: string): Endpoint[] {
     return this.lookup('ENDPOINT', 'task', taskId);
+  }
+
+  /** The endpoints of a node's standalone containers, including released ones. */
+  attachmentsOfNode(nodeId: string): Endpoint[] {
+    return this.withIdPrefix('ENDPOINT', attachmentPrefix(nodeId));
   }
 
   taskCounts(service: Service): TaskCounts {

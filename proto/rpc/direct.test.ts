@@ -69,6 +69,7 @@ describe('a server that takes direct calls', () => {
           AcceptTunnel: async () => undefined,
           Leave: async () => ({}),
           RenewLease: async () => ({}),
+          FindAttachableNetwork: async () => ({}),
           async *FetchContent() {
             yield {};
           },

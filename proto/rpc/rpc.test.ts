@@ -63,6 +63,7 @@ const dispatcher: Implementation<'Dispatcher'> = {
     throw new AppError('unsupported', 'no tunnels here');
   },
   RenewLease: async () => ({}),
+  FindAttachableNetwork: async () => ({}),
   Leave: async () => ({}),
   async *FetchContent() {
     yield {};

@@ -1,3 +1,4 @@
+import { extendsBridge, extendsBridgeLabel } from '../../../proto/model/attachable.ts';
 import type { Network } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Filters } from '../filters.ts';
@@ -17,7 +18,8 @@ const builtIn = ['bridge', 'host', 'none'];
 export function clusterNetworks(cluster: Cluster): ClusterNetworks {
   return {
     isAvailable: () => cluster.member?.role === 'manager',
-    list: (filters) => list(cluster, filters),
+    list: (filters, bridges) => list(cluster, filters, bridges),
+    extensions: () => extensions(cluster),
     inspect: async (reference, containers) => showClusterNetwork(await find(cluster, reference), containers),
     create: (body) => create(cluster, body),
     remove: async (reference) => removeNetwork(cluster, await find(cluster, reference)),
@@ -33,7 +35,15 @@ function find(cluster: Cluster, reference: string): Promise<Network> {
   });
 }
 
-async function list(cluster: Cluster, filters: Filters): Promise<object[] | undefined> {
+async function extensions(cluster: Cluster): ReturnType<ClusterNetworks['extensions']> {
+  const labels = [`${extendsBridgeLabel}=true`];
+  const networks = (await cluster.list('NETWORK', { labels }, brief).catch(() => [])).filter(isShown);
+  const services = networks.length === 0 ? [] : await cluster.list('SERVICE');
+  const used = new Set(services.flatMap(({ spec }) => spec.task.networks.map(({ network }) => network)));
+  return networks.map(({ id, spec }) => ({ id, name: spec.name, isUsed: used.has(id) }));
+}
+
+async function list(cluster: Cluster, filters: Filters, bridges: readonly string[]): Promise<object[] | undefined> {
   const [networks, services] = await Promise.all([
     cluster.list('NETWORK', {}, brief).catch(() => undefined),
     filters.has('dangling') ? cluster.list('SERVICE') : [],
@@ -46,6 +56,7 @@ async function list(cluster: Cluster, filters: Filters): Promise<object[] | unde
   return networks
     ?.concat(hidesIngress ? [] : [ingressNetwork])
     .filter((network) => isShown(network) && fits(network, filters, used))
+    .filter(({ spec }) => !(extendsBridge(spec) && bridges.includes(spec.name)))
     .map((network) => showClusterNetwork(network, {}));
 }
 

@@ -15,7 +15,7 @@ interface ConnectFlags {
   readonly driverOpt?: string[];
 }
 
-/** Connects a running container to a network of its host. */
+/** Connects a container to a network of its host, or to an attachable overlay. */
 export function connectCommand(context: Context): Command {
   return withUnsupported(new Command('connect'), ['--link-local-ip <address>', 'use --ip or --ip6'])
     .description('Connect a container to a network')

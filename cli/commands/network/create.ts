@@ -40,7 +40,7 @@ export function createCommand(context: Context): Command {
     .addOption(repeated('-o, --opt <key=value>', 'set a driver option'))
     .addOption(repeated('--label <key=value>', 'add a label'))
     .option('--internal', 'block traffic to and from external networks')
-    .option('--attachable', 'mark the network for Docker clients; standalone containers cannot join an overlay')
+    .option('--attachable', 'let standalone containers join the overlay network')
     .option('--ipv4', 'assign IPv4 addresses (always enabled)')
     .option('--ipv6', 'assign IPv6 addresses')
     .addOption(repeated('--aux-address <name=address>', 'reserve an address in a local network'))

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { extendsBridge } from '../../../proto/model/attachable.ts';
 import type { Network } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
@@ -16,7 +17,7 @@ import { topologyCommand } from './topology.ts';
 import { traceCommand } from './trace.ts';
 import { forEachArgument } from '../shared/for-each.ts';
 import { createCommand } from './create.ts';
-import { findNetwork, isCluster, withScope, type HostNetwork, type ScopeFlags } from './scope.ts';
+import { findNetwork, findOnHost, isCluster, withScope, type HostNetwork, type ScopeFlags } from './scope.ts';
 
 export function networkCommand(context: Context): Command {
   return new Command('network')
@@ -118,8 +119,11 @@ function removeCommand(context: Context): Command {
     forEachArgument(context.io, references, async (reference) => {
       try {
         const network = isCluster(context, flags) ? await findNetwork(context, reference, flags) : { Id: reference };
-        if ('id' in network) await (await context.control()).remove('NETWORK', network.id);
-        else await (await context.engine()).json('DELETE', `/networks/${network.Id}`);
+        // This host's bridge goes together with the overlay that extends it.
+        const isExtension = 'id' in network && extendsBridge(network.spec);
+        const local = 'id' in network ? isExtension && (await findOnHost(context, network.spec.name)) : network;
+        if (local) await (await context.engine()).json('DELETE', `/networks/${local.Id}`);
+        else if ('id' in network) await (await context.control()).remove('NETWORK', network.id);
         print(context.io, reference);
       } catch (error) {
         if (!(flags.force && error instanceof AppError && error.code === 'notFound')) throw error;

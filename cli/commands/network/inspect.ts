@@ -1,4 +1,6 @@
 import type { Command } from 'commander';
+import { isStandalone } from '../../../proto/model/attachable.ts';
+import type { Endpoint } from '../../../proto/model/index.ts';
 import type { Context } from '../../context.ts';
 import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';
 import { findNetwork, withScope, type ScopeFlags } from './scope.ts';
@@ -11,7 +13,12 @@ export function inspectCommand(context: Context): Command {
       const flags = command.opts<ScopeFlags & { verbose?: boolean }>();
       const network = await findNetwork(context, reference, flags);
       const id = 'id' in network ? network.id : network.Scope === 'swarm' ? network.Id : undefined;
-      return { ...network, ...(flags.verbose && id !== undefined ? { Services: await servicesOn(context, id) } : {}) };
+      const containers = 'id' in network ? await containersOf(context, network.id) : [];
+      return {
+        ...network,
+        ...(containers.length === 0 ? {} : { containers }),
+        ...(flags.verbose && id !== undefined ? { Services: await servicesOn(context, id) } : {}),
+      };
     },
     docker: async (network) => {
       if (!('id' in network)) return network;
@@ -21,6 +28,12 @@ export function inspectCommand(context: Context): Command {
     },
   });
   return withScope(command).option('-v, --verbose', 'include the services and tasks attached to a cluster network');
+}
+
+/** The endpoints of standalone containers, on all nodes. */
+async function containersOf(context: Context, networkId: string): Promise<Endpoint[]> {
+  const endpoints = await (await context.control()).list('ENDPOINT', { serviceIds: [''] });
+  return endpoints.filter((endpoint) => endpoint.networkId === networkId && isStandalone(endpoint));
 }
 
 /** The `Services` section of Docker's verbose output. */

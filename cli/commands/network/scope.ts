@@ -24,6 +24,7 @@ export interface HostNetwork {
   readonly Scope: string;
   readonly Created?: string;
   readonly Internal?: boolean;
+  readonly EnableIPv6?: boolean;
   readonly Labels?: Readonly<Record<string, string>> | null;
   readonly IPAM?: { readonly Config?: readonly { readonly Subnet?: string }[] | null };
 }
@@ -45,4 +46,15 @@ export async function findNetwork(
       throw error;
     return onHost().catch(() => Promise.reject(error));
   }
+}
+
+/** A host's own network. A host that cannot be asked, such as a workstation without an agent, has none. */
+export async function findOnHost(context: Context, name: string, nodeId?: string): Promise<HostNetwork | undefined> {
+  const network = await context
+    .engine(nodeId)
+    .then((engine) =>
+      engine.json<HostNetwork>('GET', `/networks/${encodeURIComponent(name)}`, { query: { scope: 'local' } }),
+    )
+    .catch(() => undefined);
+  return network?.Name === name ? network : undefined;
 }

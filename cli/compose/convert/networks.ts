@@ -1,5 +1,6 @@
 import type { NetworkSpecInput } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
 import type { SubnetInput } from '../../../proto/gen/tallship/v1/Subnet.ts';
+import { attachableLabel } from '../../../proto/model/attachable.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { Fields } from '../fields.ts';
 import { problemsOfEncryptedOption } from '../../../proto/model/encryption.ts';
@@ -53,16 +54,14 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
     if (!option.startsWith('com.docker.network.bridge.')) continue;
     conversion.warn(fields.positionOf('driver_opts'), `${option} has no effect: the network is an overlay`);
   }
-  // The value is still stored: networks cannot be changed, so a redeploy must ask for the same one.
   const attachable = fields.parsed('attachable', parseFlag);
-  if (attachable)
-    conversion.warn(
-      fields.positionOf('attachable'),
-      'attachable has no effect: standalone containers cannot join stack networks',
-    );
   const spec: NetworkSpecInput = {
     name,
-    labels: { ...fields.pairs('labels'), [stackLabel]: conversion.stack },
+    labels: {
+      ...fields.pairs('labels'),
+      [stackLabel]: conversion.stack,
+      ...(attachable === false && { [attachableLabel]: 'false' }),
+    },
     driver: isBridge ? 'overlay' : driver,
     driverOptions: fields.pairs('driver_opts'),
     internal: fields.parsed('internal', parseFlag) ?? false,

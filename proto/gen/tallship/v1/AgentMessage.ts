@@ -5,6 +5,7 @@ import type { HelloInput as _tallship_v1_HelloInput, Hello as _tallship_v1_Hello
 import type { HeartbeatInput as _tallship_v1_HeartbeatInput, Heartbeat as _tallship_v1_Heartbeat } from '../../tallship/v1/Heartbeat.ts';
 import type { TaskReportInput as _tallship_v1_TaskReportInput, TaskReport as _tallship_v1_TaskReport } from '../../tallship/v1/TaskReport.ts';
 import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDescription as _tallship_v1_NodeDescription } from '../../tallship/v1/NodeDescription.ts';
+import type { AttachmentRequestsInput as _tallship_v1_AttachmentRequestsInput, AttachmentRequests as _tallship_v1_AttachmentRequests } from '../../tallship/v1/AttachmentRequests.ts';
 import type { ContentReportInput as _tallship_v1_ContentReportInput, ContentReport as _tallship_v1_ContentReport } from '../../tallship/v1/ContentReport.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -20,6 +21,10 @@ export interface AgentMessageInput {
    * The generation that the leader asked for is on disk.
    */
   'generation'?: (number | string | Long);
+  /**
+   * Sent at the start of each session, and after each change.
+   */
+  'attachments'?: (_tallship_v1_AttachmentRequestsInput);
   'content'?: (_tallship_v1_ContentReportInput);
 }
 
@@ -35,5 +40,9 @@ export interface AgentMessage {
    * The generation that the leader asked for is on disk.
    */
   'generation'?: (number);
+  /**
+   * Sent at the start of each session, and after each change.
+   */
+  'attachments'?: (_tallship_v1_AttachmentRequests);
   'content'?: (_tallship_v1_ContentReport);
 }

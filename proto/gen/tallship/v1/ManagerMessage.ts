@@ -6,6 +6,8 @@ import type { AssignmentsInput as _tallship_v1_AssignmentsInput, Assignments as 
 import type { HeartbeatAnswerInput as _tallship_v1_HeartbeatAnswerInput, HeartbeatAnswer as _tallship_v1_HeartbeatAnswer } from '../../tallship/v1/HeartbeatAnswer.ts';
 import type { TunnelRequestInput as _tallship_v1_TunnelRequestInput, TunnelRequest as _tallship_v1_TunnelRequest } from '../../tallship/v1/TunnelRequest.ts';
 import type { NodeInput as _tallship_v1_NodeInput, Node as _tallship_v1_Node } from '../../tallship/v1/Node.ts';
+import type { AttachmentResultsInput as _tallship_v1_AttachmentResultsInput, AttachmentResults as _tallship_v1_AttachmentResults } from '../../tallship/v1/AttachmentResults.ts';
+import type { ExtendedBridgesInput as _tallship_v1_ExtendedBridgesInput, ExtendedBridges as _tallship_v1_ExtendedBridges } from '../../tallship/v1/ExtendedBridges.ts';
 import type { ContentCommandInput as _tallship_v1_ContentCommandInput, ContentCommand as _tallship_v1_ContentCommand } from '../../tallship/v1/ContentCommand.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -34,6 +36,11 @@ export interface ManagerMessageInput {
    * Asks the agent to save this generation of its HostClaim.
    */
   'generation'?: (number | string | Long);
+  'attachments'?: (_tallship_v1_AttachmentResultsInput);
+  /**
+   * Complete. Sent when it changes; empty at the start of a session.
+   */
+  'bridges'?: (_tallship_v1_ExtendedBridgesInput);
   'content'?: (_tallship_v1_ContentCommandInput);
 }
 
@@ -62,5 +69,10 @@ export interface ManagerMessage {
    * Asks the agent to save this generation of its HostClaim.
    */
   'generation'?: (number);
+  'attachments'?: (_tallship_v1_AttachmentResults);
+  /**
+   * Complete. Sent when it changes; empty at the start of a session.
+   */
+  'bridges'?: (_tallship_v1_ExtendedBridges);
   'content'?: (_tallship_v1_ContentCommand);
 }

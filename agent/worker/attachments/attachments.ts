@@ -1,0 +1,279 @@
+import { newId, Reconciler, type Clock, type Input, type Log } from '../../../proto/base/index.ts';
+import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
+import type { EndpointRequest } from '../../../proto/gen/tallship/v1/EndpointRequest.ts';
+import type { ManagerMessage } from '../../../proto/gen/tallship/v1/ManagerMessage.ts';
+import { attachmentPrefix } from '../../../proto/model/attachable.ts';
+import { isGatewayName } from '../../../proto/model/gateway-bridge.ts';
+import type { Network } from '../../../proto/model/index.ts';
+import type {
+  AttachmentRequest,
+  ContainerNetwork,
+  Endpoint,
+  HostNetwork,
+  Sandbox,
+  SandboxRequest,
+} from '../../network/index.ts';
+import type { Runtime } from '../../runtime/index.ts';
+import { LeaderLink } from './leader-link.ts';
+
+export interface AttachmentsOptions {
+  readonly network: HostNetwork;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+type Owner = Pick<SandboxRequest, 'containerId' | 'containerName' | 'hostname'>;
+
+const backoff = { firstMs: 500, maxMs: 30_000 };
+
+/**
+ * The runtime's network, extended so that standalone containers can join overlays. They have their addresses from the leader for as long
+ * as they run. A container on a bridge that an overlay extends gets a second interface there, which `inspect` does not show.
+ */
+export class Attachments implements ContainerNetwork {
+  readonly leader: LeaderLink;
+  readonly resolverChanges: Input;
+  /** Set once the runtime is open, which needs this object first. */
+  runtime: Pick<Runtime, 'find' | 'connect' | 'disconnect'> | undefined;
+  readonly #network: HostNetwork;
+  readonly #log: Log;
+  /** By container ID. */
+  readonly #lock = new KeyedLock();
+  readonly #reconciler: Reconciler;
+  #extendedBridges: readonly string[] = [];
+
+  constructor({ network, clock, log }: AttachmentsOptions) {
+    this.#network = network;
+    this.#log = log;
+    this.resolverChanges = network.resolverChanges;
+    this.leader = new LeaderLink(clock, () => this.#containerIds().flatMap((id) => this.#requestsOf(id)));
+    const onError = (err: unknown): void => log.warn({ err }, 'failed to connect a container to an overlay; retrying');
+    this.#reconciler = new Reconciler({ reconcile: () => this.#reconcile(), clock, backoff, onError });
+  }
+
+  receive({ welcome, bridges, attachments }: ManagerMessage): void {
+    if (welcome !== undefined || bridges !== undefined) this.#extendedBridges = bridges?.names ?? [];
+    if (attachments !== undefined) this.leader.receive(attachments);
+    if (bridges !== undefined || Object.keys(attachments?.errors ?? {}).length > 0) this.#reconciler.markDirty();
+  }
+
+  findNetwork(reference: string): Promise<Network | undefined> {
+    return this.leader.findNetwork(reference);
+  }
+
+  setUp(request: SandboxRequest): Promise<Sandbox> {
+    return this.#lock.run(request.containerId, async () => {
+      const sandbox = await this.#withAddresses(request, request.attachments, (attachments) =>
+        this.#network.setUp({ ...request, attachments }),
+      );
+      await this.#tryExtending(request.containerId);
+      return sandbox;
+    });
+  }
+
+  tearDown(containerId: string): Promise<void> {
+    return this.#change(containerId, () => this.#network.tearDown(containerId));
+  }
+
+  connect(containerId: string, attachment: AttachmentRequest): Promise<Endpoint> {
+    return this.#lock.run(containerId, async () => {
+      const endpoint = await this.#connect(containerId, attachment);
+      await this.#tryExtending(containerId);
+      return endpoint;
+    });
+  }
+
+  disconnect(containerId: string, reference: string): Promise<void> {
+    return this.#change(containerId, async () => {
+      const name = this.#network.model.findNetwork(reference)?.name;
+      const ids = this.#endpointsOf(containerId).flatMap((one) => (one.networkName === name ? one.networkId : []));
+      for (const network of ids.length === 0 ? [reference] : ids) await this.#network.disconnect(containerId, network);
+    });
+  }
+
+  rename(containerId: string, name: string): Promise<void> {
+    return this.#change(containerId, () => this.#network.rename(containerId, name));
+  }
+
+  sandbox(containerId: string): Sandbox | undefined {
+    const sandbox = this.#network.sandbox(containerId);
+    return (
+      sandbox && { ...sandbox, endpoints: sandbox.endpoints.filter((one) => !this.#isExtension(containerId, one)) }
+    );
+  }
+
+  /** Before the node leaves its cluster. */
+  async disconnectAll(): Promise<void> {
+    this.#extendedBridges = [];
+    for (const containerId of this.#containerIds())
+      for (const endpoint of this.#heldBy(containerId))
+        await this.#drop(containerId, endpoint).catch((err: unknown) =>
+          this.#log.warn({ err, containerId }, 'failed to disconnect a container from an overlay'),
+        );
+  }
+
+  stop(): Promise<void> {
+    this.leader.stop();
+    return this.#reconciler.stop();
+  }
+
+  #change(containerId: string, change: () => Promise<void>): Promise<void> {
+    return this.#lock.run(containerId, async () => {
+      const isAttached = this.#heldBy(containerId).length > 0;
+      try {
+        await change();
+      } finally {
+        if (isAttached) await this.leader.confirm();
+      }
+    });
+  }
+
+  #connect(containerId: string, attachment: AttachmentRequest): Promise<Endpoint> {
+    const owner = this.#network.model.sandboxes.get(containerId)?.request;
+    const connect = ([allocated = attachment]: readonly AttachmentRequest[]): Promise<Endpoint> =>
+      this.#network.connect(containerId, allocated);
+    const networkId = this.#network.model.findNetwork(attachment.network)?.id;
+    const isPresent = this.#endpointsOf(containerId).some((endpoint) => endpoint.networkId === networkId);
+    return owner === undefined || isPresent ? connect([]) : this.#withAddresses(owner, [attachment], connect);
+  }
+
+  /** Calls `use` with the leader's addresses filled in, and releases them if anything fails. */
+  async #withAddresses<T>(
+    owner: Owner,
+    attachments: readonly AttachmentRequest[],
+    use: (allocated: readonly AttachmentRequest[]) => Promise<T>,
+  ): Promise<T> {
+    const endpointIds: string[] = [];
+    try {
+      const allocated: AttachmentRequest[] = [];
+      for (const attachment of attachments) allocated.push(await this.#allocate(owner, attachment, endpointIds));
+      const result = await use(allocated);
+      this.leader.settle(endpointIds);
+      return result;
+    } catch (error) {
+      this.leader.settle(endpointIds);
+      if (endpointIds.length > 0) await this.leader.confirm();
+      throw error;
+    }
+  }
+
+  /** Leaves tasks' attachments and local networks as they are. Adds the requested ID to `endpointIds`. */
+  async #allocate(owner: Owner, attachment: AttachmentRequest, endpointIds: string[]): Promise<AttachmentRequest> {
+    const { model } = this.#network;
+    const { network: reference, ipv4 = '', ipv6 = '', mac = '' } = attachment;
+    const isLocal = isGatewayName(reference) || (model.findNetwork(reference)?.driver ?? 'overlay') !== 'overlay';
+    const network = isLocal || attachment.endpointId !== undefined ? undefined : await this.findNetwork(reference);
+    if (network === undefined) return attachment;
+    const { containerId, containerName, hostname } = owner;
+    const id = attachmentPrefix(model.nodeId) + newId();
+    const aliases = [...new Set([...attachment.aliases, containerId.slice(0, 12), hostname])].filter(
+      (name) => name !== '' && name !== containerName,
+    );
+    endpointIds.push(id);
+    const endpoint = await this.leader.allocate(
+      { id, networkId: network.id, containerName, aliases, ipv4, ipv6, mac },
+      network.spec.name,
+      () => model.states.get(network.id)?.endpoints.has(id) === true,
+      model.changes.state,
+    );
+    return {
+      ...attachment,
+      network: network.id,
+      endpointId: id,
+      ipv4: endpoint.ipv4,
+      ipv6: endpoint.ipv6,
+      mac: endpoint.mac,
+    };
+  }
+
+  /** A container on a local bridge starts whether or not the cluster works. */
+  async #tryExtending(containerId: string): Promise<void> {
+    await this.#extend(containerId).catch(() => this.#reconciler.markDirty());
+  }
+
+  /** Connects the container to the overlays that extend its bridges. */
+  async #extend(containerId: string): Promise<void> {
+    const endpoints = this.#extendedBridges.length === 0 ? [] : this.#endpointsOf(containerId);
+    for (const { networkId, networkName: name, aliases } of endpoints) {
+      const bridge = this.#network.model.networks.get(networkId);
+      const isMissing =
+        this.#extendedBridges.includes(name) && endpoints.filter((one) => one.networkName === name).length === 1;
+      if (!isMissing || bridge?.driver !== 'bridge' || !this.leader.isConnected) continue;
+      const overlay = await this.findNetwork(name);
+      if (overlay?.spec.internal === bridge.internal)
+        await this.#connect(containerId, { network: overlay.id, aliases });
+    }
+  }
+
+  async #reconcile(): Promise<void> {
+    const results = await Promise.allSettled(
+      this.#containerIds().map(async (containerId) => {
+        await this.#replaceLost(containerId);
+        await this.#lock.run(containerId, () => this.#extend(containerId));
+      }),
+    );
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
+  }
+
+  /** While the node was down, its addresses may have been given to others, or the network removed. */
+  async #replaceLost(containerId: string): Promise<void> {
+    for (const endpoint of this.#heldBy(containerId)) {
+      const { endpointId, networkName, networkId } = endpoint;
+      const reason = this.leader.errorOf(endpointId);
+      if (reason === undefined) continue;
+      this.#log.warn(
+        { containerId, network: networkName, reason },
+        'a container lost its overlay address; reconnecting it',
+      );
+      const attachments = this.runtime?.find(containerId)?.config.network?.attachments;
+      const attachment = attachments?.find(({ network }) => network === networkName || networkId.startsWith(network));
+      const isExtension = this.#isExtension(containerId, endpoint);
+      await this.#drop(containerId, endpoint);
+      if (attachment !== undefined && !isExtension) await this.runtime?.connect(containerId, attachment);
+    }
+  }
+
+  async #drop(containerId: string, endpoint: Endpoint): Promise<void> {
+    const { networkId } = endpoint;
+    if (this.#isExtension(containerId, endpoint))
+      await this.#change(containerId, () => this.#network.disconnect(containerId, networkId));
+    else await this.runtime?.disconnect(containerId, networkId);
+  }
+
+  #containerIds(): string[] {
+    return [...this.#network.model.sandboxes.keys()];
+  }
+
+  #endpointsOf(containerId: string): Endpoint[] {
+    return this.#network.model.sandboxes.get(containerId)?.endpoints.map(({ endpoint }) => endpoint) ?? [];
+  }
+
+  #isHeld({ endpointId }: Endpoint): boolean {
+    return endpointId.startsWith(attachmentPrefix(this.#network.model.nodeId));
+  }
+
+  /** The container's endpoints that the leader allocated on this node's request. */
+  #heldBy(containerId: string): Endpoint[] {
+    return this.#endpointsOf(containerId).filter((endpoint) => this.#isHeld(endpoint));
+  }
+
+  #isExtension(containerId: string, endpoint: Endpoint): boolean {
+    const isBridge = (other: Endpoint): boolean => other.networkName === endpoint.networkName && !this.#isHeld(other);
+    return this.#isHeld(endpoint) && this.#endpointsOf(containerId).some(isBridge);
+  }
+
+  #requestsOf(containerId: string): EndpointRequest[] {
+    return this.#heldBy(containerId).map(({ endpointId: id, networkId, mac, ipv4, ipv6, dnsNames }) => {
+      const [containerName = '', ...aliases] = dnsNames;
+      return {
+        id,
+        networkId,
+        containerName,
+        aliases,
+        mac,
+        ipv4: ipv4.replace(/\/.*/, ''),
+        ipv6: ipv6.replace(/\/.*/, ''),
+      };
+    });
+  }
+}

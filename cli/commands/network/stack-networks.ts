@@ -1,0 +1,121 @@
+import type { NetworkSpec } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
+import { containersOn, extendsBridge, extendsBridgeLabel } from '../../../proto/model/attachable.ts';
+import { isEqual } from '../../../proto/model/index.ts';
+import { inheritedLabel, releaseNetwork } from '../../../proto/model/shared-network.ts';
+import type { StackSpecs } from '../../../proto/model/stack-plan.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { note, print } from '../../base/io.ts';
+import { withDefaults } from '../../client/defaults.ts';
+import type { Context } from '../../context.ts';
+import { findOnHost, type HostNetwork } from './scope.ts';
+
+/** Of the other nodes that are asked for a network that the cluster lacks. */
+const searchedNodesMax = 50;
+
+/**
+ * Fits a stack's networks to those that exist outside it. As in Compose, one of the same name is used as it is. A host's bridge is
+ * extended to all nodes by an overlay of the same name.
+ */
+export async function shareNetworks(context: Context, stack: string, specs: StackSpecs): Promise<StackSpecs> {
+  const all = (await (await context.control()).list('NETWORK')).filter(({ removing }) => !removing);
+  const existing = new Map(all.map(({ spec }) => [spec.name, spec]));
+  const declared = new Map(specs.networks.map((spec) => [spec.name, spec]));
+  const used = specs.services.flatMap(({ task }) => task.networks.map(({ network }) => network));
+  const networks: NetworkSpec[] = [];
+  for (const name of new Set([...declared.keys(), ...used])) {
+    const [wanted, stored] = [declared.get(name), existing.get(name)];
+    if (stored !== undefined) networks.push(...forExisting(context, stack, stored, wanted));
+    else if (wanted !== undefined) networks.push(await forDeclared(context, stack, wanted));
+    else if (!all.some(({ id }) => id.startsWith(name))) networks.push(...(await forExternal(context, name)));
+  }
+  return { ...specs, networks };
+}
+
+function forExisting(
+  { io }: Context,
+  stack: string,
+  stored: NetworkSpec,
+  wanted: NetworkSpec | undefined,
+): NetworkSpec[] {
+  const owner = stored.labels[stackLabel];
+  // Left out of the plan, the stack's own network would count as unused.
+  if (wanted === undefined) return owner === stack ? [stored] : [];
+  if (owner === stack && !(inheritedLabel in stored.labels))
+    return [extendsBridge(stored) ? asExtension(wanted) : wanted];
+  const options = ['driver', 'driverOptions', 'internal', 'ipv6', 'subnets'] as const;
+  const defaults = withDefaults('NetworkSpec', { driver: 'overlay' });
+  // Nobody should believe that a network is internal or encrypted when it is not.
+  const ignored = options.filter((key) => !isEqual(wanted[key], stored[key]) && !isEqual(wanted[key], defaults[key]));
+  const origin = owner === undefined || owner === stack ? 'was not created by this stack' : `belongs to stack ${owner}`;
+  if (ignored.length > 0)
+    note(
+      io,
+      `warning: network ${stored.name} ${origin}, and is used as it is; ignoring the file's ${ignored.join(', ')}`,
+    );
+  else if (owner !== stack) note(io, `network ${stored.name} ${origin}; sharing it`);
+  return owner === stack ? [{ ...stored, attachable: stored.attachable || wanted.attachable }] : [];
+}
+
+async function forDeclared(context: Context, stack: string, wanted: NetworkSpec): Promise<NetworkSpec> {
+  if (wanted.name.startsWith(`${stack}_`) || wanted.driver !== 'overlay' || wanted.subnets.length > 0) return wanted;
+  return (await findOnHost(context, wanted.name))?.Driver === 'bridge' ? asExtension(wanted) : wanted;
+}
+
+/** The overlay belongs to no stack, like the bridge. If there is no bridge either, the managers report the missing network. */
+async function forExternal(context: Context, name: string): Promise<NetworkSpec[]> {
+  const local = (await findOnHost(context, name)) ?? (await findOnNodes(context, name));
+  if (local === undefined) return [];
+  if (local.Driver !== 'bridge')
+    throw new AppError(
+      'failedPrecondition',
+      `network ${name} is a ${local.Driver} network of one host, which services cannot use; remove it, and create it with \`tsctl network create\` on a manager`,
+    );
+  const { Internal: internal = false, EnableIPv6: ipv6 = false } = local;
+  return [asExtension(withDefaults('NetworkSpec', { name, driver: 'overlay', attachable: true, internal, ipv6 }))];
+}
+
+function asExtension(spec: NetworkSpec): NetworkSpec {
+  return { ...spec, labels: { ...spec.labels, [extendsBridgeLabel]: 'true' } };
+}
+
+async function findOnNodes(context: Context, name: string): Promise<HostNetwork | undefined> {
+  const nodes = (await (await context.control()).list('NODE')).filter(({ status }) => status.state === 'READY');
+  const found = await Promise.all(nodes.slice(0, searchedNodesMax).map(({ id }) => findOnHost(context, name, id)));
+  return found.find((network) => network !== undefined);
+}
+
+/** Removes the networks of a stack whose services are gone, except those that others still use, and prints the outcome. */
+export async function removeStackNetworks(
+  context: Context,
+  networks: readonly { readonly id: string }[],
+): Promise<void> {
+  if (networks.length === 0) return;
+  const control = await context.control();
+  let lines: string[] = [];
+  await control.change(async () => {
+    const [present, services, endpoints] = await Promise.all([
+      control.list('NETWORK', { ids: networks.map(({ id }) => id) }),
+      control.list('SERVICE'),
+      control.list('ENDPOINT', { serviceIds: [''] }),
+    ]);
+    const nodes = endpoints.length === 0 ? [] : await control.list('NODE');
+    lines = [];
+    return present.flatMap((network) => {
+      const { id, spec, removing } = network;
+      const users = services.filter((service) => service.spec.task.networks.some((one) => one.network === id));
+      const changes = removing ? [] : releaseNetwork(network, users, endpoints);
+      const heir = changes[0]?.object?.network?.spec?.labels?.[stackLabel];
+      const containers = containersOn(
+        endpoints.filter(({ networkId }) => networkId === id),
+        nodes,
+      ).join(', ');
+      if (heir !== undefined) lines.push(`kept network ${spec.name}: stack ${heir} uses it`);
+      else if (containers === '') lines.push(`removed network ${spec.name}`);
+      else
+        lines.push(`kept network ${spec.name}: disconnect ${containers}, then run \`tsctl network rm ${spec.name}\``);
+      return changes;
+    });
+  });
+  for (const line of lines) print(context.io, line);
+}

@@ -1,0 +1,26 @@
+import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
+import { isStandalone } from './attachable.ts';
+import type { Endpoint, Network, Service } from './objects.ts';
+import { stackLabel } from './stack.ts';
+
+/** Marks a network that passed from the stack that created it to another user, whose file may give it other options. */
+export const inheritedLabel = 'tallship.inherited';
+
+/**
+ * What happens to a network that its stack gives up. It passes to another stack that uses it, so that the last one removes it, and
+ * stays while standalone containers are on it. `users` are the services on it, and `endpoints` may include other networks'.
+ */
+export function releaseNetwork(
+  { id, spec }: Network,
+  users: readonly Service[],
+  endpoints: readonly Endpoint[],
+): ChangeInput[] {
+  const stacks = users.flatMap(({ removing, spec: { labels } }) => (removing ? [] : (labels[stackLabel] ?? [])));
+  const heir = stacks.find((stack) => stack !== spec.labels[stackLabel]);
+  if (heir !== undefined) {
+    const labels = { ...spec.labels, [stackLabel]: heir, [inheritedLabel]: 'true' };
+    return [{ action: 'UPDATE', object: { network: { id, spec: { ...spec, labels } } } }];
+  }
+  if (endpoints.some((endpoint) => endpoint.networkId === id && isStandalone(endpoint))) return [];
+  return [{ action: 'DELETE', object: { network: { id } } }];
+}
