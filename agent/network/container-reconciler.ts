@@ -2,6 +2,7 @@ import { Reconciler } from '../../proto/base/index.ts';
 import { multicastGroup, parseLink, type Message } from '../host/index.ts';
 import { flushNeighbours } from './attach.ts';
 import { Balancer, type BalancerOptions } from './balancer.ts';
+import { setContainerTimeouts } from './conntrack-timeouts.ts';
 import type { Context } from './context.ts';
 import { Ipv6Fallback } from './ipv6-fallback.ts';
 import type { StateChange } from './model.ts';
@@ -43,6 +44,11 @@ export class ContainerReconciler {
     const record = model.changes.sandbox.filter((change) => change.containerId === containerId);
     this.#context = context;
     this.#sandbox = sandbox;
+    try {
+      setContainerTimeouts(sandbox);
+    } catch (error) {
+      context.report('failed to set conntrack timeouts in a container', { error });
+    }
     this.#balancer = new Balancer(clock, { ...options, namespace: sandbox.path });
     this.#services = startReconciler(context, 'failed to update service backends in a container', {
       inputs: [this.#balancer.drift, record, model.changes.state.filter((change) => this.#receive(change))],

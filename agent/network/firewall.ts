@@ -4,6 +4,7 @@ import type { ObservedPort } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { Netlink, deleteConntrackEntries, multicastGroup, run, runOrThrow } from '../host/index.ts';
 import type { BaseContext } from './base-context.ts';
+import { PublishedTimeouts } from './conntrack-timeouts.ts';
 import { canonical, families, type Family } from './ip.ts';
 import {
   datagramRoutes,
@@ -48,6 +49,7 @@ export class Firewall {
   readonly #tables: Partial<Record<Family, readonly Table[]>> = {};
   /** An audit must not read the rules while they are written. */
   readonly #queue = new SerialQueue();
+  readonly #timeouts = new PublishedTimeouts();
   readonly #drift = new Notifier();
   readonly #verified = new Notifier();
   readonly #auditTimer: Timer;
@@ -97,7 +99,7 @@ export class Firewall {
   /** Stops, and removes the agent's chains and jumps. The operator's chain stays if it has rules. */
   async remove(): Promise<void> {
     await this.stop();
-    await Promise.all(families.map(removeAll));
+    await Promise.all([...families.map(removeAll), this.#timeouts.remove()]);
   }
 
   async stop(): Promise<void> {
@@ -122,6 +124,14 @@ export class Firewall {
 
   async #apply(state: FirewallState): Promise<void> {
     const isUntouched = this.#generation === -1 || this.#generation === (await this.#readGeneration());
+    await this.#timeouts
+      .apply(state)
+      .catch((error: unknown) =>
+        this.#context.report(
+          'failed to set conntrack timeouts; half-closed connections to published ports may end after a minute',
+          { error },
+        ),
+      );
     const results = families.map((family) => this.#applyFamily(family, firewallTables(family, state)));
     // If one family fails, the retry must not overlap the other.
     await Promise.allSettled(results);
@@ -198,6 +208,7 @@ export class Firewall {
     if (intact.every(Boolean)) return this.#verified.notify();
     this.#context.report('iptables rules were changed externally; restoring them', {});
     repairCounts.firewall++;
+    this.#timeouts.forget();
     for (const [index, family] of families.entries()) if (intact[index] === false) delete this.#tables[family];
     this.#drift.notify();
   }
