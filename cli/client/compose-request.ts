@@ -19,6 +19,7 @@ export interface ComposeFlags {
   readonly file?: string[];
   readonly envFile?: string[];
   readonly profile?: string[];
+  readonly service?: string[];
   readonly projectDirectory?: string;
 }
 
@@ -50,6 +51,7 @@ export async function composeRequest(
   const { settings } = reported(io, found, isQuiet);
   return {
     ...settings,
+    named: flags.service ?? [],
     readSource: sourceReader(io.cwd, settings.paths.includes('-') ? await readInput(io) : undefined),
     read: (path) => readBytes(resolve(io.cwd, path)),
     digest: digestOf,

@@ -13,8 +13,8 @@ export interface ServiceBuild extends ImageBuild {
  * The project's distinct builds, each after those of the services that it uses as a context or depends on. Contexts that name a
  * service become that service's image.
  */
-export function buildOrder({ services }: Project): ServiceBuild[] {
-  const byName = new Map(services.map((service) => [service.spec.name ?? '', service]));
+export function buildOrder({ services, omitted = [] }: Project): ServiceBuild[] {
+  const byName = new Map([...services, ...omitted].map((service) => [service.spec.name ?? '', service]));
   const builds: ServiceBuild[] = [];
   const done = new Set<string>();
   const visit = (name: string, path: readonly string[]): void => {
@@ -33,6 +33,9 @@ export function buildOrder({ services }: Project): ServiceBuild[] {
     if (!builds.some((other) => other.image === image && isEqual(other, own))) builds.push(own);
   };
   for (const { spec } of startOrder(services)?.flat() ?? services) visit(spec.name ?? '', []);
+  // A service can run the image that another one builds.
+  const borrowed = new Set(services.filter(({ build }) => build === undefined).map(imageOf));
+  for (const other of omitted) if (borrowed.has(imageOf(other))) visit(other.spec.name ?? '', []);
   return builds;
 }
 

@@ -19,6 +19,13 @@ export function selectProfiles(file: Table, profiles: readonly string[]): { file
   return { file: selected, inactive: inactive.map(([name]) => name) };
 }
 
+/** The profiles of the services with these short or full names. */
+export function profilesOf(file: Table, stack: string, names: readonly string[]): string[] {
+  return [...entriesOf(childOf(file, 'services'))]
+    .filter(([key]) => names.includes(key) || names.includes(`${stack}_${key}`))
+    .flatMap(([, { value }]) => itemsOf(childOf(value, 'profiles')).flatMap((item) => textOf(item) ?? []));
+}
+
 function isActive(service: Tree, profiles: readonly string[]): boolean {
   const own = itemsOf(childOf(service, 'profiles')).map(textOf);
   // The empty profile is on when no other is.

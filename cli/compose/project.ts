@@ -10,6 +10,8 @@ import type { Parsed } from '../values/parsed.ts';
 export interface Project {
   readonly name: string;
   readonly services: readonly ProjectService[];
+  /** Services that a deploy of named ones leaves out. Their images may still be needed. */
+  readonly omitted?: readonly ProjectService[];
   readonly networks: readonly NetworkSpecInput[];
   readonly secrets: readonly DataSpecInput[];
   readonly configs: readonly DataSpecInput[];

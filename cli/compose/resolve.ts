@@ -4,7 +4,7 @@ import { resolveEnvironment } from './environment.ts';
 import { FileLoader } from './files.ts';
 import { interpolate, lookupIn, type Variables } from './interpolate.ts';
 import { parseFile } from './parse.ts';
-import { selectProfiles } from './profiles.ts';
+import { profilesOf, selectProfiles } from './profiles.ts';
 import { childOf, entriesOf, FatalProblem, mapServices, textOf, type Table } from './tree.ts';
 
 /** Which files make up a project, and the settings to read them with. */
@@ -16,6 +16,8 @@ export interface ProjectSettings {
   /** Takes precedence over the files' `name` and the name of the project directory. */
   readonly stack?: string;
   readonly profiles: readonly string[];
+  /** Services named on the command line, whose profiles are on too. */
+  readonly named?: readonly string[];
   readonly variables: Variables;
   readonly home: string;
 }
@@ -33,7 +35,10 @@ export interface ResolvedProject {
 export function resolveProject(settings: ProjectSettings, context: LoadContext): ResolvedProject | undefined {
   const { stack, file: merged, variables } = mergeProject(settings, context, true);
   if (!checkSchema(merged, context.problem) || context.failed) return undefined;
-  const { file: selected, inactive } = selectProfiles(merged, settings.profiles);
+  const { file: selected, inactive } = selectProfiles(merged, [
+    ...settings.profiles,
+    ...profilesOf(merged, stack, settings.named ?? []),
+  ]);
   const file = mapServices(selected, (service) =>
     resolveEnvironment(service, lookupIn(variables), settings.home, context),
   );

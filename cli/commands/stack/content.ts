@@ -4,6 +4,7 @@ import { compareTaskStates, type Service } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
+import { buildOrder } from '../../compose/build-order.ts';
 import type { LoadedCompose } from '../../compose/load.ts';
 import { ContentClient } from '../../content/client.ts';
 import { FilePlanner, type FileFlags, type FilePlan, type FilePlannerOptions } from '../../content/file-planner.ts';
@@ -29,6 +30,7 @@ export function withFileFlags(command: Command): Command {
 /**
  * Builds images, sends project files, and completes the specs in place with their digests. Returns once both are safe from the loss
  * of any one node. A dry run only completes the specs. Returns the plan's lines about files.
+ * `services` include the project's omitted ones, because their mounts decide which files are data.
  */
 export async function prepareContent(
   context: Context,
@@ -39,7 +41,7 @@ export async function prepareContent(
   const control = await context.control();
   const deployed = await control.list('SERVICE', { labels: [`${stackLabel}=${project.name}`] });
   const sources = findSources(project.name, directory, services);
-  const isNeeded = sources.length > 0 || project.services.some(({ build }) => build !== undefined);
+  const isNeeded = sources.length > 0 || buildOrder(project).length > 0;
   const opened = isNeeded ? await ContentClient.open(context, directory) : undefined;
   const client = opened?.isSupportedByLeader ? opened : undefined;
   const history = sources.length > 0 ? await loadHistory(control, deployed) : { services: [], copies: [] };
@@ -48,7 +50,7 @@ export async function prepareContent(
   if (!flags.dryRun) for (const [key, snapshot] of uploads) await client?.addFiles(key, snapshot);
   await prepareImages(context, {
     project,
-    services,
+    services: services.filter(({ name }) => project.services.some(({ spec }) => spec.name === name)),
     client,
     flags,
     deployed,

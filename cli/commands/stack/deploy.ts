@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
+import { reportPortProblems } from '../service/listeners.ts';
 import { withFileFlags } from './content.ts';
 import { desiredStack } from './desired.ts';
 import { diffStack } from './diff.ts';
@@ -9,10 +10,11 @@ import { deploymentOptionsOf, withRevisionFlags, type RevisionFlags } from './fl
 import { followDeployment, submit } from './follow.ts';
 import { deployFromClient } from './legacy/deploy.ts';
 import { runsDeployments } from './legacy/version.ts';
-import { prepareStack, type PlanFlags } from './prepare.ts';
+import { prepareStack, withServiceFlags, type PlanFlags } from './prepare.ts';
 import { withComposeFlags } from './read.ts';
 import { reporting, type Report } from './report.ts';
 import { withResolveFlags } from './resolve-image.ts';
+import { stackArgument } from './select.ts';
 import { warnOfMissingData } from './volume-plan.ts';
 
 type DeployFlags = PlanFlags & RevisionFlags & AuthFlags;
@@ -21,14 +23,16 @@ export function deployCommand(context: Context): Command {
   const command = new Command('deploy')
     .alias('up')
     .description('Deploy a new stack or update an existing one')
-    .argument('[stack]', 'stack name (default: the Compose project name)')
+    .argument(...stackArgument)
     .option('--prune', 'remove services and networks that are not in the file')
     .option('--no-build', 'do not build images; use the deployed or existing ones')
+    .option('--force-recreate', 'replace tasks even if their spec is unchanged')
     .option('--dry-run', 'print the plan without changing anything')
     .option('--rollback-on-failure', 'if the deploy fails, restore the last healthy revision of the stack');
-  return withResolveFlags(withAuthFlag(withRevisionFlags(withComposeFlags(withFileFlags(command))))).action(
-    (stack: string | undefined, flags: DeployFlags) =>
-      reporting(context, stack, flags, (report) => (flags.dryRun ? diffStack : deploy)(context, flags, report)),
+  return withResolveFlags(
+    withAuthFlag(withRevisionFlags(withComposeFlags(withFileFlags(withServiceFlags(command))))),
+  ).action((stack: string | undefined, flags: DeployFlags) =>
+    reporting(context, stack, flags, (report) => (flags.dryRun ? diffStack : deploy)(context, flags, report)),
   );
 }
 
@@ -42,7 +46,13 @@ async function deploy(context: Context, flags: DeployFlags, report: Report): Pro
   if (!(await runsDeployments(context))) return deployFromClient(context, prepared, flags, report);
   const desired = desiredStack(project, specs, { prune: flags.prune === true, inactiveServices });
   report.outcome = 'failed';
-  const status = await submit(context, { stack: project.name, desired, options: deploymentOptionsOf(flags) });
+  const message = flags.message ?? (flags.service === undefined ? '' : `only ${flags.service.join(', ')}`);
+  const status = await submit(context, {
+    stack: project.name,
+    desired,
+    options: deploymentOptionsOf({ ...flags, message }),
+  });
   await followDeployment(context, status, flags, report);
   await warnOfMissingData(context, specs.services);
+  if (!flags.detach) await reportPortProblems(context, specs.services);
 }

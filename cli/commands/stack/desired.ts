@@ -1,10 +1,15 @@
 import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { WaitConditionInput } from '../../../proto/gen/tallship/v1/WaitCondition.ts';
 import type { StackSpecs } from '../../../proto/model/stack-plan.ts';
 import { withDefaults } from '../../client/defaults.ts';
 import { startOrder } from '../../compose/convert/project.ts';
-import type { Project } from '../../compose/project.ts';
+import type { Dependency, Project } from '../../compose/project.ts';
 
 const goals = { started: 'UNTIL_STARTED', healthy: 'UNTIL_HEALTHY', completed: 'UNTIL_COMPLETED' } as const;
+
+function conditionOf({ service, condition, optional = false }: Dependency): WaitConditionInput {
+  return { name: service, until: goals[condition], optional };
+}
 
 /** A project as the managers take it. `specs` are its completed specs. */
 export function desiredStack(
@@ -14,9 +19,7 @@ export function desiredStack(
 ): DesiredStack {
   const groups = (startOrder(project.services) ?? []).map((group) => ({
     services: group.map(({ spec }) => spec.name ?? ''),
-    dependencies: group
-      .flatMap(({ dependsOn }) => dependsOn)
-      .map(({ service, condition, optional = false }) => ({ name: service, until: goals[condition], optional })),
+    dependencies: group.flatMap(({ dependsOn }) => dependsOn).map(conditionOf),
   }));
   return withDefaults('DesiredStack', {
     services: [...specs.services],
@@ -24,6 +27,9 @@ export function desiredStack(
     secrets: [...specs.secrets],
     configs: [...specs.configs],
     groups,
+    dependencies: project.services.flatMap(({ spec, dependsOn }) =>
+      dependsOn.map((one) => ({ service: spec.name ?? '', on: conditionOf(one), restart: one.restart ?? false })),
+    ),
     externalVolumes: [...project.externalVolumes],
     prune,
     inactiveServices: [...inactiveServices],

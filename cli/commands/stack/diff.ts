@@ -2,10 +2,11 @@ import { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../base/exit-codes.ts';
 import { withFileFlags } from './content.ts';
-import { prepareStack, type PlanFlags } from './prepare.ts';
+import { prepareStack, withServiceFlags, type PlanFlags } from './prepare.ts';
 import { withComposeFlags } from './read.ts';
 import { reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
 import { withResolveFlags } from './resolve-image.ts';
+import { stackArgument } from './select.ts';
 
 interface DiffFlags extends PlanFlags, ReportFlags {
   readonly exitCode?: boolean;
@@ -14,11 +15,11 @@ interface DiffFlags extends PlanFlags, ReportFlags {
 export function diffCommand(context: Context): Command {
   const command = new Command('diff')
     .description('Show what a deploy would change')
-    .argument('[stack]', 'stack name (default: the Compose project name)')
+    .argument(...stackArgument)
     .option('--prune', 'count services and networks that are not in the file as removed')
     .option('--no-build', 'assume that built images are unchanged')
     .option('--exit-code', `exit with ${exitCodes.changed} if there are changes`);
-  return withReportFlag(withResolveFlags(withComposeFlags(withFileFlags(command)))).action(
+  return withReportFlag(withResolveFlags(withComposeFlags(withFileFlags(withServiceFlags(command))))).action(
     (stack: string | undefined, flags: DiffFlags) =>
       reporting(context, stack, flags, (report) => diffStack(context, flags, report)),
   );

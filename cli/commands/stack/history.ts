@@ -14,11 +14,11 @@ const listing: Listing<StackRevision> = {
   columns: [
     { title: 'REVISION', value: ({ revision }) => String(revision) },
     { title: 'CREATED', value: ({ createdAtMs }) => ago(createdAtMs, Date.now()) },
-    { title: 'ACTOR', value: ({ actor }) => actor },
+    { title: 'ACTOR', spare: 1, value: ({ actor }) => actor },
     { title: 'ACTION', value: ({ action, restored }) => (restored === 0 ? action : `${action} to ${restored}`) },
     { title: 'STATUS', value: ({ status }) => status },
     { title: 'MESSAGE', value: ({ message }, full) => shorten(message, textLengthMax, full) },
-    { title: 'ERROR', value: ({ error }, full) => shorten(error, textLengthMax, full) },
+    { title: 'ERROR', detail: true, value: ({ error }, full) => shorten(error, textLengthMax, full) },
   ],
 };
 

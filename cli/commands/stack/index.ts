@@ -16,9 +16,12 @@ import { configCommand } from './config.ts';
 import { deployCommand } from './deploy.ts';
 import { diffCommand } from './diff.ts';
 import { historyCommand } from './history.ts';
+import { lifecycleCommands } from './lifecycle.ts';
+import { logsCommand } from './logs.ts';
 import { rollbackCommand } from './rollback.ts';
 import { removeCommand } from './remove.ts';
 import { noStack, pickService, resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
+import { statusCommand } from './status.ts';
 import { waitCommand } from './wait.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
 
@@ -38,7 +41,10 @@ const stackListing: Listing<StackRow> = {
 export function stackCommand(context: Context): Command {
   const command = new Command('stack')
     .description('Deploy and manage Compose stacks')
+    .enablePositionalOptions()
     .addCommand(deployCommand(context))
+    .addCommand(statusCommand(context))
+    .addCommand(logsCommand(context))
     .addCommand(waitCommand(context))
     .addCommand(diffCommand(context))
     .addCommand(historyCommand(context))
@@ -48,6 +54,7 @@ export function stackCommand(context: Context): Command {
     .addCommand(servicesCommand(context))
     .addCommand(removeCommand(context))
     .addCommand(configCommand(context));
+  for (const one of lifecycleCommands(context)) command.addCommand(one);
   return withUnsupported(command, ['--orchestrator <name>', 'stacks always run on the Tallship cluster', 'swarm']);
 }
 

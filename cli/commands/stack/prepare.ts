@@ -1,24 +1,48 @@
-import { keepInactive, listChanges, planLines, type PlannedChange } from '../../../proto/model/stack-changes.ts';
+import type { Command } from 'commander';
+import { isGlobal, type Service } from '../../../proto/model/index.ts';
+import { keepScaleLabel } from '../../../proto/model/kept-scale.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import {
+  keepInactive,
+  listChanges,
+  planLines,
+  withStarts,
+  type PlannedChange,
+} from '../../../proto/model/stack-changes.ts';
 import { buildOrder } from '../../compose/build-order.ts';
 import { planStack, type StackPlan, type StackSpecs } from '../../../proto/model/stack-plan.ts';
+import { narrowProject } from '../../compose/narrow.ts';
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { callIfSupported, noRehearsal } from '../../legacy/managers.ts';
 import type { WaitFlags } from '../service/create.ts';
+import { parseCount } from '../../values/quantity.ts';
+import { take } from '../shared/flags.ts';
+import { repeated } from '../shared/repeated.ts';
 import { adaptToCluster } from './adapt.ts';
 import { waitOptionsOf } from './flags.ts';
 import { loadStack, specsOf } from './changes.ts';
 import { prepareContent, type ContentFlags } from './content.ts';
 import { desiredStack } from './desired.ts';
-import { checkImplicitName } from './implicit-name.ts';
+import { checkImplicitName, warnOfServiceName } from './implicit-name.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import type { Report } from './report.ts';
-import { namedStack } from './select.ts';
+import { namedStack, pickService } from './select.ts';
 import { planVolumes } from './volume-plan.ts';
 
 export interface PlanFlags extends ComposeFlags, WaitFlags, ContentFlags {
   readonly prune?: boolean;
+  readonly scale?: string[];
+  readonly deps?: boolean;
+  readonly forceRecreate?: boolean;
+}
+
+export function withServiceFlags(command: Command): Command {
+  return command
+    .addOption(repeated('-s, --service <name>', 'only this service and its dependencies; others stay as they are'))
+    .option('--no-deps', 'with --service, leave the dependencies out')
+    .addOption(repeated('--scale <service=count>', "override the file's replica count"));
 }
 
 export interface PreparedStack {
@@ -34,19 +58,30 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const { dryRun = false, prune = false } = flags;
   const named = namedStack(flags, report.stack ?? undefined);
   const loaded = await readCompose(context.io, flags, named);
-  const { project, inactiveServices } = loaded;
+  const project = selectedPart(loaded.project, flags);
+  const inactiveServices = [...loaded.inactiveServices, ...(project.omitted ?? []).map(({ spec }) => spec.name ?? '')];
   report.stack = project.name;
   const control = await context.control();
   if (!named) await checkImplicitName(control, loaded);
+  else if (flags.service === undefined) await warnOfServiceName(context, loaded);
   const specs = specsOf(project);
-  const fileLines = await prepareContent(context, loaded, specs.services, {
+  for (const text of flags.scale ?? []) applyScale(project, specs, text);
+  const all = [...specs.services, ...specsOf({ ...project, services: project.omitted ?? [] }).services];
+  const fileLines = await prepareContent(context, { ...loaded, project }, all, {
     ...flags,
     timeoutMs: waitOptionsOf(flags).timeoutMs,
   });
-  await adaptToCluster(context.io, control, project, specs);
+  await adaptToCluster(context.io, control, project, { ...specs, services: all });
+  const stored = (await loadStack(control, project.name)).services;
+  if (flags.forceRecreate)
+    forceRecreation(
+      specs,
+      stored,
+      flags.service?.map((name) => fullNameIn(project, name)),
+    );
   const planned = async (): Promise<StackPlan> =>
     keepInactive(planStack(specs, await loadStack(control, project.name)), inactiveServices);
-  const plan = await planned();
+  const plan = withStarts(await planned(), stored);
   const builds = (dryRun && flags.build ? buildOrder(project) : []).map(({ image }): PlannedChange => ({
     kind: 'image',
     name: image,
@@ -63,6 +98,44 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
   await planVolumes(context, project.name, specs.services, dryRun);
   return { project, specs, inactiveServices, planned };
+}
+
+function selectedPart(project: Project, { service, deps = true }: PlanFlags): Project {
+  if (service === undefined) return project;
+  return narrowProject(
+    project,
+    service.map((name) => fullNameIn(project, name)),
+    deps,
+  );
+}
+
+function fullNameIn({ name: stack, services }: Project, name: string): string {
+  return pickService(stack, new Map(services.map(({ spec: { name: full = '' } }) => [full, full])), name);
+}
+
+function applyScale(project: Project, { services }: StackSpecs, text: string): void {
+  const [name = '', count] = text.split(/=(.*)/s);
+  if (count === undefined) throw new AppError('invalid', `--scale ${text}: expected SERVICE=COUNT`);
+  const spec = pickService(project.name, new Map(services.map((one) => [one.name, one])), name);
+  if (isGlobal(spec.mode)) throw new AppError('invalid', `--scale ${text}: ${name} is global and cannot be scaled`);
+  if (spec.labels[keepScaleLabel] === 'true')
+    throw new AppError(
+      'invalid',
+      `--scale ${text}: ${name} has the label ${keepScaleLabel}; use \`tsctl service scale\``,
+    );
+  spec.replicas = take('--scale', parseCount(count));
+}
+
+/** As in Compose, the dependencies of named services are not forced. */
+function forceRecreation(
+  { services }: StackSpecs,
+  stored: readonly Service[],
+  named: readonly string[] | undefined,
+): void {
+  for (const { name, task } of services.filter((spec) => named?.includes(spec.name) ?? true)) {
+    const before = stored.find(({ spec }) => spec.name === name);
+    if (before !== undefined) task.forceUpdate = before.spec.task.forceUpdate + 1;
+  }
 }
 
 function warnOfRotatedData({ io }: Context, { secrets, configs }: StackPlan): void {

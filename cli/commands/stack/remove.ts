@@ -1,6 +1,7 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { KnownKind } from '../../../proto/model/index.ts';
 import { fieldOfKind } from '../../../proto/model/index.ts';
+import { oneOffLabel } from '../../../proto/model/service-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Control } from '../../client/control.ts';
@@ -9,6 +10,7 @@ import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { loadStack } from './changes.ts';
 import { noStack, resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
+import { confirmDeletion, deleteVolumes, findStackVolumes } from './volumes.ts';
 import { forEachArgument } from '../shared/for-each.ts';
 import { describeRemovedData } from '../shared/removed-data.ts';
 
@@ -42,36 +44,54 @@ export async function waitUntilGone(context: Context, serviceIds: readonly strin
   throw new AppError('cancelled', 'interrupted; the cluster continues to stop the tasks');
 }
 
+interface RemoveFlags extends StackFlags {
+  readonly detach?: boolean;
+  readonly volumes?: boolean;
+  readonly force?: boolean;
+}
+
 export function removeCommand(context: Context): Command {
-  return withStackFlags(new Command('rm'))
+  const command = new Command('rm')
     .aliases(['down', 'remove'])
-    .description('Remove stacks with their services, networks, secrets and configs; named volumes are kept')
+    .description('Remove stacks with their services, networks, secrets and configs; named volumes are kept by default')
     .argument('[stack...]', stackArgument[1])
     .option('-d, --detach', 'remove only the services and return at once; run again to remove the rest')
-    .action(async (given: string[], flags: StackFlags & { detach?: boolean }) => {
-      const { detach = false } = flags;
-      const stacks = await Promise.all(
-        (given.length > 0 ? given : [undefined]).map((one) => resolveStack(context, flags, one)),
-      );
-      const control = await context.control();
-      await forEachArgument(context.io, stacks, async (stack) => {
-        const { services, networks, secrets, configs } = await loadStack(control, stack);
-        const removing = await control.list('SERVICE', { labels: [`${stackLabel}=${stack}`] });
-        if (removing.length + networks.length + secrets.length + configs.length === 0) {
-          throw await noStack(context, flags, stack);
-        }
-        for (const line of await describeRemovedData(control, services)) note(context.io, line);
-        await removeObjects(control, 'SERVICE', idsOf(services));
-        for (const { spec } of services) print(context.io, `removed service ${spec.name}`);
-        if (detach) return;
-        // This includes services from an earlier, interrupted removal.
-        await waitUntilGone(context, idsOf(removing));
-        await removeObjects(control, 'NETWORK', idsOf(networks));
-        await removeObjects(control, 'SECRET', idsOf(secrets));
-        await removeObjects(control, 'CONFIG', idsOf(configs));
-        for (const { spec } of networks) print(context.io, `removed network ${spec.name}`);
-      });
-    });
+    .addOption(
+      new Option('-v, --volumes', "also delete the stack's volumes and their data, on all nodes").conflicts('detach'),
+    )
+    .option('--force', 'do not ask before deleting volumes');
+  return withStackFlags(command).action(async (given: string[], flags: RemoveFlags) => {
+    const stacks = await Promise.all(
+      (given.length > 0 ? given : [undefined]).map((one) => resolveStack(context, flags, one)),
+    );
+    await context.control();
+    await forEachArgument(context.io, stacks, (stack) => removeStack(context, stack, flags));
+  });
+}
+
+async function removeStack(context: Context, stack: string, flags: RemoveFlags): Promise<void> {
+  const control = await context.control();
+  const { services, networks, secrets, configs } = await loadStack(control, stack);
+  // These include services from an earlier, interrupted removal, and the jobs of `stack run`.
+  const lists = await Promise.all(
+    [stackLabel, oneOffLabel].map((label) => control.list('SERVICE', { labels: [`${label}=${stack}`] })),
+  );
+  const serviceIds = idsOf(lists.flat());
+  const volumes = flags.volumes ? await findStackVolumes(context, flags, stack) : [];
+  if ([serviceIds, networks, secrets, configs, volumes].every(({ length }) => length === 0))
+    throw await noStack(context, flags, stack);
+  const deleted = volumes.map(({ source }) => source);
+  for (const line of await describeRemovedData(control, services, deleted)) note(context.io, line);
+  await confirmDeletion(context, volumes, flags.force === true);
+  await removeObjects(control, 'SERVICE', serviceIds);
+  for (const { spec } of services) print(context.io, `removed service ${spec.name}`);
+  if (flags.detach) return;
+  await waitUntilGone(context, serviceIds);
+  await removeObjects(control, 'NETWORK', idsOf(networks));
+  await removeObjects(control, 'SECRET', idsOf(secrets));
+  await removeObjects(control, 'CONFIG', idsOf(configs));
+  for (const { spec } of networks) print(context.io, `removed network ${spec.name}`);
+  await deleteVolumes(context, volumes);
 }
 
 function idsOf(objects: readonly { readonly id: string }[]): string[] {

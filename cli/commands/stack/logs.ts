@@ -1,0 +1,117 @@
+import { Command } from 'commander';
+import { systemClock } from '../../../proto/base/clock.ts';
+import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
+import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
+import { printable } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { painterOf } from '../../output/paint.ts';
+import { shortId } from '../../output/units.ts';
+import { hostnames } from '../service/show.ts';
+import { rangeOf, withRangeFlags, type RangeFlags } from '../shared/log-range.ts';
+import { selectServices, shortName, withStackFlags, type Selection, type StackFlags } from './select.ts';
+
+interface LogsFlags extends RangeFlags, StackFlags {
+  readonly logPrefix: boolean;
+  readonly color: boolean;
+}
+
+/** While following, a line waits this long for earlier lines from other nodes. */
+const holdMs = 300;
+/** Bounds the memory for sorting a long history. */
+const heldBytesMax = 64 * 2 ** 20;
+const lineOverheadBytes = 300;
+const colors = ['cyan', 'yellow', 'green'] as const;
+
+export function logsCommand(context: Context): Command {
+  const command = new Command('logs')
+    .description("Show the logs of a stack's services, merged in time order")
+    .argument('[service...]', 'service names (default: all)');
+  return withStackFlags(withRangeFlags(command))
+    .option('--no-log-prefix', 'omit the service prefix')
+    .option('--no-color', 'do not color the prefixes')
+    .action(async (names: string[], flags: LogsFlags) => {
+      const range = rangeOf(flags);
+      const selection = await selectServices(context, flags, names);
+      const control = await context.control();
+      const prefixOf = flags.logPrefix ? await prefixer(context, selection, flags.color) : () => '';
+      const { signal, stdout } = context.io;
+      const sorter = new LineSorter((record) => {
+        const time = flags.timestamps ? `${new Date(record.atMs).toISOString()} ` : '';
+        stdout.write(Buffer.concat([Buffer.from(prefixOf(record) + time), record.line, Buffer.from('\n')]));
+      }, flags.follow === true);
+      const request = { ...range, serviceIds: selection.services.map(({ id }) => id) };
+      try {
+        for await (const record of resumeLogs((next) => control.api.logs(next, { signal }), request, signal))
+          sorter.add(record);
+      } finally {
+        sorter.flush();
+      }
+    });
+}
+
+/** `web-1 | `, with the hostname in place of the number for a global service. */
+async function prefixer(
+  context: Context,
+  { stack, services }: Selection,
+  hasColor: boolean,
+): Promise<(record: LogRecord) => string> {
+  const control = await context.control();
+  const [nodes, tasks] = await Promise.all([
+    control.list('NODE'),
+    control.list('TASK', { serviceIds: services.map(({ id }) => id) }),
+  ]);
+  const hosts = hostnames(nodes);
+  const slots = new Map(tasks.map(({ id, slot }) => [id, slot]));
+  const indexes = new Map(services.map(({ id }, index) => [id, index]));
+  const nameOf = (serviceId: string, nodeId: string, slot: number | undefined): string => {
+    const name = shortName(stack, services[indexes.get(serviceId) ?? -1]?.spec.name ?? serviceId);
+    return printable(`${name}-${slot || (hosts.get(nodeId) ?? shortId(nodeId))}`);
+  };
+  const width = tasks.reduce((most, task) => Math.max(most, nameOf(task.serviceId, task.nodeId, task.slot).length), 0);
+  const paint = painterOf(context.io);
+  return ({ serviceId, taskId, nodeId, slot }) => {
+    const text = `${nameOf(serviceId, nodeId, slots.get(taskId) ?? slot).padEnd(width)} | `;
+    return hasColor ? paint(colors[(indexes.get(serviceId) ?? 0) % colors.length] ?? 'cyan', text) : text;
+  };
+}
+
+/** Nodes send lines in batches, so they arrive out of order. A task's own lines keep their order even if its clock goes back. */
+export class LineSorter {
+  readonly #write: (record: LogRecord) => void;
+  readonly #follows: boolean;
+  readonly #startedMs = systemClock.now();
+  readonly #latestMs = new Map<string, number>();
+  readonly #held: { readonly atMs: number; readonly record: LogRecord }[] = [];
+  #heldBytes = 0;
+  #heldSinceMs = 0;
+  #cancel: (() => void) | undefined;
+
+  constructor(write: (record: LogRecord) => void, follows: boolean) {
+    this.#write = write;
+    this.#follows = follows;
+  }
+
+  add(record: LogRecord): void {
+    const atMs = Math.max(record.atMs, this.#latestMs.get(record.taskId) ?? 0);
+    this.#latestMs.set(record.taskId, atMs);
+    if (this.#held.length === 0) this.#heldSinceMs = systemClock.now();
+    this.#held.push({ atMs, record });
+    this.#heldBytes += record.line.length + lineOverheadBytes;
+    if (this.#heldBytes > heldBytesMax) this.flush(Math.ceil(this.#held.length / 2));
+    // The history is sorted as a whole, unless a node's clock is so far behind that it never seems to end.
+    const isHistory = atMs < this.#startedMs && systemClock.now() - this.#heldSinceMs < 10 * holdMs;
+    if (!this.#follows || (this.#cancel !== undefined && !isHistory)) return;
+    this.#cancel?.();
+    this.#cancel = systemClock.after(holdMs, () => this.flush());
+  }
+
+  flush(count = this.#held.length): void {
+    this.#cancel?.();
+    this.#cancel = undefined;
+    this.#held.sort((a, b) => a.atMs - b.atMs);
+    for (const { record } of this.#held.splice(0, count)) {
+      this.#heldBytes -= record.line.length + lineOverheadBytes;
+      this.#write(record);
+    }
+  }
+}

@@ -1,0 +1,152 @@
+import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
+import { isGlobal, isJob, scheduleLabel, type Node, type Service, type Task } from '../../../proto/model/index.ts';
+import { judge } from '../../../proto/model/judge.ts';
+import { imageLabel } from '../../../proto/model/stack.ts';
+import { hasFailed, isActive, isServing, isUnplaced, slotOf } from '../../../proto/model/task-status.ts';
+import { shortName } from './select.ts';
+
+/** One row of `stack status`, as its JSON shows it. */
+export interface ServiceStatus extends Verdict {
+  readonly name: string;
+  readonly service: string;
+  readonly running: number;
+  readonly desired: number;
+  /** Of the running tasks, or else of the spec. */
+  readonly images: readonly string[];
+  readonly addresses: readonly string[];
+  readonly nodes: readonly string[];
+}
+
+interface Verdict {
+  readonly health:
+    | 'healthy'
+    | 'running'
+    | 'starting'
+    | 'updating'
+    | 'completed'
+    | 'scheduled'
+    | 'stopped'
+    | 'pending'
+    | 'unhealthy'
+    | 'degraded'
+    | 'failed';
+  /** Empty when nothing is wrong, like `next`. */
+  readonly cause: string;
+  /** The command to run next. */
+  readonly next: string;
+}
+
+export interface StackView {
+  readonly stack: string;
+  /** What the user has to repeat to name the stack: ` -p shop`, or nothing. */
+  readonly flag: string;
+  readonly nodes: ReadonlyMap<string, Node>;
+  readonly nowMs: number;
+}
+
+/** Pure. `tasks` are the service's own. */
+export function statusOf(service: Service, tasks: readonly Task[], view: StackView): ServiceStatus {
+  const { spec } = service;
+  const active = tasks.filter(isActive);
+  const up = active.filter(
+    ({ status }) => status.state === 'RUNNING' || (status.state === 'STARTING' && status.pid !== 0),
+  );
+  const desired = isGlobal(spec.mode) ? new Set(active.map(slotOf)).size : spec.replicas;
+  const specs = up.length === 0 ? [spec.task] : up.map((task) => task.spec);
+  return {
+    name: shortName(view.stack, spec.name),
+    service: spec.name,
+    running: new Set(up.map(slotOf)).size,
+    desired,
+    ...verdictOf(service, tasks, desired, view),
+    images: distinct(
+      specs.map(({ container: { image, labels } }) =>
+        imageLabel in labels ? `${image}@${labels[imageLabel]}` : image,
+      ),
+    ),
+    addresses: service.stopped ? [] : addressesOf(service, up, view),
+    nodes: distinct(up.flatMap(({ nodeId }) => view.nodes.get(nodeId)?.description.hostname ?? [])),
+  };
+}
+
+function verdictOf(service: Service, tasks: readonly Task[], desired: number, view: StackView): Verdict {
+  const { spec, update } = service;
+  const name = shortName(view.stack, spec.name);
+  const command = (verb: string, rest = ` ${name}`): string => `tsctl stack ${verb}${view.flag}${rest}`;
+  const fine = (health: Verdict['health']): Verdict => ({ health, cause: '', next: '' });
+  if (service.stopped) return { health: 'stopped', cause: 'it was stopped', next: command('start') };
+  if (!isGlobal(spec.mode) && desired === 0) return fine('stopped');
+  const serving = new Set(tasks.filter(isServing).map(slotOf));
+  const impaired = (health: Verdict['health']): Verdict['health'] => (serving.size > 0 ? 'degraded' : health);
+  if (update.specVersion === service.specVersion && update.state.endsWith('_PAUSED'))
+    return { health: impaired('failed'), cause: update.message, next: command('rollback', '') };
+  const slots = Map.groupBy(
+    tasks.filter(({ desiredState }) => desiredState !== 'REMOVE').toSorted((a, b) => b.createdAtMs - a.createdAtMs),
+    slotOf,
+  );
+  const [problem] = [...slots].flatMap(([slot, own]) =>
+    serving.has(slot) ? [] : (problemOf(own, view, command('logs')) ?? []),
+  );
+  if (problem !== undefined) return { ...problem, health: impaired(problem.health) };
+  const isRunning = tasks.some(isActive);
+  if (!isRunning && scheduleLabel in spec.labels) return fine('scheduled');
+  if (update.state === 'UPDATING' || update.state === 'ROLLING_BACK') return fine('updating');
+  if (!isRunning && judge(service, tasks, service).state === 'done') return fine('completed');
+  if (desired === 0) return { health: 'pending', cause: 'no node is eligible for it', next: 'tsctl node ls' };
+  if (serving.size < (isJob(spec.mode) ? 1 : desired) && judge(service, tasks, service).state !== 'done')
+    return fine('starting');
+  const test = spec.task.container.healthCheck?.test ?? [];
+  return fine(test.length > 0 && test[0] !== 'NONE' ? 'healthy' : 'running');
+}
+
+/** Why a slot does not serve. Its tasks are sorted newest first. Undefined while it only starts. */
+function problemOf(
+  [task, ...earlier]: readonly Task[],
+  { nodes, nowMs }: StackView,
+  logs: string,
+): Verdict | undefined {
+  if (task === undefined) return undefined;
+  const reasonOf = ({ status }: Task): string => status.error || status.message;
+  const node = nodes.get(task.nodeId);
+  // A global service has no slot on a node that is down.
+  if (node?.status.state === 'DOWN' && task.slot !== 0 && task.status.state !== 'COMPLETE')
+    return {
+      health: 'failed',
+      cause: task.status.error || `node ${node.description.hostname} is down`,
+      next: 'tsctl node ls',
+    };
+  if (isActive(task) && isUnplaced(task) && task.status.blocked === true)
+    return { health: 'pending', cause: reasonOf(task), next: 'tsctl node ls' };
+  if (isActive(task) && task.status.state === 'RUNNING')
+    return { health: 'unhealthy', cause: task.status.error || 'its health check fails', next: logs };
+  const failed = isActive(task) ? earlier[0] : task;
+  if (failed === undefined || !hasFailed(failed) || (!isActive(task) && task.desiredState === 'SHUTDOWN'))
+    return undefined;
+  const cause = [reasonOf(failed), describeCrashLoop(task, nowMs)].filter(Boolean).join('; ');
+  // A rejected task has never run, so it has no log.
+  return {
+    health: 'failed',
+    cause,
+    next: failed.status.state === 'REJECTED' ? `tsctl service ps --no-trunc ${task.serviceName}` : logs,
+  };
+}
+
+/** Every node serves an ingress port, so one that runs a task stands for them all. */
+function addressesOf({ ports }: Service, up: readonly Task[], { nodes }: StackView): string[] {
+  const addressOf = (nodeId: string | undefined): string | undefined => nodes.get(nodeId ?? '')?.status.address;
+  const any = addressOf(up[0]?.nodeId) ?? nodes.values().find(({ status }) => status.state === 'READY')?.status.address;
+  const published = [
+    ...ports.filter(({ mode }) => mode === 'INGRESS').map((port) => ({ port, address: any })),
+    ...up.flatMap(({ status, nodeId }) => status.ports.map((port) => ({ port, address: addressOf(nodeId) }))),
+  ];
+  return distinct(
+    published.map(({ port: { hostIp, publishedPort, protocol }, address = '' }) => {
+      const host = ['', '0.0.0.0', '::'].includes(hostIp) ? address : hostIp;
+      return `${host.includes(':') ? `[${host}]` : host}:${publishedPort}${protocol === 'TCP' ? '' : `/${protocol.toLowerCase()}`}`;
+    }),
+  );
+}
+
+function distinct(values: readonly string[]): string[] {
+  return [...new Set(values)];
+}

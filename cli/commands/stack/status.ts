@@ -1,0 +1,72 @@
+import { Command } from 'commander';
+import { columnsOf, note, printVerbatim } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { listLines, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import { listSome } from '../../output/units.ts';
+import { findPortProblems } from '../service/listeners.ts';
+import { listRevisions } from './revisions.ts';
+import { selectServices, stackArgument, withStackFlags, type StackFlags } from './select.ts';
+import { statusOf, type ServiceStatus } from './service-status.ts';
+
+const widthDefault = 80;
+const shownMax = 3;
+
+const listing: Listing<ServiceStatus> = {
+  id: ({ name }) => name,
+  columns: [
+    { title: 'SERVICE', value: ({ name }) => name },
+    { title: 'REPLICAS', value: ({ running, desired }) => `${running}/${desired}` },
+    { title: 'HEALTH', value: ({ health }) => health },
+    { title: 'VERSION', value: ({ images }, full) => (full ? images : images.map(versionOf)).join(', ') },
+    { title: 'ADDRESS', value: ({ addresses }, full) => listSome(addresses, full ? Infinity : shownMax) },
+    { title: 'NODES', wide: true, value: ({ nodes }) => nodes.join(', ') },
+    { title: 'PROBLEM', detail: true, value: ({ cause, next }) => (next === '' ? cause : `${cause}; next: ${next}`) },
+  ],
+};
+
+/** `registry/team/web:2@sha256:…` becomes `web:2`. The digest stays where the tag says nothing. */
+function versionOf(image: string): string {
+  const [name = '', digest] = image.split('@');
+  const short = name.slice(name.lastIndexOf('/') + 1);
+  if (digest === undefined || /:(?!latest$)/.test(short)) return short;
+  return `${short.replace(/:latest$/, '')}@${digest.replace('sha256:', '').slice(0, 8)}`;
+}
+
+export function statusCommand(context: Context): Command {
+  const command = new Command('status')
+    .description('Show the health, version and address of each service, and the cause of any problem')
+    .argument(...stackArgument);
+  return withStackFlags(withListFlags(command)).action(
+    async (given: string | undefined, flags: ListFlags & StackFlags) => {
+      const { io } = context;
+      const { stack, services } = await selectServices(context, flags, [], given);
+      const control = await context.control();
+      const [tasks, nodes, revisions] = await Promise.all([
+        control.list('TASK', { serviceIds: services.map(({ id }) => id) }),
+        control.list('NODE'),
+        listRevisions(context, stack),
+      ]);
+      const isImplied = [given, flags.projectName, flags.composeFile, flags.envFile, flags.projectDirectory].every(
+        (one) => one === undefined,
+      );
+      const view = {
+        stack,
+        flag: isImplied ? '' : ` -p ${stack}`,
+        nodes: new Map(nodes.map((node) => [node.id, node])),
+        nowMs: Date.now(),
+      };
+      const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
+      const ports = await findPortProblems(context, services, tasks);
+      const rows = services.map((service) => {
+        const row = statusOf(service, byService.get(service.id) ?? [], view);
+        return { ...row, cause: row.cause || (ports.get(service.id)?.text ?? '') };
+      });
+      const width =
+        Number.isFinite(columnsOf(io.stdout)) || flags.format !== undefined ? columnsOf(io.stdout) : widthDefault;
+      for (const line of await listLines(listing, rows, flags, width)) printVerbatim(io, line);
+      const last = revisions?.at(-1);
+      if (last?.status === 'failed')
+        note(io, `revision ${last.revision} failed; see \`tsctl stack history${view.flag}\``);
+    },
+  );
+}
