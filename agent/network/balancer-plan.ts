@@ -6,6 +6,10 @@ import type { NameServerHandle } from './types.ts';
 /**
  * PURE. Load balancing without IPVS: an nftables table in each container applies DNAT to new connections to a virtual IP. Only the
  * rules of changed services are rewritten.
+ *
+ * The same table applies SNAT to connections that arrive from a Compose service with one task, so that they come from its virtual IP.
+ * Doing that in the receiver keeps real addresses on the wire: replies need no route to the virtual IP, and during an update the old
+ * and the new task can both use it.
  */
 
 /** A virtual IP and its backends, all of one family. */
@@ -15,12 +19,23 @@ export interface VirtualService {
   readonly family: Family;
   readonly address: string;
   readonly backends: readonly string[];
+  /** The tasks whose connections appear to come from `address`. */
+  readonly sources: readonly string[];
 }
 
 export type BalancerStep =
   /** Replaces the table, if it is missing or its content is unknown. */
   | { readonly do: 'begin'; readonly nameServer: NameServerHandle }
   | { readonly do: 'add' | 'refill' | 'remove'; readonly balance: VirtualService }
+  /** Changes the map from tasks to virtual IPs. It and its chain exist only while it has entries. */
+  | {
+      readonly do: 'translate';
+      readonly family: Family;
+      readonly removed: readonly string[];
+      readonly added: readonly (readonly [task: string, virtual: string])[];
+      readonly isFirst: boolean;
+      readonly isLast: boolean;
+    }
   /** Changes single slots of a large service's map. */
   | {
       readonly do: 'patch';
@@ -47,13 +62,22 @@ export function virtualServices(
   networkId: string,
   service: NetworkService,
   backendsOf: (family: Family) => string[],
+  sourcesOf: (family: Family) => string[],
 ): VirtualService[] {
   const key = `s_${service.id}_${networkId}`.replace(/[^A-Za-z0-9_]/g, '_');
   return families.flatMap((family) => {
     const address = service[family];
     if (address === '') return [];
     const backends = backendsOf(family);
-    return [{ key, family, address, backends: isLarge({ backends }) ? backends : backends.sort() }];
+    return [
+      {
+        key,
+        family,
+        address,
+        backends: isLarge({ backends }) ? backends : backends.sort(),
+        sources: sourcesOf(family),
+      },
+    ];
   });
 }
 
@@ -100,7 +124,46 @@ export function planBalancer(
       if (!isLarge(balance)) return [{ do: 'refill', balance }];
       return [{ do: 'patch', balance, cleared, filled, isResized: slotRange(old) !== slotRange(balance) }];
     }),
+    ...families.flatMap((family): BalancerStep[] => {
+      const [old, current] = [translations(previous, family), translations(next, family)];
+      const removed = [...old].flatMap(([task, virtual]) => (current.get(task) === virtual ? [] : [task]));
+      const added = [...current].filter(([task, virtual]) => old.get(task) !== virtual);
+      if (removed.length + added.length === 0) return [];
+      const isUsed = (balance: VirtualService): boolean => balance.family === family && balance.sources.length > 0;
+      return [
+        {
+          do: 'translate',
+          family,
+          removed,
+          added,
+          isFirst: before?.some(isUsed) !== true,
+          isLast: !after.some(isUsed),
+        },
+      ];
+    }),
   ];
+}
+
+/** Task address -> virtual IP. */
+export function translations(services: readonly VirtualService[], family?: Family): Map<string, string> {
+  const chosen = services.filter(
+    (balance) => balance.sources.length > 0 && balance.family === (family ?? balance.family),
+  );
+  return new Map(chosen.flatMap(({ address, sources }) => sources.map((source) => [source, address] as const)));
+}
+
+/** The virtual IPs that have lost a task which sent from them. UDP to such an address would still follow that task's flows. */
+export function retiredSources(before: readonly VirtualService[], after: readonly VirtualService[]): string[] {
+  const successors = new Map(unshared(after, before).map((balance) => [balance.address, balance]));
+  const hasLost = ({ address, sources, backends }: VirtualService): boolean => {
+    const next = successors.get(address);
+    return sources.some(
+      (task) => next?.sources.includes(task) !== true || (backends.includes(task) && !next.backends.includes(task)),
+    );
+  };
+  return unshared(before, after)
+    .filter(hasLost)
+    .map(({ address }) => address);
 }
 
 /** The backends that were removed. Their conntrack entries must be deleted. */

@@ -2,19 +2,24 @@ import {
   Netlink,
   addAddresses,
   addJump,
+  addMappings,
   addSlots,
   addressBytes,
   deleteChain,
   deleteSet,
   deleteTable,
+  differsFrom,
   flushChain,
   isIn,
   jumpBy,
   loadDestination,
+  loadInputInterface,
+  loadMapped,
   loadNext,
   loadPort,
   loadProtocol,
   loadRandom,
+  loadSource,
   loadValue,
   matches,
   newAddressSet,
@@ -24,10 +29,12 @@ import {
   newSlotMap,
   newTable,
   readBalances,
+  readMappings,
   redirect,
   refuse,
   removeAddresses,
   removeSlots,
+  translateSource,
 } from '../host/index.ts';
 import type { KernelRequest, ObservedBalance } from '../host/index.ts';
 import { isLarge, slotRange, type VirtualService, type BalancerStep } from './balancer-plan.ts';
@@ -48,11 +55,16 @@ const partsOf = (family: Family) => {
     services: { table, name: 'services' },
     output: { table, name: 'output' },
     idle: { table, name: 'idle' },
+    /** Task address -> the virtual address that its connections appear to come from. */
+    sources: { table, name: 'sources' },
+    input: { table, name: 'input' },
   };
 };
 
 const protocolNumbers = { tcp: 6, udp: 17 } as const;
 const destinationNat = -100;
+const sourceNat = 100;
+const loopbackIndex = Buffer.from(Uint32Array.of(1).buffer);
 const nameServerAddress = addressBytes('127.0.0.11');
 
 function portBytes(port: number): Buffer {
@@ -86,6 +98,8 @@ export function balancerRequests(steps: readonly BalancerStep[], offset: number,
         ];
       case 'remove':
         return removal(step.balance);
+      case 'translate':
+        return translation(step);
     }
   });
 }
@@ -97,6 +111,43 @@ export async function readBalancer(namespace: string): Promise<ObservedBalance[]
   using netlink = Netlink.open(namespace, 'netfilter');
   const lists = await Promise.all(families.map((family) => readBalances(netlink, partsOf(family).services)));
   return lists.flat();
+}
+
+/** The task addresses that a container's table translates, each with its virtual IP. */
+export async function readTranslations(namespace: string): Promise<Map<string, string>> {
+  using netlink = Netlink.open(namespace, 'netfilter');
+  const lists = await Promise.all(families.map((family) => readMappings(netlink, partsOf(family).sources)));
+  return new Map(lists.flat());
+}
+
+function translation(step: Extract<BalancerStep, { do: 'translate' }>): KernelRequest[] {
+  const { family, removed, added } = step;
+  const { sources, input } = partsOf(family);
+  if (step.isLast) return [flushChain(input), deleteChain(input), deleteSet(sources)];
+  // A task resolves its name to its own address, so its connections to itself keep that.
+  const rule = (protocol: number): KernelRequest =>
+    newRule(input, [
+      loadProtocol,
+      matches(Buffer.from([protocol])),
+      loadInputInterface,
+      differsFrom(loopbackIndex),
+      loadSource(family),
+      loadMapped(sources.name),
+      translateSource(family),
+    ]);
+  const creation = (): KernelRequest[] => [
+    newAddressSet(sources, 'addresses'),
+    newChain(input, { type: 'nat', priority: sourceNat, at: 'input' }),
+    ...Object.values(protocolNumbers).map(rule),
+  ];
+  return [
+    ...(step.isFirst ? creation() : []),
+    ...removeAddresses(sources, removed.map(addressBytes)),
+    ...addMappings(
+      sources,
+      added.map(([task, virtual]) => [addressBytes(task), addressBytes(virtual)]),
+    ),
+  ];
 }
 
 /** Blocks the namespace's next transaction for an RCU grace period, which a starting container should not wait for. */

@@ -1,6 +1,6 @@
 import type { Clock, Input } from '../../proto/base/index.ts';
 import { Netlink, changedTable, deleteConntrackEntries, multicastGroup, type Message } from '../host/index.ts';
-import { planBalancer, retiredBackends, type VirtualService } from './balancer-plan.ts';
+import { planBalancer, retiredBackends, retiredSources, type VirtualService } from './balancer-plan.ts';
 import { balancerRequests, balancerTable } from './balancer-rules.ts';
 import { canonical } from './ip.ts';
 import { kernelChanges } from './reconciling.ts';
@@ -64,7 +64,12 @@ export class Balancer {
     this.#applied = services;
     // Otherwise, established UDP flows would keep going to the removed tasks.
     const retired = new Set(retiredBackends(before ?? [], services).map(canonical));
-    if (retired.size > 0) await deleteConntrackEntries(netlink, ({ replySource }) => retired.has(replySource));
+    const senders = new Set(retiredSources(before ?? [], services).map(canonical));
+    if (retired.size + senders.size === 0) return;
+    await deleteConntrackEntries(
+      netlink,
+      (entry) => retired.has(entry.replySource) || senders.has(entry.replyDestination),
+    );
   }
 
   /** Returns whether someone else may have changed the table. */

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { Socket, createServer } from 'node:net';
 import { after, before, test } from 'node:test';
 import type { Network } from '../../proto/gen/tallship/v1/Network.ts';
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
-import { runOrThrow } from '../host/index.ts';
+import { openSocket, runOrThrow } from '../host/index.ts';
 import { TestLab, ask, eventually, resolve } from './testing/lab.ts';
 import type { TestHost } from './testing/lab.ts';
 import type { Sandbox, SandboxRequest } from './types.ts';
@@ -109,9 +110,9 @@ const host = (number: number): TestHost => {
 
 const box = (number: number): string => boxes[number - 1]?.namespacePath ?? '';
 
-function spread(endpoints: readonly NetworkEndpoint[]): Promise<void[]> {
+function spread(endpoints: readonly NetworkEndpoint[], services = [web]): Promise<void[]> {
   const lists = { incremental: false, baseVersion: 0, removedEndpointIds: [], removedServiceIds: [] };
-  const state = { networkId: 'net1', version: version++, endpoints: [...endpoints], services: [web], ...lists };
+  const state = { networkId: 'net1', version: version++, endpoints: [...endpoints], services, ...lists };
   return Promise.all(lab.hosts.map((each) => each.call('applyNetwork', network, state)));
 }
 
@@ -148,6 +149,85 @@ test('a service’s address leads to all its tasks in turn, also to the caller i
       const answers = [await ask(box(from), address, 80), await ask(box(from), address, 80)];
       assert.deepEqual(new Set(answers.map((answer) => answer.split(' ')[0])), new Set(['one', 'two']));
     }
+});
+
+const compose = { containerName: 'shop-web-1', global: false, staticIpv4: '', staticIpv6: '' };
+const single: NetworkService = { ...web, stack: 'shop', compose };
+
+test('the old and the new task of a Compose service connect from its virtual IP, until it is scaled', async (t) => {
+  t.after(() => spread(usual));
+  await lab.serve(box(3), 81, 'three');
+  const sources = async (number: number): Promise<string[]> => [
+    await ask(box(number), '10.1.0.13', 81),
+    await ask(box(number), 'fd01::13', 81),
+  ];
+  for (let round = 0; round < 2; round++) {
+    await spread(usual, [single]);
+    for (const number of [1, 2]) assert.deepEqual(await sources(number), ['three 10.1.0.2', 'three fd01::2']);
+    assert.equal(await ask(box(1), '10.1.0.11', 80), 'one 10.1.0.11');
+    assert.deepEqual(await differences(), []);
+    await spread(usual, [{ ...single, compose: { ...compose, staticIpv4: '10.1.0.11' } }]);
+    assert.deepEqual(await sources(1), ['three 10.1.0.11', 'three fd01::2']);
+    await spread(usual, [{ ...single, compose: { ...compose, containerName: '' } }]);
+    assert.deepEqual(await sources(2), ['three 10.1.0.12', 'three fd01::12']);
+  }
+  await spread(usual, [single]);
+  await runOrThrow('nft', ['flush map ip tallship sources'], { networkNamespace: box(3) });
+  await eventually(async () => assert.deepEqual(await sources(1), ['three 10.1.0.2', 'three fd01::2']));
+});
+
+for (const [any, virtual, target] of [
+  ['0.0.0.0', '10.1.0.2', '10.1.0.13'],
+  ['::', 'fd01::2', 'fd01::13'],
+] as const)
+  test(`UDP to the source ${virtual} reaches the task that has replaced the sender`, async (t) => {
+    t.after(() => spread(usual));
+    const open = (number: number) => lab.datagrams(box(number), 7946, any);
+    const [old, next, peer] = [await open(1), await open(2), await open(3)];
+    const pass = async (from: typeof peer, address: string, to: typeof peer): Promise<string> => {
+      from.send('?', 7946, address);
+      const [, sender] = await once(to, 'message', { signal: AbortSignal.timeout(10_000) });
+      return `${sender.address} ${sender.port}`;
+    };
+    await spread([endpoint(1), endpoint(2, { ready: false }), endpoint(3)], [single]);
+    assert.equal(await pass(old, target, peer), `${virtual} 7946`);
+    await pass(peer, virtual, old);
+    await spread([endpoint(1, { ready: false }), endpoint(2), endpoint(3)], [single]);
+    await pass(peer, virtual, next);
+    assert.equal(await pass(next, target, peer), `${virtual} 7946`);
+  });
+
+test('every conntrack entry of a half-closed connection lasts far longer than the default minute', async (t) => {
+  const ports = published.ports.map((port) => ({ ...port, targetPort: 82, publishedPort: 8082 }));
+  await Promise.all(
+    lab.hosts.map((each) => each.call('applyPublished', [{ ...published, nodeIds: ['node1'], ports }])),
+  );
+  t.after(() => Promise.all(lab.hosts.map((each) => each.call('applyPublished', [published]))));
+  await spread([endpoint(1), endpoint(2, { ready: false }), endpoint(3)]);
+  t.after(() => spread(usual));
+  const descriptorIn = (namespace: string, address: string, port: number): number =>
+    openSocket({ namespace, protocol: 'tcp', address, port }).descriptor;
+  for (const [from, address, port, tracking] of [
+    [box(3), '10.1.0.2', 82, [box(3)]],
+    [lab.client, '10.77.3.2', 8082, [host(3).namespace, host(1).namespace]],
+    [lab.client, 'fd77:3::2', 8082, [host(3).namespace, host(1).namespace]],
+  ] as const) {
+    const any = address.includes(':') ? '::' : '0.0.0.0';
+    await using server = createServer({ allowHalfOpen: true }).listen({ fd: descriptorIn(box(1), any, 82) });
+    const client = new Socket({ fd: descriptorIn(from, any, 0), readable: true, writable: true });
+    client.connect({ host: address, port }, () => client.end('request'));
+    const [accepted] = await once(server, 'connection');
+    try {
+      for (const networkNamespace of tracking)
+        await eventually(async () => {
+          const { stdout } = await runOrThrow('cat', ['/proc/net/nf_conntrack'], { networkNamespace });
+          assert.match(stdout, new RegExp(` \\d{4} CLOSE_WAIT .* sport=${client.localPort} `));
+        });
+    } finally {
+      accepted.resume().end('answer');
+    }
+    assert.equal((await client.toArray()).join(''), 'answer');
+  }
 });
 
 test('names of services, tasks and containers are answered inside', async () => {
@@ -380,10 +460,14 @@ test('without its agent a host’s containers go on, and a new agent takes them 
 
 test('nothing is left when a host leaves', async () => {
   await host(3).call('destroy');
-  const { stdout } = await runOrThrow('sh', ['-c', 'ip -br link; ip rule; iptables-save; ip6tables-save'], {
-    networkNamespace: host(3).namespace,
-  });
-  assert.ok(!/ts-|ts_|tsv|ts0|TS-|fwmark/.test(stdout), stdout);
+  const { stdout } = await runOrThrow(
+    'sh',
+    ['-c', 'ip -br link; ip rule; iptables-save; ip6tables-save; nft list tables'],
+    {
+      networkNamespace: host(3).namespace,
+    },
+  );
+  assert.ok(!/ts-|ts_|tsv|ts0|TS-|fwmark|tallship/.test(stdout), stdout);
 });
 
 test('a container whose overlay subnet overlaps the gateway bridge gets another bridge', async (t) => {

@@ -1,6 +1,6 @@
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
 import { familyOf, type Family } from './ip.ts';
-import type { NetworkIndex } from './network-index.ts';
+import { staticAddressOf, type NetworkIndex } from './network-index.ts';
 import { addressesOf, type EndpointRecord } from './records.ts';
 
 /** PURE. The DNS records of one network. */
@@ -49,12 +49,12 @@ export function resolveName(table: NameTable, name: string, own: Readonly<Record
 
 /**
  * The names of a cluster network, valid until the index changes. A service resolves to its virtual IP, or to its ready tasks in
- * `dnsrr` mode; `tasks.NAME` always resolves to the tasks.
+ * `dnsrr` mode; `tasks.NAME` always resolves to the tasks. With `stack`, the table has only that stack's services and their tasks.
  */
-export function clusterNames(index: NetworkIndex): NameTable {
+export function clusterNames(index: NetworkIndex, stack?: string): NameTable {
   const cache = new Map<string, Answer>();
   const answer = (name: string): Answer | undefined => {
-    const found = cache.get(name) ?? clusterAnswer(index, name);
+    const found = cache.get(name) ?? clusterAnswer(index, name, stack);
     if (found !== undefined) cache.set(name, found);
     return found;
   };
@@ -62,25 +62,47 @@ export function clusterNames(index: NetworkIndex): NameTable {
     index.servicesByAddress.get(address)[0]?.name ?? index.endpointAt(address)?.names[0];
   const selfServed = (address: string): NetworkService | undefined => {
     const { serviceId = '', ready = false } = index.endpointAt(address) ?? {};
-    return !ready || index.backendsOf(serviceId).length === 1 ? index.services.get(serviceId) : undefined;
+    const service = index.services.get(serviceId);
+    return service && (!ready || index.backendsOf(serviceId).length === 1 || index.isSingle(service))
+      ? service
+      : undefined;
   };
   return { answers: { get: answer }, owners: { get: owner }, selfServed: { get: selfServed } };
 }
 
-function clusterAnswer(index: NetworkIndex, name: string): Answer | undefined {
-  const services = index.servicesByName.get(name);
-  const byTasks = name.startsWith('tasks.') ? index.servicesByName.get(name.slice('tasks.'.length)) : [];
-  const named = index.byName.get(name);
+/** The name of the Compose container that connects from an address; a lookup of that name gives the address again. */
+export function composeContainerAt(index: NetworkIndex, address: string): string | undefined {
+  const endpoint = index.endpointAt(address);
+  const service = index.servicesByAddress.get(address)[0] ?? index.services.get(endpoint?.serviceId ?? '');
+  if (service?.compose === undefined) return undefined;
+  if (!index.isSingle(service)) return endpoint?.names.find((name) => name.startsWith(`${service.stack}-`));
+  const family = familyOf(address);
+  return [address, ''].includes(addressOf(service, family)) ? service.compose.containerName : undefined;
+}
+
+/** Empty in `dnsrr` mode. */
+const addressOf = (service: NetworkService, family: Family): string =>
+  service[family] && (staticAddressOf(service, family) || service[family]);
+
+function clusterAnswer(index: NetworkIndex, name: string, stack: string | undefined): Answer | undefined {
+  const isListed = (service: NetworkService | undefined): boolean => stack === undefined || service?.stack === stack;
+  const servicesNamed = (wanted: string): NetworkService[] => index.servicesByName.get(wanted).filter(isListed);
+  const services = servicesNamed(name);
+  const byTasks = name.startsWith('tasks.') ? servicesNamed(name.slice('tasks.'.length)) : [];
+  // A service with one container answers for that container's name.
+  const named = index.byName
+    .get(name)
+    .filter(({ serviceId }) => isListed(index.services.get(serviceId)) && !services.some(({ id }) => id === serviceId));
   const ready = named.filter((endpoint) => endpoint.ready);
   const holders = [
-    ...services.filter(({ ipv4, ipv6 }) => ipv4 + ipv6 !== ''),
+    ...services.map((service) => ({ ipv4: addressOf(service, 'ipv4'), ipv6: addressOf(service, 'ipv6') })),
     ...[...services.filter(({ ipv4, ipv6 }) => ipv4 + ipv6 === ''), ...byTasks].flatMap(({ id }) =>
       index.backendsOf(id),
     ),
     // During an update two tasks share the names of one slot.
     ...(ready.length > 0 ? ready : named),
     // A service answers for its tasks' aliases.
-    ...index.readyByAlias.get(name).filter(({ serviceId }) => !index.services.has(serviceId)),
+    ...index.readyByAlias.get(name).filter(({ serviceId }) => stack === undefined && !index.services.has(serviceId)),
   ];
   if (services.length + byTasks.length + holders.length === 0) return undefined;
   const addresses = (family: Family): string[] => [...new Set(holders.map((holder) => holder[family]))].filter(Boolean);

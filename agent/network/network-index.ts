@@ -11,6 +11,10 @@ const lowerCase = (names: readonly string[]): string[] => names.map((name) => na
 const rankOf = ({ ready, starting, nodeId, id }: NetworkEndpoint): string =>
   [ready, starting === true, nodeId !== '', id].join();
 
+/** A static address outlasts updates, so a Compose service that has one is known by it instead of its virtual IP. Empty for none. */
+export const staticAddressOf = ({ compose }: NetworkService, family: Family): string =>
+  compose?.[family === 'ipv4' ? 'staticIpv4' : 'staticIpv6'] ?? '';
+
 const readyAddressIndex = (family: Family): MultiIndex<NetworkEndpoint, string> =>
   new MultiIndex(
     (endpoint) => (endpoint.ready && endpoint[family] !== '' ? [endpoint.serviceId] : []),
@@ -27,6 +31,7 @@ export class NetworkIndex {
   readonly servicesByName = new MultiIndex<NetworkService>(({ name, aliases }) => lowerCase([name, ...aliases]));
   readonly servicesByAddress = new MultiIndex<NetworkService>(addressesOf);
   readonly #byAddress = new MultiIndex<NetworkEndpoint>(addressesOf);
+  readonly #byService = new MultiIndex<NetworkEndpoint>(({ serviceId }) => [serviceId]);
   readonly #ready = new MultiIndex<NetworkEndpoint>(({ ready, serviceId }) => (ready ? [serviceId] : []));
   readonly #starting = new MultiIndex<NetworkEndpoint>(({ starting, serviceId }) =>
     starting === true ? [serviceId] : [],
@@ -82,6 +87,12 @@ export class NetworkIndex {
     return (this.#ready.has(serviceId) ? this.#ready : this.#starting).get(serviceId);
   }
 
+  /** Whether it is a Compose service with one container. During an update, that has two tasks. */
+  isSingle({ id, compose }: NetworkService): boolean {
+    if (compose === undefined || compose.containerName === '') return false;
+    return !compose.global || this.#byService.get(id).every(({ nodeId }, _, [first]) => nodeId === first?.nodeId);
+  }
+
   /** Unchanged services keep their objects and their order. */
   balances(): VirtualService[] {
     for (const id of this.#staleServiceIds) {
@@ -89,7 +100,12 @@ export class NetworkIndex {
       const current =
         service === undefined
           ? []
-          : virtualServices(this.#networkId, service, (family) => this.#backendAddresses(id, family));
+          : virtualServices(
+              this.#networkId,
+              service,
+              (family) => this.#backendAddresses(id, family),
+              (family) => this.#sourceAddresses(service, family),
+            );
       for (const family of families)
         store(
           this.#balances,
@@ -119,11 +135,25 @@ export class NetworkIndex {
     return this.#starting.get(serviceId).flatMap((endpoint) => endpoint[family] || []);
   }
 
+  /** Includes tasks that are not ready: they connect to others from their first moment to their last. */
+  #sourceAddresses(service: NetworkService, family: Family): string[] {
+    if (!this.isSingle(service) || staticAddressOf(service, family) !== '') return [];
+    return this.#byService.get(service.id).flatMap((endpoint) => endpoint[family] || []);
+  }
+
   #setEndpoint(id: string, after?: NetworkEndpoint): void {
     const before = this.endpoints.get(id);
     if (isEqual(before, after)) return;
     store(this.endpoints, id, after);
-    for (const index of [this.byNode, this.byName, this.readyByAlias, this.#byAddress, this.#ready, this.#starting])
+    for (const index of [
+      this.byNode,
+      this.byName,
+      this.readyByAlias,
+      this.#byAddress,
+      this.#byService,
+      this.#ready,
+      this.#starting,
+    ])
       index.replace(before, after);
     for (const family of families) this.#readyAddresses[family].replace(before, after);
     for (const endpoint of [before, after]) if (endpoint !== undefined) this.#staleServiceIds.add(endpoint.serviceId);

@@ -1,7 +1,7 @@
 import type { ObservedContainer } from '../../proto/model/index.ts';
 import { isNamespace, type ObservedBalance } from '../host/index.ts';
-import type { VirtualService } from './balancer-plan.ts';
-import { readBalancer } from './balancer-rules.ts';
+import { translations, type VirtualService } from './balancer-plan.ts';
+import { readBalancer, readTranslations } from './balancer-rules.ts';
 import { containerNetworkDrift, readInside } from './container-state.ts';
 import type { SandboxRecord } from './records.ts';
 
@@ -19,15 +19,22 @@ export async function observeContainer(
 ): Promise<ContainerView> {
   const name = request.containerName;
   const common = { id: request.containerId, name };
-  const state = await Promise.all([readInside(path, endpoints), readBalancer(path)]).catch((error: unknown) => {
-    // The container may stop while it is being read.
-    if (isNamespace(path)) throw error;
-  });
+  const state = await Promise.all([readInside(path, endpoints), readBalancer(path), readTranslations(path)]).catch(
+    (error: unknown) => {
+      // The container may stop while it is being read.
+      if (isNamespace(path)) throw error;
+    },
+  );
   if (state === undefined) {
     const differences = [`container ${name}: network namespace is missing`];
     return { container: { ...common, devices: [] }, balances: [], differences };
   }
-  const [inside, balances] = state;
+  const [inside, balances, translated] = state;
+  const untranslated = [...translations(desired)].flatMap(([task, virtual]) =>
+    translated.get(task) === virtual
+      ? []
+      : [`connections from ${task} should appear to come from virtual IP ${virtual}`],
+  );
   const assigned = new Set(endpoints.flatMap(({ endpoint }) => [endpoint.ipv4, endpoint.ipv6]));
   const unassigned = inside.devices.flatMap(({ addresses }) => addresses).filter((address) => !assigned.has(address));
   return {
@@ -37,9 +44,11 @@ export async function observeContainer(
       ...(unassigned.length === 0 ? {} : { unassignedAddresses: unassigned }),
     },
     balances,
-    differences: [...containerNetworkDrift(endpoints, inside), ...balanceDifferences(desired, balances)].map(
-      (difference) => `container ${name}: ${difference}`,
-    ),
+    differences: [
+      ...containerNetworkDrift(endpoints, inside),
+      ...balanceDifferences(desired, balances),
+      ...untranslated,
+    ].map((difference) => `container ${name}: ${difference}`),
   };
 }
 

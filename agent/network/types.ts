@@ -21,6 +21,8 @@ export interface AttachmentRequest {
   readonly driverOptions?: Readonly<Record<string, string>>;
   /** The network with the highest number gives the default route; 0 when absent. */
   readonly gatewayPriority?: number;
+  /** The stack of a task that follows Compose, whose names it prefers. */
+  readonly stack?: string;
 }
 
 /** A published port. */

@@ -92,7 +92,8 @@ function attachmentOf(task: Task, attachment: NetworkAttachment, context: TaskCo
   const endpoint = task.endpointIds
     .map((id) => context.endpoints.get(id))
     .find((found) => found?.networkId === attachment.network);
-  const request = { ...setFields(attachment), network: attachment.network, aliases: attachment.aliases };
+  const stack = task.options?.compose === true ? (task.spec.container.labels['com.docker.stack.namespace'] ?? '') : '';
+  const request = { ...setFields({ ...attachment, stack }), network: attachment.network, aliases: attachment.aliases };
   // Node-local networks assign their own addresses.
   if (endpoint === undefined) return [request];
   const { id: endpointId, ipv4, ipv6, mac } = endpoint;

@@ -8,6 +8,7 @@ import type { IngressState } from './ingress-state.ts';
 export class AffectedObjects {
   readonly endpoints = new Set<string>();
   readonly services = new Set<string>();
+  readonly deployments = new Set<string>();
   /** Nodes whose underlay addresses may have changed. */
   readonly nodeAddresses = new Set<string>();
   /** Tasks that may have started or stopped serving. */
@@ -30,6 +31,9 @@ export class AffectedObjects {
         return this.#endpoint(event.object, action, cache);
       case 'SERVICE':
         this.services.add(object.id);
+        return;
+      case 'DEPLOYMENT':
+        this.deployments.add(object.id);
         return;
       case 'NODE':
         return this.#node(event.object, event.previous, view);
@@ -60,6 +64,7 @@ export class AffectedObjects {
   update(view: View, cache: NetworkStateCache, ingress: IngressState): Feed[] {
     for (const id of this.endpoints) cache.updateEndpoint(id, view);
     for (const id of this.services) cache.updateService(id, view);
+    for (const id of this.deployments) cache.updateDeployment(id, view);
     const changed = cache.takeChanged();
     if (ingress.updateNodes(this.nodeAddresses, view)) changed.push(ingress.nodes);
     if (ingress.updatePublished(this.services, this.tasks, view)) changed.push(ingress.published);

@@ -55,6 +55,59 @@ const steps: Readonly<Record<string, (tx: Transaction, id: string) => void>> = {
 };
 
 describe('NetworkStateCache', () => {
+  const specOf = (replicas: number, labels: Record<string, string> = { 'tallship.behavior': 'compose' }) => ({
+    name: 'shop_api',
+    labels,
+    replicas,
+    task: {
+      container: { hostname: 'backend', labels: { 'com.docker.stack.namespace': 'shop' } },
+      networks: [{ network: 'net', aliases: ['api'] }],
+    },
+  });
+
+  it('names the container only of a Compose service with one replica', async () => {
+    const described = async (spec: ReturnType<typeof specOf>): Promise<unknown[]> => {
+      const store = createMemoryStore();
+      await store.update((tx) => {
+        tx.create('NETWORK', { id: 'net' });
+        tx.create('SERVICE', { id: 's', spec });
+      });
+      const service = runAtOnce(NetworkStateCache.build(store.view())).feed('net')?.get('services', 's');
+      return [service?.stack, service?.compose?.containerName, service?.aliases];
+    };
+    assert.deepEqual(await described(specOf(1)), ['shop', 'shop-api-1', ['api', 'backend', 'shop-api-1']]);
+    assert.deepEqual(await described(specOf(2)), ['shop', '', ['api', 'backend']]);
+    assert.deepEqual(await described(specOf(1, {})), ['shop', undefined, ['api', 'backend']]);
+    const oneOff = specOf(1, { 'tallship.behavior': 'compose', 'tallship.one-off': 'shop' });
+    assert.deepEqual(await described(oneOff), ['shop', '', ['api']]);
+  });
+
+  it('reserves the names of a service until its deployment creates it', async () => {
+    const store = createMemoryStore();
+    await store.update((tx) => tx.create('NETWORK', { id: 'net' }));
+    const watcher = store.watch();
+    const cache = runAtOnce(NetworkStateCache.build(store.view()));
+    const listedAfter = async (change: (tx: Transaction) => unknown): Promise<unknown> => {
+      await store.update(change);
+      const touched = new AffectedObjects();
+      for (const event of (await watcher.next()).value?.events ?? []) touched.note(event, store.view(), cache);
+      touched.update(store.view(), cache, new IngressState());
+      const listed = cache.feed('net')?.list('services');
+      assert.deepEqual(runAtOnce(NetworkStateCache.build(store.view())).feed('net')?.list('services'), listed);
+      return listed?.map(({ id, stack, aliases }) => [id === 's', stack, aliases]);
+    };
+    const deployment = { id: 'd', status: { stack: 'shop' }, steps: [{ services: [specOf(2)] }] };
+    assert.deepEqual(await listedAfter((tx) => tx.create('DEPLOYMENT', deployment)), [
+      [false, 'shop', ['api', 'backend']],
+    ]);
+    const created = await listedAfter((tx) => {
+      tx.create('SERVICE', { id: 's', spec: specOf(2) });
+      tx.patch('DEPLOYMENT', 'd', { steps: [] });
+    });
+    assert.deepEqual(created, [[true, 'shop', ['api', 'backend']]]);
+    watcher.close();
+  });
+
   it('gives increments that add up to the state, whatever happens', async () => {
     const step = fc.tuple(fc.constantFrom(...Object.keys(steps)), fc.constantFrom(...ids));
     await fc.assert(

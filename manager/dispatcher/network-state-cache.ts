@@ -1,7 +1,8 @@
 import type { Steps } from '../../proto/base/steps.ts';
+import type { ComposeIdentity } from '../../proto/gen/tallship/v1/ComposeIdentity.ts';
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
-import type { Endpoint, Service, Task } from '../../proto/model/index.ts';
+import { isGlobal, optionsOf, type Endpoint, type Service, type Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import { Feed } from './feed.ts';
 import { isServing, isStarting } from './readiness.ts';
@@ -18,11 +19,14 @@ export class NetworkStateCache {
   readonly #changed = new Set<Feed>();
   /** The networks that list each service. */
   readonly #serviceNetworks = new Map<string, readonly string[]>();
+  /** By deployment: the entries that stand in for the services it has yet to write, each with its network. */
+  readonly #reserved = new Map<string, ReadonlyMap<string, string>>();
 
   static *build(view: View): Steps<NetworkStateCache> {
     const cache = new NetworkStateCache();
     for (const network of view.list('NETWORK')) cache.addNetwork(network.id, view.version);
     for (const service of view.list('SERVICE')) cache.updateService(service.id, view);
+    for (const { id } of view.lookup('DEPLOYMENT', 'running')) cache.updateDeployment(id, view);
     for (const endpoint of view.list('ENDPOINT')) yield cache.updateEndpoint(endpoint.id, view);
     cache.#changed.clear();
     for (const feed of cache.#networks.values()) yield feed.seal();
@@ -51,10 +55,38 @@ export class NetworkStateCache {
     const attached = service?.removing === false ? service.spec.task.networks.map(({ network }) => network) : [];
     for (const networkId of new Set([...(this.#serviceNetworks.get(id) ?? []), ...attached])) {
       const described = service && attached.includes(networkId) ? describeService(service, networkId) : undefined;
-      if (this.feed(networkId)?.set('services', id, described) === true) this.#touch(networkId);
+      this.#setService(networkId, id, described);
     }
     if (attached.length === 0) this.#serviceNetworks.delete(id);
     else this.#serviceNetworks.set(id, attached);
+  }
+
+  /**
+   * A deploy creates services in the order of their dependencies. Until then their names exist without addresses, so that the
+   * stack's earlier services do not resolve them to another stack's.
+   */
+  updateDeployment(id: string, view: View): void {
+    const reserved = new Map<string, string>();
+    for (const spec of view.get('DEPLOYMENT', id)?.steps.flatMap(({ services }) => services) ?? []) {
+      const stack = spec.task.container.labels[stackLabel];
+      if (stack === undefined || view.byName('SERVICE', spec.name)?.removing === false) continue;
+      for (const { network, aliases } of spec.task.networks) {
+        const found = view.get('NETWORK', network) ?? view.byName('NETWORK', network);
+        if (found === undefined) continue;
+        const key = `${id}-${spec.name}-${found.id}`;
+        const names = { name: spec.name, aliases: [...aliases, ...hostnamesOf(spec)] };
+        reserved.set(key, found.id);
+        this.#setService(found.id, key, { id: key, ...names, mode: 'DNSRR', ipv4: '', ipv6: '', stack });
+      }
+    }
+    for (const [key, networkId] of this.#reserved.get(id) ?? [])
+      if (!reserved.has(key)) this.#setService(networkId, key, undefined);
+    if (reserved.size === 0) this.#reserved.delete(id);
+    else this.#reserved.set(id, reserved);
+  }
+
+  #setService(networkId: string, id: string, service: NetworkService | undefined): void {
+    if (this.feed(networkId)?.set('services', id, service) === true) this.#touch(networkId);
   }
 
   #touch(networkId: string): void {
@@ -97,17 +129,20 @@ function namesOf(task: Task): string[] {
 /** The names that a Compose container has: `<project>-<service>-<n>`, and its short ID, which is its default hostname. */
 function composeNamesOf({ serviceName, slot, spec, status }: Task): string[] {
   const { labels } = spec.container;
-  const stack = labels[stackLabel];
-  if (stack === undefined) return [];
-  const service = labels['com.docker.compose.service'] ?? serviceName.slice(stack.length + 1);
+  if (labels[stackLabel] === undefined) return [];
   return [
-    `${stack}-${service}-${slot || 1}`,
+    numberedNameOf(serviceName, labels, slot || 1),
     ...(status.pid === 0 ? [] : [status.containerId.slice(0, shortIdLength)]),
   ];
 }
 
+function numberedNameOf(serviceName: string, labels: Readonly<Record<string, string>>, number: number): string {
+  const stack = labels[stackLabel] ?? '';
+  return `${stack}-${labels['com.docker.compose.service'] ?? serviceName.slice(stack.length + 1)}-${number}`;
+}
+
 /** In a stack, a fixed hostname is one more name of the service. */
-function hostnamesOf({ spec }: Service): string[] {
+function hostnamesOf(spec: Service['spec']): string[] {
   const { hostname, domainname, labels } = spec.task.container;
   if (labels[stackLabel] === undefined || hostname === '' || hostname.includes('{{')) return [];
   return domainname === '' ? [hostname] : [hostname, `${hostname}.${domainname}`];
@@ -116,15 +151,39 @@ function hostnamesOf({ spec }: Service): string[] {
 function describeService(service: Service, networkId: string): NetworkService {
   const { name, endpointMode: mode, task } = service.spec;
   const requests = task.networks.filter((attachment) => attachment.network === networkId);
-  const aliases = [...new Set([...requests.flatMap((attachment) => attachment.aliases), ...hostnamesOf(service)])];
+  const { labels } = task.container;
+  const stack = labels[stackLabel];
+  const compose = stack === undefined ? undefined : composeIdentityOf(service, networkId);
+  const isSingle = compose !== undefined && compose.containerName !== '';
+  const names = [
+    ...requests.flatMap((attachment) => attachment.aliases),
+    ...(optionsOf(service).oneOff ? [] : hostnamesOf(service.spec)),
+    ...(isSingle && mode === 'VIP' ? [numberedNameOf(name, labels, 1)] : []),
+  ];
   const address = service.virtualAddresses.find((one) => one.networkId === networkId);
   const isVirtual = mode === 'VIP' && address !== undefined;
   return {
     id: service.id,
     name,
-    aliases,
+    aliases: [...new Set(names)],
     mode,
     ipv4: isVirtual ? address.ipv4 : '',
     ipv6: isVirtual ? address.ipv6 : '',
+    ...(stack === undefined ? {} : { stack }),
+    ...(compose === undefined ? {} : { compose }),
+  };
+}
+
+function composeIdentityOf({ spec, options }: Service, networkId: string): ComposeIdentity | undefined {
+  if (options?.compose !== true) return undefined;
+  const { labels } = spec.task.container;
+  const attachment = spec.task.networks.find(({ network }) => network === networkId);
+  const global = isGlobal(spec.mode);
+  const isSingle = (global || spec.replicas <= 1) && !options.oneOff;
+  return {
+    containerName: isSingle ? (labels['tallship.container-name'] ?? numberedNameOf(spec.name, labels, 1)) : '',
+    global,
+    staticIpv4: attachment?.ipv4 ?? '',
+    staticIpv6: attachment?.ipv6 ?? '',
   };
 }

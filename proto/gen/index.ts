@@ -17,6 +17,7 @@ import type * as ClaimResponse_ from './tallship/v1/ClaimResponse.ts';
 import type * as ClientCredential_ from './tallship/v1/ClientCredential.ts';
 import type * as Cluster_ from './tallship/v1/Cluster.ts';
 import type * as ClusterSpec_ from './tallship/v1/ClusterSpec.ts';
+import type * as ComposeIdentity_ from './tallship/v1/ComposeIdentity.ts';
 import type * as Config_ from './tallship/v1/Config.ts';
 import type * as ContainerSpec_ from './tallship/v1/ContainerSpec.ts';
 import type * as ContainerStats_ from './tallship/v1/ContainerStats.ts';
@@ -241,6 +242,7 @@ export interface MessageTypes {
   ClientCredential: { input: ClientCredential_.ClientCredentialInput; output: ClientCredential_.ClientCredential };
   Cluster: { input: Cluster_.ClusterInput; output: Cluster_.Cluster };
   ClusterSpec: { input: ClusterSpec_.ClusterSpecInput; output: ClusterSpec_.ClusterSpec };
+  ComposeIdentity: { input: ComposeIdentity_.ComposeIdentityInput; output: ComposeIdentity_.ComposeIdentity };
   Config: { input: Config_.ConfigInput; output: Config_.Config };
   ContainerSpec: { input: ContainerSpec_.ContainerSpecInput; output: ContainerSpec_.ContainerSpec };
   ContainerStats: { input: ContainerStats_.ContainerStatsInput; output: ContainerStats_.ContainerStats };

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { addressesOf, routerName } from '../../deploy/lab/index.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
 import {
   closeCluster,
   converged,
@@ -55,9 +56,9 @@ describe('IPv6', () => {
     });
   });
 
-  it("resolves a service and its tasks, and reaches both on another host from the client's own address", async () => {
+  it("resolves a service and its tasks, and reaches both on another host from the address of the client's name", async () => {
     const [client, server] = [await onlyTask('six_client'), await onlyTask('six_server')];
-    const [own, task] = [await addressOf(client, 'fd66:'), await addressOf(server, 'fd66:')];
+    const [[own], task] = [await lookUp(server, 'aaaa', 'client'), await addressOf(server, 'fd66:')];
     await eventually('the task resolves', async () => (await lookUp(client, 'aaaa', 'tasks.server')).join() === task);
     const [vip = ''] = await lookUp(client, 'aaaa', 'server');
     assert.match(vip, /^fd66:/);
@@ -91,13 +92,64 @@ it('macvlan puts tasks on the LAN, each with its own address', async () => {
     assert.equal(await clientSeen(() => fetchOn(cluster, routerName, `http://${address}/`)), '192.168.91.1');
     assert.equal(await clientSeen(() => fetchOn(cluster, 'h2', `http://${address}/`)), addressesOf('h2')[0]);
   }
-  assert.equal(await clientSeen(() => fetchIn(cluster, left, 'http://right/')), leftAddress);
+  assert.equal(await clientSeen(() => fetchIn(cluster, left, 'http://right/')), (await lookUp(right, 'a', 'left'))[0]);
+});
+
+it("an nginx that resolves names once allows and reaches its stack's service through a move and scaling", async () => {
+  const { image } = cluster;
+  const nginx = await pushImage(cluster.lab, { name: 'test/nginx:1', programs: ['/usr/sbin/nginx'], command: ['sh'] });
+  await tsctl(cluster, ['network', 'create', '-d', 'overlay', 'edge']);
+  const external = { edge: { external: true } };
+  const start = `mkdir -p /var/lib/nginx; allowed=$$(nslookup -type=a api. | sed -n 's/^Address: //p')
+    echo "user root; events {} http { access_log off; server { allow $$allowed; deny all; location / { proxy_pass http://api; } } }" >/tmp/conf
+    exec nginx -e stderr -c /tmp/conf -g 'daemon off; pid /tmp/pid;'`;
+  const project = (host: string): object => ({
+    services: {
+      api: { image, networks: ['private', 'edge'], deploy: { ...on(host), update_config: { order: 'start-first' } } },
+      gate: {
+        image: nginx,
+        command: ['sh', '-c', start],
+        networks: ['edge', 'private'],
+        depends_on: ['api'],
+        deploy: on('h4'),
+      },
+      other: { image, networks: ['private'] },
+    },
+    networks: { ...external, private: {} },
+  });
+  await Promise.all([
+    deploy(cluster, 'staging', {
+      services: { api: { image, hostname: 'staging', networks: ['edge'] } },
+      networks: external,
+    }),
+    deploy(cluster, 'live', project('h4')),
+  ]);
+  const isServed = async (): Promise<void> => {
+    const api = await onlyTask('live_api');
+    const hostname = (await inTask(cluster, api, ['hostname'])).trim();
+    await eventually('api reaches itself through nginx', async () =>
+      (await fetchIn(cluster, api, 'http://gate/')).startsWith(hostname),
+    );
+  };
+  await isServed();
+  const other = await onlyTask('live_other');
+  assert.match(await inTask(cluster, other, ['sh', '-c', 'wget -O - http://gate/ 2>&1 || true']), /403 Forbidden/);
+  const gate = await onlyTask('live_gate');
+  assert.deepEqual(await lookUp(gate, 'a', 'api'), await lookUp(gate, 'a', 'live_api'));
+  await deploy(cluster, 'live', project('h5'));
+  await isServed();
+  for (const count of [3, 1]) await tsctl(cluster, ['service', 'scale', `live_api=${count}`]);
+  await isServed();
+  assert.equal((await onlyTask('live_gate')).task.id, gate.task.id);
 });
 
 it('dnsrr resolves a service to exactly its running tasks as it scales', async () => {
   const { image } = cluster;
   await deploy(cluster, 'rr', {
-    services: { client: { image }, server: { image, deploy: { endpoint_mode: 'dnsrr', replicas: 3 } } },
+    services: {
+      client: { image, deploy: { endpoint_mode: 'dnsrr' } },
+      server: { image, deploy: { endpoint_mode: 'dnsrr', replicas: 3 } },
+    },
     networks: { default: { ipam: { config: [{ subnet: '10.66.0.0/24' }] } } },
   });
   const client = await onlyTask('rr_client');

@@ -28,6 +28,8 @@ export interface ConntrackEntry {
   /** The destination after NAT. */
   readonly replySource: string;
   readonly replySourcePort: number;
+  /** The source after NAT. */
+  readonly replyDestination: string;
 }
 
 /**
@@ -76,6 +78,7 @@ function parseConntrackEntry({ body }: Message, wanted: number): ConntrackEntry 
     destination: address(original, part.destination),
     port: protocol.get(part.destinationPort)?.readUInt16BE() ?? 0,
     replySource: address(reply, part.source),
+    replyDestination: address(reply, part.destination),
     replySourcePort: decodeAttributes(reply?.get(tuple.protocol)).get(part.sourcePort)?.readUInt16BE() ?? 0,
   };
 }

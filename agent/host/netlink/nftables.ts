@@ -126,13 +126,17 @@ export interface NftSet {
 
 const addressBytesOf = { ipv4: 4, ipv6: 16 } as const;
 
-/** A set of addresses, or a map from addresses to chains. */
-export function newAddressSet({ table, name }: NftSet, kind: 'set' | 'chains'): KernelRequest {
-  const verdicts = numbered([3, setFlag.map], [6, valueType.verdict], [7, 0]);
+/** A set of addresses, or a map from addresses to chains or to other addresses. */
+export function newAddressSet({ table, name }: NftSet, kind: 'set' | 'chains' | 'addresses'): KernelRequest {
+  const values = {
+    set: [],
+    chains: numbered([3, setFlag.map], [6, valueType.verdict], [7, 0]),
+    addresses: numbered([3, setFlag.map], [6, valueType[table.family]], [7, addressBytesOf[table.family]]),
+  };
   return change('newSet', table, `set ${name}`, [
     named(2, name),
     ...numbered([4, valueType[table.family]], [5, addressBytesOf[table.family]], [10, 0]),
-    ...(kind === 'chains' ? verdicts : []),
+    ...values[kind],
   ]);
 }
 
@@ -168,10 +172,16 @@ export function newSlotMap({ table, name, id = 0 }: NftSet): KernelRequest {
 const slotKey = (slot: number): Uint8Array => new Uint8Array(Uint32Array.of(slot).buffer);
 
 export const addSlots = (map: NftSet, slots: readonly (readonly [number, Uint8Array])[]): KernelRequest[] =>
+  addMappings(
+    map,
+    slots.map(([slot, value]) => [slotKey(slot), value]),
+  );
+
+export const addMappings = (map: NftSet, pairs: readonly (readonly [Uint8Array, Uint8Array])[]): KernelRequest[] =>
   elements(
     'newElements',
     map,
-    slots.map(([slot, value]) => ({ key: slotKey(slot), data: [{ type: 1, value }] })),
+    pairs.map(([key, value]) => ({ key, data: [{ type: 1, value }] })),
   );
 
 export const removeSlots = (map: NftSet, slots: readonly number[]): KernelRequest[] =>
@@ -182,11 +192,12 @@ export const deleteSet = ({ table, name }: NftSet): KernelRequest =>
 
 /** Loads a random one of a named map's first `count` slots. The rule ends if that slot is empty. */
 export function loadRandom(map: string, count: number): NftExpression[] {
-  return [
-    expression('numgen', numbered([1, register], [2, count], [3, 1])),
-    expression('lookup', [named(1, map), ...numbered([2, register], [3, register])]),
-  ];
+  return [expression('numgen', numbered([1, register], [2, count], [3, 1])), loadMapped(map)];
 }
+
+/** Replaces the register with its value in a named map. The rule ends if it has none. */
+export const loadMapped = (map: string): NftExpression =>
+  expression('lookup', [named(1, map), ...numbered([2, register], [3, register])]);
 
 interface Element {
   readonly key: Uint8Array;
@@ -247,6 +258,9 @@ export const loadPort: NftExpression = expression('payload', numbered([1, regist
 /** Loads the number of the transport protocol. */
 export const loadProtocol: NftExpression = expression('meta', numbered([1, register], [2, 16]));
 
+/** Loads the index of the interface that received the packet, in host byte order. */
+export const loadInputInterface: NftExpression = expression('meta', numbered([1, register], [2, 4]));
+
 /** Matches if the register equals these bytes. */
 export function matches(value: Uint8Array): NftExpression {
   return expression('cmp', [...numbered([1, register], [2, 0]), { type: 3, value: [{ type: 1, value }] }]);
@@ -280,6 +294,10 @@ export function redirect(family: 'ipv4' | 'ipv6', what: 'address' | 'address and
   return expression('nat', [...numbered([1, 1], [2, familyNumber[family]], [3, register]), ...port]);
 }
 
+/** SNAT to the loaded address. */
+export const translateSource = (family: 'ipv4' | 'ipv6'): NftExpression =>
+  expression('nat', numbered([1, 0], [2, familyNumber[family]], [3, register]));
+
 /** Rejects with a TCP reset or an ICMP host unreachable. */
 export function refuse(family: 'ipv4' | 'ipv6', how: 'reset' | 'unreachable'): NftExpression {
   const code = how === 'reset' ? 0 : family === 'ipv4' ? 1 : 3;
@@ -304,20 +322,27 @@ export const getElements = subsystem | 13;
 
 /** Reads back a verdict map and its chains: the backends of each address. Needs a `netfilter` socket. Empty if the table does not exist. */
 export async function readBalances(netlink: Netlink, map: NftSet): Promise<ObservedBalance[]> {
-  const chains = await readElements(netlink, map.table, map.name);
+  const chains = (await readElements(netlink, map.table, map.name)).map(({ key, data }) => {
+    const verdict = decodeAttributes(decodeAttributes(data).get(2));
+    return { address: readAddress(key), name: readText(verdict.get(2)) };
+  });
+  const names = new Set(chains.map(({ name }) => name));
   const rules = await dumpTable(netlink, map.table, getRules, []);
   const targetsOf = new Map<string, Promise<readonly string[]>>();
   for (const { body } of rules) {
     const rule = decodeAttributes(body.subarray(4));
     const chain = readText(rule.get(2));
-    if (!targetsOf.has(chain)) targetsOf.set(chain, readTargets(netlink, map.table, rule.get(4)));
+    if (names.has(chain) && !targetsOf.has(chain)) targetsOf.set(chain, readTargets(netlink, map.table, rule.get(4)));
   }
   return Promise.all(
-    chains.map(async ({ key, data }) => {
-      const verdict = decodeAttributes(decodeAttributes(data).get(2));
-      return { address: readAddress(key), targets: (await targetsOf.get(readText(verdict.get(2)))) ?? [] };
-    }),
+    chains.map(async ({ address, name }) => ({ address, targets: (await targetsOf.get(name)) ?? [] })),
   );
+}
+
+/** Reads back a map from addresses to addresses. Empty if it does not exist. */
+export async function readMappings(netlink: Netlink, map: NftSet): Promise<[string, string][]> {
+  const entries = await readElements(netlink, map.table, map.name);
+  return entries.map(({ key, data }) => [readAddress(key), readAddress(decodeAttributes(data).get(1))]);
 }
 
 /** A single backend is in the rule itself; several are in its anonymous map. */

@@ -2,6 +2,7 @@
 // Original file: dispatcher.proto
 
 import type { EndpointModeInput as _tallship_v1_EndpointModeInput, EndpointMode as _tallship_v1_EndpointMode } from '../../tallship/v1/EndpointMode.ts';
+import type { ComposeIdentityInput as _tallship_v1_ComposeIdentityInput, ComposeIdentity as _tallship_v1_ComposeIdentity } from '../../tallship/v1/ComposeIdentity.ts';
 
 export interface NetworkServiceInput {
   'id'?: (string);
@@ -13,6 +14,11 @@ export interface NetworkServiceInput {
    */
   'ipv4'?: (string);
   'ipv6'?: (string);
+  'stack'?: (string);
+  /**
+   * Set if the service's names and addresses follow Compose.
+   */
+  'compose'?: (_tallship_v1_ComposeIdentityInput);
 }
 
 export interface NetworkService {
@@ -25,4 +31,9 @@ export interface NetworkService {
    */
   'ipv4': (string);
   'ipv6': (string);
+  'stack'?: (string);
+  /**
+   * Set if the service's names and addresses follow Compose.
+   */
+  'compose'?: (_tallship_v1_ComposeIdentity);
 }
