@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Notifier, type Clock, type Log } from '../proto/base/index.ts';
 import { connect } from '../proto/rpc/index.ts';
+import { Attachments } from './worker/attachments/index.ts';
 import { openBuilder, type Builder } from './build/index.ts';
 import { ClusterNode, type ClusterNodeOptions } from './cluster-node.ts';
 import type { AgentConfig } from './config.ts';
@@ -30,6 +31,7 @@ export interface Agent {
   readonly images: ImageStore;
   readonly volumes: VolumeStore;
   readonly network: HostNetwork;
+  readonly attachments: Attachments;
   readonly runtime: Runtime;
   readonly builder: Builder;
   readonly content: Content;
@@ -69,13 +71,14 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
   const volumes = await openVolumeStore({ root: join(stateDirectory, 'volumes'), ...context, usersOf });
   const lookups = new LookupCounter();
   const network = await openHostNetwork(config, clock, log, lookups);
+  const attachments = new Attachments({ network, ...context });
   const userNamespace = config.remapUsers === undefined ? {} : { userNamespace: subordinateIds(config.remapUsers) };
   const runtime = await openRuntime({
     root: join(stateDirectory, 'containers'),
     runDirectory: join(runDirectory, 'runtime'),
     images,
     volumes,
-    network,
+    network: attachments,
     readArchive: (sink) => new TarReader(sink),
     logs: openLogs({ defaults: config.log, ...context }),
     ...context,
@@ -88,6 +91,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
     ...userNamespace,
   });
   containers = runtime;
+  attachments.runtime = runtime;
   markTaskVolumes({ volumes, runtime }, (err) => log.warn({ err }, 'cannot record that a task uses a volume'));
   const builder = await openBuilder({
     root: join(stateDirectory, 'build'),
@@ -100,7 +104,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
 
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
   const content = await Content.open({ stateDirectory, images, containerGid, ...context });
-  const parts = { ...context, builder, content, images, lookups, network, runtime, volumes };
+  const parts = { ...context, attachments, builder, content, images, lookups, network, runtime, volumes };
   const { labels, flows, genericResources, disk } = config;
   const settings = { stateDirectory, runDirectory, socket, labels, flows, genericResources, disk };
   const cluster = await openMembership({ ...settings, ...parts });
@@ -111,10 +115,16 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
     stateDirectory,
     pruneGuard: openPruneGuard({ ...parts, ...cluster, stateDirectory }),
     hasDefaultRegistry: config.defaultRegistry !== undefined,
-    resume: () => cluster.encryption.resume(),
+    async resume() {
+      await cluster.encryption.resume();
+      attachments.leader.setMembership(
+        () => cluster.membership.member !== undefined || cluster.encryption.lockReason !== undefined,
+      );
+    },
     async stop() {
       metrics?.close();
       await cluster.stop();
+      await attachments.stop();
       content.close();
       await runtime.close();
       network.stop();

@@ -2,6 +2,7 @@ import { hostname } from 'node:os';
 import type { Clock, Input, Log } from '../proto/base/index.ts';
 import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
+import type { Attachments } from './worker/attachments/index.ts';
 import type { Content } from './content/index.ts';
 import type { ImageStore } from './image/index.ts';
 import type { Member, Membership } from './membership/index.ts';
@@ -31,6 +32,7 @@ export interface ClusterNodeOptions extends DiskOptions, TelemetryOptions {
   readonly volumes: VolumeStore;
   readonly content: Content;
   readonly network: HostNetwork;
+  readonly attachments: Attachments;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -48,7 +50,7 @@ export class ClusterNode {
   #unsubscribe: (() => void)[] = [];
 
   constructor(member: Member, options: ClusterNodeOptions) {
-    const { log, content, membership } = options;
+    const { log, content, membership, attachments } = options;
     const { nodeId } = member;
     const credentials = () => membership.credentials();
     const managers = () => membership.managerAddresses;
@@ -68,9 +70,12 @@ export class ClusterNode {
       },
       hello: () => this.#hello(),
       onMessage: (message) => this.#handleMessage(message),
-      onConnected: (client) =>
-        content.setSession({ client, report: (report) => this.#session.send({ content: report }) }),
+      onConnected: (client) => {
+        content.setSession({ client, report: (report) => this.#session.send({ content: report }) });
+        attachments.leader.setSession({ client, send: (message) => this.#session.send(message) });
+      },
       onDisconnected: () => {
+        attachments.leader.setSession(undefined);
         content.setSession(undefined);
         membership.noteDisconnected();
       },
@@ -126,6 +131,7 @@ export class ClusterNode {
 
   async #end(how: 'stop' | 'leave'): Promise<void> {
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
+    if (how === 'leave') await this.#options.attachments.disconnectAll();
     await this.#workerNode[how]();
     await this.#diskMonitor.stop();
     await this.#telemetry[how]();
@@ -151,6 +157,7 @@ export class ClusterNode {
       .learnManagers(managers)
       .catch((error: unknown) => log.warn({ err: error }, 'failed to save the manager addresses'));
     this.#followBus(message);
+    this.#options.attachments.receive(message);
     if (node !== undefined) membership.observe(node);
     if (message.content !== undefined) content.apply(message.content);
     if (generation === undefined) return;

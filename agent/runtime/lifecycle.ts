@@ -14,6 +14,8 @@ import { sendSignal, stopSignalOf, stopContainer } from './stop.ts';
 import type { StopOptions } from './stop.ts';
 import type { ContainerEntry } from './container-entry.ts';
 
+const leaderRetryMs = 1000;
+
 /** Runs a change under the container's lock. Throws `notFound` if the container was removed meanwhile. */
 export function withContainerLock<T>(context: Context, entry: ContainerEntry, change: () => Promise<T>): Promise<T> {
   return context.locks.run(entry.id, async () => {
@@ -130,6 +132,11 @@ export class Lifecycle {
     } catch (error) {
       // Docker gives up on a container that cannot be started at all: its image or configuration must change first.
       this.#context.log.warn({ id: entry.id, error }, 'failed to restart a container');
+      // The addresses of an overlay network come from the leader, which may still be starting.
+      if (!(error instanceof AppError && error.reason === 'noLeader')) return;
+      entry.change({ status: 'restarting', restartCount: entry.container.restartCount - 1 });
+      await saveState(this.#context, entry);
+      if (!this.#isClosed) this.#restartLater(entry, leaderRetryMs);
     }
   }
 

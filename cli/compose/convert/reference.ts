@@ -9,8 +9,6 @@ const buildSecretOption = /^services\.\*\.build\.secrets\.(uid|gid|mode)$/;
 
 function supportOf(key: string): { readonly status: string; readonly note: string } {
   if (buildSecretOption.test(key)) return { status: 'warned', note: 'set it on `RUN --mount=type=secret` instead' };
-  if (key === 'networks.*.attachable')
-    return { status: 'warned', note: 'standalone containers cannot join stack networks; `true` is warned' };
   const accepted = acceptedKeys[key];
   if (accepted !== undefined) return { status: 'accepted', note: accepted };
   return unsupportedKeys[key] ?? { status: 'honoured', note: notes[key] ?? '' };
@@ -38,6 +36,7 @@ const metadata = 'metadata, as in Compose; tested with `ls --filter`';
 
 /** Honoured keys whose meaning in a cluster needs a remark, or that do not accept every value. */
 const notes: Readonly<Record<string, string>> = {
+  'networks.*.attachable': 'standalone containers can join unless it is `false`',
   ...Object.fromEntries(
     [
       'configs.*',

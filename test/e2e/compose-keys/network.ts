@@ -121,6 +121,16 @@ export const networkTopic: Topic = {
       verify: async ({ shell }) =>
         assert.match(await shell('h1', 'tsctl network ls --filter label=picked=yes'), /keys-closed/),
     },
+    guarded: {
+      file: { networks: { open: { attachable: true }, shut: { attachable: false } } },
+      given: { networks: ['open', 'shut'] },
+      async verify({ cluster, shell }) {
+        const run = (network: string): Promise<string> =>
+          shell('h1', `tsctl run --rm --network network_${network} ${cluster.image} nslookup guarded 2>&1 || true`);
+        assert.match(await run('open'), /^Name:\s+guarded/m);
+        assert.match(await run('shut'), /not manually attachable: set `attachable: true`/);
+      },
+    },
     lan: {
       file: { networks: { first: lan('10.85.0'), second: lan('10.86.0') } },
       service: {
