@@ -16,6 +16,7 @@ import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { callIfSupported, noRehearsal } from '../../legacy/managers.ts';
+import { shareNetworks } from '../network/stack-networks.ts';
 import type { WaitFlags } from '../service/create.ts';
 import { parseCount } from '../../values/quantity.ts';
 import { take } from '../shared/flags.ts';
@@ -64,7 +65,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const control = await context.control();
   if (!named) await checkImplicitName(control, loaded);
   else if (flags.service === undefined) await warnOfServiceName(context, loaded);
-  const specs = specsOf(project);
+  const specs = await shareNetworks(context, project.name, specsOf(project));
   for (const text of flags.scale ?? []) applyScale(project, specs, text);
   const all = [...specs.services, ...specsOf({ ...project, services: project.omitted ?? [] }).services];
   const fileLines = await prepareContent(context, { ...loaded, project }, all, {

@@ -11,6 +11,7 @@ import { note, print } from '../../base/io.ts';
 import { loadStack } from './changes.ts';
 import { noStack, resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 import { confirmDeletion, deleteVolumes, findStackVolumes } from './volumes.ts';
+import { removeStackNetworks } from '../network/stack-networks.ts';
 import { forEachArgument } from '../shared/for-each.ts';
 import { describeRemovedData } from '../shared/removed-data.ts';
 
@@ -87,10 +88,9 @@ async function removeStack(context: Context, stack: string, flags: RemoveFlags):
   for (const { spec } of services) print(context.io, `removed service ${spec.name}`);
   if (flags.detach) return;
   await waitUntilGone(context, serviceIds);
-  await removeObjects(control, 'NETWORK', idsOf(networks));
+  await removeStackNetworks(context, networks);
   await removeObjects(control, 'SECRET', idsOf(secrets));
   await removeObjects(control, 'CONFIG', idsOf(configs));
-  for (const { spec } of networks) print(context.io, `removed network ${spec.name}`);
   await deleteVolumes(context, volumes);
 }
 
