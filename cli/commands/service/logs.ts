@@ -5,21 +5,14 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
 import { ifFound } from '../../base/if-found.ts';
 import type { Control } from '../../client/control.ts';
-import { parseTimestamp } from '../shared/timestamp.ts';
-import { parseCount } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { printable } from '../../base/io.ts';
-import { take } from '../shared/flags.ts';
+import { rangeOf, withRangeFlags, type RangeFlags } from '../shared/log-range.ts';
 import { hostnames } from './show.ts';
 import { pairsOf } from '../../values/pairs.ts';
 import { shortId } from '../../output/units.ts';
 
-interface LogsFlags {
-  readonly follow?: boolean;
-  readonly tail: string;
-  readonly since?: string;
-  readonly until?: string;
-  readonly timestamps?: boolean;
+interface LogsFlags extends RangeFlags {
   readonly raw?: boolean;
   readonly details?: boolean;
   readonly trunc: boolean;
@@ -28,14 +21,10 @@ interface LogsFlags {
 }
 
 export function logsCommand(context: Context): Command {
-  return new Command('logs')
+  const command = new Command('logs')
     .description('Show the logs of a service or task, including finished tasks')
-    .argument('<service or task>')
-    .option('-f, --follow', 'stream new lines')
-    .option('-n, --tail <lines>', 'number of most recent lines per task', 'all')
-    .option('--since <time>', 'show logs since a timestamp (2026-01-02T10:00:00Z) or a relative time (10m)')
-    .option('--until <time>', 'show logs before a timestamp or a relative time')
-    .option('-t, --timestamps', 'prefix each line with its timestamp')
+    .argument('<service or task>');
+  return withRangeFlags(command)
     .option('--raw', 'omit the task prefix')
     .option('--details', "show the service's labels and variables that its log options select")
     .option('--no-trunc', 'include the full task ID in the prefix')
@@ -53,17 +42,6 @@ export function logsCommand(context: Context): Command {
         stream.write(Buffer.concat([Buffer.from(time + printable(prefix)), record.line, Buffer.from('\n')]));
       }
     });
-}
-
-function rangeOf({ follow = false, tail, since, until }: LogsFlags): object {
-  const timeOf = (flag: string, text: string | undefined): number =>
-    text === undefined ? 0 : take(flag, parseTimestamp(text, Date.now()));
-  return {
-    follow,
-    ...(/^(all|-\d+)$/.test(tail) ? {} : { tail: take('--tail', parseCount(tail)) }),
-    sinceMs: timeOf('--since', since),
-    untilMs: timeOf('--until', until),
-  };
 }
 
 async function selectorOf(
