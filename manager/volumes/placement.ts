@@ -68,7 +68,8 @@ function separatedPeers(
         .map((task) => {
           const { nodes } = constraintOf({ ...task, nodeId: '' }, peer, context, assigned);
           const canFollow = nodes.length === 1 && nodes[0]?.id === node.id && isEligible(peer, node);
-          return { task, canFollow: canFollow && !isJob(peer.spec.mode) };
+          // A job is neither interrupted nor a reason to restart a server.
+          return { task, canFollow: canFollow && ![user, peer].some(({ spec }) => isJob(spec.mode)) };
         }),
     );
 }

@@ -143,6 +143,9 @@ test('a service on the host network follows one that a new constraint moves, unl
   await cluster.deploy('a', [], compose({ ...hostNetwork, on: 2 }, 1));
   await cluster.settle();
   assert.deepEqual(nodesOf(cluster, 'a', 'b'), [2, 2]);
+  await cluster.deploy('job', [], compose({ ...hostNetwork, mode: 'REPLICATED_JOB', on: 3 }, 1));
+  assert.deepEqual(nodesOf(cluster, 'a', 'b'), [2, 2]);
+  await cluster.remove('job');
   await cluster.deploy('b', ['data'], compose(hostNetwork, 1));
   await cluster.deploy('a', [], compose({ ...hostNetwork, on: 3 }, 1));
   assert.deepEqual(nodesOf(cluster, 'a', 'b'), [3, 2]);
