@@ -34,10 +34,16 @@ export function findSources(stack: string, directory: string, services: readonly
     }
     const inner = relative(directory, path);
     const name = inner.startsWith('..') ? inner : `./${inner}`;
-    const key = inner === '' ? stack : `${stack}/${inner}`;
+    const key = keyOf(stack, directory, path);
     return [{ path, name, key, type, isWritable: uses.some(({ mount }) => !mount.readOnly), uses }];
   });
   return sources.toSorted((a, b) => a.path.length - b.path.length);
+}
+
+/** See `ProjectSource.key`. */
+export function keyOf(stack: string, directory: string, path: string): string {
+  const inner = relative(directory, path);
+  return inner === '' ? stack : `${stack}/${inner}`;
 }
 
 /** The paths in a source that other mounts hide from all its users, such as `node_modules`. */

@@ -1,0 +1,57 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path/posix';
+import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isWithin, type ContentHost } from '../../proto/model/content.ts';
+import { normalizeSource } from '../../proto/model/index.ts';
+import { withDefaults } from '../client/defaults.ts';
+import type { Context } from '../context.ts';
+import type { History } from './history.ts';
+import { keyOf } from './sources.ts';
+
+export interface BoundVolumeOptions {
+  readonly stack: string;
+  /** The project directory on this machine. */
+  readonly directory: string;
+  readonly loadHistory: () => Promise<History>;
+  readonly isOnNoNode: (path: string) => Promise<boolean>;
+}
+
+/**
+ * A volume that binds a directory of the project cannot be mounted if only this machine has that directory. Its mounts then become
+ * relative binds, whose files are sent. The first deploy decides, so that no later one swaps the data.
+ */
+export async function sendBoundVolumes(services: readonly ServiceSpec[], options: BoundVolumeOptions): Promise<void> {
+  const { stack, directory } = options;
+  const bound = services
+    .flatMap(({ task }) => task.container.mounts)
+    .filter(({ type, volumeOptions: { o = '' } }) => type === 'VOLUME' && /(^|,)r?bind(,|$)/.test(o))
+    .filter((mount) => isWithin(deviceOf(mount), directory));
+  if (bound.length === 0) return;
+  const history = await options.loadHistory();
+  const deployed = history.services.flatMap(({ spec }) => spec.task.container.mounts);
+  const keys = [...history.copies.map(({ projectKey }) => projectKey), ...deployed.map(({ project }) => project?.key)];
+  for (const [path, mounts] of Map.groupBy(bound, deviceOf)) {
+    if (history.copies.some((copy) => mounts.some(({ source }) => source === copy.source))) continue;
+    const wasSent = keys.some((key) => key && isWithin(key, keyOf(stack, directory, path)));
+    if (!wasSent && !(existsSync(path) && (await options.isOnNoNode(path)))) continue;
+    for (const mount of mounts) {
+      const readOnly = mount.readOnly || /(^|,)ro(,|$)/.test(mount.volumeOptions['o'] ?? '');
+      const bind = { source: join(path, mount.subpath), target: mount.target, readOnly, createHostPath: true };
+      Object.assign(mount, withDefaults('Mount', { ...bind, type: 'BIND', project: {} }));
+    }
+  }
+}
+
+function deviceOf({ volumeOptions }: Mount): string {
+  return normalizeSource(volumeOptions['device'] ?? '');
+}
+
+/** False if any node cannot tell, because it may have the data. */
+export async function isOnNoNode(context: Context, path: string): Promise<boolean> {
+  const nodes = await (await context.control()).list('NODE');
+  if (nodes.some(({ status }) => status.state !== 'READY')) return false;
+  const lacks = async (nodeId: string): Promise<boolean> =>
+    (await (await context.engine(nodeId)).json<ContentHost>('GET', '/content/host', { query: { path } })).pathId === '';
+  return (await Promise.all(nodes.map(({ id }) => lacks(id).catch(() => false)))).every(Boolean);
+}
