@@ -106,7 +106,7 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
     version: hasNewFailure ? since : Math.max(since, startVersion),
     specVersion: expected.specVersion || deployment.version,
   };
-  const progress = judge(service, tasks, before, goal);
+  const progress = judge(service, tasks, before, goal, true);
   const { state, detail, isUnplaced, failedTask } = progress;
   const shown = {
     name,

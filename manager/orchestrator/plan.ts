@@ -147,10 +147,10 @@ function reconcileSlot(slot: Slot, mayUpdate: boolean, context: Context): boolea
   if (current.desiredState === 'TASK_READY') advanceWaiting(slot, current, context);
   else if (needsRoomFirst(current, others, context)) prepareInstead(slot, current, context);
   else if (isGood(current) || !rollout.startFirst || current.storage?.stopFirst === true) stopAll(others, plan);
-  // A successor that is left running is not retried, so the move would never end.
+  // This successor is not retried, so only a healthy task that may stay on its node is worth keeping beside it.
   else if (isNeverHealthy(current))
     stopAll(
-      others.filter((task) => task.leaving || isDrained(task, context.findNode)),
+      others.filter((task) => !isGood(task) || task.leaving || isDrained(task, context.findNode)),
       plan,
     );
   return false;
@@ -195,7 +195,7 @@ function replace(slot: Slot, current: Task, context: Context): boolean {
   }
   // The healthy task keeps serving for now; a replacement that never became healthy is replaced itself.
   const incumbent = rollout.keepsOldSpec ? undefined : incumbentOf(slot.runners, context);
-  const serving = rollout.startFirst ? slot.runners.find(isGood) : incumbent;
+  const serving = rollout.startFirst ? (slot.runners.find(isGood) ?? slot.runners.find(isUp)) : incumbent;
   const outgoing = slot.runners.filter((task) => task !== serving);
   stopAll(outgoing, plan);
   const waits = !rollout.startFirst && slot.runners.some(isAssigned);

@@ -28,9 +28,15 @@ const rejectionsMax = 2;
 
 /**
  * Pure. `before` is the service as this command stored it: earlier failures do not count, and a different spec version means a
- * rollback.
+ * rollback. With `awaitsSlowStart`, a check that has never passed is no failure yet.
  */
-export function judge(service: Service, tasks: readonly Task[], before: Service, until: Goal = 'healthy'): Progress {
+export function judge(
+  service: Service,
+  tasks: readonly Task[],
+  before: Service,
+  until: Goal = 'healthy',
+  awaitsSlowStart = false,
+): Progress {
   const { mode, replicas } = service.spec;
   // Its schedule, or `stack start`, decides when it runs.
   if (service.waits || service.stopped) return { state: 'done', running: 0, wanted: replicas, detail: '' };
@@ -48,8 +54,10 @@ export function judge(service: Service, tasks: readonly Task[], before: Service,
   const recovered = new Set(good.map(slotOf));
   const failures = own.filter((task) => hasFailed(task) && task.version > before.version && isUpToDate(task, service));
   const unhealthy = goal === 'healthy' ? current.filter(isNeverHealthy) : [];
-  // Any other check may yet pass, after a slow start.
-  const hopeless = unhealthy.find(({ status }) => status.checkFailure === 'CHECK_CANNOT_RUN');
+  const isAllUp = live.length === current.length && running + unhealthy.length >= wanted;
+  const hopeless = unhealthy.find(
+    ({ status }) => status.checkFailure === 'CHECK_CANNOT_RUN' || (isAllUp && !awaitsSlowStart),
+  );
   const failedTask = latestOf(failures) ?? hopeless;
   const failure =
     updateFailure(service, before) ??

@@ -14,6 +14,7 @@ import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredSt
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { judge } from '../../../proto/model/judge.ts';
 import { keepScaleLabel } from '../../../proto/model/kept-scale.ts';
 import { behaviorLabel } from '../../../proto/model/service-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
@@ -641,3 +642,31 @@ test("a service with Swarm's behavior still loses a task that never becomes heal
   const { error } = await stack.deploy({ services: [checked('v1', 'false', { labels })] });
   assert.match(error?.message ?? '', /failed: the container is unhealthy/);
 });
+
+for (const order of ['STOP_FIRST', 'START_FIRST'] as const) {
+  test(`a task that was never healthy can move, and serves until its successor is placed: ${order}`, async (t) => {
+    const stack = await Stack.start(t);
+    const { cluster } = stack;
+    const spec = (image: string): ServiceSpecInput => checked(image, 'false', { update: { order } });
+    const options = { timeoutMs: 20_000 };
+    await stack.deploy({ services: [spec('v1')] }, options);
+    const first = liveIds(stack);
+    await cluster.store.update((tx) => {
+      for (const { id } of tx.view.list('TASK')) tx.patch('TASK', id, { leaving: true });
+    });
+    const verdict = (): string => {
+      const web = stack.services()[0] ?? assert.fail();
+      return judge(web, cluster.tasks(web.id), web).state;
+    };
+    assert.equal(verdict(), 'working');
+    await cluster.clock.advance(20_000);
+    const moved = liveIds(stack);
+    assert.notDeepEqual(moved, first);
+    assert.deepEqual([moved.length, verdict()], [1, 'failed']);
+    const task = { ...spec('v2').task, placement: { constraints: ['node.labels.zone==none'] } };
+    await stack.deploy({ services: [{ ...spec('v2'), task }] }, options);
+    assert.deepEqual(liveIds(stack), moved);
+    await stack.deploy({ services: [spec('v3')] }, options);
+    assert.deepEqual(liveImages(stack), ['v3']);
+  });
+}
