@@ -14,7 +14,7 @@ const dualScopeCommands = /^(network|volume|inspect|events|system events)\b/;
 const lockedHostCommands = /^(volume|inspect|events|system events)\b/;
 /** Commands for which any manager's Engine API will do. All others act on one particular host. */
 const anyHostCommands =
-  /^(stack|service|task|node|secret|config|version|events|inspect|cluster (update|ca|token|inspect))\b/;
+  /^(stack|compose|service|task|node|secret|config|version|events|inspect|cluster (update|ca|token|inspect))\b/;
 
 /**
  * What every command gets. Connections are made, and their code is loaded, on first use: a command that only talks to the

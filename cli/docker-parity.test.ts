@@ -32,6 +32,12 @@ const excepted = Object.values(exceptions).flat();
 const commands = new Map([...(await allCommands())].map(([path, one]) => [path.replace(/^cluster/, 'swarm'), one]));
 const docker = findProgram('docker');
 const skip = skipUnless(docker, 'the docker CLI is not installed');
+const compose = findProgram('docker-compose');
+const noCompose = skipUnless(compose, 'docker-compose is not installed; run test/install-programs');
+
+function isOfCompose(path: string): boolean {
+  return /^(compose|stack run|stack cp)\b/.test(path);
+}
 
 /** Without a daemon to ask, docker hides nothing from its help. */
 async function dockerHelp(...words: string[]): Promise<string> {
@@ -80,8 +86,45 @@ for (const group of groups) {
   });
 }
 
+test("tsctl compose has Compose's commands and flags", { skip: noCompose }, async () => {
+  const helpOf = async (...words: string[]): Promise<string> =>
+    (await promisify(execFile)(compose ?? '', [...words, '--help'])).stdout;
+  const group = commands.get('compose') ?? assert.fail();
+  const help = await helpOf();
+  const names = help.slice(help.indexOf('Commands:')).match(/(?<=^ {2})[a-z]+/gm) ?? [];
+  const problems = differences(help, group);
+  for (const name of names) {
+    const command = group.commands.find((one) => one.name() === name);
+    if (command === undefined) problems.push(`${name} is missing`);
+    else if (!command.description().startsWith('not supported'))
+      problems.push(...differences(await helpOf(name), command).map((problem) => `${name} ${problem}`));
+  }
+  assert.ok(names.length >= 30, "Compose's help was not understood");
+  assert.deepEqual(problems, []);
+});
+
+test("each of Compose's commands and flags that is refused names an alternative", async () => {
+  for (const [path, command] of [...commands].filter(([one]) => isOfCompose(one))) {
+    const required = command.registeredArguments.filter((one) => one.required);
+    const args = command.commands.length > 0 ? ' ls' : ' x'.repeat(required.length);
+    const lines = [
+      { line: `${path} -x y`, description: command.description() },
+      ...command.options.map(({ long, required: hasValue, description }) => ({
+        line: `${path} ${long}${hasValue ? '=x' : ''}${args}`,
+        description,
+      })),
+    ];
+    for (const { line, description } of lines.filter((one) => one.description.startsWith('not supported'))) {
+      const { code, err } = await runTsctl(line, { env: { TALLSHIP_MANAGER_SOCKET: '/nonexistent/manager.sock' } });
+      assert.equal(code, 2, line);
+      assert.ok(err.includes(`is ${description}`), `${line}: ${err}`);
+    }
+  }
+});
+
 test('nothing but the listed exceptions is refused', () => {
-  const refused = [...commands].flatMap(([path, command]) => [
+  const ofDocker = [...commands].filter(([path]) => !isOfCompose(path));
+  const refused = ofDocker.flatMap(([path, command]) => [
     ...(command.description().startsWith('not supported') ? [path] : []),
     ...command.options
       .filter(({ description }) => description.startsWith('not supported'))

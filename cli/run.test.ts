@@ -32,7 +32,9 @@ test('an invalid command line exits with 2 and a hint', async () => {
   assert.equal(unknown.code, 2);
   assert.match(unknown.err, /unknown command 'servce'\n\(Did you mean service\?\)/);
   assert.match((await runTsctl('service scale')).err, /^usage: tsctl service scale .*<service=count\.\.\.>/m);
-  assert.match((await runTsctl('compose up')).err, /tsctl stack --help/);
+  const slip = await runTsctl('up -d');
+  assert.equal(slip.code, 2);
+  assert.match(slip.err, /tsctl compose up --help/);
   assert.equal((await runTsctl('ps --nonsense')).code, 2);
 });
 
@@ -51,19 +53,7 @@ test('completes commands, subcommands, flags and choices', async () => {
   const complete = async (words: string): Promise<string[]> =>
     (await runTsctl(`complete -- ${words}`)).out.split('\n').map((line) => line.split('\t')[0] ?? '');
   assert.deepEqual(await complete('sta'), ['stack', 'start', 'stats', '']);
-  assert.deepEqual(await complete("stack ''"), [
-    'deploy',
-    'wait',
-    'diff',
-    'history',
-    'rollback',
-    'ls',
-    'ps',
-    'services',
-    'rm',
-    'config',
-    '',
-  ]);
+  assert.deepEqual(await complete('stack r'), ['rollback', 'run', 'rm', 'restart', '']);
   assert.deepEqual(await complete('service scale --de'), ['--detach', '']);
   assert.deepEqual(await complete("node update --availability ''"), ['active', 'pause', 'drain', '']);
   assert.deepEqual(await complete('--node h3 ps --no'), ['--no-trunc', '--node', '']);

@@ -15,6 +15,7 @@ import { splitGlobalOptions } from './global-options.ts';
 /** Runs a command line and returns its exit code. Never throws. */
 export async function run(args: readonly string[], io: Io): Promise<number> {
   const context = new Context(io);
+  let running: Command | undefined;
   try {
     if (args[0] === 'complete') {
       const { complete } = await import('./complete.ts');
@@ -25,6 +26,7 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     const words = args[0] === 'help' && args.length > 1 ? [...args.slice(1), '--help'] : args;
     const program = await programFor(words, context);
     acceptFlagValues(program, words);
+    program.hook('preAction', (_program, action) => void (running = action));
     await program.parseAsync([...words], { from: 'user' });
     return context.exitCode;
   } catch (error) {
@@ -37,6 +39,8 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
       return exitCodes.interrupted;
     }
     note(io, `tsctl: ${known.message}`);
+    if (known.code === 'notFound' && running)
+      await (await import('./commands/shared/slips.ts')).explainSlip(context, running);
     if (io.env['TALLSHIP_DEBUG'] !== undefined && error instanceof Error) note(io, error.stack ?? '');
     // Commands that run a program set their own exit code for failures.
     return context.exitCode === 0 ? exitCodeOf(known) : context.exitCode;

@@ -47,6 +47,10 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
   ),
   node: inCluster('Manage cluster nodes', async () => (await import('./node.ts')).nodeCommand),
   stack: inCluster('Deploy and manage Compose stacks', async () => (await import('./stack/index.ts')).stackCommand),
+  compose: inCluster(
+    "Manage a stack with Docker Compose's commands",
+    async () => (await import('./compose/index.ts')).composeCommand,
+  ),
   service: inCluster('Manage services', async () => (await import('./service/index.ts')).serviceCommand),
   task: inCluster('Inspect and access service tasks', async () => (await import('./task.ts')).taskCommand),
   secret: inCluster('Manage secrets', async () => (await import('./data/index.ts')).secretCommand),
@@ -154,9 +158,15 @@ export function findCommand(name: string): CommandEntry | undefined {
   return commandTable[name === 'swarm' ? 'cluster' : name];
 }
 
-/** Docker's commands whose equivalent has another name. */
+/** Commands of Docker and Compose, and likely guesses, whose equivalent has another name. */
 export const dockerAliases: Readonly<Record<string, string>> = {
-  compose: 'stack',
+  up: 'compose up',
+  down: 'compose down',
+  deploy: 'stack deploy',
+  status: 'stack status',
+  scale: 'service scale',
+  rollback: 'stack rollback',
+  'docker-compose': 'compose',
   buildx: 'build',
   builder: 'system',
 };

@@ -26,6 +26,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'stack rollback': ['shop', 'shop 4'],
   'stack ps': ['--filter desired-state=running shop'],
   'stack config': ['-c compose.yaml -c production.yaml'],
+  'stack run': ['app ./manage.py migrate', '--no-deps db psql -h db -U postgres'],
+  'stack exec': ['db psql -U postgres', '--index 2 web sh'],
+  'stack cp': ['web:/etc/nginx/nginx.conf .'],
+  'compose up': ['-d', '-d --no-deps web'],
+  'compose run': ['--rm app ./manage.py migrate'],
   'stack rm': ['shop'],
   'service create': [
     '--name web --replicas 3 -p 8080:80 nginx:1.27',

@@ -37,6 +37,7 @@ const steps: readonly Step[] = [
     /^1 .*box/,
   ],
   ['task exec all_web echo inside', /inside/],
+  ['compose -p all run --rm web echo inside', /^inside$/m],
   [
     "network inspect -v -f '{{.Scope}} {{range .Services.all_web.Tasks}}{{.Name}}{{end}}' all_default",
     /^swarm all_web\.1\./,
@@ -135,6 +136,8 @@ const formatChecks: Readonly<Record<string, (out: string) => boolean>> = {
   '-o report': (out) => JSON.parse(out).passed === true,
   '-o docker': (out) => /"I[Dd]": "/.test(out) && isObject(JSON.parse(out)),
   '-o yaml': (out) => isText(out) && isObject(parse(out)),
+  '--format table': isText,
+  '--format pretty': isText,
   '--format json': (out) => isObject(JSON.parse(out)),
   '--format yaml': (out) => isText(out) && isObject(parse(out)),
   "--format '{{json .}}'": isJsonLines,
@@ -167,7 +170,7 @@ describe('the bundled tsctl', { skip }, () => {
     const words = splitWords(
       line.replaceAll('$DIR', directory).replaceAll('$IMAGE', cluster.image).replaceAll('$REGISTRY', registryAddress),
     );
-    const script = 'cd "$0" && echo password | DOCKER_CONFIG="$0" tsctl "$@"';
+    const script = 'cd "$0" && echo password | DOCKER_CONFIG="$0" COMPOSE_PROJECT_NAME=all tsctl "$@"';
     return onHost(cluster, 'h1', ['sh', '-c', script, directory, ...(words ?? [])], { timeoutMs: waitLimitMs });
   }
 

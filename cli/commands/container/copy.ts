@@ -18,20 +18,41 @@ export function copyCommand(context: Context): Command {
     .argument('<from>', 'CONTAINER:PATH or a local path')
     .argument('<to>', 'CONTAINER:PATH or a local path')
     .option('-L, --follow-link', 'follow symbolic links in the source path')
-    .option('-a, --archive', 'preserve file ownership')
+    .option('-a, --archive', "give copied files to the container's user")
     .option('-q, --quiet', 'suppress output')
-    .action(async (from: string, to: string, flags: { followLink?: boolean }) => {
-      const engine = await context.engine();
-      const [source, target] = [containerPath(from), containerPath(to)];
-      if (source !== undefined && target === undefined) await copyOut(context, engine, source, to);
-      else if (target !== undefined && source === undefined)
-        await copyIn(context, engine, from, target, flags.followLink ?? false);
-      else
-        throw new AppError(
-          'invalid',
-          'exactly one of source and destination must be a container path, such as web:/etc/hosts',
-        );
-    });
+    .action((from: string, to: string, flags: CopyFlags) =>
+      copyFiles(context, from, to, flags, async (id) => [{ engine: await context.engine(), id }]),
+    );
+}
+
+export interface CopyFlags {
+  readonly followLink?: boolean;
+  readonly archive?: boolean;
+}
+
+/** Copies from the first of the containers that `find` gives for a name, or to all of them. */
+export async function copyFiles(
+  context: Context,
+  from: string,
+  to: string,
+  flags: CopyFlags,
+  find: (name: string) => Promise<readonly { readonly engine: Engine; readonly id: string }[]>,
+): Promise<void> {
+  const [source, target] = [containerPath(from), containerPath(to)];
+  const remote = source ?? target;
+  if (remote === undefined || (source !== undefined && target !== undefined)) {
+    throw new AppError(
+      'invalid',
+      'exactly one of source and destination must be a container path, such as web:/etc/hosts',
+    );
+  }
+  const containers = await find(remote.container);
+  if (from === '-' && containers.length > 1)
+    throw new AppError('invalid', 'standard input can be copied to only one replica; choose it with --index');
+  for (const { engine, id: container } of containers) {
+    if (source !== undefined) return copyOut(context, engine, { ...source, container }, to);
+    await copyIn(context, engine, from, { ...remote, container }, flags);
+  }
 }
 
 interface ContainerPath {
@@ -88,10 +109,13 @@ async function copyIn(
   engine: Engine,
   from: string,
   to: ContainerPath,
-  followLinks: boolean,
+  { followLink: followLinks = false, archive }: CopyFlags,
 ): Promise<void> {
   const put = (directory: string, stream: NodeJS.ReadableStream): Promise<unknown> =>
-    engine.json('PUT', `/containers/${to.container}/archive`, { query: { path: directory }, stream: stream as never });
+    engine.json('PUT', `/containers/${to.container}/archive`, {
+      query: { path: directory, copyUIDGID: archive },
+      stream: stream as never,
+    });
   if (from === '-') {
     await put(to.path, io.stdin);
     return;

@@ -4,26 +4,34 @@ import type { Query } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { applyFlags, addFlags } from '../shared/flags.ts';
+import { explainSlip } from '../shared/slips.ts';
 import { emptyBody } from './body.ts';
 import { updatableFlags } from './resource-flags.ts';
 
 /** A command that sends one request for each container. It continues after a failure, and then exits with 1. */
 function batchCommand<Flags>(context: Context, name: string, queryOf?: (flags: Flags) => Query): Command {
-  return new Command(name).argument('<container...>').action(async (containers: string[], flags: Flags) => {
-    const engine = await context.engine();
-    const [method, action] = name === 'rm' ? ['DELETE', ''] : ['POST', `/${name}`];
-    const request = { query: queryOf?.(flags) ?? {} };
-    const results = await Promise.allSettled(
-      containers.map((id) => engine.json(method, `/containers/${id}${action}`, request)),
-    );
-    for (const [index, result] of results.entries()) {
-      if (result.status === 'fulfilled') print(context.io, containers[index] ?? '');
-      else {
-        note(context.io, `tsctl: ${toAppError(result.reason).message}`);
-        context.exitCode = 1;
+  return new Command(name)
+    .argument('<container...>')
+    .action(async (containers: string[], flags: Flags, self: Command) => {
+      const engine = await context.engine();
+      const [method, action] = name === 'rm' ? ['DELETE', ''] : ['POST', `/${name}`];
+      const request = { query: queryOf?.(flags) ?? {} };
+      const results = await Promise.allSettled(
+        containers.map((id) => engine.json(method, `/containers/${id}${action}`, request)),
+      );
+      for (const [index, result] of results.entries()) {
+        if (result.status === 'fulfilled') print(context.io, containers[index] ?? '');
+        else {
+          note(context.io, `tsctl: ${toAppError(result.reason).message}`);
+          context.exitCode = 1;
+        }
       }
-    }
-  });
+      const missing = containers.filter((_, index) => {
+        const result = results[index];
+        return result?.status === 'rejected' && toAppError(result.reason).code === 'notFound';
+      });
+      if (missing.length > 0) await explainSlip(context, self, missing);
+    });
 }
 
 interface StopFlags {

@@ -31,7 +31,7 @@ interface RunFlags extends CreateFlags {
 }
 
 /** Docker's exit code for a container that could not be created or started. */
-const notStarted = 125;
+export const notStarted = 125;
 
 function withCreateFlags(command: Command): Command {
   command
@@ -146,7 +146,7 @@ async function runInForeground(
 }
 
 /** As in shells and Docker: 127 if the OCI runtime cannot find the program, 126 if it may not execute it. */
-function startFailureCode(error: unknown): number {
+export function startFailureCode(error: unknown): number {
   const message = error instanceof Error ? error.message : '';
   if (/not found|no such file|not a directory/i.test(message)) return 127;
   return /permission denied/i.test(message) ? 126 : notStarted;
@@ -165,7 +165,7 @@ export function attachContainer(
   });
 }
 
-async function exitCodeOf(response: AsyncIterable<Buffer>): Promise<number> {
+export async function exitCodeOf(response: AsyncIterable<Buffer>): Promise<number> {
   const { StatusCode: code, Error: error } = (await json(response)) as {
     StatusCode: number;
     Error?: { Message: string } | null;

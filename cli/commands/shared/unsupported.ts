@@ -8,6 +8,8 @@ export type UnsupportedFlag = readonly [flags: string, reason: string, harmless?
 export function withUnsupported(command: Command, ...unsupported: readonly UnsupportedFlag[]): Command {
   for (const [flags, reason, harmless] of unsupported) {
     const option = new Option(flags, `not supported: ${reason}`).hideHelp();
+    // Commander would take `--no-start` to mean that `start` is true by default.
+    option.negate = false;
     command.addOption(option).hook('preAction', () => {
       const value: unknown = command.getOptionValue(option.attributeName());
       if (value && value !== harmless) throw notSupported(option.long ?? flags, reason);

@@ -36,7 +36,7 @@ export function deployCommand(context: Context): Command {
   );
 }
 
-async function deploy(context: Context, flags: DeployFlags, report: Report): Promise<void> {
+export async function deploy(context: Context, flags: DeployFlags, report: Report): Promise<void> {
   if (flags.detach && flags.rollbackOnFailure)
     throw new AppError('invalid', '--rollback-on-failure waits for the tasks and cannot be used with --detach');
   const prepared = await prepareStack(context, flags, report);

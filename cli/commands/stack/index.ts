@@ -12,6 +12,7 @@ import {
 } from '../service/show.ts';
 import { repeated } from '../shared/repeated.ts';
 import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
+import { copyCommand, execCommand } from './access.ts';
 import { configCommand } from './config.ts';
 import { deployCommand } from './deploy.ts';
 import { diffCommand } from './diff.ts';
@@ -19,7 +20,9 @@ import { historyCommand } from './history.ts';
 import { lifecycleCommands } from './lifecycle.ts';
 import { logsCommand } from './logs.ts';
 import { rollbackCommand } from './rollback.ts';
+import { withComposeFlags } from './read.ts';
 import { removeCommand } from './remove.ts';
+import { runCommand } from './run.ts';
 import { noStack, pickService, resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 import { statusCommand } from './status.ts';
 import { waitCommand } from './wait.ts';
@@ -52,6 +55,9 @@ export function stackCommand(context: Context): Command {
     .addCommand(listCommand(context))
     .addCommand(tasksCommand(context))
     .addCommand(servicesCommand(context))
+    .addCommand(withComposeFlags(runCommand(context)))
+    .addCommand(withStackFlags(execCommand(context)))
+    .addCommand(withStackFlags(copyCommand(context)))
     .addCommand(removeCommand(context))
     .addCommand(configCommand(context));
   for (const one of lifecycleCommands(context)) command.addCommand(one);

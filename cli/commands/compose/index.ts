@@ -1,0 +1,118 @@
+import { Writable } from 'node:stream';
+import { Command, Option } from 'commander';
+import { version } from '../../../proto/base/version.ts';
+import { print, type Io } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { repeated } from '../shared/repeated.ts';
+import { notSupported, withUnsupported } from '../shared/unsupported.ts';
+import { copyCommand, execCommand } from '../stack/access.ts';
+import { runCommand } from '../stack/run.ts';
+import { configCommand } from './config.ts';
+import { buildCommand, pullCommand, pushCommand } from './images.ts';
+import * as lifecycle from './lifecycle.ts';
+import * as show from './show.ts';
+import { upCommand } from './up.ts';
+
+const onContainer = (name: string): string =>
+  `use \`tsctl ${name} --node NODE ID\`, with the values from \`tsctl compose ps --format json\``;
+
+/** Compose's other commands, and what to use instead. */
+const alternatives: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(['attach', 'commit', 'export', 'wait'].map((name) => [name, onContainer(name)])),
+  create: 'use `tsctl compose build` and `tsctl compose pull`',
+  events: 'use `tsctl events`',
+  pause: 'use `tsctl compose stop`',
+  unpause: 'use `tsctl compose start`',
+  stats: 'use `tsctl service stats`',
+  volumes: 'use `tsctl volume ls --cluster`',
+  watch: 'run `tsctl compose up -d` after each change',
+  publish: 'use `docker compose publish`',
+  bridge: 'use `docker compose bridge`',
+};
+
+export function composeCommand(context: Context): Command {
+  const command = new Command('compose')
+    .description("Manage a stack with Docker Compose's commands and flags")
+    .enablePositionalOptions()
+    .addOption(repeated('-f, --file <file>', 'Compose file; repeat to merge files'))
+    .option('-p, --project-name <stack>', 'stack name (default: the Compose project name)')
+    .addOption(repeated('--profile <name>', 'enable a profile'))
+    .addOption(repeated('--env-file <file>', 'read variables from this file instead of .env'))
+    .option('--project-directory <directory>', 'base for relative paths (default: directory of the first file)')
+    .addOption(new Option('--ansi <when>', 'when to use colors and redraw lines').choices(['auto', 'never']))
+    .addOption(new Option('--progress <type>', 'plain never redraws lines').choices(['auto', 'plain']))
+    .option('--dry-run', 'for up: print the plan without changing anything')
+    .hook('preAction', (_, action) => {
+      const { ansi, progress, dryRun } = command.opts<{ ansi?: string; progress?: string; dryRun?: boolean }>();
+      if (dryRun && action.name() !== 'up') throw notSupported('--dry-run', 'only `tsctl compose up` has a dry run');
+      if (ansi === 'never' || progress === 'plain') context.io = plain(context.io);
+    });
+  const verbs = [
+    upCommand,
+    lifecycle.downCommand,
+    show.psCommand,
+    lifecycle.logsCommand,
+    execCommand,
+    runWithPublish,
+    lifecycle.restartCommand,
+    lifecycle.stopCommand,
+    lifecycle.startCommand,
+    lifecycle.killCommand,
+    lifecycle.removeCommand,
+    lifecycle.scaleCommand,
+    copyCommand,
+    buildCommand,
+    pullCommand,
+    pushCommand,
+    configCommand,
+    show.listCommand,
+    show.portCommand,
+    show.imagesCommand,
+    show.topCommand,
+    versionCommand,
+  ];
+  for (const make of verbs) command.addCommand(make(context));
+  for (const [name, alternative] of Object.entries(alternatives)) {
+    const refused = new Command(name)
+      .description(`not supported: ${alternative}`)
+      .allowUnknownOption()
+      .allowExcessArguments();
+    command.addCommand(
+      refused.action(() => Promise.reject(notSupported(`compose ${name}`, alternative))),
+      { hidden: true },
+    );
+  }
+  return withUnsupported(
+    command,
+    ['--all-resources', 'create unused networks and volumes with `tsctl network create` and `tsctl volume create`'],
+    ['--compatibility', 'omit it; the keys under deploy always apply'],
+    ['--parallel <number>', "set a service's deploy.update_config.parallelism instead", '-1'],
+  );
+}
+
+/** In `stack run`, `-p` is the project. */
+function runWithPublish(context: Context): Command {
+  return runCommand(context, '-p, --publish <port>');
+}
+
+/** Progress is redrawn only on a terminal. */
+function plain(io: Io): Io {
+  const stderr = new Writable({
+    write(chunk: Buffer, _encoding, done) {
+      io.stderr.write(chunk);
+      done();
+    },
+  });
+  return { ...io, stderr, env: { ...io.env, NO_COLOR: '1' } };
+}
+
+function versionCommand({ io }: Context): Command {
+  return new Command('version')
+    .description('Show the version of tsctl')
+    .option('--short', 'print only the number')
+    .addOption(new Option('-f, --format <format>', 'output format').choices(['pretty', 'json']))
+    .action(({ short, format }: { short?: boolean; format?: string }) => {
+      if (short) print(io, version);
+      else print(io, format === 'json' ? JSON.stringify({ version }) : `tsctl compose version ${version}`);
+    });
+}

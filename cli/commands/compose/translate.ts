@@ -1,0 +1,85 @@
+import { Command, CommanderError } from 'commander';
+import type { Service } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Io } from '../../base/io.ts';
+import { findLocalProject, fullServiceName } from '../../client/local-project.ts';
+import { reopen, type Context } from '../../context.ts';
+import { stackCommand } from '../stack/index.ts';
+import { pickService, resolveStack, type StackFlags } from '../stack/select.ts';
+
+/** A verb whose action receives its service names, and its own flags together with those before the verb. */
+export function verb<Flags>(
+  name: string,
+  description: string,
+  action: (names: string[], flags: Flags & StackFlags) => Promise<void>,
+): Command {
+  const command = new Command(name).description(description).argument('[service...]');
+  return command.action((names: string[]) => action(names, command.optsWithGlobals()));
+}
+
+type Options = Readonly<Record<string, string | boolean | readonly string[] | undefined>>;
+
+/** Runs another command of tsctl. Values stay values, even if they start with a dash. */
+export async function runCommand(command: Command, options: Options, operands: readonly string[] = []): Promise<void> {
+  const words = Object.entries(options).flatMap(([flag, value]) => {
+    if (value === undefined || typeof value === 'boolean') return value ? [flag] : [];
+    return [value].flat().flatMap((one) => [flag, one]);
+  });
+  command.exitOverride().configureOutput({ outputError: () => undefined });
+  await command.parseAsync([...words, '--', ...operands], { from: 'user' }).catch((error: unknown) => {
+    throw error instanceof CommanderError ? new AppError('invalid', error.message.replace(/^error: /, '')) : error;
+  });
+}
+
+/** Runs a `tsctl stack` command on the project that Compose's global flags select. */
+export function runStack(
+  context: Context,
+  name: string,
+  flags: StackFlags,
+  options: Options,
+  operands?: readonly string[],
+): Promise<void> {
+  const command = stackCommand(context).commands.find((one) => one.name() === name);
+  if (command === undefined) throw new AppError('internal', `there is no command stack ${name}`);
+  const project = {
+    '--project-name': flags.projectName,
+    '--compose-file': flags.file,
+    '--env-file': flags.envFile,
+    '--project-directory': flags.projectDirectory,
+  };
+  return runCommand(command, { ...project, ...options }, operands);
+}
+
+/** Runs work with other streams or another signal, on connections of its own. */
+export async function withIo(
+  context: Context,
+  io: Partial<Io>,
+  work: (inner: Context) => Promise<void>,
+): Promise<void> {
+  using inner = reopen(context);
+  inner.io = { ...context.io, ...io };
+  await inner.prepare('compose');
+  await work(inner);
+}
+
+/** The named services, or all. As in Compose, one that is in the file but not deployed is left out, and is no error. */
+export async function deployedServices(
+  context: Context,
+  flags: StackFlags,
+  names: readonly string[],
+): Promise<{ stack: string; services: Service[] }> {
+  const stack = await resolveStack(context, flags);
+  const listed = await (await context.control()).list('SERVICE', { labels: [`${stackLabel}=${stack}`] });
+  const all = listed.filter(({ removing }) => !removing);
+  if (names.length === 0) return { stack, services: all };
+  const keys = await findLocalProject(context.io, flags).then(
+    (project) => project.keys,
+    () => [],
+  );
+  const byName = new Map<string, Service[]>([
+    ...keys.map((key): [string, Service[]] => [fullServiceName(stack, key), []]),
+    ...all.map((service): [string, Service[]] => [service.spec.name, [service]]),
+  ]);
+  return { stack, services: [...new Set(names.flatMap((name) => pickService(stack, byName, name)))] };
+}

@@ -1,0 +1,210 @@
+import { Command, Option } from 'commander';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isWithin } from '../../../proto/model/content.ts';
+import { isOlderThan } from '../../../proto/model/format.ts';
+import type { Service, Task } from '../../../proto/model/index.ts';
+import { changesOf, filesOf } from '../../../proto/model/stack-changes.ts';
+import { planStack, type StackSpecs, type Step } from '../../../proto/model/stack-plan.ts';
+import { isServing } from '../../../proto/model/task-status.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { print } from '../../base/io.ts';
+import type { Control } from '../../client/control.ts';
+import type { LoadedCompose } from '../../compose/load.ts';
+import { narrowProject } from '../../compose/narrow.ts';
+import type { Dependency } from '../../compose/project.ts';
+import type { Context } from '../../context.ts';
+import { defaultWait } from '../../converge/wait.ts';
+import { parseCommandLine } from '../../values/command-line.ts';
+import { pairsOf } from '../../values/pairs.ts';
+import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
+import { take } from '../shared/flags.ts';
+import { repeated } from '../shared/repeated.ts';
+import { withUnsupported } from '../shared/unsupported.ts';
+import { hasProcess, replicasOf, variablesOf, wantsTerminal, withProcessFlags, type ProcessFlags } from './access.ts';
+import { adaptToCluster } from './adapt.ts';
+import { loadStack, specsOf } from './changes.ts';
+import { prepareContent, type ContentFlags } from './content.ts';
+import { deploy } from './deploy.ts';
+import { checkImplicitName } from './implicit-name.ts';
+import { runsDeployments } from './legacy/version.ts';
+import { createJob, OneOffJob } from './one-off-job.ts';
+import { oneOffSpec } from './one-off-spec.ts';
+import { readCompose, type ComposeFlags } from './read.ts';
+import { reporting } from './report.ts';
+import { pickService } from './select.ts';
+import { planVolumes } from './volume-plan.ts';
+
+interface RunFlags extends ComposeFlags, ProcessFlags, AuthFlags {
+  readonly deps: boolean;
+  readonly build?: boolean;
+  readonly pull?: 'always' | 'missing';
+  readonly entrypoint?: string;
+  readonly label?: string[];
+  readonly capAdd?: string[];
+  readonly capDrop?: string[];
+}
+
+const publishAlternative = 'add --detach, and reach the port with `tsctl task port-forward`';
+
+/** The caller adds the flags that select the project, to this command or to its parent. */
+export function runCommand(context: Context, publishFlag = '--publish <port>'): Command {
+  const command = new Command('run')
+    .description('Run a one-off command in a new container of a service, then remove it')
+    .argument('<service>', 'a service of the Compose file')
+    .argument('[command...]', "overrides the service's command");
+  withAuthFlag(withProcessFlags(command))
+    .option('--rm', 'remove the container afterwards, which is the default')
+    .option('--no-deps', 'do not start the services that it depends on')
+    .option('--build', 'build its image, which is the default')
+    .option('--no-build', 'use the deployed or existing image')
+    .addOption(
+      new Option('--pull <when>', 'always (the default) follows the tag; missing keeps the deployed digest').choices([
+        'always',
+        'missing',
+      ]),
+    )
+    .option('--quiet-pull', 'hide pull progress, which is the default')
+    .option('--entrypoint <command>', "override the service's entrypoint")
+    .addOption(repeated('-l, --label <key=value>', 'set a container label'))
+    .addOption(repeated('--cap-add <capability>', 'add a Linux capability'))
+    .addOption(repeated('--cap-drop <capability>', 'drop a Linux capability'));
+  const redirect = 'progress goes to standard error; redirect that instead';
+  withUnsupported(
+    command,
+    ['-P, --service-ports', publishAlternative],
+    [publishFlag, publishAlternative],
+    ['--use-aliases', "it would receive the service's traffic; deploy it with `tsctl stack deploy --service`"],
+    [
+      '-v, --volume <mount>',
+      'the container may run on any node; declare the mount in the Compose file, or pipe the data',
+    ],
+    ['--name <name>', 'use the name that --detach prints'],
+    ['--env-from-file <file>', "use --env, or the service's env_file"],
+    ['--remove-orphans', 'use `tsctl stack deploy --prune`'],
+    ['-q, --quiet', redirect],
+    ['--quiet-build', redirect],
+  );
+  return command.action((service: string, words: string[]) => run(context, service, words, command.optsWithGlobals()));
+}
+
+async function run(context: Context, name: string, words: readonly string[], flags: RunFlags): Promise<void> {
+  const { io } = context;
+  if ([...(flags.composeFile ?? []), ...(flags.file ?? [])].includes('-'))
+    throw new AppError('invalid', 'standard input belongs to the command; save the Compose file and pass its path');
+  const entrypoint =
+    flags.entrypoint === undefined ? undefined : take('--entrypoint', parseCommandLine(flags.entrypoint)).words;
+  const loaded = await readCompose(io, { ...flags, service: [name] });
+  const { name: stack, services } = loaded.project;
+  const fullName = pickService(stack, new Map(services.map(({ spec: { name: full = '' } }) => [full, full])), name);
+  const control = await context.control();
+  if (!(await runsDeployments(context)) || (await control.list('NODE')).some((node) => isOlderThan(node, 3)))
+    throw new AppError(
+      'failedPrecondition',
+      'one-off commands need every node upgraded; use `tsctl stack exec` until then',
+    );
+  if (flags.projectName === undefined) await checkImplicitName(control, loaded);
+  const deployed = (await loadStack(control, stack)).services;
+  // Standard output belongs to the command.
+  context.io = { ...io, stdout: io.stderr };
+  if (flags.deps) await startDependencies(context, loaded, fullName, deployed, flags);
+  const source = await prepareService(context, loaded, fullName, deployed, flags);
+  context.io = io;
+  const spec = oneOffSpec(source, {
+    stack,
+    serviceId: deployed.find((service) => service.spec.name === fullName)?.id,
+    command: words,
+    entrypoint,
+    env: variablesOf(io, flags),
+    labels: pairsOf(flags.label),
+    user: flags.user,
+    workdir: flags.workdir,
+    capAdd: flags.capAdd ?? [],
+    capDrop: flags.capDrop ?? [],
+    tty: wantsTerminal(io, flags),
+    detach: flags.detach === true,
+  });
+  addRegistryAuth(context, spec, flags);
+  const job = await createJob(control, fullName, spec);
+  if (!flags.detach) return new OneOffJob(context, control, job).attach(flags.interactive);
+  await new OneOffJob(context, control, job).waitForStart();
+  print(io, job.spec.name);
+}
+
+function contentFlagsOf({ build = true, pull }: RunFlags): ContentFlags {
+  return { build, resolveImage: true, resolvePolicy: pull === 'missing' ? 'changed' : 'always' };
+}
+
+/** Deploys the dependencies that are not up. One that is up stays as it is, so that a one-off command never restarts a database. */
+async function startDependencies(
+  context: Context,
+  { project }: LoadedCompose,
+  name: string,
+  deployed: readonly Service[],
+  flags: RunFlags,
+): Promise<void> {
+  const needed = narrowProject(project, [name], true).services.flatMap(({ dependsOn }) => dependsOn);
+  const tasks = await replicasOf(
+    context,
+    deployed.filter(({ spec }) => needed.some(({ service }) => service === spec.name)),
+  );
+  const unmet = needed.filter((one) => !tasks.some((task) => task.serviceName === one.service && meets(task, one)));
+  if (unmet.length === 0) return;
+  const service = [...new Set(unmet.map((one) => one.service))];
+  const { detach: _, ...others } = flags;
+  await reporting(context, project.name, {}, (report) =>
+    deploy(context, { ...others, ...contentFlagsOf(flags), service, deps: false }, report),
+  );
+}
+
+function meets(task: Task, { condition }: Dependency): boolean {
+  if (condition === 'healthy') return isServing(task) && task.status.checkFailure === undefined;
+  return task.status.state === 'COMPLETE' || (condition === 'started' && hasProcess(task));
+}
+
+/** Does for one service what a deploy does before it writes services. Returns its completed spec. */
+async function prepareService(
+  context: Context,
+  loaded: LoadedCompose,
+  name: string,
+  deployed: readonly Service[],
+  flags: RunFlags,
+): Promise<ServiceSpec> {
+  const control = await context.control();
+  const project = narrowProject(loaded.project, [name], false);
+  const specs = specsOf(project);
+  const [spec] = specs.services;
+  if (spec === undefined) throw new AppError('notFound', `no such service: ${name}`);
+  const others = specsOf({ ...project, services: project.omitted ?? [] }).services.filter((other) =>
+    sharesMounts(spec, other),
+  );
+  const contentFlags = { ...contentFlagsOf(flags), timeoutMs: defaultWait.timeoutMs };
+  for (const line of await prepareContent(context, { ...loaded, project }, [spec, ...others], contentFlags))
+    print(context.io, line);
+  await adaptToCluster(context.io, control, project, specs);
+  await createReferenced(control, project.name, specs, spec);
+  // A volume that the job creates must be on a node where its later users can run.
+  const upcoming = [spec, ...others].filter((one) => !deployed.some((service) => service.spec.name === one.name));
+  if (upcoming.length > 1) await planVolumes(context, project.name, upcoming, false);
+  return spec;
+}
+
+function sharesMounts(a: ServiceSpec, b: ServiceSpec): boolean {
+  const sourcesOf = ({ task }: ServiceSpec): string[] => task.container.mounts.flatMap(({ source }) => source || []);
+  return sourcesOf(a).some((own) => sourcesOf(b).some((other) => isWithin(own, other) || isWithin(other, own)));
+}
+
+/** Creates the networks, secrets and configs that the service lacks, as the stack's own. Those that exist stay as they are. */
+async function createReferenced(control: Control, stack: string, specs: StackSpecs, spec: ServiceSpec): Promise<void> {
+  const used = new Set([...filesOf(spec), ...spec.task.networks.map(({ network }) => network)]);
+  const missing = <Spec>(steps: readonly Step<Spec>[]): Step<Spec>[] =>
+    steps.filter(({ action, name }) => action === 'create' && used.has(name));
+  await control.change(async () => {
+    const { networks, secrets, configs } = planStack(specs, await loadStack(control, stack));
+    return changesOf({
+      services: [],
+      networks: missing(networks),
+      secrets: missing(secrets),
+      configs: missing(configs),
+    });
+  });
+}
