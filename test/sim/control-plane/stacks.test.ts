@@ -158,11 +158,16 @@ function testStacks(version: number): void {
   });
 
   it('reports a first deploy that fails, and a rollback that fails until it is retried', async () => {
-    await check('failed 1', 'deploy --rollback-on-failure d', web('bad'));
-    await check('deployed 0', 'deploy d', web('deleted'));
-    await check('failed 1', 'deploy d', web('bad'));
+    // Without data, the failed update would start the old version again by itself.
+    const db = (image: string, version = '1'): object => ({
+      services: { db: { image, environment: { version }, volumes: ['data:/data'] } },
+      volumes: { data: {} },
+    });
+    await check('failed 1', 'deploy --rollback-on-failure d', db('bad'));
+    await check('deployed 0', 'deploy d', db('deleted'));
+    await check('failed 1', 'deploy d', db('bad'));
     brokenImages.add('deleted');
-    const { rollbackError } = await check('rollback-failed 7', 'deploy --rollback-on-failure d', web('bad', 'again'));
+    const { rollbackError } = await check('rollback-failed 7', 'deploy --rollback-on-failure d', db('bad', '2'));
     assert.match(rollbackError ?? '', /rollback paused/);
     brokenImages.delete('deleted');
     await check('rolled-back 0', 'rollback d');
