@@ -530,8 +530,8 @@ export const mutations: readonly Mutation[] = [
     name: 'data: a second server may start on a database',
     world: 'data',
     file: 'manager/volumes/placement.ts',
-    find: 'servers.restrict(task, user, constraintOf(task, user, context))',
-    replace: 'constraintOf(task, user, context)',
+    find: 'servers.restrict(task, user, constraintOf(task, user, context, assigned))',
+    replace: 'constraintOf(task, user, context, assigned)',
   },
   {
     name: 'data: prune deletes the volume of a stopped service',
