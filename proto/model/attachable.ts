@@ -32,7 +32,7 @@ export function attachRefusal({ spec }: Network, users: readonly Service[]): str
   if (isOfProject && labels[attachableLabel] !== 'false') return undefined;
   const advice = isInStack
     ? 'set `attachable: true` on it in the Compose file and deploy again'
-    : 'create it with --attachable';
+    : 'remove it, and create it again with --attachable';
   return `network ${name} is not manually attachable: ${advice}`;
 }
 

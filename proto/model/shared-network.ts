@@ -1,5 +1,5 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
-import { isStandalone } from './attachable.ts';
+import { extendsBridge, isStandalone } from './attachable.ts';
 import type { Endpoint, Network, Service } from './objects.ts';
 import { stackLabel } from './stack.ts';
 
@@ -15,12 +15,15 @@ export function releaseNetwork(
   users: readonly Service[],
   endpoints: readonly Endpoint[],
 ): ChangeInput[] {
+  const { [stackLabel]: owner, ...others } = spec.labels;
+  const relabel = (labels: Record<string, string>): ChangeInput[] => [
+    { action: 'UPDATE', object: { network: { id, spec: { ...spec, labels } } } },
+  ];
+  // It lives as long as the bridge, which no stack created.
+  if (extendsBridge(spec)) return relabel(others);
   const stacks = users.flatMap(({ removing, spec: { labels } }) => (removing ? [] : (labels[stackLabel] ?? [])));
-  const heir = stacks.find((stack) => stack !== spec.labels[stackLabel]);
-  if (heir !== undefined) {
-    const labels = { ...spec.labels, [stackLabel]: heir, [inheritedLabel]: 'true' };
-    return [{ action: 'UPDATE', object: { network: { id, spec: { ...spec, labels } } } }];
-  }
+  const heir = stacks.find((stack) => stack !== owner);
+  if (heir !== undefined) return relabel({ ...others, [stackLabel]: heir, [inheritedLabel]: 'true' });
   if (endpoints.some((endpoint) => endpoint.networkId === id && isStandalone(endpoint))) return [];
   return [{ action: 'DELETE', object: { network: { id } } }];
 }

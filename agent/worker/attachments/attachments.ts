@@ -4,7 +4,7 @@ import type { EndpointRequest } from '../../../proto/gen/tallship/v1/EndpointReq
 import type { ManagerMessage } from '../../../proto/gen/tallship/v1/ManagerMessage.ts';
 import { attachmentPrefix } from '../../../proto/model/attachable.ts';
 import { isGatewayName } from '../../../proto/model/gateway-bridge.ts';
-import type { Network } from '../../../proto/model/index.ts';
+import { subnetsOverlap, type Network } from '../../../proto/model/index.ts';
 import type {
   AttachmentRequest,
   ContainerNetwork,
@@ -23,6 +23,8 @@ export interface AttachmentsOptions {
 }
 
 type Owner = Pick<SandboxRequest, 'containerId' | 'containerName' | 'hostname'>;
+
+const withoutPrefix = (address: string): string => address.replace(/\/.*/, '');
 
 const backoff = { firstMs: 500, maxMs: 30_000 };
 
@@ -67,7 +69,7 @@ export class Attachments implements ContainerNetwork {
         this.#network.setUp({ ...request, attachments }),
       );
       await this.#tryExtending(request.containerId);
-      return sandbox;
+      return this.sandbox(request.containerId) ?? sandbox;
     });
   }
 
@@ -79,7 +81,7 @@ export class Attachments implements ContainerNetwork {
     return this.#lock.run(containerId, async () => {
       const endpoint = await this.#connect(containerId, attachment);
       await this.#tryExtending(containerId);
-      return endpoint;
+      return this.#endpointsOf(containerId).find(({ networkName }) => networkName === endpoint.networkName) ?? endpoint;
     });
   }
 
@@ -193,16 +195,29 @@ export class Attachments implements ContainerNetwork {
 
   /** Connects the container to the overlays that extend its bridges. */
   async #extend(containerId: string): Promise<void> {
-    const endpoints = this.#extendedBridges.length === 0 ? [] : this.#endpointsOf(containerId);
-    for (const { networkId, networkName: name, aliases } of endpoints) {
-      const bridge = this.#network.model.networks.get(networkId);
-      const isMissing =
-        this.#extendedBridges.includes(name) && endpoints.filter((one) => one.networkName === name).length === 1;
-      if (!isMissing || bridge?.driver !== 'bridge' || !this.leader.isConnected) continue;
-      const overlay = await this.findNetwork(name);
-      if (overlay?.spec.internal === bridge.internal)
-        await this.#connect(containerId, { network: overlay.id, aliases });
+    const { model } = this.#network;
+    const sandbox = model.sandboxes.get(containerId);
+    if (sandbox === undefined || !this.leader.isConnected) return;
+    for (const { endpoint, attachment } of sandbox.endpoints) {
+      const bridge = model.networks.get(endpoint.networkId);
+      if (bridge?.driver !== 'bridge' || !this.#extendedBridges.includes(bridge.name)) continue;
+      if (this.#heldBy(containerId).some(({ networkName }) => networkName === bridge.name)) continue;
+      const overlay = await this.findNetwork(bridge.name);
+      if (overlay?.spec.internal !== bridge.internal) continue;
+      if (overlay.spec.subnets.some(({ cidr }) => bridge.subnets.some((own) => subnetsOverlap(cidr, own.cidr))))
+        await this.#move(sandbox.request, endpoint, { ...attachment, network: overlay.id });
+      else await this.#connect(containerId, { network: overlay.id, aliases: endpoint.aliases });
     }
+  }
+
+  /** A container cannot have one subnet on two interfaces, so the overlay replaces the bridge. It keeps its address if that is free. */
+  async #move(owner: Owner, from: Endpoint, attachment: AttachmentRequest): Promise<void> {
+    const move = (wanted: AttachmentRequest): Promise<Endpoint> =>
+      this.#withAddresses(owner, [wanted], async ([allocated = wanted]) => {
+        await this.#network.disconnect(owner.containerId, from.networkId);
+        return this.#network.connect(owner.containerId, allocated);
+      });
+    await move({ ...attachment, ipv4: withoutPrefix(from.ipv4) }).catch(() => move(attachment));
   }
 
   async #reconcile(): Promise<void> {
@@ -271,8 +286,8 @@ export class Attachments implements ContainerNetwork {
         containerName,
         aliases,
         mac,
-        ipv4: ipv4.replace(/\/.*/, ''),
-        ipv6: ipv6.replace(/\/.*/, ''),
+        ipv4: withoutPrefix(ipv4),
+        ipv6: withoutPrefix(ipv6),
       };
     });
   }

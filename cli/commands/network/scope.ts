@@ -26,7 +26,10 @@ export interface HostNetwork {
   readonly Internal?: boolean;
   readonly EnableIPv6?: boolean;
   readonly Labels?: Readonly<Record<string, string>> | null;
-  readonly IPAM?: { readonly Config?: readonly { readonly Subnet?: string }[] | null };
+  readonly IPAM?: {
+    readonly Config?: readonly Readonly<Partial<Record<'Subnet' | 'Gateway' | 'IPRange', string>>>[] | null;
+  };
+  readonly Containers?: Readonly<Record<string, Readonly<Record<'IPv4Address' | 'IPv6Address', string>>>> | null;
 }
 
 /** The cluster network with this name or ID, or else the host's own. Throws `notFound`. */

@@ -1,4 +1,5 @@
 import type { NetworkSpec } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
+import type { SubnetInput } from '../../../proto/gen/tallship/v1/Subnet.ts';
 import { containersOn, extendsBridge, extendsBridgeLabel } from '../../../proto/model/attachable.ts';
 import { isEqual } from '../../../proto/model/index.ts';
 import { inheritedLabel, releaseNetwork } from '../../../proto/model/shared-network.ts';
@@ -8,6 +9,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { note, print } from '../../base/io.ts';
 import { withDefaults } from '../../client/defaults.ts';
 import type { Context } from '../../context.ts';
+import { freeRange } from '../../values/free-range.ts';
 import { findOnHost, type HostNetwork } from './scope.ts';
 
 /** Of the other nodes that are asked for a network that the cluster lacks. */
@@ -21,13 +23,18 @@ export async function shareNetworks(context: Context, stack: string, specs: Stac
   const all = (await (await context.control()).list('NETWORK')).filter(({ removing }) => !removing);
   const existing = new Map(all.map(({ spec }) => [spec.name, spec]));
   const declared = new Map(specs.networks.map((spec) => [spec.name, spec]));
-  const used = specs.services.flatMap(({ task }) => task.networks.map(({ network }) => network));
+  const used = Map.groupBy(
+    specs.services.flatMap(({ task }) => task.networks),
+    ({ network }) => network,
+  );
   const networks: NetworkSpec[] = [];
-  for (const name of new Set([...declared.keys(), ...used])) {
+  for (const name of new Set([...declared.keys(), ...used.keys()])) {
+    const fixed = (used.get(name) ?? []).flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]).filter(Boolean);
     const [wanted, stored] = [declared.get(name), existing.get(name)];
     if (stored !== undefined) networks.push(...forExisting(context, stack, stored, wanted));
     else if (wanted !== undefined) networks.push(await forDeclared(context, stack, wanted));
-    else if (!all.some(({ id }) => id.startsWith(name))) networks.push(...(await forExternal(context, name)));
+    else if (!all.some(({ id }) => id.startsWith(name)))
+      networks.push(...(await forExternal(context, stack, name, fixed)));
   }
   return { ...specs, networks };
 }
@@ -58,12 +65,17 @@ function forExisting(
 }
 
 async function forDeclared(context: Context, stack: string, wanted: NetworkSpec): Promise<NetworkSpec> {
-  if (wanted.name.startsWith(`${stack}_`) || wanted.driver !== 'overlay' || wanted.subnets.length > 0) return wanted;
+  if (wanted.name.startsWith(`${stack}_`) || wanted.driver !== 'overlay') return wanted;
   return (await findOnHost(context, wanted.name))?.Driver === 'bridge' ? asExtension(wanted) : wanted;
 }
 
-/** The overlay belongs to no stack, like the bridge. If there is no bridge either, the managers report the missing network. */
-async function forExternal(context: Context, name: string): Promise<NetworkSpec[]> {
+/** If there is no bridge either, the managers report the missing network. */
+async function forExternal(
+  context: Context,
+  stack: string,
+  name: string,
+  fixed: readonly string[],
+): Promise<NetworkSpec[]> {
   const local = (await findOnHost(context, name)) ?? (await findOnNodes(context, name));
   if (local === undefined) return [];
   if (local.Driver !== 'bridge')
@@ -72,7 +84,24 @@ async function forExternal(context: Context, name: string): Promise<NetworkSpec[
       `network ${name} is a ${local.Driver} network of one host, which services cannot use; remove it, and create it with \`tsctl network create\` on a manager`,
     );
   const { Internal: internal = false, EnableIPv6: ipv6 = false } = local;
-  return [asExtension(withDefaults('NetworkSpec', { name, driver: 'overlay', attachable: true, internal, ipv6 }))];
+  const labels = { [stackLabel]: stack };
+  const subnets = fixed.length === 0 ? [] : subnetsOf(local, fixed);
+  return [
+    asExtension(
+      withDefaults('NetworkSpec', { name, labels, driver: 'overlay', attachable: true, internal, ipv6, subnets }),
+    ),
+  ];
+}
+
+/** Fixed addresses lie in the bridge's own subnets. Dynamic ones must avoid them, and those of the bridge's containers. */
+function subnetsOf({ IPAM, Containers }: HostNetwork, fixed: readonly string[]): SubnetInput[] {
+  const present = Object.values(Containers ?? {}).flatMap(({ IPv4Address, IPv6Address }) => [IPv4Address, IPv6Address]);
+  const taken = [...fixed, ...present.filter(Boolean).map((address) => address.replace(/\/.*/, ''))];
+  return (IPAM?.Config ?? []).map(({ Subnet: cidr = '', Gateway: gateway = '', IPRange: range = cidr }) => ({
+    cidr,
+    gateway,
+    range: freeRange(range, taken) ?? range,
+  }));
 }
 
 function asExtension(spec: NetworkSpec): NetworkSpec {
@@ -111,6 +140,7 @@ export async function removeStackNetworks(
         nodes,
       ).join(', ');
       if (heir !== undefined) lines.push(`kept network ${spec.name}: stack ${heir} uses it`);
+      else if (extendsBridge(spec)) lines.push(`kept network ${spec.name}: it was created outside the stack`);
       else if (containers === '') lines.push(`removed network ${spec.name}`);
       else
         lines.push(`kept network ${spec.name}: disconnect ${containers}, then run \`tsctl network rm ${spec.name}\``);
