@@ -3,8 +3,7 @@ import { managedPathOf } from '../../proto/model/content.ts';
 import { isWritableProjectFile, writableMountsOf } from '../../proto/model/data-mounts.ts';
 import { dataMountsOf, optionsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { outageTimingsOf } from '../../proto/model/outage.ts';
-import type { View } from '../store/index.ts';
-import { hasAnonymousVolumes } from '../volumes/index.ts';
+import { storageOf, type View } from '../store/index.ts';
 
 /** What decides about an evicted task, apart from its own service. */
 export class OutageFacts {
@@ -33,7 +32,8 @@ export class OutageFacts {
     return (
       writableMountsOf(task).length + volumesFrom.length > 0 ||
       mounts.some(({ type, source }) => type === 'VOLUME' && source === '') ||
-      (node !== undefined && hasAnonymousVolumes(this.#view, node, task.serviceId))
+      (node !== undefined &&
+        storageOf(this.#view, node).anonymousSlots.some((slot) => slot.startsWith(`${task.serviceId}.`)))
     );
   }
 
