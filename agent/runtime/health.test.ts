@@ -1,25 +1,27 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../proto/base/index.ts';
+import type { ContainerConfig } from './config.ts';
 import { ContainerEntry } from './container-entry.ts';
 import { blankContainer } from './create.ts';
 import { Events } from './events.ts';
 import { monitorHealth } from './health.ts';
 
+function runningEntry(config: ContainerConfig): ContainerEntry {
+  const names = { id: 'a', name: 'web', imageId: '', path: '', args: [], createdAt: '' };
+  return new ContainerEntry({
+    ...blankContainer,
+    ...names,
+    config,
+    status: 'running',
+    startedAt: new Date(0).toISOString(),
+  });
+}
+
 test('health checks follow the interval, skip a paused container, and end with the signal', async () => {
   const clock = new VirtualClock(0);
   const config = { name: 'web', image: 'web', healthcheck: { test: ['CMD', 'check'], intervalMs: 1000, retries: 2 } };
-  const entry = new ContainerEntry({
-    ...blankContainer,
-    id: 'a',
-    name: 'web',
-    config,
-    imageId: '',
-    path: '',
-    args: [],
-    createdAt: '',
-  });
-  entry.change({ status: 'running', startedAt: new Date(0).toISOString() });
+  const entry = runningEntry(config);
   const events = new Events(clock);
   const seen: string[] = [];
   events.subscribe(({ action, timeMs }) => seen.push(`${timeMs} ${action}`));
@@ -44,17 +46,7 @@ async function probeEarly(passesAtMs: number): Promise<{ probesAtMs: number[]; s
   const clock = new VirtualClock(0);
   const healthcheck = { test: ['CMD', 'check'], intervalMs: 900_000, retries: 2 };
   const config = { name: 'web', image: 'web', healthcheck, probesEarly: true };
-  const entry = new ContainerEntry({
-    ...blankContainer,
-    id: 'a',
-    name: 'web',
-    config,
-    imageId: '',
-    path: '',
-    args: [],
-    createdAt: '',
-  });
-  entry.change({ status: 'running', startedAt: new Date(0).toISOString() });
+  const entry = runningEntry(config);
   const events = new Events(clock);
   const [probesAtMs, seen]: [number[], string[]] = [[], []];
   events.subscribe(({ action, timeMs }) => seen.push(`${timeMs} ${action}`));
