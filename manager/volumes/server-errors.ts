@@ -1,5 +1,5 @@
 import { sharingAdvice } from '../../proto/model/data-access.ts';
-import { isEqual, isGlobal, type VolumeUser } from '../../proto/model/index.ts';
+import { isEqual, isGlobal, optionsOf, type VolumeUser } from '../../proto/model/index.ts';
 import { isEligible, type DataContext } from './pin.ts';
 import { slotsOf } from './users.ts';
 import type { Volumes } from './volumes.ts';
@@ -54,7 +54,10 @@ function replicaProblems(user: VolumeUser, context: DataContext): Problem[] {
 function rivalProblems(user: VolumeUser, counts: (other: VolumeUser) => boolean, context: DataContext): Problem[] {
   const { volumes, users } = context;
   const own = writersOfService(user, volumes);
-  const others = users.all().filter((other) => other.spec.name !== user.spec.name && counts(other));
+  const { oneOff } = optionsOf(user);
+  // A one-off job may repair a database whose service is stopped. Until it ends, the scheduler holds that service back.
+  const mayRun = ({ id }: VolumeUser): boolean => !oneOff || volumes.view.get('SERVICE', id)?.stopped !== true;
+  const others = users.all().filter((other) => other.spec.name !== user.spec.name && counts(other) && mayRun(other));
   return others.flatMap((other) =>
     writersOfService(other, volumes).flatMap((theirs) => {
       const writer = own.find((one) => areRivalsIn(context, one, theirs));
@@ -65,9 +68,12 @@ function rivalProblems(user: VolumeUser, counts: (other: VolumeUser) => boolean,
         : here.some((id) => there.includes(id));
       if (!meets) return [];
       const { name } = other.spec;
+      const remedy = oneOff
+        ? `use \`tsctl stack exec\`, or \`tsctl stack stop ${name}\` first`
+        : `remove ${name} first (after a rename, deploy with --prune), or mount it read-only`;
       const message =
         `${describeDatabase(writer.access === 'single-writer' ? writer : theirs)}, and service ${name} already writes to it; ` +
-        `remove ${name} first (after a rename, deploy with --prune), or mount it read-only; ${sharingAdvice(writer)}`;
+        `${remedy}; ${sharingAdvice(writer)}`;
       return [{ key: `${writer.source} ${name}`, message }];
     }),
   );
