@@ -132,7 +132,7 @@ export const resourcesTopic: Topic = {
       given: on('h4'),
       sees: assigned(/^GPU_0=amd GPU_1=amd$/),
     },
-    picked: { service: { gpus: [{ device_ids: ['1'] }] }, given: on('h4'), sees: assigned(/^GPU_1=nvidia$/) },
+    picked: { service: { gpus: [{ device_ids: ['1'] }] }, sees: assigned(/^GPU_1=nvidia$/) },
     runtime: { service: { runtime: 'nvidia' }, given: on('h4'), sees: assigned(/^GPU_all=nvidia$/) },
     reserved: {
       service: gpus({ capabilities: ['gpu'], driver: 'amd', count: 1 }),
