@@ -39,7 +39,7 @@ export function lifecycleSteps(
   const edges = dependencies.filter(({ service, on }) => names.has(service) && names.has(on.name));
   const groups = startGroups(services, edges);
   if (request.action === 'LIFECYCLE_STOP')
-    return { services: [], warnings: [], steps: groups.toReversed().flatMap(stopSteps).map(completeStep) };
+    return { services: [], warnings: [], steps: stopSteps(groups.toReversed()).map(completeStep) };
   const batches = new Map(services.map((service) => [service, batchesOf(view, service, request, dependencies)]));
   // These were not working before, or run on their own schedule, so they must not hold up the others.
   const ignored = services.filter((one) => isPaused(one) || isScheduled(one)).map(({ spec }) => spec.name);
@@ -115,11 +115,18 @@ function startGroups(services: readonly Service[], edges: readonly ServiceDepend
   return groups;
 }
 
-function stopSteps(group: readonly Service[]): DeploymentStepInput[] {
-  return [
-    { action: 'STEP_STOP', ids: idsOf(group) },
-    { action: 'STEP_WAIT', conditions: group.map(({ id, spec }) => ({ id, name: spec.name, until: 'UNTIL_STOPPED' })) },
-  ];
+/** The last wait covers all groups, because its progress and warnings are what clients see at the end. */
+function stopSteps(groups: readonly Service[][]): DeploymentStepInput[] {
+  return groups.flatMap((group, at): DeploymentStepInput[] => {
+    const awaited = at === groups.length - 1 ? groups.flat() : group;
+    return [
+      { action: 'STEP_STOP', ids: idsOf(group) },
+      {
+        action: 'STEP_WAIT',
+        conditions: awaited.map(({ id, spec }) => ({ id, name: spec.name, until: 'UNTIL_STOPPED' })),
+      },
+    ];
+  });
 }
 
 /** The tasks to replace, in at least one batch. What has completed, or is a job that runs now, is replaced only if it was named. */

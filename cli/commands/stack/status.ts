@@ -20,7 +20,8 @@ const listing: Listing<ServiceStatus> = {
     { title: 'VERSION', value: ({ images }, full) => (full ? images : images.map(versionOf)).join(', ') },
     { title: 'ADDRESS', value: ({ addresses }, full) => listSome(addresses, full ? Infinity : shownMax) },
     { title: 'NODES', wide: true, value: ({ nodes }) => nodes.join(', ') },
-    { title: 'PROBLEM', detail: true, value: ({ cause, next }) => (next === '' ? cause : `${cause}; next: ${next}`) },
+    { title: 'PROBLEM', detail: true, value: ({ cause }) => cause },
+    { title: 'NEXT', detail: true, value: ({ next }) => next && `run: ${next}` },
   ],
 };
 
@@ -61,9 +62,11 @@ export function statusCommand(context: Context): Command {
         const row = statusOf(service, byService.get(service.id) ?? [], view);
         return { ...row, cause: row.cause || (ports.get(service.id)?.text ?? '') };
       });
+      const hasDetails = flags.format !== undefined || rows.some(({ cause }) => cause !== '');
+      const columns = listing.columns.filter(({ detail }) => hasDetails || !detail);
       const width =
         Number.isFinite(columnsOf(io.stdout)) || flags.format !== undefined ? columnsOf(io.stdout) : widthDefault;
-      for (const line of await listLines(listing, rows, flags, width)) printVerbatim(io, line);
+      for (const line of await listLines({ ...listing, columns }, rows, flags, width)) printVerbatim(io, line);
       const last = revisions?.at(-1);
       if (last?.status === 'failed')
         note(io, `revision ${last.revision} failed; see \`tsctl stack history${view.flag}\``);

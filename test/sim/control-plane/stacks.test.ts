@@ -1,16 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Report } from '../../../cli/commands/stack/report.ts';
-import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
-import { createControl } from '../../../manager/api/index.ts';
 import { servicesOfStack } from '../../../manager/api/stack-history.ts';
-import type { RaftStatus } from '../../../manager/raft/index.ts';
-import { serve, type RpcServer } from '../../../proto/rpc/index.ts';
-import { SimulatedCluster } from './cluster.ts';
+import { startCliCluster, type CliCluster } from './cli-cluster.ts';
+import type { SimulatedCluster } from './cluster.ts';
 
 const web = (image: string, content = image): object => ({
   services: { web: { image, configs: ['site'] } },
@@ -23,54 +17,17 @@ describe('tsctl stack against the control plane', { concurrency: true }, () => {
 });
 
 function testStacks(version: number): void {
+  let cli: CliCluster;
   let cluster: SimulatedCluster;
-  let directory: string;
-  let server: RpcServer;
-  let ticking: Promise<void>;
-  const stopped = new AbortController();
   const brokenImages = new Set(['bad']);
+  const tsctl: CliCluster['tsctl'] = (...args) => cli.tsctl(...args);
 
   before(async () => {
-    cluster = await SimulatedCluster.start({ seed: 1, nodes: 2 });
-    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: version }));
+    cli = await startCliCluster(version);
+    ({ cluster } = cli);
     cluster.fate = ({ spec }) => (brokenImages.has(spec.container.image) ? 'FAILED' : 'RUNNING');
-    directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
-    const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');
-    const raft = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
-    const control = createControl({
-      store: cluster.store,
-      raft,
-      openTunnel: unused,
-      readLogs: unused,
-      readMetrics: unused,
-    });
-    server = await serve({
-      address: `unix:${directory}/manager.sock`,
-      services: { Control: control },
-      onError: () => undefined,
-    });
-    // tsctl waits in real time, so the cluster's clock runs beside it.
-    ticking = (async () => {
-      while (!stopped.signal.aborted) await Promise.all([cluster.clock.advance(500), sleep(10)]);
-    })();
   });
-
-  after(async () => {
-    stopped.abort();
-    await ticking;
-    await server.stop(100);
-    await rm(directory, { recursive: true });
-    await cluster.stop();
-  });
-
-  function tsctl(line: string, file: object = {}, signal = stopped.signal): Promise<Outcome> {
-    const env = {
-      HOME: directory,
-      TALLSHIP_MANAGER_SOCKET: `${directory}/manager.sock`,
-      TALLSHIP_AGENT_SOCKET: `${directory}/none`,
-    };
-    return runTsctl(line, { env, cwd: directory, stdin: JSON.stringify(file), signal });
-  }
+  after(() => cli.stop());
 
   /** Runs a stack command, and checks its outcome and exit code. */
   async function check(expected: string, line: string, file?: object): Promise<Report & { err: string }> {

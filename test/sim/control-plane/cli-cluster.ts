@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
+import { createControl } from '../../../manager/api/index.ts';
+import type { RaftStatus } from '../../../manager/raft/index.ts';
+import { serve } from '../../../proto/rpc/index.ts';
+import { SimulatedCluster } from './cluster.ts';
+
+/** A simulated cluster of two nodes that the real `tsctl` talks to. */
+export interface CliCluster {
+  readonly cluster: SimulatedCluster;
+  /** The working directory of `tsctl`. */
+  readonly directory: string;
+  /** `file` is the command's standard input. */
+  readonly tsctl: (line: string, file?: object, signal?: AbortSignal) => Promise<Outcome>;
+  readonly stop: () => Promise<void>;
+}
+
+export async function startCliCluster(formatVersion: number): Promise<CliCluster> {
+  const stopped = new AbortController();
+  const cluster = await SimulatedCluster.start({ seed: 1, nodes: 2 });
+  await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  const directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
+  const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');
+  const raft = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
+  const control = createControl({
+    store: cluster.store,
+    raft,
+    openTunnel: unused,
+    readLogs: unused,
+    readMetrics: unused,
+  });
+  const socket = `${directory}/manager.sock`;
+  const server = await serve({ address: `unix:${socket}`, services: { Control: control }, onError: () => undefined });
+  // tsctl waits in real time, so the cluster's clock runs beside it.
+  const ticking = (async () => {
+    while (!stopped.signal.aborted) await Promise.all([cluster.clock.advance(500), sleep(10)]);
+  })();
+  const env = { HOME: directory, TALLSHIP_MANAGER_SOCKET: socket, TALLSHIP_AGENT_SOCKET: `${directory}/none` };
+  return {
+    cluster,
+    directory,
+    tsctl: (line, file = {}, signal = stopped.signal) =>
+      runTsctl(line, { env, cwd: directory, stdin: JSON.stringify(file), signal }),
+    async stop() {
+      stopped.abort();
+      await ticking;
+      await server.stop(100);
+      await rm(directory, { recursive: true });
+      await cluster.stop();
+    },
+  };
+}

@@ -1,0 +1,244 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { describe, it, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ServiceStatus } from '../../../cli/commands/stack/service-status.ts';
+import { isFinal, type Task } from '../../../proto/model/index.ts';
+import { isServing } from '../../../proto/model/task-status.ts';
+import { startCliCluster, type CliCluster } from './cli-cluster.ts';
+
+const db = { image: 'db', volumes: ['/data'] };
+const migrate = { image: 'once', restart: 'no', depends_on: ['db'] };
+const web = {
+  image: 'web:1',
+  ports: ['8080:80'],
+  deploy: { replicas: 2 },
+  depends_on: { migrate: { condition: 'service_completed_successfully' } },
+};
+const agent = {
+  image: 'agent',
+  deploy: { mode: 'global' },
+  depends_on: { db: { condition: 'service_started', restart: true } },
+};
+const job = { image: 'once', deploy: { mode: 'replicated-job' } };
+const services = { db, migrate, web, agent, job };
+const deploy = 'stack deploy --no-resolve-image';
+
+/** The project `shop` in the working directory. The image `once` completes, and `bad` fails. */
+class Shop {
+  readonly cli: CliCluster;
+
+  constructor(cli: CliCluster) {
+    this.cli = cli;
+  }
+
+  static async deploy(t: TestContext, initial: object = services): Promise<Shop> {
+    const shop = new Shop(await startCliCluster(3));
+    t.after(() => shop.cli.stop());
+    shop.cli.cluster.fate = ({ spec }) =>
+      ({ once: 'COMPLETE', bad: 'FAILED' } as const)[spec.container.image] ?? 'RUNNING';
+    await shop.write(initial);
+    await shop.run(deploy);
+    return shop;
+  }
+
+  write(all: object): Promise<void> {
+    return writeFile(`${this.cli.directory}/compose.yaml`, JSON.stringify({ name: 'shop', services: all }));
+  }
+
+  async run(line: string, expected = 0): Promise<string> {
+    const { code, out, err } = await this.cli.tsctl(line);
+    assert.equal(code, expected, `${line}: ${err}`);
+    return out + err;
+  }
+
+  tasks(name?: string): Task[] {
+    const all = this.cli.cluster.store.view().list('TASK');
+    return all.filter(({ serviceName }) => name === undefined || serviceName === `shop_${name}`);
+  }
+
+  /** The services whose containers the hosts run, with their images. */
+  running(): string {
+    const tasks = this.cli.cluster.agents.flatMap((host) => host.running());
+    return tasks
+      .map(({ spec }) => spec.container.image)
+      .toSorted()
+      .join(' ');
+  }
+
+  /** The services that got new tasks from a command. */
+  async replacedBy(line: string): Promise<string> {
+    const before = new Set(this.tasks().map(({ id }) => id));
+    await this.run(line);
+    const names = this.tasks().flatMap(({ id, serviceName }) =>
+      before.has(id) ? [] : serviceName.slice('shop_'.length),
+    );
+    return names.toSorted().join(' ');
+  }
+
+  history(): Promise<string> {
+    return this.run("stack history --format '{{.Status}}'");
+  }
+
+  async status(name: string): Promise<ServiceStatus | undefined> {
+    const rows: ServiceStatus[] = JSON.parse((await this.cli.tsctl('stack status -o json')).out);
+    return rows.find((row) => row.name === name);
+  }
+}
+
+describe('everyday stack commands', { concurrency: 3 }, () => {
+  it('stops and starts in dependency order, and keeps counts, ports and history', async (t) => {
+    const shop = await Shop.deploy(t);
+    await shop.run('service scale web=3');
+    const specs = (): unknown =>
+      shop.cli.cluster.store
+        .view()
+        .list('SERVICE')
+        .map(({ spec, previousSpec, ports }) => [spec, previousSpec, ports]);
+    const before = specs();
+    await shop.run('stack stop');
+    assert.equal(shop.running(), '');
+    const [stoppedDb] = shop.tasks('db');
+    for (const task of [...shop.tasks('web'), ...shop.tasks('agent')])
+      assert.ok(task.version < Number(stoppedDb?.version));
+    assert.equal((await shop.status('web'))?.next, 'tsctl stack start web');
+
+    assert.equal(await shop.replacedBy('stack start'), 'agent agent db web web web');
+    const startedDb = shop.tasks('db').find(isServing);
+    for (const task of shop.tasks('agent').filter(isServing))
+      assert.ok(task.createdAtMs >= Number(startedDb?.status.goodSinceMs));
+    assert.deepEqual(specs(), before);
+    assert.equal(await shop.history(), 'healthy\n');
+    assert.equal(await shop.replacedBy('stack start'), '');
+  });
+
+  it('stops only named services, and starts them with their dependencies', async (t) => {
+    const shop = await Shop.deploy(t);
+    await shop.run('stack stop db web');
+    assert.equal(shop.running(), 'agent agent');
+    assert.equal(await shop.replacedBy('stack start --no-deps web'), 'web web');
+    assert.equal(await shop.replacedBy('stack start web'), 'db');
+    assert.match(await shop.run('stack stop wbe', 3), /no such service: wbe; stack shop has agent, db/);
+  });
+
+  it('finishes a stop under a new leader, and stays stopped until a deploy', async (t) => {
+    const shop = await Shop.deploy(t);
+    await shop.run('stack stop -d');
+    await shop.cli.cluster.abdicate();
+    shop.cli.cluster.lead();
+    await shop.run('stack wait');
+    assert.equal(shop.running(), '');
+    assert.match(await shop.run('service scale web=1'), /shop_web stays stopped/);
+    assert.match(
+      await shop.run('stack diff --no-resolve-image --exit-code', 8),
+      /shop_db: update\n +state: stopped -> running/,
+    );
+    assert.equal(await shop.replacedBy(deploy), 'agent agent db web web');
+  });
+
+  it('stops the rest of a stack while a node is down, and its task when it returns', async (t) => {
+    const shop = await Shop.deploy(t, { db, agent });
+    const host = shop.cli.cluster.agents.find((one) => one.nodeId !== shop.tasks('db')[0]?.nodeId);
+    assert.ok(host);
+    host.cut(true);
+    assert.match(await shop.run('stack stop'), /shop_agent: a task is on node .*, which is down/);
+    assert.equal(shop.running(), 'agent');
+    host.cut(false);
+    while (shop.running() !== '') await sleep(10, undefined, { signal: t.signal });
+  });
+
+  it('restarts one replica at a time, and reruns only what is named', async (t) => {
+    const shop = await Shop.deploy(t);
+    assert.equal(await shop.replacedBy('stack restart'), 'agent agent db web web');
+    const [first, second] = shop
+      .tasks('web')
+      .filter(isServing)
+      .toSorted((a, b) => a.createdAtMs - b.createdAtMs);
+    assert.ok(Number(first?.status.goodSinceMs) <= Number(second?.createdAtMs));
+    assert.equal(await shop.replacedBy('stack restart db'), 'agent agent db');
+    assert.equal(await shop.replacedBy('stack restart --no-deps db'), 'db');
+    assert.equal(await shop.replacedBy('stack restart migrate job'), 'job migrate');
+    assert.ok([...shop.tasks('job'), ...shop.tasks('migrate')].every(({ status }) => isFinal(status.state)));
+    assert.equal(await shop.history(), 'healthy\n');
+  });
+
+  it('rolls back the last deploy, whatever was stopped or restarted since', async (t) => {
+    const shop = await Shop.deploy(t, { db, web: { image: 'web:1' } });
+    await shop.write({ db, web: { image: 'web:2' } });
+    await shop.run(deploy);
+    for (const line of ['stack restart', 'stack stop', 'stack start web']) await shop.run(line);
+    assert.match(await shop.run('stack rollback'), /shop_db stays stopped/);
+    assert.equal(shop.running(), 'web:1');
+    await shop.run('stack rollback 2');
+    assert.equal(shop.running(), 'web:2');
+  });
+
+  it('reports a failed restart without recording a revision, and retries a task that was given up', async (t) => {
+    const shop = await Shop.deploy(t, { db: { image: 'db', restart: 'no' } });
+    shop.cli.cluster.fate = () => 'FAILED';
+    await shop.run('stack restart', 1);
+    assert.partialDeepStrictEqual(await shop.status('db'), { health: 'failed', next: 'tsctl stack logs db' });
+    shop.cli.cluster.fate = () => 'RUNNING';
+    assert.equal(await shop.replacedBy('stack start'), 'db');
+    assert.equal(await shop.history(), 'healthy\n');
+  });
+
+  it('does not restart during a deploy, but a stop ends the deploy', async (t) => {
+    const shop = await Shop.deploy(t, { db });
+    await shop.write({
+      db,
+      web: { image: 'web:1', depends_on: { db: { condition: 'service_completed_successfully' } } },
+    });
+    await shop.run(`${deploy} -d --timeout 1000h`);
+    assert.match(await shop.run('stack restart', 1), /is being deployed/);
+    await shop.run('stack stop');
+    assert.equal(shop.running(), '');
+  });
+
+  it('deploys named services, and leaves the others as they are', async (t) => {
+    const shop = await Shop.deploy(t);
+    const debug = { image: 'debug', profiles: ['tools'] };
+    await shop.write({
+      ...services,
+      db: { ...db, image: 'db:2' },
+      web: { ...web, image: 'web:2' },
+      agent: { ...agent, image: 'agent:2' },
+      debug,
+    });
+    assert.equal(await shop.replacedBy(`${deploy} --prune --no-deps -s web`), 'web web');
+    assert.equal(await shop.replacedBy(`${deploy} -s web`), 'db');
+    assert.equal(await shop.replacedBy(`${deploy} -s debug --scale debug=2`), 'debug debug');
+    assert.equal(await shop.replacedBy(`${deploy} -s web --force-recreate`), 'web web');
+    assert.equal(shop.running(), 'agent agent db:2 debug debug web:2 web:2');
+    assert.match(await shop.run('stack history'), /only debug/);
+    await shop.run('stack stop');
+    assert.equal(await shop.replacedBy('stack start web agent'), 'agent agent db web web');
+  });
+
+  it('does not call a revision healthy while a service that was left out is broken', async (t) => {
+    const shop = await Shop.deploy(t, { db, web: { image: 'web:1' } });
+    await shop.write({ db, web: { image: 'bad' } });
+    await shop.run(deploy, 1);
+    assert.partialDeepStrictEqual(await shop.status('web'), {
+      health: 'degraded',
+      images: ['web:1'],
+      next: 'tsctl stack rollback',
+    });
+    await shop.write({ db: { ...db, image: 'db:2' }, web: { image: 'bad' } });
+    await shop.run(`${deploy} -s db`);
+    assert.equal(await shop.history(), 'healthy\nfailed\nunverified\n');
+  });
+
+  it('shows each service and why it waits within 80 columns', async (t) => {
+    const shop = await Shop.deploy(t);
+    await shop.run("service update -d --constraint-add 'node.labels.disk==none' --replicas 3 web");
+    while ((await shop.status('web'))?.cause === '') await sleep(10, undefined, { signal: t.signal });
+    const text = await shop.run('stack status');
+    assert.match(text, /^agent +2\/2 +running +agent\n.*\njob +0\/1 +completed +once\nmigrate +0\/1 +completed/m);
+    assert.match(
+      text,
+      /^web +\d\/3 +degraded +web:1 +192\.168\.0\.\d:8080\n +no suitable node.*\n +run: tsctl node ls/m,
+    );
+    for (const line of text.split('\n')) assert.ok(line.length <= 80, line);
+  });
+});
