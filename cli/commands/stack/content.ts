@@ -6,6 +6,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { buildOrder } from '../../compose/build-order.ts';
 import type { LoadedCompose } from '../../compose/load.ts';
+import { isOnNoNode, sendBoundVolumes } from '../../content/bound-volumes.ts';
 import { ContentClient } from '../../content/client.ts';
 import { FilePlanner, type FileFlags, type FilePlan, type FilePlannerOptions } from '../../content/file-planner.ts';
 import type { History } from '../../content/history.ts';
@@ -40,6 +41,12 @@ export async function prepareContent(
 ): Promise<readonly string[]> {
   const control = await context.control();
   const deployed = await control.list('SERVICE', { labels: [`${stackLabel}=${project.name}`] });
+  await sendBoundVolumes(services, {
+    stack: project.name,
+    directory,
+    loadHistory: () => loadHistory(control, deployed),
+    isOnNoNode: (path) => isOnNoNode(context, path),
+  });
   const sources = findSources(project.name, directory, services);
   const isNeeded = sources.length > 0 || buildOrder(project).length > 0;
   const opened = isNeeded ? await ContentClient.open(context, directory) : undefined;
