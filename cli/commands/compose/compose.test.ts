@@ -76,11 +76,17 @@ describe('tsctl compose', () => {
       ['exec web sh', 'tsctl stack exec -p shop web COMMAND'],
       ['restart shop-web-1', 'tsctl stack restart -p shop web'],
       ['cp web:/etc/hosts .', 'tsctl stack cp -p shop web:PATH PATH'],
+      ['stack down web', 'tsctl compose -p shop down web'],
       ['stop shop', 'shop is a stack'],
     ] as const) {
       const { code, err } = await tsctl(line);
       assert.equal(code, /^(restart|stop)/.test(line) ? 1 : 3, err);
       assert.ok(err.includes(hint), `${line}: ${err}`);
+    }
+    for (const line of ['stack up --build', 'stack down --remove-orphans', 'stack pull']) {
+      const { code, err } = await tsctl(line);
+      assert.equal(code, 2, line);
+      assert.match(err, /use `tsctl compose`/);
     }
     assert.doesNotMatch((await tsctl('exec other web')).err, /is a service/);
   });

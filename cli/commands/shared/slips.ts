@@ -21,14 +21,21 @@ const equivalents: Readonly<Record<string, readonly [inStack: string, other: str
   stats: ['service stats NAME', 'service stats NAME'],
 };
 
+/** For `stack` commands that take a stack, and were given a service. */
+const stackEquivalents: typeof equivalents = {
+  rm: ['compose -p STACK down KEY', 'service rm NAME'],
+  ps: ['stack ps STACK --service KEY', 'service ps NAME'],
+};
+
 /** The error must not wait for an election. */
 const timeoutMs = 2000;
 
-/** After a container was not found, prints the right command if the user named a service or a stack. Never throws. */
+/** After a container or a stack was not found, prints the right command if the user named a service or a stack. Never throws. */
 export async function explainSlip(context: Context, command: Command, args = command.args): Promise<void> {
   const verb = command.name();
-  const templates = equivalents[verb];
-  if (templates === undefined || !['tsctl', 'container'].includes(command.parent?.name() ?? '')) return;
+  const group = command.parent?.name() ?? '';
+  const templates = { tsctl: equivalents, container: equivalents, stack: stackEquivalents }[group]?.[verb];
+  if (templates === undefined) return;
   const operands = args.slice(0, ['exec', 'top', 'port'].includes(verb) ? 1 : undefined);
   const names = operands.flatMap((word) => (verb === 'cp' ? (/^([^./][^:]*):/.exec(word)?.[1] ?? []) : word));
   const services = await listServices(context).catch(() => []);
@@ -43,7 +50,7 @@ export async function explainSlip(context: Context, command: Command, args = com
       const line = templates[stack === '' ? 1 : 0].replaceAll(/NAME|STACK|KEY/g, (word) => values[word] ?? word);
       note(context.io, `${name} is a service; use \`tsctl ${line}\``);
     }
-    if (services.some(({ labels }) => labels[stackLabel] === given))
+    if (group !== 'stack' && services.some(({ labels }) => labels[stackLabel] === given))
       note(context.io, `${given} is a stack; see \`tsctl stack --help\`, and name it with -p ${given}`);
   }
 }

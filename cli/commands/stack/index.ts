@@ -61,6 +61,8 @@ export function stackCommand(context: Context): Command {
     .addCommand(removeCommand(context))
     .addCommand(configCommand(context));
   for (const one of lifecycleCommands(context)) command.addCommand(one);
+  for (const one of [command, ...command.commands.filter((child) => ['deploy', 'rm'].includes(child.name()))])
+    one.showHelpAfterError("for Docker Compose's commands and flags, use `tsctl compose`");
   return withUnsupported(command, ['--orchestrator <name>', 'stacks always run on the Tallship cluster', 'swarm']);
 }
 
