@@ -6,6 +6,7 @@ import { systemClock } from '../../../proto/base/index.ts';
 import { TarReader } from '../../image/tar/reader.ts';
 import type { ContainerDefaults } from '../../image/types.ts';
 import { openLogs } from '../../logs/index.ts';
+import type { ContainerNetwork } from '../../network/types.ts';
 import { openVolumeStore } from '../../volume/index.ts';
 import { openRuntime } from '../index.ts';
 import type { Container, ContainerConfig, Runtime } from '../index.ts';
@@ -18,7 +19,7 @@ export interface TestHost {
   /** What the runtime logged as a warning or an error. */
   readonly complaints: string[];
   /** An agent's runtime on this host; open another one after closing it, as a restarted agent does. */
-  open(): Promise<Runtime>;
+  open(network?: ContainerNetwork): Promise<Runtime>;
   /** Removes all containers and the host. */
   destroy(runtime: Runtime): Promise<void>;
 }
@@ -38,14 +39,14 @@ export function loadTestHost(directory: string, defaults: ContainerDefaults = {}
   return {
     directory,
     complaints,
-    open: async () =>
+    open: async (network = loopbackNetwork(join(directory, 'net'))) =>
       openRuntime({
         clock: systemClock,
         root: join(directory, 'containers'),
         runDirectory: join(directory, 'run'),
         images,
         volumes: await openVolumeStore({ clock: systemClock, root: join(directory, 'volumes') }),
-        network: loopbackNetwork(join(directory, 'net')),
+        network,
         logs: openLogs({ clock: systemClock, log: { warn: record } }),
         readArchive: (sink) => new TarReader(sink),
         log: { info: () => {}, warn: record, error: record },

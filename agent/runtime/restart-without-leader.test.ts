@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { AppError } from '../../proto/rpc/error.ts';
+import { loopbackNetwork } from './testing/fake-network.ts';
+import { inOwnMounts } from './testing/own-mounts.ts';
+import { makeTestHost } from './testing/test-host.ts';
+
+if (inOwnMounts(import.meta.filename)) {
+  test(
+    'a restart policy outlasts a missing leader, which uses up none of its retries',
+    { timeout: 60_000 },
+    async (t) => {
+      const host = makeTestHost();
+      const network = loopbackNetwork(join(host.directory, 'net'));
+      let attempts = 0;
+      const runtime = await host.open({
+        ...network,
+        setUp: (request) =>
+          ++attempts === 2 ? Promise.reject(new AppError('noLeader', 'none')) : network.setUp(request),
+      });
+      t.after(() => host.destroy(runtime));
+      const restart = { name: 'on-failure', maximumRetries: 1 } as const;
+      const command = ['sh', '-c', '[ ! -e /ran ] || exec sleep 1000; : >/ran; exit 1'];
+      const { id } = await runtime.create({ name: '', image: 'busybox', command, restart });
+      const restarted = Promise.withResolvers<void>();
+      runtime.subscribe(({ action }) => (action === 'start' && attempts > 1 ? restarted.resolve() : undefined));
+      await runtime.start(id);
+      await restarted.promise;
+      assert.deepEqual([attempts, runtime.get(id).restartCount], [3, 1]);
+    },
+  );
+}
