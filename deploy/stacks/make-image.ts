@@ -20,7 +20,7 @@ export interface ImageRecipe {
   readonly exposedPorts?: readonly string[];
 }
 
-const environment = ['PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'];
+const defaultPath = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** Writes the image as the archive that `docker save` makes. The same input gives the same bytes, and so the same digests. */
 export async function makeImage(recipe: ImageRecipe, archive: string): Promise<void> {
@@ -80,12 +80,13 @@ async function packTar(folder: string, archive: string, names: readonly string[]
 }
 
 function renderConfig(recipe: ImageRecipe, layerDigest: string): string {
+  const { environment = [] } = recipe;
   return JSON.stringify({
     architecture: process.arch === 'arm64' ? 'arm64' : 'amd64',
     os: 'linux',
     created: '1970-01-01T00:00:00Z',
     config: {
-      Env: [...environment, ...(recipe.environment ?? [])],
+      Env: [...(environment.some((entry) => entry.startsWith('PATH=')) ? [] : [defaultPath]), ...environment],
       Entrypoint: recipe.entrypoint,
       Cmd: recipe.command,
       WorkingDir: '/',
