@@ -1,8 +1,11 @@
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { interruptible } from '../base/interruptible.ts';
 import type { Io } from '../base/io.ts';
 import { LoadContext } from '../compose/context.ts';
 import { serviceName } from '../compose/convert/names.ts';
 import { outlineProject } from '../compose/resolve.ts';
+import { defaultFiles } from '../compose/settings.ts';
 import { composeRequest, digestOf, reported, type ComposeFlags } from './compose-request.ts';
 
 /** The project that the flags name, or that the working directory belongs to. Throws `invalid` if there is none. */
@@ -11,6 +14,17 @@ export async function findLocalProject(io: Io, flags: ComposeFlags): Promise<Ret
   const context = new LoadContext(request.readSource);
   const outline = await interruptible(io, () => context.run(() => outlineProject(request, context)));
   return reported(io, outline, true);
+}
+
+/** Whether the working directory belongs to a project, even one whose files are broken. */
+export function isInProject({ cwd, env }: Io): boolean {
+  for (
+    let directory = cwd;
+    !defaultFiles.some((name) => existsSync(join(directory, name)));
+    directory = dirname(directory)
+  )
+    if (directory === dirname(directory)) return Boolean(env['COMPOSE_FILE']) || existsSync(join(cwd, '.env'));
+  return true;
 }
 
 /** The name that `stack deploy` would use. A name from the flags or the environment needs no file. */

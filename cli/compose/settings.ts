@@ -19,7 +19,7 @@ export interface Invocation {
 }
 
 /** Both in Docker Compose's order of preference. */
-const defaultFiles = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
+export const defaultFiles = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
 const overrideFiles = [
   'compose.override.yml',
   'compose.override.yaml',

@@ -18,6 +18,7 @@ import {
   lifecycleSteps,
   statusOf,
 } from '../deployments/index.ts';
+import { isScaledToZero } from '../orchestrator/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { clusterVersion, type NewObject, type Store, type Transaction, type View } from '../store/index.ts';
 import { requireUpgraded } from './feature-gate.ts';
@@ -147,7 +148,9 @@ function startDeploy(
     );
   const common = newDeployment(tx, request, actor);
   // A revision holds the whole stack, so it is not known to work while a service that was left out is not.
-  const isPartial = desired.inactiveServices.some((name) => unverified.includes(name));
+  const isPartial = desired.omittedServices
+    .flatMap((name) => view.byName('SERVICE', name) ?? [])
+    .some(({ spec, stopped }) => unverified.includes(spec.name) && !stopped && !isScaledToZero(spec));
   tx.create('DEPLOYMENT', {
     ...common,
     status: { ...common.status, changes: changesFor(withStarts(plan, view.list('SERVICE')), desired.prune) },

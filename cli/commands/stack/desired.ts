@@ -33,5 +33,6 @@ export function desiredStack(
     externalVolumes: [...project.externalVolumes],
     prune,
     inactiveServices: [...inactiveServices],
+    omittedServices: (project.omitted ?? []).map(({ spec }) => spec.name ?? ''),
   });
 }

@@ -7,7 +7,7 @@ import { deploymentOptionsOf } from './flags.ts';
 import { followDeployment, submit } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { reporting } from './report.ts';
-import { selectServices, withStackFlags, type StackFlags } from './select.ts';
+import { selectByArguments, withStackFlags, type StackFlags } from './select.ts';
 
 type LifecycleFlags = StackFlags & WaitFlags & { readonly deps?: boolean };
 
@@ -18,10 +18,10 @@ export function lifecycleCommands(context: Context): Command[] {
       .argument('[service...]', 'service names (default: all)')
       .action(async (names: string[], flags: LifecycleFlags) => {
         const options = deploymentOptionsOf(flags);
-        const { stack, services } = await selectServices(context, flags, names);
+        const { stack, services, areNamed } = await selectByArguments(context, flags, names);
         if (!(await runsDeployments(context)))
           throw new AppError('failedPrecondition', `the managers are too old to ${name} a stack; upgrade all of them`);
-        const named = names.length === 0 ? [] : services.map(({ spec }) => spec.name);
+        const named = areNamed ? services.map(({ spec }) => spec.name) : [];
         const lifecycle = { action, services: named, noDependencies: flags.deps === false };
         await reporting(context, stack, {}, async (report) =>
           followDeployment(context, await submit(context, { stack, lifecycle, options }), flags, report),

@@ -8,7 +8,7 @@ import { painterOf } from '../../output/paint.ts';
 import { shortId } from '../../output/units.ts';
 import { hostnames } from '../service/show.ts';
 import { rangeOf, withRangeFlags, type RangeFlags } from '../shared/log-range.ts';
-import { selectServices, shortName, withStackFlags, type Selection, type StackFlags } from './select.ts';
+import { selectByArguments, shortName, withStackFlags, type Selection, type StackFlags } from './select.ts';
 
 interface LogsFlags extends RangeFlags, StackFlags {
   readonly logPrefix: boolean;
@@ -31,7 +31,7 @@ export function logsCommand(context: Context): Command {
     .option('--no-color', 'do not color the prefixes')
     .action(async (names: string[], flags: LogsFlags) => {
       const range = rangeOf(flags);
-      const selection = await selectServices(context, flags, names);
+      const selection = await selectByArguments(context, flags, names);
       const control = await context.control();
       const prefixOf = flags.logPrefix ? await prefixer(context, selection, flags.color) : () => '';
       const { signal, stdout } = context.io;

@@ -1,7 +1,8 @@
+import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListRequest.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { findLocalProject, fullServiceName, localStackName } from '../../client/local-project.ts';
+import { findLocalProject, fullServiceName, isInProject, localStackName } from '../../client/local-project.ts';
 import type { Context } from '../../context.ts';
 import type { ComposeFlags } from './read.ts';
 
@@ -32,12 +33,16 @@ export async function resolveStack({ io }: Context, flags: StackFlags, given?: s
   }
 }
 
+/** Whether the command line says more than the working directory does. */
+export function hasProjectFlags({ projectName, composeFile, file, envFile, projectDirectory }: StackFlags): boolean {
+  return [projectName, composeFile, file, envFile, projectDirectory].some((one) => one !== undefined);
+}
+
 export interface Selection {
   readonly stack: string;
   /** The named services, or all if none was named. */
   readonly services: Service[];
-  /** Sorted by name, without those that are being removed. */
-  readonly all: Service[];
+  readonly areNamed: boolean;
 }
 
 /** Finds deployed services by their short or full names. Throws `notFound`. */
@@ -53,7 +58,30 @@ export async function selectServices(
   if (all.length === 0) throw await noStack(context, flags, stack);
   const byName = new Map(all.map((service) => [service.spec.name, service]));
   const named = names.map((name) => pickService(stack, byName, name));
-  return { stack, all, services: names.length === 0 ? all : [...new Set(named)] };
+  return { stack, areNamed: names.length > 0, services: names.length === 0 ? all : [...new Set(named)] };
+}
+
+/**
+ * For commands whose arguments are services. The first may name the stack instead, as in `stack ps`, where it cannot mean a service:
+ * outside a project, or if it is the project's own name.
+ */
+export async function selectByArguments(
+  context: Context,
+  flags: StackFlags,
+  words: readonly string[],
+): Promise<Selection> {
+  const [first, ...rest] = words;
+  if (first === undefined || flags.projectName !== undefined) return selectServices(context, flags, words);
+  const exists = async (narrow: ListRequestInput): Promise<boolean> =>
+    (await (await context.control()).list('SERVICE', narrow)).length > 0;
+  const isStack = (): Promise<boolean> => exists({ labels: [`${stackLabel}=${first}`] });
+  const stack = await resolveStack(context, flags).catch(async (error: unknown) => {
+    if (!hasProjectFlags(flags) && !isInProject(context.io) && (await isStack())) return undefined;
+    throw error;
+  });
+  if (stack === undefined || (stack === first && !(await exists({ names: [fullServiceName(stack, first)] }))))
+    return selectServices(context, flags, rest, first);
+  return selectServices(context, flags, words, stack);
 }
 
 /** The entry for a short or full service name. Throws `notFound`. */
@@ -61,8 +89,7 @@ export function pickService<T>(stack: string, byName: ReadonlyMap<string, T>, na
   const found = byName.get(fullServiceName(stack, name)) ?? byName.get(name);
   if (found !== undefined) return found;
   const known = [...byName.keys()].map((full) => shortName(stack, full)).join(', ');
-  const hint = name === stack ? '; name the stack with -p' : '';
-  throw new AppError('notFound', `no such service: ${name}; stack ${stack} has ${known}${hint}`);
+  throw new AppError('notFound', `no such service: ${name}; stack ${stack} has ${known}`);
 }
 
 export function shortName(stack: string, name: string): string {

@@ -5,7 +5,7 @@ import { listLines, withListFlags, type ListFlags, type Listing } from '../../ou
 import { listSome } from '../../output/units.ts';
 import { findPortProblems } from '../service/listeners.ts';
 import { listRevisions } from './revisions.ts';
-import { selectServices, stackArgument, withStackFlags, type StackFlags } from './select.ts';
+import { hasProjectFlags, selectServices, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 import { statusOf, type ServiceStatus } from './service-status.ts';
 
 const widthDefault = 80;
@@ -47,9 +47,7 @@ export function statusCommand(context: Context): Command {
         control.list('NODE'),
         listRevisions(context, stack),
       ]);
-      const isImplied = [given, flags.projectName, flags.composeFile, flags.envFile, flags.projectDirectory].every(
-        (one) => one === undefined,
-      );
+      const isImplied = given === undefined && !hasProjectFlags(flags);
       const view = {
         stack,
         flag: isImplied ? '' : ` -p ${stack}`,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceStatus } from '../../../cli/commands/stack/service-status.ts';
@@ -119,6 +119,11 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     assert.equal(await shop.replacedBy('stack start --no-deps web'), 'web web');
     assert.equal(await shop.replacedBy('stack start web'), 'db');
     assert.match(await shop.run('stack stop wbe', 3), /no such service: wbe; stack shop has agent, db/);
+    await shop.run('stack stop shop');
+    assert.equal(shop.running(), '');
+    await rm(`${shop.cli.directory}/compose.yaml`);
+    assert.equal(await shop.replacedBy('stack start shop db'), 'db');
+    assert.match(await shop.run('stack stop db', 2), /no compose.yaml/);
   });
 
   it('finishes a stop under a new leader, and stays stopped until a deploy', async (t) => {
@@ -227,6 +232,16 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     await shop.write({ db: { ...db, image: 'db:2' }, web: { image: 'bad' } });
     await shop.run(`${deploy} -s db`);
     assert.equal(await shop.history(), 'healthy\nfailed\nunverified\n');
+  });
+
+  it('starts and restarts the version that ran, after a failed update', async (t) => {
+    const shop = await Shop.deploy(t, { web: { image: 'web:1', deploy: { replicas: 2 } } });
+    await shop.write({ web: { image: 'bad', deploy: { replicas: 2 } } });
+    await shop.run(deploy, 1);
+    for (const lines of [['stack stop', 'stack start'], ['stack restart']]) {
+      for (const line of lines) await shop.run(line);
+      assert.equal(shop.running(), 'web:1 web:1');
+    }
   });
 
   it('shows each service and why it waits within 80 columns', async (t) => {

@@ -35,6 +35,10 @@ export interface DesiredStackInput {
    * Of `services`, for later stops, starts and restarts.
    */
   'dependencies'?: (_tallship_v1_ServiceDependencyInput)[];
+  /**
+   * The inactive services that a deploy of named services leaves out, although their profile is on.
+   */
+  'omittedServices'?: (string)[];
 }
 
 /**
@@ -65,4 +69,8 @@ export interface DesiredStack {
    * Of `services`, for later stops, starts and restarts.
    */
   'dependencies': (_tallship_v1_ServiceDependency)[];
+  /**
+   * The inactive services that a deploy of named services leaves out, although their profile is on.
+   */
+  'omittedServices': (string)[];
 }
