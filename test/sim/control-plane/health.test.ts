@@ -181,3 +181,17 @@ for (const order of ['STOP_FIRST', 'START_FIRST'] as const) {
     assert.deepEqual(liveImages(stack), ['v3']);
   });
 }
+
+test('a check whose output keeps changing gets no longer to pass', async (t) => {
+  const stack = await Stack.start(t);
+  const { clock } = stack.cluster;
+  await stack.mustDeploy({ services: [checked('v1', 'true')] });
+  stack.onTick = () => {
+    for (const probe of liveContainers(stack).flatMap(({ health }) => health?.log ?? []))
+      Object.assign(probe, { output: `refused at ${clock.now()}` });
+  };
+  const startMs = clock.now();
+  const { error } = await stack.deploy({ services: [checked('v2', 'false')] });
+  assert.match(error?.message ?? '', /update paused.*refused at/);
+  assert.ok(clock.now() - startMs < 80_000, `${clock.now() - startMs} ms`);
+});
