@@ -56,7 +56,10 @@ export class Dispatcher implements Running {
       const [id = ''] = context.metadata.get('ts-tunnel');
       return this.#tunnels.accept(id.toString(), nodeIdOf(context), stream, context.signal);
     },
-    FindAttachableNetwork: async ({ reference }) => this.#attachments.findNetwork(reference),
+    FindAttachableNetwork: async ({ reference }, context) => {
+      this.#requireNode(nodeIdOf(context));
+      return this.#attachments.findNetwork(reference);
+    },
     Leave: (_, context) => this.#leave(nodeIdOf(context)),
     RenewLease: ({ taskId }, context) => this.#leases.renew(nodeIdOf(context), taskId),
     FetchContent: (request, context) =>
