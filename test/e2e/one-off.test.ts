@@ -80,6 +80,14 @@ it('run refuses a second writer, and reports a missing program', async () => {
   assert.deepEqual([second.code, missing.code], [2, 127]);
 });
 
+it('run does not create an external volume that is missing', async () => {
+  const file = { services: { tool: { volumes: ['absent:/data'] } }, volumes: { absent: { external: true } } };
+  writeFileSync(join(directory, 'external.yaml'), JSON.stringify(file));
+  const { code, stdout, stderr } = await attempt('tsctl stack run -c compose.yaml -c external.yaml tool echo ran');
+  assert.deepEqual([code === 0, stdout], [false, '']);
+  assert.match(stderr, /volume absent/);
+});
+
 it('run passes signals on, and allocates a terminal on a terminal', async () => {
   const trap = `sh -c 'trap "echo got it; exit 9" INT; echo ready; while :; do sleep 0.1; done'`;
   const [interrupted, terminal] = await Promise.all([

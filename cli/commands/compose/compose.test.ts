@@ -52,6 +52,12 @@ describe('tsctl compose', () => {
     assert.match(err, /no such service: wbe/);
   });
 
+  it('reads the file from standard input', async () => {
+    const options = { env: manager.env, stdin: file.replace('shop', 'piped') };
+    const { code, err } = await runTsctl('compose -f - stop web', options);
+    assert.deepEqual([code, err], [0, 'warning: web is not deployed\n']);
+  });
+
   it('only up has a dry run', async () => {
     assert.match(await output('--dry-run up'), /\+ service shop_web: create/);
     assert.equal((await tsctl('compose --dry-run down')).code, 2);

@@ -1,7 +1,8 @@
-import { Writable } from 'node:stream';
+import { Readable, Writable } from 'node:stream';
 import { Command, Option } from 'commander';
 import { version } from '../../../proto/base/version.ts';
 import { print, type Io } from '../../base/io.ts';
+import { readInput } from '../../client/compose-sources.ts';
 import type { Context } from '../../context.ts';
 import { repeated } from '../shared/repeated.ts';
 import { notSupported, withUnsupported } from '../shared/unsupported.ts';
@@ -30,6 +31,13 @@ const alternatives: Readonly<Record<string, string>> = {
   bridge: 'use `docker compose bridge`',
 };
 
+interface GlobalFlags {
+  readonly ansi?: string;
+  readonly progress?: string;
+  readonly dryRun?: boolean;
+  readonly file?: string[];
+}
+
 export function composeCommand(context: Context): Command {
   const command = new Command('compose')
     .description("Manage a stack with Docker Compose's commands and flags")
@@ -42,10 +50,11 @@ export function composeCommand(context: Context): Command {
     .addOption(new Option('--ansi <when>', 'when to use colors and redraw lines').choices(['auto', 'never']))
     .addOption(new Option('--progress <type>', 'plain never redraws lines').choices(['auto', 'plain']))
     .option('--dry-run', 'for up: print the plan without changing anything')
-    .hook('preAction', (_, action) => {
-      const { ansi, progress, dryRun } = command.opts<{ ansi?: string; progress?: string; dryRun?: boolean }>();
+    .hook('preAction', async (_, action) => {
+      const { ansi, progress, dryRun, file } = command.opts<GlobalFlags>();
       if (dryRun && action.name() !== 'up') throw notSupported('--dry-run', 'only `tsctl compose up` has a dry run');
       if (ansi === 'never' || progress === 'plain') context.io = plain(context.io);
+      if (file?.includes('-') && action.name() !== 'exec') context.io = await withRepeatedInput(context.io);
     });
   const verbs = [
     upCommand,
@@ -93,6 +102,17 @@ export function composeCommand(context: Context): Command {
 /** In `stack run`, `-p` is the project. */
 function runWithPublish(context: Context): Command {
   return runCommand(context, '-p, --publish <port>');
+}
+
+/** A verb may run several commands, each of which reads the Compose file. */
+async function withRepeatedInput(io: Io): Promise<Io> {
+  const data = await readInput(io);
+  return {
+    ...io,
+    get stdin() {
+      return Readable.from([data]);
+    },
+  };
 }
 
 /** Progress is redrawn only on a terminal. */

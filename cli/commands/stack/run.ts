@@ -11,7 +11,7 @@ import { print } from '../../base/io.ts';
 import type { Control } from '../../client/control.ts';
 import type { LoadedCompose } from '../../compose/load.ts';
 import { narrowProject } from '../../compose/narrow.ts';
-import type { Dependency } from '../../compose/project.ts';
+import type { Dependency, Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { defaultWait } from '../../converge/wait.ts';
 import { parseCommandLine } from '../../values/command-line.ts';
@@ -25,6 +25,7 @@ import { adaptToCluster } from './adapt.ts';
 import { loadStack, specsOf } from './changes.ts';
 import { prepareContent, type ContentFlags } from './content.ts';
 import { deploy } from './deploy.ts';
+import { desiredStack } from './desired.ts';
 import { checkImplicitName } from './implicit-name.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { createJob, OneOffJob } from './one-off-job.ts';
@@ -181,11 +182,29 @@ async function prepareService(
   for (const line of await prepareContent(context, { ...loaded, project }, [spec, ...others], contentFlags))
     print(context.io, line);
   await adaptToCluster(context.io, control, project, specs);
+  if (spec.task.container.mounts.length > 0) await checkData(control, project, specs, deployed);
   await createReferenced(control, project.name, specs, spec);
   // A volume that the job creates must be on a node where its later users can run.
   const upcoming = [spec, ...others].filter((one) => !deployed.some((service) => service.spec.name === one.name));
   if (upcoming.length > 1) await planVolumes(context, project.name, upcoming, false);
   return spec;
+}
+
+/**
+ * Refuses what a deploy would refuse: a missing external volume, or a mount that leaves a database behind. The job would fill the new
+ * volume, and the next deploy would take that for the data. A service that is only ever run may have a command that a deploy refuses.
+ */
+async function checkData(
+  control: Control,
+  project: Project,
+  specs: StackSpecs,
+  deployed: readonly Service[],
+): Promise<void> {
+  const services = specs.services
+    .filter(({ name }) => deployed.length === 0 || deployed.some(({ spec }) => spec.name === name))
+    .map((spec) => ({ ...spec, ports: [] }));
+  const desired = desiredStack(project, { ...specs, services }, { prune: false, inactiveServices: [] });
+  await control.call((api, options) => api.planDeployment({ stack: project.name, desired }, options));
 }
 
 function sharesMounts(a: ServiceSpec, b: ServiceSpec): boolean {
