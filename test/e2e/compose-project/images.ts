@@ -4,22 +4,8 @@ import type { ImageRecipe } from '../../../deploy/stacks/make-image.ts';
 
 /** Substitutes for the official images, made of this machine's PostgreSQL, nginx and Traefik. */
 export function officialImages(traefik: string): ImageRecipe[] {
-  const [postgres = ''] = globSync('/usr/lib/postgresql/*');
   return [
-    {
-      name: 'library/postgres:15',
-      programs: ['postgres', 'initdb', 'psql', 'pg_isready'].map((name) => `${postgres}/bin/${name}`),
-      files: [
-        `${postgres}/lib/plpgsql.so`,
-        `${postgres}/lib/dict_snowball.so`,
-        postgres.replace('/lib/', '/share/'),
-        '/usr/share/zoneinfo/UTC',
-      ],
-      overlay: join(import.meta.dirname, 'postgres'),
-      environment: [`PATH=${postgres}/bin:/bin`],
-      command: ['start-postgres'],
-      exposedPorts: ['5432/tcp'],
-    },
+    postgresImage(),
     {
       name: 'library/nginx:latest',
       programs: ['/usr/sbin/nginx'],
@@ -35,4 +21,22 @@ export function officialImages(traefik: string): ImageRecipe[] {
       exposedPorts: ['80/tcp'],
     },
   ];
+}
+
+export function postgresImage(): ImageRecipe {
+  const [postgres = ''] = globSync('/usr/lib/postgresql/*');
+  return {
+    name: 'library/postgres:15',
+    programs: ['postgres', 'initdb', 'psql', 'pg_isready'].map((name) => `${postgres}/bin/${name}`),
+    files: [
+      `${postgres}/lib/plpgsql.so`,
+      `${postgres}/lib/dict_snowball.so`,
+      postgres.replace('/lib/', '/share/'),
+      '/usr/share/zoneinfo/UTC',
+    ],
+    overlay: join(import.meta.dirname, 'postgres'),
+    environment: [`PATH=${postgres}/bin:/bin`],
+    command: ['start-postgres'],
+    exposedPorts: ['5432/tcp'],
+  };
 }
