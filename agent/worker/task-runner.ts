@@ -407,9 +407,8 @@ export class TaskRunner {
     if (this.#detached.signal.aborted) return;
     if (isFinal(this.#task.status.state) || compareTaskStates(state, this.#task.status.state) < 0) return;
     const healthy = state === 'RUNNING' && change.checkFailure === undefined;
-    const { checkFailure, ...kept } = this.#task.status;
-    // An update measures from this time how long the check has failed, whatever its output.
-    const atMs = checkFailure && change.checkFailure ? kept.atMs : this.#ports.clock.now();
+    const atMs = this.#ports.clock.now();
+    const { checkFailure: _, ...kept } = this.#task.status;
     const status: TaskStatus = { ...kept, error: '', ...change, healthy, state, atMs };
     this.#task = { ...this.#task, status };
     this.#ports.onStatus(this.#task);
