@@ -97,7 +97,7 @@ describe('tsctl service', () => {
 
   it('says what is wrong, with an exit code for it', async () => {
     const missing = await tsctl('service scale nothing=1');
-    assert.deepEqual([missing.code, missing.err], [3, 'tsctl: no service nothing\n']);
+    assert.deepEqual([missing.code, missing.err], [3, 'tsctl: service nothing not found\n']);
     const wrong = await tsctl('service create --limit-memory much nginx');
     assert.equal(wrong.code, 2);
     assert.match(wrong.err, /--limit-memory: invalid size 'much'/);
