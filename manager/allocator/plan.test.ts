@@ -86,6 +86,11 @@ describe('the allocator', () => {
     await world.change((tx) => void tx.create('CLUSTER', { id: 'c1' }));
   });
 
+  it('adds IPv4 to a network that names only an IPv6 subnet', async () => {
+    const { subnets } = await world.network({ name: 'six', ipv6: true, subnets: [{ cidr: 'fd77::/64' }] });
+    assert.deepEqual(subnets.map(({ cidr }) => cidr).toSorted(), ['10.0.0.0/24', 'fd77::/64']);
+  });
+
   it('allocates a unique subnet and VNI to each overlay, dual-stack on request', async () => {
     const a = await world.network({ name: 'a' });
     const b = await world.network({ name: 'b', ipv6: true });

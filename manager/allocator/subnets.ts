@@ -80,7 +80,7 @@ export function chooseSubnets(network: Network, context: SubnetContext): Subnet[
 function missingFamilies({ spec }: Network): Family[] {
   if (spec.driver !== 'overlay') return [];
   const given = new Set(spec.subnets.map((subnet) => parseCidr(subnet.cidr)?.family));
-  const wanted: Family[] = [...(given.size === 0 ? [4 as const] : []), ...(spec.ipv6 ? [6 as const] : [])];
+  const wanted: Family[] = spec.ipv6 ? [4, 6] : [4];
   return wanted.filter((family) => !given.has(family));
 }
 
