@@ -29,7 +29,7 @@ async function only(service: string): Promise<Replica> {
   return replica;
 }
 
-test('Compose names connect before health, ports wait for it, and a sidecar follows its service', async () => {
+test('Compose names and ports connect before health, and a sidecar follows its service', async () => {
   const base = { image: cluster.image, init: true };
   const deployed = deploy(cluster, 'keys', {
     networks: { default: { driver: 'bridge' } },
@@ -67,7 +67,10 @@ test('Compose names connect before health, ports wait for it, and a sidecar foll
     for (const name of ['front', 'webhost', 'linked', 'keys-web-1', 'web.keys_default']) {
       assert.equal(await fetchIn(cluster, client, `http://${name}`), 'hello\n', name);
     }
-    assert.equal(await fetchOn(cluster, 'h4', 'http://127.0.0.1:8471'), '');
+    await eventually(
+      'the port opens',
+      async () => (await fetchOn(cluster, 'h4', 'http://127.0.0.1:8471')) === 'hello\n',
+    );
     const own = (await inSidecar('hostname -i')).trim();
     assert.ok((await inSidecar('wget -O /dev/null http://web 2>&1')).includes(`(${own}:80)`));
     assert.match(await inSidecar('ps; touch /data/healthy'), /httpd -f -h \/data/);
