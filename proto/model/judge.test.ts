@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Service, Task } from './index.ts';
 import { decode, encode } from '../rpc/index.ts';
-import { hasStoppedByFailure, judge, progressProblem, restartingAfterSuccess } from './judge.ts';
+import { hasStoppedByFailure, judge, progressLine, progressProblem, restartingAfterSuccess } from './judge.ts';
 
 type TaskFields = Parameters<typeof encode<'Task'>>[1];
 type ServiceFields = Parameters<typeof encode<'Service'>>[1];
@@ -41,6 +41,8 @@ test('tasks of an older spec count when they do the same', () => {
   assert.equal(judge(scaled, [task(1), task(2)], scaled).state, 'done');
   const other = { specVersion: 5, spec: { container: { image: 'old' } } };
   assert.equal(judge(scaled, [task(1), task(2, other)], scaled).state, 'working');
+  const line = progressLine(scaled.spec, judge(scaled, [task(1), task(2, other)], scaled));
+  assert.equal(line, 'web: 1/2 running, and 1 of the previous version');
 });
 
 test('it has failed when one slot fails again and again, not when it did so before our change', () => {

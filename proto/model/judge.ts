@@ -11,7 +11,7 @@ export interface Progress {
   readonly wanted: number;
   /** The status of the task that is waiting or has failed. */
   readonly detail: string;
-  /** After a failure: the tasks of an earlier spec that still run. */
+  /** The tasks of an earlier spec that still run. */
   readonly outdated?: number;
   /** The task that failed last. */
   readonly failedTask?: Task;
@@ -67,25 +67,17 @@ export function judge(
     ) ??
     (hopeless && reasonOf(hopeless)) ??
     failedReload(current);
-  if (failure !== undefined) {
-    const outdated = live.filter((task) => task.status.state === 'RUNNING' && !isUpToDate(task, service)).length;
-    return {
-      state: 'failed',
-      running,
-      wanted,
-      detail: failure,
-      ...(failedTask && { failedTask }),
-      ...(outdated > 0 && { outdated }),
-    };
-  }
+  const outdated = live.filter((task) => task.status.state === 'RUNNING' && !isUpToDate(task, service)).length;
+  const counts = { running, wanted, ...(outdated > 0 && { outdated }) };
+  if (failure !== undefined) return { state: 'failed', ...counts, detail: failure, ...(failedTask && { failedTask }) };
   const settled = !['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
   // An update waits for the health checks, but in Compose `service_started` does not.
   const skipsUpdate = goal === 'started' && optionsOf(service).compose && good.some((task) => !task.status.healthy);
   const done =
     running >= wanted && (skipsUpdate || (settled && live.length === current.length && live.length <= wanted));
   const waiting = done ? undefined : (unhealthy[0] ?? current.find((task) => !isGood(task, goal)));
-  if (waiting === undefined) return { state: done ? 'done' : 'working', running, wanted, detail: '' };
-  return { state: 'working', running, wanted, detail: waitingFor(waiting), isUnplaced: isUnplaced(waiting) };
+  if (waiting === undefined) return { state: done ? 'done' : 'working', ...counts, detail: '' };
+  return { state: 'working', ...counts, detail: waitingFor(waiting), isUnplaced: isUnplaced(waiting) };
 }
 
 function isReloading({ reload, status }: Task): boolean {
@@ -176,8 +168,9 @@ function waitingFor(waiting: Task): string {
 export const stuckMs = 15_000;
 
 /** `shop_web: 1/2 running` */
-export function progressLine({ name, mode }: ServiceSpec, { running, wanted }: Progress): string {
-  return `${name}: ${running}/${wanted} ${isJob(mode) ? 'completed' : 'running'}`;
+export function progressLine({ name, mode }: ServiceSpec, { running, wanted, outdated }: Progress): string {
+  const previous = outdated === undefined ? '' : `, and ${outdated} of the previous version`;
+  return `${name}: ${running}/${wanted} ${isJob(mode) ? 'completed' : 'running'}${previous}`;
 }
 
 /** Why a service is not done. */

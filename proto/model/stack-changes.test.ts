@@ -14,3 +14,14 @@ test('the text plan shortens image digests, and the plan for scripts keeps them'
   assert.equal(planLines(plan, false)[1]?.trim(), 'task.container.image: web:1@aaaaaaaaaaaa -> web:2@bbbbbbbbbbbb');
   assert.deepEqual(listChanges(plan, false)[0]?.differences, [`task.container.image: ${before} -> ${after}`]);
 });
+
+test('the text plan names a rebuilt image instead of its label', () => {
+  const specOf = (digit: string) => {
+    const labels = { 'com.docker.compose.image': `sha256:${digit.repeat(64)}` };
+    return decode('ServiceSpec', encode('ServiceSpec', { name: 'web', task: { container: { image: 'web', labels } } }));
+  };
+  const others = { networks: [], secrets: [], configs: [] };
+  const stored = { ...others, services: [{ id: 'web', version: 1, spec: specOf('a') }] };
+  const [, line] = planLines(planStack({ ...others, services: [specOf('b')] }, stored), false);
+  assert.equal(line?.trim(), 'built image: aaaaaaaaaaaa -> bbbbbbbbbbbb');
+});

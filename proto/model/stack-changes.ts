@@ -2,7 +2,7 @@ import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import type { Service } from './objects.ts';
 import type { StackPlan, Step } from './stack-plan.ts';
-import { stackLabel } from './stack.ts';
+import { imageLabel, stackLabel } from './stack.ts';
 
 const fields = { networks: 'network', secrets: 'secret', configs: 'config', services: 'service' } as const;
 type Section = keyof typeof fields;
@@ -43,8 +43,10 @@ export function listChanges(plan: StackPlan, prunes: boolean): PlannedChange[] {
 const signs = { create: '+', update: '~', unchanged: '=', extra: '-' } as const;
 
 /** `web:2@sha256:…` becomes `web:2@` and 12 hexadecimal digits, as image IDs are shown. */
-function shortDigests(line: string): string {
-  return line.replace(/sha256:([0-9a-f]{12})[0-9a-f]{52}\b/g, '$1');
+function shorten(line: string): string {
+  return line
+    .replace(`task.container.labels.${imageLabel}:`, 'built image:')
+    .replace(/sha256:([0-9a-f]{12})[0-9a-f]{52}\b/g, '$1');
 }
 
 /** The plan for display. With `prunes`, extra objects are removed. */
@@ -59,7 +61,7 @@ export function planLines(plan: StackPlan, prunes: boolean): string[] {
           ? 'remove'
           : 'keep (not in the file; --prune removes it)';
       const words = { create: 'create', update: 'update', unchanged: 'unchanged', extra }[step.action];
-      const differences = step.action === 'update' ? step.differences.map((line) => `      ${shortDigests(line)}`) : [];
+      const differences = step.action === 'update' ? step.differences.map((line) => `      ${shorten(line)}`) : [];
       return [`  ${signs[step.action]} ${kind} ${step.name}: ${words}`, ...differences];
     }),
   );
