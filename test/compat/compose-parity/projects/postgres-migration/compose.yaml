@@ -9,7 +9,7 @@ services:
     environment: { POSTGRES_PASSWORD: secret }
     volumes: ['data:/var/lib/postgresql/data']
     stop_signal: SIGINT
-    healthcheck: { test: pg_isready -h 127.0.0.1 -U postgres, interval: 2s, retries: 60 }
+    healthcheck: { test: pg_isready -h 127.0.0.1 -U postgres, start_period: 2m, start_interval: 1s }
     deploy: { placement: { constraints: [node.hostname == h2] } }
   migrate:
     <<: *client

@@ -2,7 +2,7 @@ services:
   cache:
     image: registry:5000/app:1
     command: redis-server --protected-mode no --save ''
-    healthcheck: { test: redis-cli ping, interval: 2s, retries: 30 }
+    healthcheck: { test: redis-cli ping, start_period: 2m, start_interval: 1s }
   web:
     image: registry:5000/app:1
     command: [serve, 'echo "version ${VERSION:-1}, schema $$(redis-cli -h cache get schema)"']
