@@ -37,8 +37,13 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
     removed,
     externalVolumes: desired.externalVolumes,
   });
-  const isEmpty = servicesOfStack(before, stack).length === 0;
-  const left = leftBehind(before, desired.services, { pruned: removed, ...(isEmpty && { emptyStack: stack }) });
+  const stored = servicesOfStack(before, stack).map(({ spec }) => spec.name);
+  const known = new Set([...desired.services.map(({ name }) => name), ...desired.inactiveServices, ...removed]);
+  const left = leftBehind(before, desired.services, {
+    pruned: removed,
+    extra: stored.filter((name) => !known.has(name)),
+    ...(stored.length === 0 && { emptyStack: stack }),
+  });
   const problems = [
     ...allocationProblems(before, after),
     ...capacityProblems(before, after),

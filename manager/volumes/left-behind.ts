@@ -38,19 +38,22 @@ interface Removal {
   readonly isRollback?: boolean;
   /** A stack that has no services, and of which `specs` are the whole. */
   readonly emptyStack?: string;
+  /** Services that are no longer in the stack's file, and keep running. */
+  readonly extra?: readonly string[];
 }
 
 /** `specs` are about to be written. A pruned service lives on in those of them that have its image. */
 export function leftBehind(
   view: View,
   specs: readonly ServiceSpec[],
-  { pruned = [], isRollback = false, emptyStack }: Removal,
+  { pruned = [], isRollback = false, emptyStack, extra = [] }: Removal,
 ): Findings {
   if (clusterVersion(view) < 3) return { errors: [], warnings: [] };
   const check = new Check(view, specs, pruned);
   for (const spec of specs) check.update(spec);
   for (const spec of specs) check.create(spec, emptyStack);
   for (const name of pruned) check.prune(name, isRollback);
+  for (const name of extra) check.keepExtra(name);
   return { errors: [...check.errors], warnings: [...check.warnings] };
 }
 
@@ -97,9 +100,13 @@ class Check {
       const writers = this.#writers(spec, claim.slot);
       const engine = serverOf(processOf(spec))?.engine;
       const uses = writers.filter((one) => (engine === undefined ? one.program !== '' : one.engine !== ''));
+      const isOlder = (writer: SpecWriter): boolean =>
+        this.#hasRunOn(claim.service, writer) && sinceOf(this.#volumes.get(writer.source)) < sinceOf(volume);
       const hasData = (writer: SpecWriter): boolean =>
-        engine === undefined ? this.#volumes.get(writer.source).database !== undefined : this.#isFilled(writer);
-      const empty = uses.filter((writer) => !this.#isFilled(writer));
+        engine === undefined
+          ? this.#volumes.get(writer.source).database !== undefined
+          : this.#isFilled(writer) && !isOlder(writer);
+      const empty = uses.filter((writer) => !this.#isFilled(writer) || (engine !== undefined && isOlder(writer)));
       const next = empty.find(({ target }) => target === anonymous?.target) ?? empty[0];
       const isOwn = own.includes(volume);
       const isMissed =
@@ -152,6 +159,21 @@ class Check {
       const successor = this.#isDatabase(held) ? this.#successor(candidates, held) : undefined;
       if (successor !== undefined) this.#refuse(successor, held, this.#replacement(successor, held));
       else if (!this.#specs.some(mounts)) this.warnings.add(`service ${name} is removed; ${this.#at(held)}`);
+    }
+  }
+
+  /** Without `--prune`, the added server may be a second one on purpose. */
+  keepExtra(name: string): void {
+    const service = this.#stored(name);
+    if (service === undefined) return;
+    const added = this.#specs.filter(
+      (spec) => this.#stored(spec.name) === undefined && imageNameOf(spec) === imageNameOf(service.spec),
+    );
+    for (const held of added.length === 0 ? [] : this.#heldBy(service, service.spec.labels)) {
+      const isLeft = this.#isDatabase(held) && !added.some((spec) => this.#keeps(spec, held));
+      const successor = isLeft ? this.#successor(added, held) : undefined;
+      if (successor !== undefined)
+        this.warnings.add(`service ${successor.name} starts without the database of ${name}; ${this.#at(held)}`);
     }
   }
 
@@ -263,8 +285,15 @@ class Check {
     return served ?? writers.find(({ target }) => target === old.target);
   }
 
+  #hasRunOn(name: string, { source }: SpecWriter): boolean {
+    const { database, claims } = this.#volumes.get(source);
+    return database !== undefined && claims.some(({ service }) => service === name);
+  }
+
   #isFilled(next: SpecWriter | undefined, held?: Held): boolean {
     if (next === undefined || next.source === held?.writer.source) return false;
+    // The service left this database for the one that it holds, so it is the older of the two.
+    if (held !== undefined && this.#hasRunOn(held.service.spec.name, next)) return false;
     const { source } = next;
     const volume = this.#volumes.get(source);
     return (
@@ -318,6 +347,10 @@ function imageNameOf(spec: ServiceSpec): string {
 
 function mountAt({ task }: ServiceSpec, target: string): Mount | undefined {
   return task.container.mounts.find((mount) => normalizeSource(mount.target) === target);
+}
+
+function sinceOf({ copies }: Volume): number {
+  return Math.max(0, ...copies.map(({ sinceMs = 0 }) => sinceMs));
 }
 
 function givesUp(spec: ServiceSpec, { id, anonymous }: Volume): boolean {

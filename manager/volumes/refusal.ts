@@ -30,16 +30,19 @@ export function explainRefusal(
   const isNew = next !== undefined && next.source !== source && !next.isRemote && !next.source.includes('{{');
   const declaration = volumes.get(source).anonymous ? `\`external: true\` and ` : '';
   const naming = isBindSource(source) ? '' : ` (in a Compose file, give the volume ${declaration}\`name: ${source}\`)`;
-  const copy = isNew && [
-    ...stop,
-    command('volume', 'backup', source, '-o', 'data.tar.gz'),
-    command('--node', hostname, 'volume', 'restore', next.source, '-i', 'data.tar.gz'),
-    ...(isBindSource(next.source) ? [command('volume', 'adopt', next.source, hostname)] : []),
-  ];
+  const isOlder = isNew && volumes.get(next.source).database !== undefined;
+  const copy = isNew &&
+    !isOlder && [
+      ...stop,
+      command('volume', 'backup', source, '-o', 'data.tar.gz'),
+      command('--node', hostname, 'volume', 'restore', next.source, '-i', 'data.tar.gz'),
+      ...(isBindSource(next.source) ? [command('volume', 'adopt', next.source, hostname)] : []),
+    ];
   const isAdded = volumes.view.byName('SERVICE', service) === undefined;
   const database = service === owner ? 'its database' : `the database of ${owner}`;
   return [
     `service ${service} would run without ${database}, which is in ${describeSource(source)} on ${hostnames.join(', ')}`,
+    ...(isOlder ? [`  ${describeSource(next.source)} holds an older database, which it has left before`] : []),
     isMounted
       ? `  to keep it, leave its mount at ${target} and the data directory as they were; if the program does find it, run ${remove} first`
       : `  to keep it, mount ${source} at ${target}${naming}`,

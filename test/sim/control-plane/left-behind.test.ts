@@ -114,10 +114,28 @@ test('the commands in the refusal let the change through', async (t) => {
   assert.equal(await plan(cluster, service('db', ['data'])), '');
 });
 
-test('a rollback may return to a source that has data', async (t) => {
+test('a service does not return to a database that it has left, until the newer one is given up', async (t) => {
   const { cluster } = await start(t, service('db', ['old']));
   await fill(cluster, service('db', ['new']));
-  assert.match(await change(cluster, 'ROLLBACK', specOf('db', [])), /volume new is on node3, and is kept$/);
+  const older = /^service \w+ would run without .*volume new .*\n  volume old holds an older database/;
+  assert.match(await change(cluster, 'ROLLBACK', specOf('db', [])), older);
+  assert.match(await plan(cluster, service('db', ['old'])), older);
+  assert.match(await plan(cluster, service('pg', ['old'])), older);
+  await cluster.remove('db');
+  assert.match(await plan(cluster, service('db', ['old'])), older);
+  assert.doesNotMatch(await plan(cluster, service('db', ['new'])), refused);
+  await forgetVolume(cluster.sim.store, { source: 'new', node: 'node3' });
+  assert.equal(await plan(cluster, service('db', ['old'])), '');
+});
+
+test('a rename without --prune says that the new server starts empty', async (t) => {
+  const { cluster } = await start(t, service('db', ['data']));
+  const deploy = (...inputs: Input[]): Promise<string> => {
+    const desired = encode('DesiredStack', { services: inputs.map((input) => specOf(...input)) });
+    return outcomeOf(checkDeploy(optionsOf(cluster), 's', decode('DesiredStack', desired)));
+  };
+  assert.match(await deploy(service('pg', ['other'])), /^service pg starts without the database of db; volume data /);
+  assert.equal(await deploy(service('db', ['data']), service('pg', ['other'])), '');
 });
 
 test('an automatic rollback takes place where a requested one is refused', async (t) => {
