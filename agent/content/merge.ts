@@ -96,9 +96,10 @@ async function mergeEntry(request: MergeRequest, change: EntryChange): Promise<O
   }
   if (entry === undefined) {
     if (stats === undefined) return undefined;
-    if (write === undefined || handle.remove()) return 'delete';
-    // A directory stays for as long as it holds files of a container.
-    return stats.isDirectory() ? undefined : 'conflict';
+    const isRemoved = write === undefined || handle.remove();
+    // A directory stays for as long as it holds files of a container, so only files are reported.
+    if (stats.isDirectory()) return undefined;
+    return isRemoved ? 'delete' : 'conflict';
   }
   const next = mergeAttributes(before, entry, stats);
   if (!isCurrent) {

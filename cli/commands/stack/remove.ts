@@ -9,7 +9,7 @@ import { watchLive } from '../../client/live.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { loadStack } from './changes.ts';
-import { noStack, resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
+import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 import { confirmDeletion, deleteVolumes, findStackVolumes } from './volumes.ts';
 import { removeStackNetworks } from '../network/stack-networks.ts';
 import { forEachArgument } from '../shared/for-each.ts';
@@ -80,7 +80,8 @@ async function removeStack(context: Context, stack: string, flags: RemoveFlags):
   const serviceIds = idsOf(lists.flat());
   const volumes = flags.volumes ? await findStackVolumes(context, flags, stack) : [];
   if ([serviceIds, networks, secrets, configs, volumes].every(({ length }) => length === 0))
-    throw await noStack(context, flags, stack);
+    // No similar stack is suggested for removal.
+    throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);
   const deleted = volumes.map(({ source }) => source);
   for (const line of await describeRemovedData(control, services, deleted)) note(context.io, line);
   await confirmDeletion(context, volumes, flags.force === true);
