@@ -13,6 +13,7 @@ import { take } from './shared/flags.ts';
 import { dockerObject, inspectObjectCommand } from './shared/inspect-object.ts';
 import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
 import { findNode } from './shared/nodes.ts';
+import { hasProcess } from './stack/access.ts';
 
 export function taskCommand(context: Context): Command {
   const inspect = inspectObjectCommand(context, {
@@ -50,9 +51,9 @@ async function findRunning(control: Control, reference: string): Promise<Task> {
     found === undefined
       ? [await control.get('TASK', reference)]
       : await control.list('TASK', { serviceIds: [found.id] });
-  const candidates = tasks.filter(
-    (task) => task.status.state === 'RUNNING' && (slot === undefined || task.slot === Number(slot)),
-  );
+  const own = tasks.filter((task) => slot === undefined || task.slot === Number(slot));
+  // A task that awaits its health check is the last choice.
+  const candidates = [...own.filter(({ status }) => status.state === 'RUNNING'), ...own.filter(hasProcess)];
   // A task on a node that is down is still listed as running, next to its replacement.
   const running = candidates.find(({ desiredState }) => desiredState === 'RUNNING') ?? candidates[0];
   if (running === undefined)

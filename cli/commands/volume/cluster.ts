@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { isFinal, optionsOf } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
@@ -32,8 +33,20 @@ export async function listVolumeCopies(control: Control): Promise<VolumeCopy[]> 
 export async function printClusterVolumes(context: Context, flags: ListFlags & FilterFlags): Promise<void> {
   const node = context.node === undefined ? [] : [`node=${context.node}`];
   const matches = matcherOf(listing, [...(flags.filter ?? []), ...node]);
-  const { copies } = await callOrRefuse(await context.control(), 'listVolumes', {});
-  await printList(context.io, listing, copies.filter(matches), flags);
+  const control = await context.control();
+  const { copies } = await callOrRefuse(control, 'listVolumes', {});
+  await printList(context.io, listing, (await withoutEndedRuns(control, copies)).filter(matches), flags);
+}
+
+/** A volume remembers the names of its past users, among them the jobs of `stack run`. */
+async function withoutEndedRuns(control: Control, copies: readonly VolumeCopy[]): Promise<readonly VolumeCopy[]> {
+  const ended = new Set(copies.flatMap(({ services }) => services).filter((name) => /-run-\d+$/.test(name)));
+  if (ended.size === 0) return copies;
+  for (const service of await control.list('SERVICE', { names: [...ended] })) {
+    const tasks = optionsOf(service).oneOff ? await control.list('TASK', { serviceIds: [service.id] }) : undefined;
+    if (tasks?.some(({ status }) => !isFinal(status.state)) !== false) ended.delete(service.spec.name);
+  }
+  return copies.map((copy) => ({ ...copy, services: copy.services.filter((name) => !ended.has(name)) }));
 }
 
 const hintTimeoutMs = 2000;
