@@ -183,6 +183,21 @@ if (inOwnMounts(import.meta.filename)) {
     assert.equal((await call('DELETE', '/containers/states')).status, 204);
   });
 
+  test('an announced stop timeout replaces the configured one until it expires', async () => {
+    // As PID 1, sleep ignores SIGTERM, so only the shorter of the two timeouts ends it.
+    for (const [StopTimeout, query] of [
+      [3600, 't=0&valid=3600'],
+      [0, 't=3600&valid=0'],
+    ] as const) {
+      const container = await docker.createContainer({ Image: 'box', Cmd: ['sleep', '3600'], StopTimeout });
+      await container.start();
+      assert.equal((await call('POST', `/containers/${container.id}/stop-timeout?${query}`)).status, 204);
+      await container.stop();
+      assert.equal((await container.inspect()).State.ExitCode, 137);
+      await container.remove();
+    }
+  });
+
   test('an anonymous volume goes with the last container that took it over', async () => {
     const first = await docker.createContainer({ Image: 'box', Volumes: { '/data': {} } });
     const heir = await docker.createContainer({ Image: 'box', HostConfig: { VolumesFrom: [first.id] } });

@@ -30,6 +30,8 @@ export class ContainerEntry {
   isRestarting = false;
   /** Set while a run is being set up, during which the container already counts as a writer of its mounts. */
   isStarting = false;
+  /** Replaces the configured stop timeout for a stop that begins before `untilMs`. */
+  stopTimeout: { readonly timeoutMs: number; readonly untilMs: number } | undefined;
   /** Clients that attached before the start. */
   readonly pendingStreams = new Set<PendingStreams>();
   /** Ends the health checks of the current run. */

@@ -118,6 +118,8 @@ export interface Runtime {
   start(ref: string): Promise<Container>;
   /** Stop signal, then SIGKILL after the grace period; the container's own values when absent. */
   stop(ref: string, options?: { readonly signal?: string; readonly timeoutMs?: number }): Promise<void>;
+  /** Replaces the configured stop timeout for a stop that begins within `validMs`. */
+  overrideStopTimeout(ref: string, timeoutMs: number, validMs: number): void;
   kill(ref: string, signal?: string): Promise<void>;
   restart(ref: string, options?: { readonly signal?: string; readonly timeoutMs?: number }): Promise<void>;
   pause(ref: string): Promise<void>;

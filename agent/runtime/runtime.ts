@@ -99,6 +99,10 @@ export class ContainerRuntime implements Runtime {
     await this.#lifecycle.stop(this.#entry(ref), options);
   }
 
+  overrideStopTimeout(ref: string, timeoutMs: number, validMs: number): void {
+    this.#entry(ref).stopTimeout = { timeoutMs, untilMs: this.#context.clock.now() + validMs };
+  }
+
   async kill(ref: string, signal = 'SIGKILL'): Promise<void> {
     const number = signalNumber(signal);
     const entry = this.#entry(ref);

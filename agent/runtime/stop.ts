@@ -49,7 +49,9 @@ export interface StopOptions {
 export async function stopContainer(context: Context, entry: ContainerEntry, options: StopOptions): Promise<void> {
   const { config } = entry.container;
   const signal = options.signal === undefined ? stopSignalOf(entry) : signalNumber(options.signal);
-  const graceMs = options.timeoutMs ?? config.stopTimeoutMs ?? defaultGraceMs;
+  const { timeoutMs, untilMs = 0 } = entry.stopTimeout ?? {};
+  const overrideMs = context.clock.now() < untilMs ? timeoutMs : undefined;
+  const graceMs = options.timeoutMs ?? overrideMs ?? config.stopTimeoutMs ?? defaultGraceMs;
   const gone = entry.gone();
   await sendSignal(context, entry, signal);
   await thaw(context, entry);

@@ -55,6 +55,12 @@ export function containerRoutes(context: ApiContext): Routes {
       await runtime.stop(id, stopOptions(exchange));
       exchange.send(running ? 204 : 304);
     },
+    // Not in Docker's API. The manager stops a task, so `tsctl compose stop -t` announces its timeout beforehand.
+    'POST /containers/{id}/stop-timeout': act(204, async (id, exchange) => {
+      const { timeoutMs } = stopOptions(exchange);
+      if (timeoutMs === undefined) throw new AppError('invalid', 'the parameter t is required');
+      runtime.overrideStopTimeout(id, timeoutMs, (exchange.number('valid') ?? 0) * 1000);
+    }),
     'POST /containers/{id}/restart': act(204, (id, exchange) => runtime.restart(id, stopOptions(exchange))),
     'POST /containers/{id}/kill': act(204, (id, exchange) => runtime.kill(id, exchange.text('signal') || 'SIGKILL')),
     'POST /containers/{id}/pause': act(204, (id) => runtime.pause(id)),
