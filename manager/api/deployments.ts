@@ -137,6 +137,7 @@ function startDeploy(
   const unverified = unverifiedServices(view, stack, tx.nowMs);
   const { plan, data, steps, optionalServices } = deploySteps(view, stack, desired, {
     detach: options.detach,
+    rerunsExited: options.rerunsExited,
     unverified,
   });
   takeOver(tx, raft, stack, { by: `a later deploy by ${actor}`, keep: 0 });

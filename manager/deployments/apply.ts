@@ -14,7 +14,7 @@ import { AppError, decode } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
-import { changesOfStep, rollbackSteps } from './steps.ts';
+import { changesOfStep, exitedTasks, rollbackSteps } from './steps.ts';
 import { namesIn, storedStack } from './stored-stack.ts';
 import type { StackWriter } from './writer.ts';
 
@@ -122,6 +122,8 @@ export class DeploymentUpdate {
     const service = this.#tx.get('SERVICE', id);
     if (service?.update.state === 'UPDATE_PAUSED' && isAtFullStrength(service, this.#tx.view.tasksOfService(id)))
       this.#tx.patch('SERVICE', id, { specVersion: 0, update: decode('UpdateStatus', Buffer.alloc(0)) });
+    for (const task of service && this.#deployment.options.rerunsExited ? exitedTasks(this.#tx.view, service) : [])
+      this.#tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN' });
     return this.#tx.get('SERVICE', id);
   }
 

@@ -5,7 +5,16 @@ import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
-import { isJob, subnetsOverlap, type Network } from '../../proto/model/index.ts';
+import {
+  isFinal,
+  isJob,
+  isWanted,
+  optionsOf,
+  subnetsOverlap,
+  type Network,
+  type Service,
+  type Task,
+} from '../../proto/model/index.ts';
 import { releaseNetwork } from '../../proto/model/shared-network.ts';
 import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/stack-changes.ts';
 import { planStack, type StackPlan, type Step } from '../../proto/model/stack-plan.ts';
@@ -22,6 +31,7 @@ const nothing = { services: [], networks: [], secrets: [], configs: [] };
 
 export interface StepOptions {
   readonly detach: boolean;
+  readonly rerunsExited?: boolean;
   /** Services whose present spec has not been seen to work. They count even if they do not change. */
   readonly unverified: readonly string[];
 }
@@ -42,6 +52,8 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   const changed = new Set(plan.services.filter(isWritten).map(({ name }) => name));
   for (const { spec, update, stopped } of stored.services)
     if (stopped || update.state === 'UPDATE_PAUSED') changed.add(spec.name);
+  for (const service of options.rerunsExited ? stored.services : [])
+    if (exitedTasks(view, service).length > 0) changed.add(service.spec.name);
   // New credentials are stored too, and any write runs a job again.
   const written = desired.services.filter(({ name, task }) => changed.has(name) || task.container.registryAuth !== '');
   for (const { name, mode } of written) if (isJob(mode)) changed.add(name);
@@ -64,6 +76,13 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   ];
   const data = changesOf({ ...nothing, secrets: plan.secrets, configs: plan.configs }).map(completeChange);
   return { plan, data, steps: steps.map(completeStep), optionalServices };
+}
+
+/** The tasks that have ended and that no restart policy or schedule replaces. Jobs run once for each spec version. */
+export function exitedTasks(view: View, service: Service): Task[] {
+  const { mode, task } = service.spec;
+  if (isJob(mode) || task.restart.condition === 'RESTART_ANY' || optionsOf(service).schedule !== undefined) return [];
+  return view.tasksOfService(service.id).filter((one) => isWanted(one) && isFinal(one.status.state));
 }
 
 /** Pure. The steps that restore a revision. Services are written together, without the order of `depends_on`. */

@@ -17,6 +17,10 @@ export interface DeploymentOptionsInput {
    * For the history.
    */
   'message'?: (string);
+  /**
+   * Starts the services again whose tasks have exited for good, as `docker compose up` does.
+   */
+  'rerunsExited'?: (boolean);
 }
 
 export interface DeploymentOptions {
@@ -33,4 +37,8 @@ export interface DeploymentOptions {
    * For the history.
    */
   'message': (string);
+  /**
+   * Starts the services again whose tasks have exited for good, as `docker compose up` does.
+   */
+  'rerunsExited': (boolean);
 }
