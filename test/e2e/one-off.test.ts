@@ -53,7 +53,7 @@ before(async () => {
   };
   const file = { name: 'oneoff', services, volumes: { db: {}, files: {} }, secrets: { word: { file: 'word' } } };
   mkdirSync(join(directory, 'app'));
-  writeFileSync(join(directory, 'app/Dockerfile'), `FROM ${image}\nENV BUILT=yes\n`);
+  writeFileSync(join(directory, 'app/Dockerfile'), `FROM ${image}\nARG WORD=yes\nENV BUILT=$WORD\n`);
   writeFileSync(join(directory, 'word'), 'secret\n');
   writeFileSync(join(directory, 'compose.yaml'), JSON.stringify(file));
 });
@@ -69,6 +69,7 @@ it("before the first deploy, run starts dependencies and has the service's image
   const { code, stdout, stderr } = await attempt(`echo piped | B=own tsctl stack run -e B app sh -c '${script}'`);
   assert.deepEqual([code, stdout], [7, 'yes file own\nsecret\npiped\n'], stderr);
   assert.match(stderr, /^oops$/m);
+  assert.doesNotMatch(stderr, /^Step /m);
   await eventually('only the dependency is left', async () => {
     return (await listServices(cluster)).map(({ spec }) => spec.name).join() === 'oneoff_db';
   });
@@ -144,4 +145,57 @@ it('scale and kill change what runs, and build pushes', async () => {
     return (await shell("tsctl compose ps --format '{{.Name}}'")) === 'oneoff_web.1\n';
   });
   assert.equal(await shell('tsctl stack run db echo free'), 'free\n');
+});
+
+it('run mounts volumes and paths of this node, publishes ports, and keeps build arguments', async () => {
+  const server = "busybox sh -c 'mkdir /w; echo served >/w/index.html; exec busybox httpd -f -h /w'";
+  const [job, , built] = await Promise.all([
+    shell(`tsctl compose run -d -p 18094:80 tool ${server}`),
+    shell("tsctl compose run -v ./results:/out -v ./word:/word:ro tool sh -c 'cat /word >/out/word'"),
+    shell(`tsctl compose build -q --build-arg WORD=given app >&2
+      for flag in --rm --build; do tsctl compose run --no-deps $flag app sh -c 'echo $BUILT'; done`),
+  ]);
+  assert.equal(await shell('cat results/word'), 'secret\n');
+  assert.equal(built, 'given\nyes\n');
+  const [row, taken] = await Promise.all([
+    shell('tsctl compose run -v files:/mnt:ro tool cat /mnt/row'),
+    attempt('tsctl compose run --service-ports web true'),
+    eventually(
+      'the port answers',
+      async () => (await attempt('busybox wget -qO- 127.0.0.1:18094')).stdout === 'served\n',
+    ),
+  ]);
+  assert.equal(row, 'secret\npiped\n');
+  assert.match(taken.stderr, /18093/);
+  assert.doesNotMatch(await shell(`tsctl service rm ${job.trim()} >&2; tsctl volume ls --cluster`), /-run-/);
+});
+
+it('up shows logs while it deploys, exec and cp enter a starting task, and --timeout replaces the grace period', async () => {
+  const slow = 'trap "sleep 2; exit 5" TERM; echo begun; while :; do sleep 0.1; done';
+  const healthcheck = { test: ['CMD', 'cat', '/word'], interval: '1s', start_period: '1h' };
+  const services = {
+    slow: { image: cluster.image, command: ['sh', '-c', slow], stop_grace_period: '0s', user: '0:7', healthcheck },
+    deaf: { image: cluster.image, command: ['sleep', '3600'], stop_grace_period: '1h' },
+    test: {
+      image: cluster.image,
+      command: ['sh', '-c', 'echo tested; exit 3'],
+      depends_on: { slow: { condition: 'service_healthy' } },
+    },
+  };
+  writeFileSync(join(directory, 'ci.yaml'), JSON.stringify({ name: 'oneoffci', services }));
+  const compose = 'tsctl compose -f ci.yaml';
+  try {
+    const out = await shell(`: >out; ${compose} up -t 4 --exit-code-from test >out &
+      until grep -q begun out; do kill -0 $!; sleep 0.1; done
+      tsctl task exec oneoffci_slow true; ${compose} exec slow true
+      ${compose} cp -a word slow:/owned; ${compose} exec slow busybox stat -c %u:%g /owned
+      ${compose} cp word slow:/word
+      wait $! || echo "code $?"; cat out; ${compose} ps -a --format '{{.Service}} {{.ExitCode}}' deaf slow`);
+    assert.match(out, /^0:7\ncode 3\n.*\| tested\n.*deaf 137\nslow 5\n$/s);
+    await shell(
+      `${compose} start deaf; ${compose} restart -t 0 deaf; ${compose} stop -t 0 deaf; ${compose} start deaf`,
+    );
+  } finally {
+    await shell(`${compose} down -t 0`);
+  }
 });

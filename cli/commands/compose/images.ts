@@ -6,12 +6,15 @@ import { buildOrder } from '../../compose/build-order.ts';
 import { narrowProject } from '../../compose/narrow.ts';
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
+import { pairsOf } from '../../values/pairs.ts';
 import { buildImage } from '../image/build-image.ts';
 import { withTag } from '../image/names.ts';
 import { pullImage } from '../image/pull.ts';
 import { pushImage } from '../image/transfer.ts';
+import { repeated } from '../shared/repeated.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
-import { replicasOf } from '../stack/access.ts';
+import { replicasOf, variablesOf } from '../stack/access.ts';
+import { buildArgsLabel } from '../stack/images.ts';
 import { readCompose } from '../stack/read.ts';
 import { pickService, type StackFlags } from '../stack/select.ts';
 import { deployedServices, verb } from './translate.ts';
@@ -45,6 +48,7 @@ async function attempt({ io }: Context, work: Promise<void>, mayFail = false): P
 }
 
 interface BuildFlags extends ImageFlags {
+  readonly buildArg?: string[];
   readonly cache: boolean;
   readonly pull?: boolean;
   readonly push?: boolean;
@@ -55,20 +59,30 @@ export function buildCommand(context: Context): Command {
   const command = verb<BuildFlags>('build', "Build the services' images", async (names, flags) => {
     const { quiet = false } = flags;
     const project = await loadProject(context, flags, names, flags.withDependencies);
+    const args = pairsOf(variablesOf(context.io, { env: flags.buildArg ?? [] }));
     const imageIds = new Map<string, string>();
     for (const build of buildOrder(project)) {
       if (!quiet) print(context.io, `building ${build.image}`);
-      const chosen = { ...build, noCache: build.noCache || !flags.cache, pull: build.pull || flags.pull === true };
+      const mark = Object.keys(args).length > 0 && { [buildArgsLabel]: build.image };
+      const chosen = {
+        ...build,
+        args: { ...build.args, ...args },
+        labels: { ...build.labels, ...mark },
+        noCache: build.noCache || !flags.cache,
+        pull: build.pull || flags.pull === true,
+      };
       imageIds.set(build.image, await buildImage(context, chosen, { quiet, imageIds }));
     }
     if (flags.push) await push(context, project, flags);
   })
+    .addOption(
+      repeated('--build-arg <NAME=value>', 'set a build argument; `up` and `run` keep the image until --build'),
+    )
     .option('--no-cache', 'do not use the build cache')
     .option('--pull', 'look for newer base images')
     .option('--push', 'push the images afterwards')
     .option('--with-dependencies', 'build the services that they depend on too')
     .option('-q, --quiet', 'hide the build output');
-  const inFile = (key: string): string => `\`up\` and \`run\` build from the file alone; set build.${key} there`;
   const others = [
     '--builder <name>',
     '--check',
@@ -79,8 +93,7 @@ export function buildCommand(context: Context): Command {
   ];
   return withUnsupported(
     command,
-    ['--build-arg <NAME=value>', `${inFile('args')}, where a name without a value takes it from your environment`],
-    ['--ssh <agent>', inFile('ssh')],
+    ['--ssh <agent>', '`up` and `run` build from the file alone; set build.ssh there'],
     ...others.map((flag) => [flag, 'build and push with `docker compose`, then deploy with --no-build'] as const),
   );
 }

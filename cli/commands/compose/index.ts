@@ -1,4 +1,4 @@
-import { Readable, Writable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { Command, Option } from 'commander';
 import { version } from '../../../proto/base/version.ts';
 import { print, type Io } from '../../base/io.ts';
@@ -12,6 +12,7 @@ import { configCommand } from './config.ts';
 import { buildCommand, pullCommand, pushCommand } from './images.ts';
 import * as lifecycle from './lifecycle.ts';
 import * as show from './show.ts';
+import { plain } from './translate.ts';
 import { upCommand } from './up.ts';
 
 const onContainer = (name: string): string =>
@@ -113,17 +114,6 @@ async function withRepeatedInput(io: Io): Promise<Io> {
       return Readable.from([data]);
     },
   };
-}
-
-/** Progress is redrawn only on a terminal. */
-function plain(io: Io): Io {
-  const stderr = new Writable({
-    write(chunk: Buffer, _encoding, done) {
-      io.stderr.write(chunk);
-      done();
-    },
-  });
-  return { ...io, stderr, env: { ...io.env, NO_COLOR: '1' } };
 }
 
 function versionCommand({ io }: Context): Command {

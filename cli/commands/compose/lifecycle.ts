@@ -11,7 +11,8 @@ import { hasProcess, replicasOf } from '../stack/access.ts';
 import { removeObjects, waitUntilGone } from '../stack/remove.ts';
 import { selectServices, type StackFlags } from '../stack/select.ts';
 import { deployedServices, runCommand, runStack, verb } from './translate.ts';
-import { stopTimeout, timeoutOf, waitTimeoutOption, type WaitTimeoutFlags } from './up.ts';
+import { overrideStopTimeout, timeoutOption, type TimeoutFlags } from './stop-timeout.ts';
+import { timeoutOf, waitTimeoutOption, type WaitTimeoutFlags } from './up.ts';
 
 type Options = Parameters<typeof runStack>[3];
 
@@ -20,12 +21,14 @@ async function onDeployed(
   context: Context,
   name: string,
   names: string[],
-  flags: StackFlags,
+  flags: StackFlags & TimeoutFlags,
   options: Options = {},
 ): Promise<void> {
   const { stack, services } = await deployedServices(context, flags, names);
   if (services.length === 0)
     return note(context.io, `warning: ${names.join(', ') || `stack ${stack}`} is not deployed`);
+  // A restart may include dependents.
+  await using _ = await overrideStopTimeout(context, stack, name === 'restart' ? [] : namesOf(services), flags);
   await runStack(context, name, { projectName: stack }, options, names.length === 0 ? [] : namesOf(services));
 }
 
@@ -34,14 +37,15 @@ function namesOf(services: readonly Service[]): string[] {
 }
 
 export function downCommand(context: Context): Command {
-  const command = verb<{ volumes?: boolean }>(
+  const command = verb<TimeoutFlags & { volumes?: boolean }>(
     'down',
     'Remove the stack, or some services; named volumes are kept',
     async (names, flags) => {
       const { stack, services } = await deployedServices(context, flags, names);
       if (names.length > 0 && flags.volumes)
         throw notSupported('--volumes with service names', 'remove their volumes afterwards with `tsctl volume rm`');
-      if (names.length > 0) return removeServices(context, services);
+      await using _ = await overrideStopTimeout(context, stack, namesOf(services), services.length > 0 ? flags : {});
+      if (names.length > 0) return await removeServices(context, services);
       await runStack(
         context,
         'rm',
@@ -54,9 +58,10 @@ export function downCommand(context: Context): Command {
       });
     },
   )
+    .option(...timeoutOption)
     .option('-v, --volumes', "delete the stack's named volumes and their data too, without asking")
     .option('--remove-orphans', 'remove services that are not in the file, which is the default');
-  return withUnsupported(command, stopTimeout, ['--rmi <type>', 'use `tsctl image prune` on each node']);
+  return withUnsupported(command, ['--rmi <type>', 'use `tsctl image prune` on each node']);
 }
 
 async function removeServices(context: Context, services: readonly Service[]): Promise<void> {
@@ -99,15 +104,17 @@ export function startCommand(context: Context): Command {
 }
 
 export function stopCommand(context: Context): Command {
-  const command = verb('stop', 'Stop services', (names, flags) => onDeployed(context, 'stop', names, flags));
-  return withUnsupported(command, stopTimeout);
+  return verb('stop', 'Stop services', (names, flags) => onDeployed(context, 'stop', names, flags)).option(
+    ...timeoutOption,
+  );
 }
 
 export function restartCommand(context: Context): Command {
-  const command = verb<{ deps: boolean }>('restart', 'Restart services', (names, flags) =>
+  return verb<{ deps: boolean }>('restart', 'Restart services', (names, flags) =>
     onDeployed(context, 'restart', names, flags, { '--no-deps': !flags.deps }),
-  ).option('--no-deps', 'do not restart the services that depend on them');
-  return withUnsupported(command, stopTimeout);
+  )
+    .option('--no-deps', 'do not restart the services that depend on them')
+    .option(...timeoutOption);
 }
 
 export function killCommand(context: Context): Command {

@@ -1,3 +1,4 @@
+import { Writable } from 'node:stream';
 import { Command, CommanderError } from 'commander';
 import type { Service } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
@@ -82,4 +83,15 @@ export async function deployedServices(
     ...all.map((service): [string, Service[]] => [service.spec.name, [service]]),
   ]);
   return { stack, services: [...new Set(names.flatMap((name) => pickService(stack, byName, name)))] };
+}
+
+/** Progress is redrawn only on a terminal. */
+export function plain(io: Io): Io {
+  const stderr = new Writable({
+    write(chunk: Buffer, _encoding, done) {
+      io.stderr.write(chunk);
+      done();
+    },
+  });
+  return { ...io, stderr, env: { ...io.env, NO_COLOR: '1' } };
 }

@@ -1,18 +1,16 @@
 import { Option, type Command } from 'commander';
-import { sleep, systemClock } from '../../../proto/base/clock.ts';
-import { isFinal, type Task } from '../../../proto/model/index.ts';
-import { exitCodes } from '../../base/exit-codes.ts';
-import { note } from '../../base/io.ts';
-import { watchLive } from '../../client/live.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { parseCount } from '../../values/quantity.ts';
 import { take } from '../shared/flags.ts';
 import { repeated } from '../shared/repeated.ts';
-import { withUnsupported, type UnsupportedFlag } from '../shared/unsupported.ts';
-import { resolveStack, shortName, type StackFlags } from '../stack/select.ts';
-import { deployedServices, runStack, verb, withIo } from './translate.ts';
-
-export const stopTimeout: UnsupportedFlag = ['-t, --timeout <seconds>', "set the service's stop_grace_period instead"];
+import { withUnsupported } from '../shared/unsupported.ts';
+import { deploy, type DeployFlags } from '../stack/deploy.ts';
+import { diffStack } from '../stack/diff.ts';
+import { reporting } from '../stack/report.ts';
+import { abortsOnExit, runAttached, type AttachFlags, type Deploy } from './attached.ts';
+import { overrideStopTimeout, timeoutOption } from './stop-timeout.ts';
+import { verb } from './translate.ts';
 
 export interface WaitTimeoutFlags {
   readonly waitTimeout?: string;
@@ -24,7 +22,7 @@ export function timeoutOf({ waitTimeout = '0' }: WaitTimeoutFlags): string | und
   return take('--wait-timeout', parseCount(waitTimeout)) === 0 ? undefined : `${waitTimeout}s`;
 }
 
-interface UpFlags extends StackFlags, WaitTimeoutFlags {
+interface UpFlags extends AttachFlags, WaitTimeoutFlags {
   readonly detach?: boolean;
   readonly wait?: boolean;
   readonly dryRun?: boolean;
@@ -34,42 +32,54 @@ interface UpFlags extends StackFlags, WaitTimeoutFlags {
   readonly removeOrphans?: boolean;
   readonly scale?: string[];
   readonly pull?: string;
-  readonly attach?: string[];
   readonly withRegistryAuth?: boolean;
-  readonly color: boolean;
-  readonly logPrefix: boolean;
-  readonly timestamps?: boolean;
 }
 
-/** Covers the gap between a task's end and its restart, and lets its last lines arrive. */
-const settleMs = 1500;
+function deployFlagsOf(names: string[], flags: UpFlags): DeployFlags {
+  const { detach: _, timeout: __, ...shared } = flags;
+  const timeout = timeoutOf(flags);
+  return {
+    ...shared,
+    ...(timeout && { timeout }),
+    ...(names.length > 0 && { service: names }),
+    build: flags.build !== false,
+    keepsBuildArgs: flags.build !== true,
+    prune: flags.removeOrphans === true,
+    resolveImage: true,
+    resolvePolicy: flags.pull === 'missing' ? 'changed' : 'always',
+    rerunsExited: true,
+  };
+}
+
+async function up(context: Context, names: string[], flags: UpFlags): Promise<void> {
+  const isDetached = flags.detach || flags.wait;
+  if (isDetached && abortsOnExit(flags))
+    throw new AppError('invalid', '--exit-code-from and --abort-on-container-* cannot be used with --detach or --wait');
+  const options = deployFlagsOf(names, flags);
+  if (flags.dryRun) return reporting(context, undefined, {}, (report) => diffStack(context, options, report));
+  const run: Deploy = async (inner, onReady) => {
+    await using held = new AsyncDisposableStack();
+    const beforeChange: DeployFlags['beforeChange'] = async (project) => {
+      held.use(await overrideStopTimeout(context, project.name, [], flags));
+      await onReady?.(project);
+    };
+    await reporting(inner, undefined, {}, (report) => deploy(inner, { ...options, beforeChange }, report));
+  };
+  return isDetached ? run(context) : runAttached(context, names, flags, run);
+}
 
 export function upCommand(context: Context): Command {
-  const command = verb<UpFlags>(
-    'up',
-    'Deploy the project, then show its logs until Ctrl-C stops it',
-    async (names, flags) => {
-      const since = new Date().toISOString();
-      await runStack(context, 'deploy', flags, {
-        '--profile': flags.profile,
-        '--service': names,
-        '--no-deps': !flags.deps && names.length > 0,
-        '--no-build': flags.build === false,
-        '--force-recreate': flags.forceRecreate,
-        '--prune': flags.removeOrphans,
-        '--scale': flags.scale,
-        '--resolve-image': flags.pull === 'missing' ? 'changed' : undefined,
-        '--with-registry-auth': flags.withRegistryAuth,
-        '--timeout': timeoutOf(flags),
-        '--dry-run': flags.dryRun,
-      });
-      if (!flags.detach && !flags.wait && !flags.dryRun) await attach(context, names, flags, since);
-    },
+  const command = verb<UpFlags>('up', 'Deploy the project, and show its logs until Ctrl-C stops it', (names, flags) =>
+    up(context, names, flags),
   )
     .option('-d, --detach', 'return once the services are running and healthy')
     .option('--wait', 'the same as --detach')
     .option(...waitTimeoutOption)
-    .option('--build', 'build images, which is the default')
+    .option(...timeoutOption)
+    .option('--abort-on-container-exit', 'stop the services when a container exits, and end with its exit code')
+    .option('--abort-on-container-failure', 'the same, but only when a container fails')
+    .option('--exit-code-from <service>', "like --abort-on-container-exit, but end with this service's exit code")
+    .option('--build', 'build images, even those from `build --build-arg`')
     .option('--no-build', 'use the deployed or existing images')
     .option('--no-deps', 'do not deploy the dependencies of the named services')
     .option('--force-recreate', 'replace containers even if nothing has changed')
@@ -89,13 +99,8 @@ export function upCommand(context: Context): Command {
     .option('--no-color', 'do not color the logs')
     .option('--no-log-prefix', 'do not prefix the logs with names')
     .option('--timestamps', 'show timestamps in the logs');
-  const useRun = 'use `tsctl compose run SERVICE`, which starts its dependencies and ends with its exit code';
   return withUnsupported(
     command,
-    stopTimeout,
-    ['--abort-on-container-exit', useRun],
-    ['--abort-on-container-failure', useRun],
-    ['--exit-code-from <service>', useRun],
     ['--always-recreate-deps', 'use --force-recreate, and name the dependencies too'],
     ['--attach-dependencies', 'name each service with --attach'],
     ['--no-attach <service>', 'name the other services with --attach'],
@@ -106,57 +111,4 @@ export function upCommand(context: Context): Command {
     ['-w, --watch', 'run `tsctl compose up -d` after each change'],
     ['--menu', 'use Ctrl-C to stop the services'],
   );
-}
-
-/** Shows the logs until all containers have exited. Ctrl-C or SIGTERM stops the services, but a closed terminal does not. */
-async function attach(context: Context, names: string[], given: UpFlags, since: string): Promise<void> {
-  const flags = { projectName: await resolveStack(context, given) };
-  const { stack, services } = await deployedServices(context, flags, names);
-  const over = new AbortController();
-  let received: NodeJS.Signals | undefined;
-  const release = context.io.takeSignals((signal) => {
-    received = signal;
-    over.abort();
-  });
-  const options = {
-    '--follow': true,
-    '--since': since,
-    '--no-color': !given.color,
-    '--no-log-prefix': !given.logPrefix,
-    '--timestamps': given.timestamps,
-  };
-  note(
-    context.io,
-    `Attaching to ${services.map(({ spec }) => shortName(stack, spec.name)).join(', ')}; Ctrl-C stops them`,
-  );
-  try {
-    await Promise.race([
-      withIo(context, { signal: over.signal }, (inner) =>
-        runStack(inner, 'logs', flags, options, given.attach ?? names),
-      ),
-      untilExited(
-        context,
-        services.map(({ id }) => id),
-        over.signal,
-      ),
-    ]);
-  } catch (error) {
-    if (received === undefined) throw error;
-  } finally {
-    over.abort();
-    release();
-  }
-  if (received === undefined) return;
-  if (received === 'SIGINT' || received === 'SIGTERM') await runStack(context, 'stop', flags, {}, names);
-  context.exitCode = exitCodes.interrupted;
-}
-
-async function untilExited(context: Context, serviceIds: string[], signal: AbortSignal): Promise<void> {
-  const control = await context.control();
-  const haveEnded = (tasks: Iterable<Task>): boolean => [...tasks].every(({ status }) => isFinal(status.state));
-  for await (const live of watchLive(control, { kinds: ['TASK'], serviceIds }, signal)) {
-    if (!haveEnded(live.TASK.values())) continue;
-    await sleep(systemClock, settleMs, signal);
-    if (haveEnded(await control.list('TASK', { serviceIds }))) return;
-  }
 }

@@ -46,7 +46,7 @@ export function wantsTerminal({ stdin, stdout }: Io, { tty, detach }: ProcessFla
   return tty !== false && !detach && isTerminal(stdin) && isTerminal(stdout);
 }
 
-export function variablesOf({ env }: Io, flags: ProcessFlags): string[] {
+export function variablesOf({ env }: Io, flags: Pick<ProcessFlags, 'env'>): string[] {
   return (flags.env ?? []).flatMap((entry) => {
     if (entry.includes('=')) return [entry];
     return env[entry] === undefined ? [] : [`${entry}=${env[entry]}`];

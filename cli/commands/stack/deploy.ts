@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
+import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { reportPortProblems } from '../service/listeners.ts';
@@ -17,7 +18,11 @@ import { withResolveFlags } from './resolve-image.ts';
 import { stackArgument } from './select.ts';
 import { warnOfMissingData } from './volume-plan.ts';
 
-type DeployFlags = PlanFlags & RevisionFlags & AuthFlags;
+export interface DeployFlags extends PlanFlags, RevisionFlags, AuthFlags {
+  readonly rerunsExited?: boolean;
+  /** Called once the images and files are ready, before any service changes. */
+  readonly beforeChange?: (project: Project) => Promise<void>;
+}
 
 export function deployCommand(context: Context): Command {
   const command = new Command('deploy')
@@ -43,6 +48,7 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   const { project, specs, inactiveServices } = prepared;
   // After the plan: the API never returns credentials, so they would always show as a change.
   for (const spec of specs.services) addRegistryAuth(context, spec, flags);
+  await flags.beforeChange?.(project);
   if (!(await runsDeployments(context))) return deployFromClient(context, prepared, flags, report);
   const desired = desiredStack(project, specs, { prune: flags.prune === true, inactiveServices });
   report.outcome = 'failed';
@@ -50,7 +56,7 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   const status = await submit(context, {
     stack: project.name,
     desired,
-    options: deploymentOptionsOf({ ...flags, message }),
+    options: { ...deploymentOptionsOf({ ...flags, message }), rerunsExited: flags.rerunsExited === true },
   });
   await followDeployment(context, status, flags, report);
   await warnOfMissingData(context, specs.services);

@@ -32,7 +32,7 @@ function nodeIdsBy<Item extends { readonly nodeId: string }>(
 }
 
 /** The connection does not tell: a worker reaches a manager like a laptop does, and a local socket may be forwarded. */
-function isThisMachine({ description, network }: Node): boolean {
+export function isThisMachine({ description, network }: Node): boolean {
   const addresses = new Set([...description.addresses, network.vtepAddress]);
   const own = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
   return description.hostname === hostname() && own.some(({ address }) => addresses.has(address));

@@ -9,6 +9,7 @@ import { imageLabel } from '../../../proto/model/stack.ts';
 import type { Project } from '../../compose/project.ts';
 import type { ContentClient } from '../../content/client.ts';
 import type { Context } from '../../context.ts';
+import { ifFound } from '../../base/if-found.ts';
 import { note, print } from '../../base/io.ts';
 import { buildImage } from '../image/build-image.ts';
 import { withTag } from '../image/names.ts';
@@ -19,7 +20,13 @@ import { keepDeployedImage, type ResolveFlags } from './resolve-image.ts';
 export interface ImageFlags extends PinFlags, ResolveFlags {
   readonly build: boolean;
   readonly dryRun?: boolean;
+  /** Uses an image from `compose build --build-arg` as it is, because a build from the file would drop the arguments. */
+  readonly keepsBuildArgs?: boolean;
+  readonly quietBuild?: boolean;
 }
+
+/** Marks an image from `compose build --build-arg`. The value is its name, because derived images inherit the label. */
+export const buildArgsLabel = 'tallship.built-with-args';
 
 export interface ImageRequest {
   readonly project: Project;
@@ -47,8 +54,9 @@ export async function prepareImages(context: Context, request: ImageRequest): Pr
   const local = new Map<string, LocalImage | undefined>();
   const ids = new Map<string, string>();
   for (const build of buildOrder(project)) {
-    const image = await (flags.build && !flags.dryRun
-      ? buildAndPublish(context, request, build, ids)
+    const keptId = flags.keepsBuildArgs && !flags.dryRun ? await findBuiltWithArgs(context, build) : undefined;
+    const image = await (keptId !== undefined || (flags.build && !flags.dryRun)
+      ? buildAndPublish(context, request, build, ids, keptId)
       : findBuilt(context, request, build));
     for (const tag of build.tags) local.set(withTag(tag), image);
   }
@@ -76,16 +84,20 @@ async function buildAndPublish(
   request: ImageRequest,
   build: ServiceBuild,
   ids: Map<string, string>,
+  keptId: string | undefined,
 ): Promise<LocalImage | undefined> {
   const { client } = request;
-  print(context.io, `building ${build.image}`);
+  const kept = `using ${build.image} as built with --build-arg; --build builds it from the file`;
+  print(context.io, keptId === undefined ? `building ${build.image}` : kept);
   const architecture = client?.nodes.find(({ id }) => id === client.host.nodeId)?.description.platform.architecture;
   const platform = build.platforms?.find((one) => one.split('/')[1] === architecture) ?? build.platform;
-  const id = await buildImage(
-    context,
-    { ...build, ...(platform === undefined ? {} : { platform }) },
-    { imageIds: ids, forCluster: true },
-  );
+  const id =
+    keptId ??
+    (await buildImage(
+      context,
+      { ...build, ...(platform === undefined ? {} : { platform }) },
+      { imageIds: ids, forCluster: true, quiet: request.flags.quietBuild === true },
+    ));
   ids.set(build.image, id);
   let isInRegistry = false;
   for (const tag of build.tags.filter((one) => isPushed(request, build, one))) {
@@ -101,6 +113,14 @@ async function buildAndPublish(
   if (client !== undefined) return storeImage(context, request, id);
   if ((await (await context.control()).list('NODE')).length === 1) return { ...notBuiltYet, id };
   throw new AppError('failedPrecondition', `image ${build.image} needs a registry until the managers are upgraded`);
+}
+
+async function findBuiltWithArgs(context: Context, { image }: ServiceBuild): Promise<string | undefined> {
+  const engine = await context.engine();
+  const found = await ifFound(
+    engine.json<{ Id: string; Config?: { Labels?: Record<string, string> } }>('GET', `/images/${image}/json`),
+  );
+  return found?.Config?.Labels?.[buildArgsLabel] === image ? found.Id : undefined;
 }
 
 /** A short name means Docker Hub unless the agent is configured otherwise, and nothing is published there implicitly. */

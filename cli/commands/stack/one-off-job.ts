@@ -40,7 +40,10 @@ export async function createJob(control: Control, service: string, spec: Service
       if (job === undefined) throw new AppError('notFound', `${name} was removed`);
       return job;
     } catch (error) {
-      if (toAppError(error).code !== 'alreadyExists') throw error;
+      // A published port may be taken too, which no other name helps.
+      const isNameTaken = async (): Promise<boolean> =>
+        spec.ports.length === 0 || (await control.list('SERVICE', { names: [name] })).length > 0;
+      if (toAppError(error).code !== 'alreadyExists' || !(await isNameTaken())) throw error;
     }
   }
 }

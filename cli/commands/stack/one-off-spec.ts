@@ -7,6 +7,7 @@ export interface OneOffOptions {
   readonly stack: string;
   /** Of the deployed service; undefined before its first deploy. */
   readonly serviceId: string | undefined;
+  readonly ports?: ServiceSpec['ports'];
   readonly command: readonly string[];
   readonly entrypoint: readonly string[] | undefined;
   readonly env: readonly string[];
@@ -22,7 +23,7 @@ export interface OneOffOptions {
 /** A job with a service's container and data. It leaves out all that would bring it the service's traffic. The caller names it. */
 export function oneOffSpec({ name, labels, task }: ServiceSpec, options: OneOffOptions): ServiceSpec {
   const { container } = task;
-  const { command, entrypoint } = options;
+  const { command, entrypoint, ports = [] } = options;
   // The job has another name and ID, which would select another, empty volume.
   const ofService = (source: string): string =>
     source
@@ -37,7 +38,8 @@ export function oneOffSpec({ name, labels, task }: ServiceSpec, options: OneOffO
     },
     mode: 'REPLICATED_JOB',
     replicas: 1,
-    endpointMode: 'DNSRR',
+    ports,
+    endpointMode: ports.some(({ mode }) => mode === 'INGRESS') ? 'VIP' : 'DNSRR',
     task: {
       ...task,
       restart: { condition: 'RESTART_NONE' },

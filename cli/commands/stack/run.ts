@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import { isOlderThan } from '../../../proto/model/format.ts';
@@ -16,6 +17,7 @@ import type { Context } from '../../context.ts';
 import { defaultWait } from '../../converge/wait.ts';
 import { parseCommandLine } from '../../values/command-line.ts';
 import { pairsOf } from '../../values/pairs.ts';
+import { parsePublish } from '../../values/publish.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { take } from '../shared/flags.ts';
 import { repeated } from '../shared/repeated.ts';
@@ -32,6 +34,7 @@ import { createJob, OneOffJob } from './one-off-job.ts';
 import { oneOffSpec } from './one-off-spec.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import { reporting } from './report.ts';
+import { runMountsOf, type RunMounts } from './run-mounts.ts';
 import { pickService } from './select.ts';
 import { planVolumes } from './volume-plan.ts';
 
@@ -41,11 +44,12 @@ interface RunFlags extends ComposeFlags, ProcessFlags, AuthFlags {
   readonly pull?: 'always' | 'missing';
   readonly entrypoint?: string;
   readonly label?: string[];
+  readonly volume?: string[];
+  readonly publish?: string[];
+  readonly servicePorts?: boolean;
   readonly capAdd?: string[];
   readonly capDrop?: string[];
 }
-
-const publishAlternative = 'add --detach, and reach the port with `tsctl task port-forward`';
 
 /** The caller adds the flags that select the project, to this command or to its parent. */
 export function runCommand(context: Context, publishFlag = '--publish <port>'): Command {
@@ -56,7 +60,7 @@ export function runCommand(context: Context, publishFlag = '--publish <port>'): 
   withAuthFlag(withProcessFlags(command))
     .option('--rm', 'remove the container afterwards, which is the default')
     .option('--no-deps', 'do not start the services that it depends on')
-    .option('--build', 'build its image, which is the default')
+    .option('--build', 'show the build, and replace an image from `compose build --build-arg`')
     .option('--no-build', 'use the deployed or existing image')
     .addOption(
       new Option('--pull <when>', 'always (the default) follows the tag; missing keeps the deployed digest').choices([
@@ -66,19 +70,16 @@ export function runCommand(context: Context, publishFlag = '--publish <port>'): 
     )
     .option('--quiet-pull', 'hide pull progress, which is the default')
     .option('--entrypoint <command>', "override the service's entrypoint")
+    .addOption(repeated('-v, --volume <mount>', 'mount a volume, or a path of this machine, which must be a node'))
+    .addOption(repeated(publishFlag, 'publish a port on every node'))
+    .addOption(new Option('-P, --service-ports', "publish the service's ports").conflicts('publish'))
     .addOption(repeated('-l, --label <key=value>', 'set a container label'))
     .addOption(repeated('--cap-add <capability>', 'add a Linux capability'))
     .addOption(repeated('--cap-drop <capability>', 'drop a Linux capability'));
   const redirect = 'progress goes to standard error; redirect that instead';
   withUnsupported(
     command,
-    ['-P, --service-ports', publishAlternative],
-    [publishFlag, publishAlternative],
     ['--use-aliases', "it would receive the service's traffic; deploy it with `tsctl stack deploy --service`"],
-    [
-      '-v, --volume <mount>',
-      'the container may run on any node; declare the mount in the Compose file, or pipe the data',
-    ],
     ['--name <name>', 'use the name that --detach prints'],
     ['--env-from-file <file>', "use --env, or the service's env_file"],
     ['--remove-orphans', 'use `tsctl stack deploy --prune`'],
@@ -94,6 +95,7 @@ async function run(context: Context, name: string, words: readonly string[], fla
     throw new AppError('invalid', 'standard input belongs to the command; save the Compose file and pass its path');
   const entrypoint =
     flags.entrypoint === undefined ? undefined : take('--entrypoint', parseCommandLine(flags.entrypoint)).words;
+  const ports = (flags.publish ?? []).flatMap((text) => take('--publish', parsePublish(text)));
   const loaded = await readCompose(io, { ...flags, service: [name] });
   const { name: stack, services } = loaded.project;
   const fullName = pickService(stack, new Map(services.map(({ spec: { name: full = '' } }) => [full, full])), name);
@@ -104,15 +106,17 @@ async function run(context: Context, name: string, words: readonly string[], fla
       'one-off commands need every node upgraded; use `tsctl stack exec` until then',
     );
   if (flags.projectName === undefined) await checkImplicitName(control, loaded);
+  const added = await runMountsOf(context, loaded, flags.volume ?? []);
   const deployed = (await loadStack(control, stack)).services;
   // Standard output belongs to the command.
   context.io = { ...io, stdout: io.stderr };
   if (flags.deps) await startDependencies(context, loaded, fullName, deployed, flags);
-  const source = await prepareService(context, loaded, fullName, deployed, flags);
+  const source = await prepareService(context, loaded, fullName, deployed, flags, added);
   context.io = io;
   const spec = oneOffSpec(source, {
     stack,
     serviceId: deployed.find((service) => service.spec.name === fullName)?.id,
+    ports: flags.servicePorts ? source.ports : ports,
     command: words,
     entrypoint,
     env: variablesOf(io, flags),
@@ -131,8 +135,14 @@ async function run(context: Context, name: string, words: readonly string[], fla
   print(io, job.spec.name);
 }
 
-function contentFlagsOf({ build = true, pull }: RunFlags): ContentFlags {
-  return { build, resolveImage: true, resolvePolicy: pull === 'missing' ? 'changed' : 'always' };
+function contentFlagsOf({ build, pull }: RunFlags): ContentFlags {
+  return {
+    build: build !== false,
+    keepsBuildArgs: build !== true,
+    quietBuild: build !== true,
+    resolveImage: true,
+    resolvePolicy: pull === 'missing' ? 'changed' : 'always',
+  };
 }
 
 /** Deploys the dependencies that are not up. One that is up stays as it is, so that a one-off command never restarts a database. */
@@ -169,6 +179,7 @@ async function prepareService(
   name: string,
   deployed: readonly Service[],
   flags: RunFlags,
+  added: RunMounts,
 ): Promise<ServiceSpec> {
   const control = await context.control();
   const project = narrowProject(loaded.project, [name], false);
@@ -176,7 +187,7 @@ async function prepareService(
   const [spec] = specs.services;
   if (spec === undefined) throw new AppError('notFound', `no such service: ${name}`);
   const others = specsOf({ ...project, services: project.omitted ?? [] }).services.filter((other) =>
-    sharesMounts(spec, other),
+    sharesMounts([...spec.task.container.mounts, ...added.mounts], other.task.container.mounts),
   );
   const contentFlags = { ...contentFlagsOf(flags), timeoutMs: defaultWait.timeoutMs };
   for (const line of await prepareContent(context, { ...loaded, project }, [spec, ...others], contentFlags))
@@ -184,6 +195,9 @@ async function prepareService(
   await adaptToCluster(context.io, control, project, specs);
   if (spec.task.container.mounts.length > 0) await checkData(control, project, specs, deployed);
   await createReferenced(control, project.name, specs, spec);
+  const { container, placement } = spec.task;
+  container.mounts = [...new Map([...container.mounts, ...added.mounts].map((one) => [one.target, one])).values()];
+  placement.constraints.push(...added.constraints);
   // A volume that the job creates must be on a node where its later users can run.
   const upcoming = [spec, ...others].filter((one) => !deployed.some((service) => service.spec.name === one.name));
   if (upcoming.length > 1) await planVolumes(context, project.name, upcoming, false);
@@ -207,8 +221,8 @@ async function checkData(
   await control.call((api, options) => api.planDeployment({ stack: project.name, desired }, options));
 }
 
-function sharesMounts(a: ServiceSpec, b: ServiceSpec): boolean {
-  const sourcesOf = ({ task }: ServiceSpec): string[] => task.container.mounts.flatMap(({ source }) => source || []);
+function sharesMounts(a: readonly Mount[], b: readonly Mount[]): boolean {
+  const sourcesOf = (mounts: readonly Mount[]): string[] => mounts.flatMap(({ source }) => source || []);
   return sourcesOf(a).some((own) => sourcesOf(b).some((other) => isWithin(own, other) || isWithin(other, own)));
 }
 

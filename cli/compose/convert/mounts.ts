@@ -24,7 +24,10 @@ interface VolumeDefinition {
 export type Volumes = ReadonlyMap<string, VolumeDefinition>;
 
 /** The top-level `volumes` section. */
-export function convertVolumes(section: Table | undefined, conversion: Conversion): Volumes {
+export function convertVolumes(
+  section: Table | undefined,
+  conversion: Pick<Conversion, 'stack' | 'home' | 'report' | 'directoryOf'>,
+): Volumes {
   const entries = [...(section?.entries ?? [])].map(([key, { at, value }]) => {
     const fields = new Fields(value.kind === 'table' ? value : tableOf([], at), `volumes.${key}`, conversion.report);
     const ownName = fields.text('name') || undefined;
@@ -96,7 +99,10 @@ function withDefinition(mount: MountInput, volumes: Volumes, at: SourcePosition,
     );
     return mount;
   }
-  const { name, driver, options, labels } = definition;
+  return mountOfVolume(mount, definition);
+}
+
+export function mountOfVolume(mount: MountInput, { name, driver, options, labels }: VolumeDefinition): MountInput {
   return {
     ...mount,
     source: name,

@@ -244,6 +244,47 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     }
   });
 
+  it('compose up runs an exited service again, without a revision', async (t) => {
+    const shop = await Shop.deploy(t);
+    assert.equal(await shop.replacedBy(deploy), '');
+    assert.equal(await shop.replacedBy('compose up -d --pull missing'), 'migrate');
+    await shop.run('compose stop');
+    assert.equal(await shop.replacedBy('compose up -d --pull missing'), 'agent agent db migrate web web');
+    assert.equal(await shop.history(), 'healthy\n');
+  });
+
+  it('compose up ends with the exit code of a test, each time, and stops the rest', async (t) => {
+    const shop = await Shop.deploy(t, { db });
+    const test = { image: 'test', restart: 'no', depends_on: web.depends_on };
+    await shop.write({ db, migrate, test });
+    for (const [flag, code] of [
+      ['--exit-code-from test', 7],
+      ['--exit-code-from test', 0],
+      ['--abort-on-container-exit', 9],
+      ['--abort-on-container-failure', 5],
+    ] as const) {
+      const ended = shop.run(`compose up --pull missing ${flag}`, code);
+      while (!shop.tasks('test').some(isServing))
+        await Promise.race([ended, sleep(10, undefined, { signal: t.signal })]);
+      const { nodeId, status } = shop.tasks('test').find(isServing) ?? assert.fail();
+      shop.cli.cluster.agents.find((one) => one.nodeId === nodeId)?.containers.exit(status.containerId, code);
+      assert.match(await ended, new RegExp(`migrate exited with code 0\n.*test exited with code ${code}\n`, 's'));
+      assert.equal(shop.running(), '');
+    }
+  });
+
+  it('compose up fails if the service that decides its exit code never runs', async (t) => {
+    const shop = await Shop.deploy(t, { db });
+    await shop.write({ db, migrate: { ...migrate, image: 'bad' }, web });
+    await shop.run('compose up --pull missing --exit-code-from wbe', 3);
+    await shop.run('compose up -d --exit-code-from web', 2);
+    await shop.run('compose stop -t soon', 2);
+    assert.match(await shop.run('compose run -v ./out:/out db', 2), /this machine is not a node/);
+    assert.equal(shop.running(), 'db');
+    await shop.run('compose up --pull missing --exit-code-from web', 1);
+    assert.equal(shop.running(), '');
+  });
+
   it('shows each service and why it waits within 80 columns', async (t) => {
     const shop = await Shop.deploy(t);
     await shop.run("service update -d --constraint-add 'node.labels.disk==none' --replicas 3 web");

@@ -1,0 +1,204 @@
+import { sleep, systemClock } from '../../../proto/base/clock.ts';
+import { isFinal, type Service, type Task } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
+import { exitCodes } from '../../base/exit-codes.ts';
+import { note } from '../../base/io.ts';
+import { watchLive } from '../../client/live.ts';
+import type { Project } from '../../compose/project.ts';
+import type { Context } from '../../context.ts';
+import { pickService, shortName, type StackFlags } from '../stack/select.ts';
+import { overrideStopTimeout, type TimeoutFlags } from './stop-timeout.ts';
+import { plain, runStack, withIo } from './translate.ts';
+
+export interface AttachFlags extends StackFlags, TimeoutFlags {
+  readonly attach?: string[];
+  readonly color: boolean;
+  readonly logPrefix: boolean;
+  readonly timestamps?: boolean;
+  readonly abortOnContainerExit?: boolean;
+  readonly abortOnContainerFailure?: boolean;
+  readonly exitCodeFrom?: string;
+}
+
+/** Calls `onReady` before it changes a service. */
+export type Deploy = (context: Context, onReady?: (project: Project) => Promise<void>) => Promise<void>;
+
+/** Covers the gap between a task's end and its restart, and lets its last lines arrive. */
+const settleMs = 1500;
+
+export function abortsOnExit(flags: AttachFlags): boolean {
+  return flags.abortOnContainerExit || flags.abortOnContainerFailure || flags.exitCodeFrom !== undefined;
+}
+
+/** Deploys, and shows the logs until the containers have exited. Ctrl-C or SIGTERM stops the services, but a closed terminal does not. */
+export async function runAttached(
+  context: Context,
+  names: string[],
+  flags: AttachFlags,
+  deploy: Deploy,
+): Promise<void> {
+  using cleanup = new DisposableStack();
+  const [following, over] = [new AbortController(), new AbortController()];
+  cleanup.defer(() => [following, over].forEach((one) => one.abort()));
+  const ready = Promise.withResolvers<Attachment>();
+  const signal = AbortSignal.any([context.io.signal, following.signal]);
+  // Redrawn progress would overwrite the logs.
+  const deployed = withIo(context, { stderr: plain(context.io).stderr, signal }, (inner) =>
+    deploy(inner, async (project) => {
+      const attachment = new Attachment(context, project, names, flags, over.signal);
+      await attachment.skipEarlierExits();
+      ready.resolve(attachment);
+    }),
+  );
+  const attachment = await Promise.race([ready.promise, deployed.then(() => ready.promise)]);
+  const received = Promise.withResolvers<NodeJS.Signals>();
+  const release = context.io.takeSignals(received.resolve);
+  const end = await Promise.race([received.promise, attachment.follow(deployed)]).finally(release);
+  following.abort();
+  await deployed.catch(() => undefined);
+  if (end === 'SIGINT' || end === 'SIGTERM' || typeof end === 'object') await attachment.stop();
+  if (typeof end === 'string') context.exitCode = exitCodes.interrupted;
+  else if (end !== undefined) context.exitCode = await attachment.exitCode(end);
+}
+
+/** The services that an attached `up` watches. A deploy creates them one after another, so they are known by name. */
+class Attachment {
+  readonly #context: Context;
+  readonly #flags: AttachFlags;
+  readonly #signal: AbortSignal;
+  readonly #stack: string;
+  readonly #since = new Date().toISOString();
+  readonly #watched: readonly string[];
+  readonly #decisive: string | undefined;
+  /** Others wait for these to complete, so their success ends nothing. */
+  readonly #preparing: readonly string[];
+  readonly #withoutLogs: Set<string>;
+  readonly #seen = new Set<string>();
+  /** In order. A restart may follow an exit, and must not replace its code. */
+  readonly #exits: Task[] = [];
+
+  constructor(context: Context, project: Project, names: readonly string[], flags: AttachFlags, signal: AbortSignal) {
+    const all = new Map(project.services.map(({ spec: { name = '' } }) => [name, name]));
+    const pick = (name: string): string => pickService(project.name, all, name);
+    this.#context = context;
+    this.#flags = flags;
+    this.#signal = signal;
+    this.#stack = project.name;
+    this.#decisive = flags.exitCodeFrom === undefined ? undefined : pick(flags.exitCodeFrom);
+    this.#watched = names.length === 0 ? [...all.keys()] : [...names, this.#decisive ?? []].flat().map(pick);
+    this.#preparing = project.services
+      .flatMap(({ dependsOn }) => dependsOn)
+      .flatMap(({ service, condition }) => (condition === 'completed' && service !== this.#decisive ? service : []));
+    this.#withoutLogs = new Set(flags.attach?.map(pick) ?? this.#watched);
+  }
+
+  async skipEarlierExits(): Promise<void> {
+    for (const { id, status } of await this.#tasks()) if (isFinal(status.state)) this.#seen.add(id);
+  }
+
+  /** Returns the task whose exit aborts the run, or nothing once all have exited. Throws if the deploy fails for another reason. */
+  async follow(deployed: Promise<void>): Promise<Task | undefined> {
+    const names = [...this.#withoutLogs].map((name) => shortName(this.#stack, name));
+    note(this.#context.io, `Attaching to ${names.join(', ')}; Ctrl-C stops them`);
+    this.#showLogs().catch((error: unknown) => this.#warn(error));
+    const concluded = deployed.then(
+      async () => (await this.#untilExit(true)) ?? this.#abortingExit(await this.#tasks()),
+      async (error: unknown) => {
+        await sleep(systemClock, settleMs, this.#signal);
+        return this.#abortingExit(await this.#tasks()) ?? Promise.reject(error);
+      },
+    );
+    return Promise.race([concluded, this.#untilExit(false)]);
+  }
+
+  /** This also ends a deploy that is still running. */
+  async stop(): Promise<void> {
+    const names = (await this.#services()).map(({ spec }) => spec.name);
+    if (names.length === 0) return;
+    await using _ = await overrideStopTimeout(this.#context, this.#stack, names, this.#flags);
+    await runStack(this.#context, 'stop', { projectName: this.#stack }, {}, names);
+    await sleep(systemClock, settleMs, this.#signal);
+  }
+
+  /** After the stop. A service that has not run has not succeeded. */
+  async exitCode(first: Task): Promise<number> {
+    if (this.#decisive === undefined) return codeOf(first);
+    const stopped = (await this.#tasks()).filter(({ id }) => !this.#seen.has(id));
+    const own = [...this.#exits, ...stopped.toSorted((a, b) => b.createdAtMs - a.createdAtMs)].find(
+      ({ serviceName }) => serviceName === this.#decisive,
+    );
+    return own === undefined ? codeOf(first) || 1 : codeOf(own);
+  }
+
+  async #untilExit(orAllEnded: boolean): Promise<Task | undefined> {
+    const control = await this.#context.control();
+    const haveEnded = (tasks: readonly Task[]): boolean => tasks.every(({ status }) => isFinal(status.state));
+    for await (const live of watchLive(control, { kinds: ['TASK'] }, this.#signal)) {
+      const tasks = [...live.TASK.values()].filter(({ serviceName }) => this.#watched.includes(serviceName));
+      const exit = this.#abortingExit(tasks);
+      if (exit !== undefined) return exit;
+      if (!orAllEnded || !haveEnded(tasks)) continue;
+      await sleep(systemClock, settleMs, this.#signal);
+      if (haveEnded(await this.#tasks())) break;
+    }
+    return undefined;
+  }
+
+  /** Reports new exits. A task that an update has replaced has not exited. */
+  #abortingExit(tasks: readonly Task[]): Task | undefined {
+    for (const task of tasks.toSorted((a, b) => a.status.atMs - b.status.atMs)) {
+      if (this.#seen.has(task.id) || !['COMPLETE', 'FAILED'].includes(task.status.state)) continue;
+      this.#seen.add(task.id);
+      this.#exits.push(task);
+      const { exitCode, error } = task.status;
+      const outcome = exitCode === undefined && error !== '' ? `failed: ${error}` : `exited with code ${codeOf(task)}`;
+      note(this.#context.io, `${shortName(this.#stack, task.serviceName)} ${outcome}`);
+    }
+    if (!abortsOnExit(this.#flags)) return undefined;
+    const isSuccessFinal = ({ serviceName }: Task): boolean =>
+      !this.#flags.abortOnContainerFailure && !this.#preparing.includes(serviceName);
+    return this.#exits.find((task) => codeOf(task) !== 0 || isSuccessFinal(task));
+  }
+
+  async #showLogs(): Promise<void> {
+    const { color, logPrefix, timestamps } = this.#flags;
+    const options = {
+      '--follow': true,
+      '--since': this.#since,
+      '--no-color': !color,
+      '--no-log-prefix': !logPrefix,
+      '--timestamps': timestamps,
+    };
+    await withIo(this.#context, { signal: this.#signal }, async (inner) => {
+      for await (const live of watchLive(await inner.control(), { kinds: ['SERVICE'] }, this.#signal)) {
+        const names = [...live.SERVICE.values()].flatMap(({ spec, removing }) =>
+          !removing && this.#withoutLogs.delete(spec.name) ? spec.name : [],
+        );
+        if (names.length === 0) continue;
+        runStack(inner, 'logs', { projectName: this.#stack }, options, names).catch((error: unknown) =>
+          this.#warn(error),
+        );
+      }
+    });
+  }
+
+  #warn(error: unknown): void {
+    if (!this.#signal.aborted) note(this.#context.io, `warning: cannot show logs: ${toAppError(error).message}`);
+  }
+
+  async #services(): Promise<Service[]> {
+    const all = await (await this.#context.control()).list('SERVICE', { labels: [`${stackLabel}=${this.#stack}`] });
+    return all.filter(({ spec, removing }) => !removing && this.#watched.includes(spec.name));
+  }
+
+  async #tasks(): Promise<Task[]> {
+    const serviceIds = (await this.#services()).map(({ id }) => id);
+    return serviceIds.length === 0 ? [] : (await this.#context.control()).list('TASK', { serviceIds });
+  }
+}
+
+function codeOf({ status }: Task): number {
+  if (status.state === 'COMPLETE') return 0;
+  return (status.state === 'SHUTDOWN' ? status.exitCode : status.exitCode || undefined) ?? 1;
+}
