@@ -188,10 +188,11 @@ it('up shows logs while it deploys, exec and cp enter a starting task, and --tim
     const out = await shell(`: >out; ${compose} up -t 4 --exit-code-from test >out &
       until grep -q begun out; do kill -0 $!; sleep 0.1; done
       tsctl task exec oneoffci_slow true; ${compose} exec slow true
-      ${compose} cp -a word slow:/owned; ${compose} exec slow busybox stat -c %u:%g /owned
+      tsctl cp -a --node $(${compose} ps --format '{{.Node}}' slow) word $(${compose} ps -q slow):/plain
+      ${compose} cp -a word slow:/owned; ${compose} exec slow busybox stat -c %u:%g /plain /owned
       ${compose} cp word slow:/word
       wait $! || echo "code $?"; cat out; ${compose} ps -a --format '{{.Service}} {{.ExitCode}}' deaf slow`);
-    assert.match(out, /^0:7\ncode 3\n.*\| tested\n.*deaf 137\nslow 5\n$/s);
+    assert.match(out, /^0:7\n0:7\ncode 3\n.*\| tested\n.*deaf 137\nslow 5\n$/s);
     await shell(
       `${compose} start deaf; ${compose} restart -t 0 deaf; ${compose} stop -t 0 deaf; ${compose} start deaf`,
     );
