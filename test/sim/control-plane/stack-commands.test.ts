@@ -224,6 +224,7 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     const shop = await Shop.deploy(t, { db, web: { image: 'web:1' } });
     await shop.write({ db, web: { image: 'bad' } });
     await shop.run(deploy, 1);
+    while (!shop.tasks('web').some(isServing)) await sleep(10, undefined, { signal: t.signal });
     assert.partialDeepStrictEqual(await shop.status('web'), {
       health: 'degraded',
       images: ['web:1'],
