@@ -42,7 +42,7 @@ interface Removal {
   readonly extra?: readonly string[];
 }
 
-/** `specs` are about to be written. A pruned service lives on in those of them that have its image. */
+/** `specs` are about to be written. A pruned service lives on in those of them that are like it. */
 export function leftBehind(
   view: View,
   specs: readonly ServiceSpec[],
@@ -146,7 +146,7 @@ class Check {
   prune(name: string, isRollback: boolean): void {
     const service = this.#stored(name);
     if (service === undefined) return;
-    const peers = this.#specs.filter((spec) => imageNameOf(spec) === imageNameOf(service.spec));
+    const peers = this.#specs.filter((spec) => this.#isAlike(spec, service.spec));
     if (peers.length === 1) for (const peer of peers) this.#checkUnreported(service, peer);
     for (const held of this.#heldBy(service, service.spec.labels)) {
       const mounts = (spec: ServiceSpec): boolean =>
@@ -167,7 +167,7 @@ class Check {
     const service = this.#stored(name);
     if (service === undefined) return;
     const added = this.#specs.filter(
-      (spec) => this.#stored(spec.name) === undefined && imageNameOf(spec) === imageNameOf(service.spec),
+      (spec) => this.#stored(spec.name) === undefined && this.#isAlike(spec, service.spec),
     );
     for (const held of added.length === 0 ? [] : this.#heldBy(service, service.spec.labels)) {
       const isLeft = this.#isDatabase(held) && !added.some((spec) => this.#keeps(spec, held));
@@ -175,6 +175,19 @@ class Check {
       if (successor !== undefined)
         this.warnings.add(`service ${successor.name} starts without the database of ${name}; ${this.#at(held)}`);
     }
+  }
+
+  /** Whether `spec` may be `old` under another name. A built image is named after its service, so there the mounts decide. */
+  #isAlike(spec: ServiceSpec, old: ServiceSpec): boolean {
+    if (imageNameOf(spec) === imageNameOf(old)) return true;
+    const engine = serverOf(processOf(old))?.engine;
+    if (engine !== undefined) return engine === serverOf(processOf(spec))?.engine;
+    if (!hasOwnImage(spec) || !hasOwnImage(old)) return false;
+    const targets = this.#writers(old, 1).map(({ target }) => target);
+    return (
+      this.#writers(spec, 1).some(({ target }) => targets.includes(target)) ||
+      (this.#stored(spec.name) === undefined && this.#view.lookup('VOLUME', 'anonymous', old.name).length > 0)
+    );
   }
 
   /** A service that exists may be from an earlier deploy without `--prune`, so data of its own proves nothing. */
@@ -343,6 +356,12 @@ function processOf({ task: { container } }: ServiceSpec): Process {
 
 function imageNameOf(spec: ServiceSpec): string {
   return programOf({ ...processOf(spec), argv: [] });
+}
+
+/** Compose names an image `<project>-<service>` unless the file names it. */
+function hasOwnImage(spec: ServiceSpec): boolean {
+  const plain = (name: string): string => name.toLowerCase().replaceAll(/[._]/g, '-');
+  return plain(imageNameOf(spec)) === plain(spec.name);
 }
 
 function mountAt({ task }: ServiceSpec, target: string): Mount | undefined {

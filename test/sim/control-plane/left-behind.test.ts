@@ -226,3 +226,16 @@ test('an unknown program does not return without its database, unless it has ano
   assert.doesNotMatch(await plan(cluster, app('web', [...at('copy'), { source: 'uploads', target: '/up' }])), refused);
   assert.doesNotMatch(await plan(cluster, app('web', [])), refused);
 });
+
+test('a rename is recognized although it changes the name of the image', async (t) => {
+  const built = (key: string, source: string, path = '/data'): Input =>
+    service(`s_${key}`, [{ source, target: path }], { container: { image: `s-${key}` } });
+  const { cluster } = await start(t, built('app', 'db'));
+  assert.match(await plan(cluster, built('web', 'data')), refused);
+  assert.equal(await plan(cluster, built('web', 'db')), '');
+  assert.doesNotMatch(await plan(cluster, built('worker', 'spool', '/spool')), refused);
+  await fill(cluster, service('db', ['pg']));
+  const gis = (source: string): Input => service('gis', [source], { container: { image: 'postgis/postgis' } });
+  assert.match(await plan(cluster, built('app', 'db'), gis('new')), refused);
+  assert.equal(await plan(cluster, built('app', 'db'), gis('pg')), '');
+});
