@@ -7,7 +7,7 @@ import { allCommands } from './reference/all-commands.ts';
 test('every boolean flag of every command takes =true and =false', async () => {
   for (const [path, command] of await allCommands()) {
     for (const option of command.options.filter(({ required, optional }) => !required && !optional)) {
-      for (const flag of [option.long, option.short].filter((name) => name !== undefined)) {
+      for (const flag of [option.long, option.short].filter((name) => name?.includes('=') === false)) {
         for (const value of [true, false]) {
           const args = [`${flag}=${value}`];
           acceptFlagValues(command, args);

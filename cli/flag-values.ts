@@ -14,7 +14,7 @@ export function acceptFlagValues(command: Command, args: readonly string[]): voi
   for (const arg of candidates) {
     const [, flag, value = ''] = /^(-[^=]+)=(.*)$/s.exec(arg) ?? [];
     const apply = flag === undefined ? undefined : setterOf(command, flag, value);
-    if (apply === undefined) continue;
+    if (apply === undefined || command.options.some(({ long }) => long === arg)) continue;
     const name = `literal${command.options.length}`;
     const literal = Object.assign(new Option(`--${name}`).hideHelp(), { long: arg, name: () => name });
     command.addOption(literal).on(`option:${name}`, apply);
