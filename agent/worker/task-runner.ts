@@ -113,18 +113,20 @@ export class TaskRunner {
     const health = container.health?.status;
     if (health === 'unhealthy' && !this.#isSpared()) {
       if (!isFinal(this.#task.status.state)) this.#failUnhealthy(container);
-    } else if (this.#awaitsHealth() && !this.#hasPendingHooks()) {
+    } else if ((health === 'unhealthy' || this.#awaitsHealth()) && !this.#hasPendingHooks()) {
       if (health === 'healthy') void this.#markRunning(container);
       else this.#reportCheck(container);
     }
   }
 
   /**
-   * As in Compose, a failing check does not end a task that has never passed it. The labels alone do not decide, because an older
-   * leader would wait for such a task forever.
+   * As in Compose, a failing check does not end a task that has never passed it, or that nothing would replace. The labels alone do
+   * not decide, because an older leader would wait for such a task forever.
    */
   #isSpared(): boolean {
-    return this.#task.options?.compose === true && !this.#wasHealthy;
+    return (
+      this.#task.options?.compose === true && (!this.#wasHealthy || isLastAttempt(this.#task, this.#ports.clock.now()))
+    );
   }
 
   #awaitsHealth(): boolean {
@@ -132,11 +134,12 @@ export class TaskRunner {
     return state === 'STARTING' || checkFailure !== undefined;
   }
 
-  /** Reports the last output of a check that has never passed. The task counts as running once the check has its verdict. */
+  /** Reports the last output of a failing check. The task counts as running once the check has its verdict. */
   #reportCheck(container: Container): void {
     const probe = container.health?.log.at(-1);
-    if (probe === undefined || this.#wasHealthy) return;
+    if (probe === undefined || (this.#wasHealthy && container.health?.status !== 'unhealthy')) return;
     const { status } = this.#task;
+    if (status.healthy) void this.#ports.serve(this.#task, 'fallback');
     const ranMs = Date.parse(probe.start) - Date.parse(container.startedAt);
     const isDue = ranMs >= Math.max(installMs, container.config.healthcheck?.startPeriodMs ?? 0);
     const hasVerdict =
@@ -413,6 +416,13 @@ export class TaskRunner {
     this.#task = { ...this.#task, status };
     this.#ports.onStatus(this.#task);
   }
+}
+
+/** Whether the restart policy would give the slot up if the task failed now. The leader's `restartTime` counts in the same way. */
+function isLastAttempt({ spec, attemptsAtMs }: Task, nowMs: number): boolean {
+  const { condition, maxAttempts, windowMs } = spec.restart;
+  const counted = attemptsAtMs.filter((atMs) => windowMs === 0 || atMs >= nowMs - windowMs);
+  return condition === 'RESTART_NONE' || (maxAttempts > 0 && counted.length >= maxAttempts);
 }
 
 function isLive({ status }: Container): boolean {

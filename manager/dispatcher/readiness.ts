@@ -1,5 +1,5 @@
 import { compareTaskStates, type Node, type Task } from '../../proto/model/index.ts';
-import { isNeverHealthy } from '../../proto/model/task-status.ts';
+import { isFailingCheck } from '../../proto/model/task-status.ts';
 
 /** The task gets traffic: it runs, is healthy, is meant to keep running, and its node is not down. */
 export function isServing(task: Task | undefined, node: Node | undefined): boolean {
@@ -11,11 +11,11 @@ export function isServing(task: Task | undefined, node: Node | undefined): boole
   );
 }
 
-/** The task's process runs, but its health check has not passed yet. */
+/** The task's process runs, but its health check fails or has not passed yet. */
 export function isStarting(task: Task | undefined, node: Node | undefined): boolean {
   return (
     task !== undefined &&
-    ((task.status.state === 'STARTING' && task.status.pid !== 0) || isNeverHealthy(task)) &&
+    ((task.status.state === 'STARTING' && task.status.pid !== 0) || isFailingCheck(task)) &&
     compareTaskStates(task.desiredState, 'RUNNING') <= 0 &&
     node?.status.state !== 'DOWN'
   );

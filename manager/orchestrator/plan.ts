@@ -1,6 +1,6 @@
 import { pastTime } from '../../proto/base/index.ts';
 import { isGlobal, isJob, isWanted, type Node, type Service, type Task } from '../../proto/model/index.ts';
-import { hasFailed, isNeverHealthy } from '../../proto/model/task-status.ts';
+import { hasFailed, isFailingCheck } from '../../proto/model/task-status.ts';
 import { Plan } from './action.ts';
 import { dirtyCheck, type IsDirty } from './dirty.ts';
 import { planJob } from './job.ts';
@@ -148,7 +148,7 @@ function reconcileSlot(slot: Slot, mayUpdate: boolean, context: Context): boolea
   else if (needsRoomFirst(current, others, context)) prepareInstead(slot, current, context);
   else if (isGood(current) || !rollout.startFirst || current.storage?.stopFirst === true) stopAll(others, plan);
   // This successor is not retried, so only a healthy task that may stay on its node is worth keeping beside it.
-  else if (isNeverHealthy(current))
+  else if (isFailingCheck(current))
     stopAll(
       others.filter((task) => !isGood(task) || task.leaving || isDrained(task, context.findNode)),
       plan,

@@ -1,5 +1,5 @@
 import { isUpToDate, isWanted, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
-import { isNeverHealthy } from '../../proto/model/task-status.ts';
+import { isFailingCheck } from '../../proto/model/task-status.ts';
 import type { OutageFacts } from './outage-facts.ts';
 import { failedEarly } from './rollout.ts';
 import { isGood, type Slot } from './slot.ts';
@@ -19,7 +19,7 @@ export function restorableTask(slot: Slot, { service, outage }: Context): Task |
   const [newest] = slot.tasks;
   if (!isPaused || !optionsOf(service).compose || newest === undefined || !isUpToDate(newest, service))
     return undefined;
-  const isUnhealthy = slot.runners.includes(newest) && isNeverHealthy(newest);
+  const isUnhealthy = slot.runners.includes(newest) && isFailingCheck(newest);
   const isOld = (task: Task): boolean => !isUpToDate(task, service);
   if (slot.runners.some(isOld))
     return isUnhealthy ? slot.runners.find((task) => isOld(task) && isGood(task)) : undefined;

@@ -2,7 +2,7 @@ import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isFinal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
-import { isNeverHealthy } from '../../proto/model/task-status.ts';
+import { isFailingCheck } from '../../proto/model/task-status.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import { restartTime } from './restart.ts';
@@ -68,12 +68,12 @@ export function assessRollout(
   const failsUpdate = (task: Task): boolean =>
     failedEarly(task, policy) ||
     (wasHealthy &&
-      isNeverHealthy(task) &&
+      isFailingCheck(task) &&
       isWanted(task) &&
       (task.status.checkFailure === 'CHECK_CANNOT_RUN' || plan.isDue(task.status.atMs + graceMs, nowMs)));
   const upSince = (task: Task): number | undefined => {
     if (isGood(task)) return task.status.goodSinceMs;
-    return isNeverHealthy(task) && (!wasHealthy || failsUpdate(task)) ? task.status.atMs : undefined;
+    return isFailingCheck(task) && (!wasHealthy || failsUpdate(task)) ? task.status.atMs : undefined;
   };
   const timing = { policy, nowMs, plan, upSince };
   const attempts = slots.map((slot) => attemptOf(slot, update, failsUpdate, isDirty));
@@ -86,7 +86,7 @@ export function assessRollout(
     update.state === 'UPDATING' &&
     !slots.some((slot) =>
       newTasksOf(slot, isDirty).some(
-        (task) => (!wasHealthy || !isNeverHealthy(task)) && provesSpec(task, service, timing),
+        (task) => (!wasHealthy || !isFailingCheck(task)) && provesSpec(task, service, timing),
       ),
     );
   const busy = attempts.filter(
@@ -159,7 +159,7 @@ function caveatOf(service: Service, slots: readonly Slot[], failures: readonly A
   const works = (task: Task): boolean =>
     (isGood(task) || task.status.state === 'COMPLETE') && isUpToDate(task, service);
   if (slots.some(({ tasks }) => tasks.some(works))) return '';
-  return slots.some(({ runners }) => runners.some(isNeverHealthy)) ? 'no task is healthy' : 'no task is running yet';
+  return slots.some(({ runners }) => runners.some(isFailingCheck)) ? 'no task is healthy' : 'no task is running yet';
 }
 
 /** The update that the service's tasks call for: the one under way, or a new one when a newer spec has arrived. */
@@ -217,7 +217,7 @@ function newTasksOf(slot: Slot, isDirty: IsDirty): Task[] {
 
 function attemptOf(slot: Slot, update: UpdateStatus, failsUpdate: (task: Task) => boolean, isDirty: IsDirty): Attempt {
   // An unhealthy task still runs when scaling has restarted the update.
-  const counts = (task: Task): boolean => task.createdAtMs >= update.startedAtMs || isNeverHealthy(task);
+  const counts = (task: Task): boolean => task.createdAtMs >= update.startedAtMs || isFailingCheck(task);
   const made = knownTasksOf(slot).filter((task) => counts(task) && !isDirty(task));
   const tasks = newTasksOf(slot, isDirty);
   // A task that failed to prepare left the old one running, so its retry takes the slot's turn again.

@@ -1,5 +1,5 @@
 import { compareTaskStates, isFinal, isWanted, type Node, type Task } from '../../proto/model/index.ts';
-import { isNeverHealthy } from '../../proto/model/task-status.ts';
+import { isFailingCheck } from '../../proto/model/task-status.ts';
 
 /** All attempts at one replica (or one node's task of a global service), sorted by what they mean now; newest first in each list. */
 export interface Slot {
@@ -27,7 +27,7 @@ export function isGood(task: Task): boolean {
 
 /** The task runs and its health check, if any, has a verdict. One that never passed may be all that its service has. */
 export function isUp(task: Task): boolean {
-  return isGood(task) || isNeverHealthy(task);
+  return isGood(task) || isFailingCheck(task);
 }
 
 /** An agent may know of the task. */

@@ -1,7 +1,7 @@
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { isFinal, isGlobal, isJob, isUpToDate, isWanted, optionsOf, type Service, type Task } from './index.ts';
 import { stackLabel } from './stack.ts';
-import { hasFailed, isActive, isNeverHealthy, isUnplaced, slotOf } from './task-status.ts';
+import { hasFailed, isActive, isFailingCheck, isUnplaced, slotOf } from './task-status.ts';
 
 /** How far a service has converged. */
 export interface Progress {
@@ -53,7 +53,7 @@ export function judge(
   const wanted = isGlobal(mode) ? Math.max(1, live.length + ended.length) : replicas;
   const recovered = new Set(good.map(slotOf));
   const failures = own.filter((task) => hasFailed(task) && task.version > before.version && isUpToDate(task, service));
-  const unhealthy = goal === 'healthy' ? current.filter(isNeverHealthy) : [];
+  const unhealthy = goal === 'healthy' ? current.filter(isFailingCheck) : [];
   const isAllUp = live.length === current.length && running + unhealthy.length >= wanted;
   const hopeless = unhealthy.find(
     ({ status }) => status.checkFailure === 'CHECK_CANNOT_RUN' || (isAllUp && !awaitsSlowStart),

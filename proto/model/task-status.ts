@@ -9,8 +9,8 @@ export function isServing({ desiredState, status }: Task): boolean {
   return desiredState === 'RUNNING' && status.state === 'RUNNING' && status.healthy;
 }
 
-/** The task runs and fails a health check that it has never passed. Only a Compose service leaves one running. */
-export function isNeverHealthy({ status }: Task): boolean {
+/** The task runs and fails its health check. Only a Compose service leaves one running: if it never passed, or would not be replaced. */
+export function isFailingCheck({ status }: Task): boolean {
   return status.state === 'RUNNING' && status.checkFailure !== undefined;
 }
 

@@ -195,3 +195,35 @@ test('a check whose output keeps changing gets no longer to pass', async (t) => 
   assert.match(error?.message ?? '', /update paused.*refused at/);
   assert.ok(clock.now() - startMs < 80_000, `${clock.now() - startMs} ms`);
 });
+
+for (const [restart, replacements] of [
+  [{ condition: 'RESTART_NONE' }, 0],
+  [{ condition: 'RESTART_ON_FAILURE', maxAttempts: 2 }, 2],
+] as const) {
+  test(`an unhealthy task that would not be replaced keeps running, and recovers: ${restart.condition}`, async (t) => {
+    const stack = await Stack.start(t);
+    const { cluster } = stack;
+    const spec = checked('v1', 'true');
+    await stack.mustDeploy({ services: [{ ...spec, task: { ...spec.task, restart } }] });
+    const seen = new Set(liveIds(stack));
+    for (let round = 0; round < 4; round += 1) {
+      for (const { agent, id } of liveContainers(stack)) agent.containers.unhealthy.add(id);
+      await cluster.clock.advance(30_000);
+      for (const id of liveIds(stack)) seen.add(id);
+    }
+    const last = liveIds(stack);
+    assert.deepEqual([last.length, seen.size], [1, replacements + 1]);
+    const status = () =>
+      cluster.store
+        .view()
+        .list('TASK')
+        .find((task) => task.status.state === 'RUNNING')?.status;
+    assert.deepEqual([status()?.healthy, status()?.checkFailure], [false, 'CHECK_FAILS']);
+    for (const agent of cluster.agents) agent.restart(100);
+    await cluster.clock.advance(20_000);
+    assert.match(status()?.error ?? '', /the container is unhealthy/);
+    recover(stack);
+    await cluster.clock.advance(20_000);
+    assert.deepEqual([liveIds(stack), status()?.healthy, status()?.error], [last, true, '']);
+  });
+}

@@ -35,7 +35,7 @@ export interface TaskStatusInput {
    */
   'blocked'?: (boolean);
   /**
-   * Set while a task of a Compose service runs, fails its health check and has never passed it. `error` has the details.
+   * Set while a task of a Compose service is left running although it fails its health check. `error` has the details.
    */
   'checkFailure'?: (_tallship_v1_CheckFailureInput);
   'reload'?: (_tallship_v1_ReloadStatusInput);
@@ -69,7 +69,7 @@ export interface TaskStatus {
    */
   'blocked'?: (boolean);
   /**
-   * Set while a task of a Compose service runs, fails its health check and has never passed it. `error` has the details.
+   * Set while a task of a Compose service is left running although it fails its health check. `error` has the details.
    */
   'checkFailure'?: (_tallship_v1_CheckFailure);
   'reload'?: (_tallship_v1_ReloadStatus);
