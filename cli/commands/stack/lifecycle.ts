@@ -1,11 +1,13 @@
 import { Command } from 'commander';
 import type { LifecycleAction } from '../../../proto/gen/tallship/v1/LifecycleAction.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { withWaitFlags, type WaitFlags } from '../service/create.ts';
 import { deploymentOptionsOf } from './flags.ts';
 import { followDeployment, submit } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
+import { restartNote } from './project-copies.ts';
 import { reporting } from './report.ts';
 import { selectByArguments, withStackFlags, type StackFlags } from './select.ts';
 
@@ -21,6 +23,8 @@ export function lifecycleCommands(context: Context): Command[] {
         const { stack, services, areNamed } = await selectByArguments(context, flags, names);
         if (!(await runsDeployments(context)))
           throw new AppError('failedPrecondition', `the managers are too old to ${name} a stack; upgrade all of them`);
+        const unsent = action === 'LIFECYCLE_RESTART' ? restartNote(services.map(({ spec }) => spec)) : undefined;
+        if (unsent !== undefined) note(context.io, unsent);
         const named = areNamed ? services.map(({ spec }) => spec.name) : [];
         const lifecycle = { action, services: named, noDependencies: flags.deps === false };
         await reporting(context, stack, {}, async (report) =>

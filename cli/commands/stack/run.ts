@@ -8,7 +8,7 @@ import { changesOf, filesOf } from '../../../proto/model/stack-changes.ts';
 import { planStack, type StackSpecs, type Step } from '../../../proto/model/stack-plan.ts';
 import { isServing } from '../../../proto/model/task-status.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { print } from '../../base/io.ts';
+import { note, print } from '../../base/io.ts';
 import type { Control } from '../../client/control.ts';
 import type { LoadedCompose } from '../../compose/load.ts';
 import { narrowProject } from '../../compose/narrow.ts';
@@ -32,6 +32,7 @@ import { checkImplicitName } from './implicit-name.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { createJob, OneOffJob } from './one-off-job.ts';
 import { oneOffSpec } from './one-off-spec.ts';
+import { runNote } from './project-copies.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import { reporting } from './report.ts';
 import { runMountsOf, type RunMounts } from './run-mounts.ts';
@@ -113,6 +114,8 @@ async function run(context: Context, name: string, words: readonly string[], fla
   if (flags.deps) await startDependencies(context, loaded, fullName, deployed, flags);
   const source = await prepareService(context, loaded, fullName, deployed, flags, added);
   context.io = io;
+  const copied = runNote(source);
+  if (copied !== undefined) note(io, copied);
   const spec = oneOffSpec(source, {
     stack,
     serviceId: deployed.find((service) => service.spec.name === fullName)?.id,
