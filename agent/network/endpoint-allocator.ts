@@ -1,9 +1,16 @@
 import { randomBytes } from 'node:crypto';
+import type { Cidr } from '../../proto/model/cidr.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { familyOf, isAddress, parseSubnet, parseSubnets, subnetHas, type Family } from './ip.ts';
 import type { NetworkModel } from './model.ts';
 import { nextAddress } from './pool.ts';
-import { addressesOf, type EndpointRecord, type NetworkRecord, type SubnetRecord } from './records.ts';
+import {
+  addressesOf,
+  withoutPrefixLength,
+  type EndpointRecord,
+  type NetworkRecord,
+  type SubnetRecord,
+} from './records.ts';
 import type { AttachmentRequest, Endpoint, SandboxRequest } from './types.ts';
 
 /** Chooses the addresses and port name of an endpoint. It is synchronous, so that two containers never get the same. */
@@ -18,7 +25,7 @@ export class EndpointAllocator {
 
   /** `others` are the container's endpoints that are not yet in the model. */
   choose(
-    request: Pick<SandboxRequest, 'containerId' | 'containerName' | 'hostname'>,
+    request: Pick<SandboxRequest, 'containerId' | 'containerName' | 'hostname' | 'previous'>,
     attachment: AttachmentRequest,
     device: string,
     others: readonly EndpointRecord[] = [],
@@ -30,16 +37,20 @@ export class EndpointAllocator {
         `network ${network.name} is a network mode and cannot be combined with other networks`,
       );
     const taken = this.#takenOn(network, others);
-    const address = (family: Family): string => this.#address(network, attachment, family, taken);
+    const previous = request.previous?.[network.id];
+    const address = (family: Family): string => this.#address(network, attachment, family, taken, previous?.[family]);
+    const [ipv4, ipv6] = [address('ipv4'), address('ipv6')];
+    // Peers on a bridge have cached the MAC address. A macvlan parent refuses it until the old interface is gone.
+    const keptMac = network.driver === 'bridge' && ipv4 === previous?.ipv4 ? previous.mac : undefined;
     const names = [request.containerName, ...attachment.aliases, request.containerId.slice(0, 12), request.hostname];
     const endpoint: Endpoint = {
       networkId: network.id,
       networkName: network.name,
       endpointId: attachment.endpointId ?? randomBytes(32).toString('hex'),
       device,
-      mac: attachment.mac ?? randomMac(),
-      ipv4: address('ipv4'),
-      ipv6: address('ipv6'),
+      mac: attachment.mac ?? keptMac ?? randomMac(),
+      ipv4,
+      ipv6,
       gatewayIpv4: gatewayOf(network, 'ipv4'),
       gatewayIpv6: gatewayOf(network, 'ipv6'),
       aliases: attachment.aliases,
@@ -60,7 +71,13 @@ export class EndpointAllocator {
   }
 
   /** With prefix length; empty where the network lacks the family. */
-  #address(network: NetworkRecord, requested: AttachmentRequest, family: Family, taken: ReadonlySet<string>): string {
+  #address(
+    network: NetworkRecord,
+    requested: AttachmentRequest,
+    family: Family,
+    taken: ReadonlySet<string>,
+    previous = '',
+  ): string {
     const subnets = network.subnets.filter(({ cidr }) => familyOf(cidr) === family);
     const wanted = requested[family] ?? '';
     if (wanted !== '') return fixedAddress(network, subnets, wanted, taken);
@@ -72,6 +89,9 @@ export class EndpointAllocator {
         `network ${network.name} is cluster-scoped: its addresses must be allocated by a manager`,
       );
     }
+    const last = withoutPrefixLength(previous);
+    const home = last === '' ? undefined : subnetOf(subnets, last);
+    if (home !== undefined && !taken.has(last)) return `${last}/${home.prefix}`;
     for (const record of subnets) {
       const address = this.#next(record, taken);
       if (address !== undefined) return address;
@@ -93,6 +113,10 @@ export class EndpointAllocator {
   }
 }
 
+function subnetOf(subnets: readonly SubnetRecord[], address: string): Cidr | undefined {
+  return parseSubnets(subnets.map(({ cidr }) => cidr)).find((each) => subnetHas(each, address));
+}
+
 function fixedAddress(
   network: NetworkRecord,
   subnets: readonly SubnetRecord[],
@@ -100,13 +124,13 @@ function fixedAddress(
   taken: ReadonlySet<string>,
 ): string {
   if (!isAddress(wanted)) throw new AppError('invalid', `invalid IP address "${wanted}"`);
-  const subnet = parseSubnets(subnets.map(({ cidr }) => cidr)).find((each) => subnetHas(each, wanted));
+  const subnet = subnetOf(subnets, wanted);
   if (subnet === undefined) {
     const all = network.subnets.map(({ cidr }) => cidr).join(', ');
     throw new AppError('invalid', `address ${wanted} is outside the subnets of network ${network.name} (${all})`);
   }
   if (taken.has(wanted))
-    throw new AppError('failedPrecondition', `address ${wanted} is already in use on network ${network.name}`);
+    throw new AppError('addressUnavailable', `address ${wanted} is already in use on network ${network.name}`);
   return `${wanted}/${subnet.prefix}`;
 }
 

@@ -181,7 +181,7 @@ test('addresses can be chosen, run out, and are refused with a reason', async ()
     host.call('setUp', request('two', [on('tiny', { ipv4: '10.8.0.1' })])),
     /10\.8\.0\.1 is outside the subnets/,
   );
-  await assert.rejects(host.call('setUp', request('two', [on('absent')])), /network absent not found/);
+  await assert.rejects(host.call('setUp', request('two', [on('absent')])), /network absent not found$/);
   const overlap = { name: 'other', subnets: [{ cidr: '10.9.0.0/16' }] };
   await assert.rejects(host.call('createNetwork', overlap), /10\.9\.0\.0\/16 overlaps 10\.9\.0\.0\/30 of network tiny/);
   await assert.rejects(
@@ -192,6 +192,20 @@ test('addresses can be chosen, run out, and are refused with a reason', async ()
   await assert.rejects(host.call('removeNetwork', 'bridge'), /pre-defined/);
   await host.call('tearDown', 'one-id');
   await host.call('removeNetwork', 'tiny');
+});
+
+test('a container gets the addresses of its last run if they are free', async () => {
+  await host.call('createNetwork', { name: 'kept' });
+  const [first] = (await host.call('setUp', request('first', [on('kept')]))).endpoints;
+  assert.ok(first);
+  await host.call('tearDown', 'first-id');
+  const more = { previous: { [first.networkId]: first } };
+  const [again] = (await host.call('setUp', request('first', [on('kept')], more))).endpoints;
+  const [late] = (await host.call('setUp', request('late', [on('kept')], more))).endpoints;
+  assert.deepEqual([again?.ipv4, again?.mac], [first.ipv4, first.mac]);
+  assert.deepEqual([late?.ipv4 === first.ipv4, late?.mac === first.mac], [false, false]);
+  for (const id of ['first-id', 'late-id']) await host.call('tearDown', id);
+  await host.call('removeNetwork', 'kept');
 });
 
 test('macvlan containers are neighbours of the host on its own wire', async () => {

@@ -159,7 +159,7 @@ class Model {
 
   network(reference: string): NetworkRecord {
     const network = this.findNetwork(reference);
-    if (network === undefined) throw new AppError('notFound', `network ${reference} not found on this host`);
+    if (network === undefined) throw new AppError('notFound', `network ${reference} not found`);
     return network;
   }
 

@@ -60,7 +60,11 @@ export interface SandboxRequest {
   readonly idMap?: IdMap | undefined;
   /** The container has `CAP_NET_ADMIN`, so addresses and routes that it removes are not restored. */
   readonly ownMaster?: boolean;
+  /** The addresses of earlier runs, by network ID. The container gets them again if they are free. */
+  readonly previous?: Readonly<Record<string, EndpointAddresses>> | undefined;
 }
+
+export type EndpointAddresses = Pick<Endpoint, 'ipv4' | 'ipv6' | 'mac'>;
 
 /** One live attachment, as `docker inspect` shows it. */
 export interface Endpoint {
@@ -84,6 +88,8 @@ export interface Sandbox {
   /** Path of the namespace for the OCI bundle; empty for the host's own. */
   readonly namespacePath: string;
   readonly endpoints: readonly Endpoint[];
+  /** On overlays that extend its bridges. `inspect` does not show them. */
+  readonly hiddenEndpoints?: readonly Endpoint[];
   /** The request's ports, with the host ports that were assigned. */
   readonly ports: readonly PortBinding[];
   /** Complete text for the container's /etc/resolv.conf and /etc/hosts. */

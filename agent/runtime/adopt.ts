@@ -75,6 +75,7 @@ async function adoptOne(context: Context, lifecycle: Lifecycle, entry: Container
   // The request that built the sandbox lacks the networks that were connected since.
   const sandbox = context.network.sandbox(entry.id) ?? (await context.network.setUp(sandboxRequest(context, entry)));
   entry.change({ endpoints: sandbox.endpoints, ports: sandbox.ports });
+  entry.rememberAddresses(sandbox);
   await context.logs.begin(logTarget(context, entry));
   lifecycle.watch(entry);
 }

@@ -1,4 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '../../proto/base/index.ts';
+import type { Sandbox, SandboxRequest } from '../network/types.ts';
 import type { Container } from './container.ts';
 import { restartBackoff } from './restart-policy.ts';
 import type { PendingStreams } from './streams.ts';
@@ -12,6 +14,8 @@ export interface InternalState {
   /** Set from a host shutdown until the next agent handles the exit: conmon's exit file does not survive a reboot. */
   readonly shutdownExit?: Pick<Container, 'exitCode' | 'finishedAt'> | undefined;
   readonly anonymousVolumes: readonly string[];
+  /** The last addresses on each network, which the next run asks for. */
+  readonly addresses?: SandboxRequest['previous'];
 }
 
 /** A container's in-memory state: its current snapshot, timers and waiters. */
@@ -57,6 +61,16 @@ export class ContainerEntry {
   change(change: Partial<Container>, internal: Partial<InternalState> = {}): void {
     this.#container = Object.freeze({ ...this.#container, ...change });
     this.#internal = { ...this.#internal, ...internal };
+  }
+
+  /** Returns whether any has changed. Other networks' are kept, because an overlay may be connected after the start. */
+  rememberAddresses(sandbox: Sandbox | undefined): boolean {
+    const before = this.#internal.addresses ?? {};
+    const addresses = { ...before };
+    for (const { networkId, ipv4, ipv6, mac } of [...(sandbox?.endpoints ?? []), ...(sandbox?.hiddenEndpoints ?? [])])
+      addresses[networkId] = { ipv4, ipv6, mac };
+    this.#internal = { ...this.#internal, addresses };
+    return !isDeepStrictEqual(addresses, before);
   }
 
   get alive(): boolean {

@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { AppError } from '../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Context } from './context.ts';
 import { deleteContainerFiles } from './create.ts';
 import { handleExit } from './handle-exit.ts';
@@ -14,7 +14,7 @@ import { sendSignal, stopSignalOf, stopContainer } from './stop.ts';
 import type { StopOptions } from './stop.ts';
 import type { ContainerEntry } from './container-entry.ts';
 
-const leaderRetryMs = 1000;
+const networkRetryMs = 1000;
 
 /** Runs a change under the container's lock. Throws `notFound` if the container was removed meanwhile. */
 export function withContainerLock<T>(context: Context, entry: ContainerEntry, change: () => Promise<T>): Promise<T> {
@@ -132,11 +132,12 @@ export class Lifecycle {
     } catch (error) {
       // Docker gives up on a container that cannot be started at all: its image or configuration must change first.
       this.#context.log.warn({ id: entry.id, error }, 'failed to restart a container');
-      // The addresses of an overlay network come from the leader, which may still be starting.
-      if (!(error instanceof AppError && error.reason === 'noLeader')) return;
+      // The leader, which allocates overlay addresses, may still be starting, and another container may give an address up.
+      const { reason } = toAppError(error);
+      if (reason !== 'noLeader' && reason !== 'addressUnavailable') return;
       entry.change({ status: 'restarting', restartCount: entry.container.restartCount - 1 });
       await saveState(this.#context, entry);
-      if (!this.#isClosed) this.#restartLater(entry, leaderRetryMs);
+      if (!this.#isClosed) this.#restartLater(entry, networkRetryMs);
     }
   }
 

@@ -169,6 +169,8 @@ export interface Runtime {
 
   connect(ref: string, attachment: AttachmentRequest): Promise<void>;
   disconnect(ref: string, network: string): Promise<void>;
+  /** Records a container's addresses for its next run, after the network has connected it by itself. */
+  saveAddresses(id: string): Promise<void>;
 
   /** Runs the commands of image builds. */
   readonly runStep: StepRunner;

@@ -8,16 +8,19 @@ import { makeTestHost } from './testing/test-host.ts';
 
 if (inOwnMounts(import.meta.filename)) {
   test(
-    'a restart policy outlasts a missing leader, which uses up none of its retries',
+    'a restart policy outlasts a missing leader and a taken address, which use up none of its retries',
     { timeout: 60_000 },
     async (t) => {
       const host = makeTestHost();
       const network = loopbackNetwork(join(host.directory, 'net'));
+      const failures = [undefined, 'noLeader', 'addressUnavailable'] as const;
       let attempts = 0;
       const runtime = await host.open({
         ...network,
-        setUp: (request) =>
-          ++attempts === 2 ? Promise.reject(new AppError('noLeader', 'none')) : network.setUp(request),
+        setUp: (request) => {
+          const reason = failures[attempts++];
+          return reason === undefined ? network.setUp(request) : Promise.reject(new AppError(reason, 'not now'));
+        },
       });
       t.after(() => host.destroy(runtime));
       const restart = { name: 'on-failure', maximumRetries: 1 } as const;
@@ -27,7 +30,7 @@ if (inOwnMounts(import.meta.filename)) {
       runtime.subscribe(({ action }) => (action === 'start' && attempts > 1 ? restarted.resolve() : undefined));
       await runtime.start(id);
       await restarted.promise;
-      assert.deepEqual([attempts, runtime.get(id).restartCount], [3, 1]);
+      assert.deepEqual([attempts, runtime.get(id).restartCount], [4, 1]);
     },
   );
 }

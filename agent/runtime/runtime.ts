@@ -33,7 +33,7 @@ import type {
   Usage,
   WaitCondition,
 } from './port.ts';
-import { saveRecord } from './records.ts';
+import { saveDesiredState, saveRecord } from './records.ts';
 import { rewriteFiles } from './rewrite-files.ts';
 import { sampleUsage, type UsageSample } from './sample.ts';
 import { cgroupPathOf } from './spec-context.ts';
@@ -264,6 +264,7 @@ export class ContainerRuntime implements Runtime {
       if (entry.alive) {
         const endpoint = await this.#context.network.connect(entry.id, attachment);
         entry.change({ endpoints: [...entry.container.endpoints, endpoint] });
+        entry.rememberAddresses(this.#context.network.sandbox(entry.id));
       }
       await this.#changeAttachments(entry, (all) => [...all, attachment]);
     });
@@ -278,6 +279,12 @@ export class ContainerRuntime implements Runtime {
       const names = new Set([network, gone?.networkName, gone?.networkId]);
       await this.#changeAttachments(entry, (all) => all.filter((one) => !names.has(one.network)));
     });
+  }
+
+  async saveAddresses(id: string): Promise<void> {
+    const entry = this.#context.containers.find(id);
+    if (entry?.rememberAddresses(this.#context.network.sandbox(id)))
+      await this.#locked(entry, () => saveDesiredState(this.#context, entry));
   }
 
   async #changeAttachments(

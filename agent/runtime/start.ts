@@ -31,6 +31,7 @@ export async function startContainer(context: Context, entry: ContainerEntry): P
     const { sandbox, spec, appArmorProfile } = await setUpRun(context, entry);
     const pid = await launch(context, entry);
     entry.markRunning();
+    entry.rememberAddresses(sandbox);
     entry.change(
       {
         ...freshRun,
@@ -153,6 +154,7 @@ export function sandboxRequest(context: Context, entry: ContainerEntry): Sandbox
     extraHosts: [...(network.extraHosts ?? []), ...(network.linkHosts ?? [])],
     sysctls: Object.fromEntries(own),
     idMap: idMapOf(entry.container.config),
+    previous: entry.internal.addresses,
     ...(capabilityNames(security, [netAdmin]).includes(netAdmin) ? { ownMaster: true } : {}),
   };
 }

@@ -28,6 +28,8 @@ const errorReasons = {
   nodeDisconnected: 'unavailable',
   /** Another host has used this node's identity since the caller's disk was copied. */
   nodeTaken: 'alreadyExists',
+  /** A container cannot have its address on a network now, but may later. */
+  addressUnavailable: 'failedPrecondition',
   nameTaken: 'alreadyExists',
   portTaken: 'alreadyExists',
   unknownRoute: 'notFound',

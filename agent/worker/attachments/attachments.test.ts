@@ -76,14 +76,18 @@ function connectLeader(cidr = '10.0.0.0/24'): void {
   });
 }
 
-function start(attachment: Partial<AttachmentRequest> & { network: string }): Promise<unknown> {
+function start(
+  attachment: Partial<AttachmentRequest> & { network: string },
+  previous?: SandboxRequest['previous'],
+): Promise<unknown> {
   const all = [{ aliases: [], ...attachment }];
   attachments.runtime = {
     find: () => ({ config: { network: { attachments: all } } }) as unknown as Container,
+    saveAddresses: async () => undefined,
     connect: (id, one) => attachments.connect(id, one).then(() => undefined),
     disconnect: (id, network) => attachments.disconnect(id, network),
   };
-  return attachments.setUp({ ...owner, attachments: all } as unknown as SandboxRequest);
+  return attachments.setUp({ ...owner, attachments: all, previous } as unknown as SandboxRequest);
 }
 
 async function interfaces(): Promise<string[]> {
@@ -132,6 +136,17 @@ it('a container whose dynamic address was taken gets another, and loses it when 
   await attachments.disconnectAll();
   assert.deepEqual([await interfaces(), requested], [[], []]);
 });
+
+for (const [others, expected] of [
+  [[], '10.0.0.5'],
+  [['10.0.0.5'], '10.0.0.9'],
+] as const)
+  it(`a container that had 10.0.0.5 starts with ${expected} when others have [${others.join()}]`, async () => {
+    taken = [...others];
+    connectLeader();
+    await start({ network: 'overlay' }, { overlay: { ipv4: '10.0.0.5/24', ipv6: '', mac: '' } });
+    assert.deepEqual([await interfaces(), requested.length], [[`overlay ${expected}`], 1]);
+  });
 
 for (const [cidr, expected] of [
   ['10.0.0.0/24', ['local 172.30.0.2', 'overlay 10.0.0.9']],

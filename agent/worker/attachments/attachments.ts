@@ -5,6 +5,7 @@ import type { ManagerMessage } from '../../../proto/gen/tallship/v1/ManagerMessa
 import { attachmentPrefix } from '../../../proto/model/attachable.ts';
 import { isGatewayName } from '../../../proto/model/gateway-bridge.ts';
 import { subnetsOverlap, type Network } from '../../../proto/model/index.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
 import type {
   AttachmentRequest,
   ContainerNetwork,
@@ -22,7 +23,7 @@ export interface AttachmentsOptions {
   readonly log: Log;
 }
 
-type Owner = Pick<SandboxRequest, 'containerId' | 'containerName' | 'hostname'>;
+type Owner = Pick<SandboxRequest, 'containerId' | 'containerName' | 'hostname' | 'previous'>;
 
 const withoutPrefix = (address: string): string => address.replace(/\/.*/, '');
 
@@ -36,7 +37,7 @@ export class Attachments implements ContainerNetwork {
   readonly leader: LeaderLink;
   readonly resolverChanges: Input;
   /** Set once the runtime is open, which needs this object first. */
-  runtime: Pick<Runtime, 'find' | 'connect' | 'disconnect'> | undefined;
+  runtime: Pick<Runtime, 'find' | 'connect' | 'disconnect' | 'saveAddresses'> | undefined;
   readonly #network: HostNetwork;
   readonly #log: Log;
   /** By container ID. */
@@ -99,9 +100,13 @@ export class Attachments implements ContainerNetwork {
 
   sandbox(containerId: string): Sandbox | undefined {
     const sandbox = this.#network.sandbox(containerId);
-    return (
-      sandbox && { ...sandbox, endpoints: sandbox.endpoints.filter((one) => !this.#isExtension(containerId, one)) }
-    );
+    if (sandbox === undefined) return undefined;
+    const hiddenEndpoints = sandbox.endpoints.filter((one) => this.#isExtension(containerId, one));
+    return {
+      ...sandbox,
+      endpoints: sandbox.endpoints.filter((one) => !hiddenEndpoints.includes(one)),
+      hiddenEndpoints,
+    };
   }
 
   /** Before the node leaves its cluster. */
@@ -159,13 +164,37 @@ export class Attachments implements ContainerNetwork {
     }
   }
 
-  /** Leaves tasks' attachments and local networks as they are. Adds the requested ID to `endpointIds`. */
+  /** Asks for the addresses of the container's last run first, so that peers which resolved its name once still reach it. */
   async #allocate(owner: Owner, attachment: AttachmentRequest, endpointIds: string[]): Promise<AttachmentRequest> {
-    const { model } = this.#network;
-    const { network: reference, ipv4 = '', ipv6 = '', mac = '' } = attachment;
-    const isLocal = isGatewayName(reference) || (model.findNetwork(reference)?.driver ?? 'overlay') !== 'overlay';
+    const { network: reference, ipv4 = '', ipv6 = '' } = attachment;
+    const driver = this.#network.model.findNetwork(reference)?.driver ?? 'overlay';
+    const isLocal = isGatewayName(reference) || driver !== 'overlay';
     const network = isLocal || attachment.endpointId !== undefined ? undefined : await this.findNetwork(reference);
+    // Tasks' attachments and local networks stay as they are.
     if (network === undefined) return attachment;
+    const previous = owner.previous?.[network.id];
+    const kept = {
+      ipv4: ipv4 || withoutPrefix(previous?.ipv4 ?? ''),
+      ipv6: ipv6 || withoutPrefix(previous?.ipv6 ?? ''),
+    };
+    try {
+      return await this.#request(owner, network, { ...attachment, ...kept }, endpointIds);
+    } catch (error) {
+      if (toAppError(error).reason !== 'addressUnavailable' || (kept.ipv4 === ipv4 && kept.ipv6 === ipv6)) throw error;
+      this.leader.settle(endpointIds.splice(-1));
+      return this.#request(owner, network, attachment, endpointIds);
+    }
+  }
+
+  /** Adds the requested ID to `endpointIds`. */
+  async #request(
+    owner: Owner,
+    network: Network,
+    attachment: AttachmentRequest,
+    endpointIds: string[],
+  ): Promise<AttachmentRequest> {
+    const { model } = this.#network;
+    const { ipv4 = '', ipv6 = '', mac = '' } = attachment;
     const { containerId, containerName, hostname } = owner;
     const id = attachmentPrefix(model.nodeId) + newId();
     const aliases = [...new Set([...attachment.aliases, containerId.slice(0, 12), hostname])].filter(
@@ -225,6 +254,7 @@ export class Attachments implements ContainerNetwork {
       this.#containerIds().map(async (containerId) => {
         await this.#replaceLost(containerId);
         await this.#lock.run(containerId, () => this.#extend(containerId));
+        await this.runtime?.saveAddresses(containerId);
       }),
     );
     for (const result of results) if (result.status === 'rejected') throw result.reason;

@@ -93,7 +93,7 @@ export class LeaderLink {
     const unsubscribe = changes.subscribe(() => this.#changes.notify());
     await this.#until(isDone, leaderTimeoutMs).finally(unsubscribe);
     const [error, endpoint] = [this.errorOf(request.id), granted()];
-    if (error !== undefined) throw new AppError('failedPrecondition', error);
+    if (error !== undefined) throw new AppError('addressUnavailable', error);
     if (endpoint === undefined || !isOnHost()) throw noLeader(name);
     return endpoint;
   }
