@@ -104,8 +104,12 @@ export class AllocatorModel implements Model {
 
   /** Starts allocating addresses in a network whose subnets are known. */
   openNetwork({ id, spec, subnets }: Pick<Network, 'id' | 'spec' | 'subnets'>): void {
-    const isStatic = (address: string): boolean => this.#staticAddresses.values().some((own) => own.includes(address));
+    const isStatic = (address: string): boolean => this.isStatic(address);
     if (!this.networks.has(id)) this.networks.set(id, new NetworkAddresses(spec.name, subnets, isStatic));
+  }
+
+  isStatic(address: string): boolean {
+    return this.#staticAddresses.values().some((own) => own.includes(address));
   }
 
   #countHostNetwork(cidr: string, by: 1 | -1): void {
@@ -132,6 +136,9 @@ export class AllocatorModel implements Model {
     if (before !== undefined) {
       this.ports.release(before);
       this.#staticAddresses.delete(before.id);
+      for (const address of before.virtualAddresses)
+        if (!now?.virtualAddresses.some(({ networkId }) => networkId === address.networkId))
+          this.networks.get(address.networkId)?.rememberVirtual(before.spec.name, address);
     }
     if (now !== undefined) {
       this.ports.reserve(now);

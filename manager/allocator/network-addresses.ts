@@ -8,10 +8,14 @@ export interface EndpointAddresses {
   readonly ipv6: string;
 }
 
+const formerServicesMax = 1000;
+
 /** The addresses of one network, of all its subnets and both families. */
 export class NetworkAddresses {
   readonly name: string;
   readonly #pools: readonly AddressPool[];
+  /** The virtual IPs of services that have left the network, by name, oldest first. A new leader does not know them. */
+  readonly #former = new Map<string, EndpointAddresses>();
 
   constructor(name: string, subnets: readonly Subnet[], isStatic: (address: string) => boolean) {
     this.name = name;
@@ -52,6 +56,17 @@ export class NetworkAddresses {
 
   release({ ipv4, ipv6 }: EndpointAddresses): void {
     for (const pool of this.#pools) pool.release(pool.family === 4 ? ipv4 : ipv6);
+  }
+
+  rememberVirtual(service: string, { ipv4, ipv6 }: EndpointAddresses): void {
+    this.#former.delete(service);
+    this.#former.set(service, { ipv4, ipv6 });
+    const [oldest = ''] = this.#former.keys();
+    if (this.#former.size > formerServicesMax) this.#former.delete(oldest);
+  }
+
+  formerVirtual(service: string): EndpointAddresses | undefined {
+    return this.#former.get(service);
   }
 
   #takeFamily(family: 4 | 6): string | undefined {

@@ -32,7 +32,10 @@ export class NumberPool {
       this.#outside.add(number);
       return;
     }
+    if (this.#used.has(number)) return;
     this.#used.add(number);
+    // Going back would reuse the numbers that were released last.
+    if (number < this.#next) return;
     this.#next = number;
     this.#advance();
   }

@@ -176,6 +176,36 @@ describe('the allocator', () => {
     );
   });
 
+  it('returns its virtual IP to a service that is created again, once the quarantine has ended', async () => {
+    const network = await world.network({ name: 'a', ipv6: true });
+    const task = { networks: [{ network: network.id }] };
+    const old = await world.service({ name: 'site', task });
+    await world.change((tx) => tx.patch('SERVICE', old.id, { removing: true }));
+    await world.allocate();
+    await world.change((tx) => tx.remove('SERVICE', old.id));
+    const again = await world.service({ name: 'site', task });
+    const waiting = await world.task(again);
+    assert.deepEqual([again.virtualAddresses, waiting.status.state], [[], 'NEW']);
+    world.acknowledged = Infinity;
+    await world.allocate();
+    await world.allocate();
+    const view = world.store.view();
+    assert.deepEqual(view.get('SERVICE', again.id)?.virtualAddresses, old.virtualAddresses);
+    assert.equal(view.get('TASK', waiting.id)?.status.state, 'PENDING');
+  });
+
+  it("gives a returning service another virtual IP if the old one is now a service's fixed address", async () => {
+    const { id: network } = await world.network({ name: 'a' });
+    const old = await world.service({ name: 'site', task: { networks: [{ network }] } });
+    world.acknowledged = Infinity;
+    await world.change((tx) => tx.patch('SERVICE', old.id, { removing: true }));
+    await world.allocate();
+    await world.change((tx) => tx.remove('SERVICE', old.id));
+    await world.service({ name: 'fixed', task: { networks: [{ network, ipv4: '10.0.0.2' }] } });
+    const again = await world.service({ name: 'site', task: { networks: [{ network }] } });
+    assert.deepEqual([old.virtualAddresses[0]?.ipv4, again.virtualAddresses[0]?.ipv4], ['10.0.0.2', '10.0.0.4']);
+  });
+
   it('names the owner of a conflicting port', async () => {
     await world.service({ name: 'mesh', ports: [{ targetPort: 80, publishedPort: 8080 }] });
     const service = await world.service({

@@ -34,6 +34,8 @@ export interface AllocatorInput {
 const downRestMs = 5 * 60_000;
 /** A host that reconnects stops such containers; this covers their grace period. */
 const returnRestMs = 30_000;
+/** How long after its release a returning service waits for its virtual IP to leave the quarantine. */
+const formerAddressWaitMs = 3000;
 
 /** Of tasks, per pass: a longer pass would block the event loop and overflow the watch. */
 export const passActionsMax = 2000;
@@ -156,7 +158,8 @@ function planNetwork(id: string, { view, model }: AllocatorInput): Planned {
   return [{ type: 'network', id, vni, subnets }];
 }
 
-function planService(id: string, { view, model }: AllocatorInput): Planned {
+function planService(id: string, input: AllocatorInput): Planned {
+  const { view, model } = input;
   const service = view.get('SERVICE', id);
   model.blocked.delete(id);
   if (service === undefined) return [];
@@ -165,6 +168,7 @@ function planService(id: string, { view, model }: AllocatorInput): Planned {
     return present.length === 0 ? [] : [{ type: 'service', id, ports: published, virtualAddresses: [] }];
   const ports = model.ports.complete(service);
   if (typeof ports === 'string') return block(id, ports, model);
+  if (awaitsFormerAddress(service, input)) return later;
   const virtualAddresses = chooseVirtualAddresses(service, view, model);
   if (typeof virtualAddresses === 'string') return block(id, virtualAddresses, model);
   model.ports.reserve({ ...service, ports });
@@ -184,7 +188,7 @@ function chooseVirtualAddresses(service: Service, view: View, model: AllocatorMo
   for (const network of coordinatedNetworks(service.spec.task.networks, view)) {
     const present = service.virtualAddresses.find(({ networkId }) => networkId === network.id);
     if (present === undefined && service.spec.endpointMode === 'DNSRR') continue;
-    const addresses = present ?? takeAddresses(network, model);
+    const addresses = present ?? takeFormer(service, network, model) ?? takeAddresses(network, model);
     if (typeof addresses === 'string') {
       for (const one of taken) model.networks.get(one.networkId)?.release(one);
       return addresses;
@@ -194,6 +198,29 @@ function chooseVirtualAddresses(service: Service, view: View, model: AllocatorMo
     chosen.push(address);
   }
   return chosen;
+}
+
+/** A service that is removed and created again gets its virtual IP back if that is free, for proxies that resolved its name once. */
+function takeFormer({ spec }: Service, { id }: Network, model: AllocatorModel): EndpointAddresses | undefined {
+  const addresses = model.networks.get(id);
+  const former = addresses?.formerVirtual(spec.name);
+  if (former === undefined || model.isStatic(former.ipv4) || model.isStatic(former.ipv6)) return undefined;
+  const taken = addresses?.take(former);
+  return typeof taken === 'string' ? undefined : taken;
+}
+
+function awaitsFormerAddress({ spec, virtualAddresses }: Service, { view, model, nowMs }: AllocatorInput): boolean {
+  return spec.task.networks.some(({ network }) => {
+    const former = model.networks.get(network)?.formerVirtual(spec.name);
+    if (former === undefined || virtualAddresses.some(({ networkId }) => networkId === network)) return false;
+    return model.quarantine.entries().some(([id, networkId]) => {
+      if (networkId !== network) return false;
+      const endpoint = view.get('ENDPOINT', id);
+      // The model has yet to see that it was freed.
+      if (endpoint === undefined) return true;
+      return endpoint.ipv4 === former.ipv4 && Math.abs(nowMs - endpoint.updatedAtMs) < formerAddressWaitMs;
+    });
+  });
 }
 
 function coordinatedNetworks(requests: readonly NetworkWish[], view: View): Network[] {
@@ -215,6 +242,8 @@ function planTask(id: string, { view, model, random }: AllocatorInput): Planned 
   const task = view.get('TASK', id);
   if (task === undefined || task.status.state !== 'NEW' || compareTaskStates(task.desiredState, 'RUNNING') > 0)
     return [];
+  // Its service is about to get a virtual IP.
+  if (model.todo.services.has(task.serviceId) && !model.blocked.has(task.serviceId)) return later;
   const endpoints = model.blocked.get(task.serviceId) ?? planEndpoints(task, view, model, random);
   if (typeof endpoints !== 'string') return [{ type: 'task', id, endpoints }];
   const left = task.spec.networks.flatMap((attachment) => planHandOver(attachment, view));
