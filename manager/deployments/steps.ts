@@ -15,7 +15,7 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
-import { releaseNetwork } from '../../proto/model/shared-network.ts';
+import { canShare, releaseNetwork } from '../../proto/model/shared-network.ts';
 import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/stack-changes.ts';
 import { planStack, type StackPlan, type Step } from '../../proto/model/stack-plan.ts';
 import { withoutRegistryAuth } from '../../proto/model/stack.ts';
@@ -127,7 +127,8 @@ function changeInputsOf(view: View, stack: string, { action, services, networks,
     case 'STEP_APPLY': {
       const stored = storedStack(view, stack);
       const unversioned = stored.services.map((service) => ({ ...service, version: 0 }));
-      return changesOf(planStack({ ...nothing, services, networks }, { ...stored, services: unversioned }));
+      const own = networks.filter((spec) => !canShare(view.byName('NETWORK', spec.name), stack, spec));
+      return changesOf(planStack({ ...nothing, services, networks: own }, { ...stored, services: unversioned }));
     }
     case 'STEP_RELEASE':
       return services.flatMap((spec): ChangeInput[] => {

@@ -1,10 +1,21 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
+import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
 import { extendsBridge, isStandalone } from './attachable.ts';
+import { isEqual } from './index.ts';
 import type { Endpoint, Network, Service } from './objects.ts';
 import { stackLabel } from './stack.ts';
 
 /** Marks a network that passed from the stack that created it to another user, whose file may give it other options. */
 export const inheritedLabel = 'tallship.inherited';
+
+/** Whether a network that someone else has created since the stack's plan was made serves as the one that the stack would create. */
+export function canShare(existing: Network | undefined, stack: string, wanted: NetworkSpec): boolean {
+  if (existing === undefined || existing.removing || existing.spec.labels[stackLabel] === stack) return false;
+  const { labels, attachable, subnets } = existing.spec;
+  // An extension's subnets depend on the fixed addresses of its first user.
+  const isExtension = extendsBridge(wanted) && extendsBridge(existing.spec);
+  return isEqual({ ...wanted, labels, attachable, ...(isExtension && { subnets }) }, existing.spec);
+}
 
 /**
  * What happens to a network that its stack gives up. It passes to another stack that uses it, so that the last one removes it, and
