@@ -21,6 +21,12 @@ const run = (on: string, line: string): Promise<string> => tsctl(cluster, line.s
 const fetchFrom = (on: string, container: string, host: string): Promise<string> =>
   run(on, `exec ${container} timeout 20 wget -q -O - http://${host}/`);
 
+/** Those that `inspect` shows on a host, or on a manager for an overlay. */
+async function addressesIn(on: string, command: string): Promise<string[]> {
+  const found = (await run(on, command)).match(/(?<="(IPAddress|GlobalIPv6Address|ipv4)": ")[^"]+/g);
+  return found?.toSorted() ?? assert.fail(`${command} shows no address`);
+}
+
 function project(service: string, host: string, network: object): object {
   const placement = { constraints: [`node.hostname == ${host}`] };
   return { services: { [service]: { image: cluster.image, deploy: { placement } } }, networks: { default: network } };
@@ -41,8 +47,11 @@ it("a worker's containers join a project's network, keep it across restarts, and
   );
   await run('h4', `run -d --name late ${cluster.image}`);
   await run('h4', 'network connect open_default late');
+  const before = await addressesIn('h4', 'container inspect late');
+  await run('h4', 'stop -t 0 late');
   await killAgent(cluster, 'h4');
-  await run('h4', 'restart -t 0 fixed');
+  await run('h4', 'restart -t 0 fixed late');
+  assert.deepEqual(await addressesIn('h4', 'container inspect late'), before);
   assert.match(await fetchFrom('h4', 'fixed', 'web'), /10\.67\.0\.99|fd67::99/);
   assert.match(await fetchFrom('h4', 'late', 'web'), /10\.67\.0\.|fd67::/);
   for (const host of ['known', '[fd67::99]', 'late'])
@@ -72,12 +81,29 @@ it('projects share a network by name, and the last one removes it', async () => 
   assert.match(await run('h1', 'stack rm third first'), /removed network common/);
 });
 
+it('a proxy starts on a new network before its sites, which keep their virtual IPs when they are deployed again', async () => {
+  await run('h1', 'network create edge');
+  await run('h4', `run -d --name edge --network edge ${cluster.image}`);
+  const deploySite = async (): Promise<string[]> => {
+    await deploy(cluster, 'site', project('web', 'h5', { external: true, name: 'edge' }));
+    assert.notEqual(await fetchFrom('h4', 'edge', 'web'), '');
+    const addresses = await addressesIn('h1', 'service inspect site_web');
+    await run('h1', 'stack rm site');
+    return addresses;
+  };
+  assert.deepEqual(await deploySite(), await deploySite());
+  await run('h4', 'rm -f edge');
+  await run('h1', 'network rm edge');
+});
+
 it("a host's bridge reaches the services of a project that uses it as external", async () => {
   await run('h1', 'network create --local gate');
   await run('h1', `run -d --name proxy --network gate ${cluster.image}`);
   await deploy(cluster, 'behind', project('web', 'h5', { external: true, name: 'gate' }));
   await eventually('the service reaches the proxy', async () => (await fetchFromService('behind_web', 'proxy')) !== '');
+  const before = await addressesIn('h1', 'network inspect gate');
   await run('h1', 'restart -t 0 proxy');
+  assert.deepEqual(await addressesIn('h1', 'network inspect gate'), before);
   assert.notEqual(await fetchFrom('h1', 'proxy', 'web'), '');
   assert.equal(
     await run('h1', 'network ls --local --filter name=gate --format {{.Driver}}/{{.Scope}}'),
