@@ -184,6 +184,16 @@ await describeUpgrade('dd273dc', () => {
     assert.equal((await converged(cluster, 'late_first', 1))[0]?.host, 'h3');
   });
 
+  it("lets containers join an old stack's network, which an unchanged deploy leaves as it is", async () => {
+    const ask = "sh -c 'echo hello | busybox nc -w 2 echo 7000'";
+    assert.equal(await shell('h4', `$new run --rm --network app_default ${image} ${ask}`), 'hello');
+    const network = "$new network inspect --format '{{.Id}} {{.Attachable}} {{.Labels}} {{.IPAM}}' app_default";
+    const before = await shell('h1', network);
+    const plan = await shell('h1', '$new stack deploy app');
+    assert.match(plan, /network app_default: unchanged/);
+    assert.equal(await shell('h1', network), before);
+  });
+
   it('has restarted no container', expectSameContainers);
 
   it('keeps all data, and the old CLI still works', expectData);
