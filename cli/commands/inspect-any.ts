@@ -2,6 +2,7 @@ import { Command, Option } from 'commander';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
 import { printInspected, withInspectFlags, type InspectFlags } from './shared/inspect.ts';
+import { findTaskEngine } from './shared/task-container.ts';
 
 const paths = {
   container: (name: string) => `/containers/${name}/json`,
@@ -48,5 +49,7 @@ async function find(context: Context, name: string, types: readonly Type[], size
       if (error.code !== 'notFound') throw error;
     }
   }
+  const other = types.includes('container') ? await findTaskEngine(context, name) : undefined;
+  if (other !== undefined) return other.json('GET', paths.container(name), { query: { size } });
   throw new AppError('notFound', `no such ${types.length === 1 ? types.join('') : 'object'}: ${name}`);
 }

@@ -10,6 +10,7 @@ import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
 import { splitTag } from '../image/names.ts';
 import { repeated } from '../shared/repeated.ts';
+import { isContainerId, onContainerNode } from '../shared/task-container.ts';
 import { writeArchive } from '../shared/write-archive.ts';
 
 export function copyCommand(context: Context): Command {
@@ -21,8 +22,16 @@ export function copyCommand(context: Context): Command {
     .option('-a, --archive', "give copied files to the container's user")
     .option('-q, --quiet', 'suppress output')
     .action((from: string, to: string, flags: CopyFlags) =>
-      copyFiles(context, from, to, flags, async (id) => [{ engine: await context.engine(), id }]),
+      copyFiles(context, from, to, flags, async (id) => [{ engine: await engineOf(context, id), id }]),
     );
+}
+
+/** A copy cannot be tried twice: it may read standard input, and a missing path is `notFound` too. */
+function engineOf(context: Context, container: string): Promise<Engine> {
+  return onContainerNode(context, container, async (engine) => {
+    if (isContainerId(container)) await engine.json('GET', `/containers/${container}/json`);
+    return engine;
+  });
 }
 
 export interface CopyFlags {

@@ -4,6 +4,7 @@ import { show } from '../../client/console.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
 import { renderTable } from '../../output/table.ts';
+import { onContainerNode } from '../shared/task-container.ts';
 
 interface LogsFlags {
   readonly follow?: boolean;
@@ -27,7 +28,9 @@ export function logsCommand(context: Context): Command {
     .action(async (container: string, flags: LogsFlags) => {
       const { follow, tail, since, until, timestamps, details } = flags;
       const query = { stdout: true, stderr: true, follow, tail, since, until, timestamps, details };
-      const response = await (await context.engine()).stream('GET', `/containers/${container}/logs`, { query });
+      const response = await onContainerNode(context, container, (engine) =>
+        engine.stream('GET', `/containers/${container}/logs`, { query }),
+      );
       await show(
         response,
         context.io,

@@ -5,6 +5,7 @@ import { attachConsole } from '../../client/console.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, print } from '../../base/io.ts';
 import { repeated } from '../shared/repeated.ts';
+import { onContainerNode } from '../shared/task-container.ts';
 import { attachContainer, forwardSignals } from './run.ts';
 
 export function startCommand(context: Context): Command {
@@ -106,11 +107,10 @@ export function execCommand(context: Context): Command {
 /** Returns the program's exit code. */
 export async function execIn(context: Context, container: string, words: string[], flags: ExecFlags): Promise<number> {
   const { io } = context;
-  const engine = await context.engine();
   const tty = flags.tty ?? false;
   const interactive = (flags.interactive ?? false) && !flags.detach;
   if (tty && interactive && !isTerminal(io.stdin)) throw new AppError('invalid', 'stdin is not a terminal: omit -t');
-  const { Id: id } = await engine.json<{ Id: string }>('POST', `/containers/${container}/exec`, {
+  const request = {
     body: {
       AttachStdin: interactive,
       AttachStdout: !flags.detach,
@@ -123,7 +123,11 @@ export async function execIn(context: Context, container: string, words: string[
       Privileged: flags.privileged ?? false,
       DetachKeys: flags.detachKeys ?? '',
     },
-  });
+  };
+  const { engine, Id: id } = await onContainerNode(context, container, async (one) => ({
+    ...(await one.json<{ Id: string }>('POST', `/containers/${container}/exec`, request)),
+    engine: one,
+  }));
   const body = { Detach: flags.detach ?? false, Tty: tty };
   if (flags.detach) {
     await engine.json('POST', `/exec/${id}/start`, { body });

@@ -4,6 +4,7 @@ import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
 import { withoutBytes } from '../../../proto/template/bytes.ts';
 import { yamlOf } from '../../output/list.ts';
+import { onContainerNode } from './task-container.ts';
 
 export interface InspectFlags {
   readonly output?: string;
@@ -19,8 +20,11 @@ export function inspectCommand(
   return withInspectFlags(new Command('inspect').description(`Show details of ${noun}s as JSON`))
     .argument(`<${noun}...>`)
     .action(async (references: string[], flags: InspectFlags) => {
-      const engine = await context.engine();
-      await printInspected(context, await Promise.all(references.map((reference) => load(engine, reference))), flags);
+      const find = async (reference: string): Promise<unknown> =>
+        noun === 'container'
+          ? onContainerNode(context, reference, (engine) => load(engine, reference))
+          : load(await context.engine(), reference);
+      await printInspected(context, await Promise.all(references.map(find)), flags);
     });
 }
 
