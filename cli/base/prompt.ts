@@ -26,3 +26,8 @@ export async function readLine(io: Io, prompt: string): Promise<string> {
   const reader = createInterface({ input: io.stdin, output: io.stderr });
   return reader.question(prompt, { signal: io.signal }).finally(() => reader.close());
 }
+
+/** Asks on a terminal. The default is no. */
+export async function askYesNo(io: Io, question: string): Promise<boolean> {
+  return /^y(es)?$/i.test((await readLine(io, `${question} [y/N] `)).trim());
+}

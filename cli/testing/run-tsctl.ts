@@ -15,6 +15,8 @@ export interface TsctlOptions {
   readonly cwd?: string;
   /** Makes standard output a terminal. */
   readonly terminal?: boolean;
+  /** Makes standard input a terminal, on which `stdin` is typed. */
+  readonly interactive?: boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -29,7 +31,10 @@ export async function runTsctl(line: string, options: TsctlOptions = {}): Promis
       },
     });
   const io: Io = {
-    stdin: Readable.from(options.stdin === undefined ? [] : [Buffer.from(options.stdin)]),
+    stdin: Object.assign(
+      Readable.from(options.stdin === undefined ? [] : [Buffer.from(options.stdin)]),
+      options.interactive ? { isTTY: true } : {},
+    ),
     stdout: Object.assign(collect('out'), options.terminal ? { isTTY: true, columns: 200, rows: 50 } : {}),
     stderr: collect('err'),
     env: options.env ?? {},

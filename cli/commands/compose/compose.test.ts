@@ -83,6 +83,9 @@ describe('tsctl compose', () => {
       ['restart shop-web-1', 'tsctl stack restart -p shop web'],
       ['cp web:/etc/hosts .', 'tsctl stack cp -p shop web:PATH PATH'],
       ['stack down web', 'tsctl compose -p shop down web'],
+      ['stack status web', 'tsctl stack status shop'],
+      ['stack services web', 'tsctl stack services shop --service web'],
+      ['task port-forward web 15432:5432', 'tsctl task port-forward shop_web PORTS'],
       ['stop shop', 'shop is a stack'],
     ] as const) {
       const { code, err } = await tsctl(line);
@@ -94,6 +97,8 @@ describe('tsctl compose', () => {
       assert.equal(code, 2, line);
       assert.match(err, /use `tsctl compose`/);
     }
+    assert.match((await tsctl('stack scale web=2')).err, /use `tsctl service scale`/);
+    assert.match((await tsctl('stack -p shop deploy')).err, /-p go after the command/);
     assert.doesNotMatch((await tsctl('exec other web')).err, /is a service/);
   });
 });

@@ -25,6 +25,17 @@ const equivalents: Readonly<Record<string, readonly [inStack: string, other: str
 const stackEquivalents: typeof equivalents = {
   rm: ['compose -p STACK down KEY', 'service rm NAME'],
   ps: ['stack ps STACK --service KEY', 'service ps NAME'],
+  services: ['stack services STACK --service KEY', 'service ls --filter name=NAME'],
+  status: ['stack status STACK', 'service ps NAME'],
+  history: ['stack history STACK', 'service ps NAME'],
+  wait: ['stack wait STACK', 'service ps NAME'],
+  rollback: ['service rollback NAME', 'service rollback NAME'],
+};
+
+/** For `task` commands, which take only a service's full name. */
+const taskEquivalents: typeof equivalents = {
+  'port-forward': ['task port-forward NAME PORTS', 'task port-forward NAME PORTS'],
+  exec: ['task exec NAME COMMAND', 'task exec NAME COMMAND'],
 };
 
 /** The error must not wait for an election. */
@@ -34,9 +45,11 @@ const timeoutMs = 2000;
 export async function explainSlip(context: Context, command: Command, args = command.args): Promise<void> {
   const verb = command.name();
   const group = command.parent?.name() ?? '';
-  const templates = { tsctl: equivalents, container: equivalents, stack: stackEquivalents }[group]?.[verb];
+  const templates = { tsctl: equivalents, container: equivalents, stack: stackEquivalents, task: taskEquivalents }[
+    group
+  ]?.[verb];
   if (templates === undefined) return;
-  const operands = args.slice(0, ['exec', 'top', 'port'].includes(verb) ? 1 : undefined);
+  const operands = args.slice(0, ['exec', 'top', 'port', 'port-forward'].includes(verb) ? 1 : undefined);
   const names = operands.flatMap((word) => (verb === 'cp' ? (/^([^./][^:]*):/.exec(word)?.[1] ?? []) : word));
   const services = await listServices(context).catch(() => []);
   for (const given of names) {
@@ -46,6 +59,7 @@ export async function explainSlip(context: Context, command: Command, args = com
       const stack = labels[stackLabel] ?? '';
       const key = name.startsWith(`${stack}_`) ? name.slice(stack.length + 1) : name;
       if (![name, key, `${stack}-${key}`].some((one) => spellings.includes(one))) continue;
+      if (group === 'task' && given === name) continue;
       const values: Record<string, string> = { NAME: name, STACK: stack, KEY: key };
       const line = templates[stack === '' ? 1 : 0].replaceAll(/NAME|STACK|KEY/g, (word) => values[word] ?? word);
       note(context.io, `${name} is a service; use \`tsctl ${line}\``);

@@ -61,8 +61,9 @@ export function stackCommand(context: Context): Command {
     .addCommand(removeCommand(context))
     .addCommand(configCommand(context));
   for (const one of lifecycleCommands(context)) command.addCommand(one);
-  for (const one of [command, ...command.commands.filter((child) => ['deploy', 'rm'].includes(child.name()))])
-    one.showHelpAfterError("for Docker Compose's commands and flags, use `tsctl compose`");
+  const hint = "for Docker Compose's commands and flags, use `tsctl compose`";
+  for (const one of command.commands) if (['deploy', 'rm'].includes(one.name())) one.showHelpAfterError(hint);
+  command.showHelpAfterError(`flags such as -p go after the command; to scale, use \`tsctl service scale\`\n${hint}`);
   return withUnsupported(command, ['--orchestrator <name>', 'stacks always run on the Tallship cluster', 'swarm']);
 }
 

@@ -26,7 +26,7 @@ import { waitOptionsOf } from './flags.ts';
 import { loadStack, specsOf } from './changes.ts';
 import { prepareContent, type ContentFlags } from './content.ts';
 import { desiredStack } from './desired.ts';
-import { checkImplicitName, warnOfServiceName } from './implicit-name.ts';
+import { checkImplicitName, checkServiceName } from './implicit-name.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import type { Report } from './report.ts';
 import { namedStack, pickService } from './select.ts';
@@ -64,7 +64,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   report.stack = project.name;
   const control = await context.control();
   if (!named) await checkImplicitName(control, loaded);
-  else if (flags.service === undefined) await warnOfServiceName(context, loaded);
+  else if (flags.service === undefined) await checkServiceName(context, loaded, flags);
   const specs = await shareNetworks(context, project.name, specsOf(project));
   for (const text of flags.scale ?? []) applyScale(project, specs, text);
   const all = [...specs.services, ...specsOf({ ...project, services: project.omitted ?? [] }).services];

@@ -25,6 +25,7 @@ describe('the stack of a project directory', () => {
       'a/compose.yaml': `name: \${NAME:-named}\n${services}`,
       'b/compose.yaml': `name: named\n${services}`,
       'b/.env': 'COMPOSE_PROJECT_NAME=dotenv',
+      'c/compose.yaml': 'name: shop\nservices: {shop: {image: a}, web: {image: a}}',
       'checkout/compose.yaml': services,
     };
     for (const [name, text] of Object.entries(files)) {
@@ -67,6 +68,13 @@ describe('the stack of a project directory', () => {
     );
     for (const empty of ["''", "-p ''"]) assert.notEqual((await tsctl('Shop', `stack rm ${empty}`)).code, 0);
     assert.deepEqual(manager.transactions, []);
+  });
+
+  it('is not meant by a service of the same name that is not deployed', async () => {
+    for (const line of ['stack stop', 'stack restart', 'stack logs', 'compose start']) {
+      const { code, err } = await tsctl('c', `${line} shop`);
+      assert.deepEqual([code, err], [3, 'tsctl: no such service: shop; stack shop has db, web\n'], line);
+    }
   });
 
   it('gives its services short names, unless a service has that name or is to be removed', async () => {

@@ -2,6 +2,7 @@ import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListReques
 import type { Service } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import type { Io } from '../../base/io.ts';
 import { findLocalProject, fullServiceName, isInProject, localStackName } from '../../client/local-project.ts';
 import type { Context } from '../../context.ts';
 import type { ComposeFlags } from './read.ts';
@@ -63,7 +64,7 @@ export async function selectServices(
 
 /**
  * For commands whose arguments are services. The first may name the stack instead, as in `stack ps`, where it cannot mean a service:
- * outside a project, or if it is the project's own name.
+ * outside a project, or if it is the project's own name and none of its services has that name.
  */
 export async function selectByArguments(
   context: Context,
@@ -79,7 +80,11 @@ export async function selectByArguments(
     if (!hasProjectFlags(flags) && !isInProject(context.io) && (await isStack())) return undefined;
     throw error;
   });
-  if (stack === undefined || (stack === first && !(await exists({ names: [fullServiceName(stack, first)] }))))
+  // A service of the file need not be deployed.
+  const isService = async (): Promise<boolean> =>
+    (await exists({ names: [fullServiceName(first, first)] })) ||
+    ((await peekProject(context.io, flags))?.keys.includes(first) ?? hasProjectFlags(flags));
+  if (stack === undefined || (stack === first && !(await isService())))
     return selectServices(context, flags, rest, first);
   return selectServices(context, flags, words, stack);
 }
@@ -101,8 +106,7 @@ export function shortName(stack: string, name: string): string {
  * production copy of a staging checkout.
  */
 export async function noStack(context: Context, flags: StackFlags, stack: string): Promise<AppError> {
-  const readsInput = [...(flags.composeFile ?? []), ...(flags.file ?? [])].includes('-');
-  const local = readsInput ? undefined : await findLocalProject(context.io, flags).catch(() => undefined);
+  const local = await peekProject(context.io, flags);
   const keys = local?.stack === stack ? local.keys : [];
   const services = keys.length === 0 ? [] : await (await context.control()).list('SERVICE', { labels: [stackLabel] });
   const similar = [...Map.groupBy(services, ({ spec }) => spec.labels[stackLabel] ?? '')]
@@ -113,4 +117,13 @@ export async function noStack(context: Context, flags: StackFlags, stack: string
       ? 'see `tsctl stack ls`'
       : `this project's services run as ${similar.join(' and ')}: use -p ${similar[0]}, or add "name: ${similar[0]}" to the Compose file`;
   return new AppError('notFound', `no such stack: ${stack}; ${hint}`);
+}
+
+/** The local project, for a hint. Never throws, and leaves standard input alone. */
+export async function peekProject(
+  io: Io,
+  flags: StackFlags,
+): Promise<Awaited<ReturnType<typeof findLocalProject>> | undefined> {
+  const readsInput = [...(flags.composeFile ?? []), ...(flags.file ?? [])].includes('-');
+  return readsInput ? undefined : findLocalProject(io, flags).catch(() => undefined);
 }

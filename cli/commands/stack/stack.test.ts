@@ -211,4 +211,38 @@ describe('tsctl stack', () => {
       .filter((name) => name.startsWith('pruned'));
     assert.deepEqual(names, ['pruned_a', 'pruned_b']);
   });
+
+  it('asks a terminal, and warns a script, before a service name creates a second stack', async () => {
+    await writeFile(
+      join(manager.directory, 'lite.yaml'),
+      'name: lite\nservices: {a: &x {image: busybox}, b: *x, c: *x, d: *x}',
+    );
+    const deploy = (words: string, stdin?: string): Promise<Outcome> =>
+      runTsctl(`stack deploy -d -c lite.yaml ${words}`, {
+        env: manager.env,
+        cwd: manager.directory,
+        ...(stdin && { stdin, interactive: true }),
+      });
+    const asked =
+      /warning: this creates a second stack named \w, with empty volumes.*stack lite;.*--service \w\nCreate/;
+    assert.match((await deploy('a', '\n')).err, /note: this creates a stack named a;/);
+    await deploy('');
+    const written = manager.transactions.length;
+    const refused = await deploy('b', '\n');
+    assert.match(refused.err, asked);
+    assert.notEqual(refused.code, 0);
+    assert.equal(manager.transactions.length, written);
+    for (const [words, stdin, isAsked] of [
+      ['b', 'y\n', true],
+      ['b', '\n', false],
+      ['-p c', '\n', false],
+    ] as const) {
+      const { code, err } = await deploy(words, stdin);
+      assert.deepEqual([code, asked.test(err)], [0, isAsked], err);
+    }
+    const { code, out, err } = await deploy('d');
+    assert.equal(code, 0);
+    assert.match(out, /d_a/);
+    assert.match(err, /warning: this creates a second stack named d/);
+  });
 });

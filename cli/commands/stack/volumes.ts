@@ -7,7 +7,7 @@ import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { ifFound } from '../../base/if-found.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
-import { readLine } from '../../base/prompt.ts';
+import { askYesNo } from '../../base/prompt.ts';
 import { composeRequest, reported } from '../../client/compose-request.ts';
 import { localStackName } from '../../client/local-project.ts';
 import { loadCompose } from '../../compose/load.ts';
@@ -95,8 +95,8 @@ export async function confirmDeletion({ io }: Context, copies: readonly VolumeCo
   for (const { source, hostname, isDatabase } of copies)
     note(io, `deleting volume ${source} on ${hostname}${isDatabase ? ' (a database)' : ''}`);
   if (copies.length === 0 || force || !isTerminal(io.stdin)) return;
-  const answer = await readLine(io, 'Their data cannot be recovered. Continue? [y/N] ');
-  if (!/^y(es)?$/i.test(answer.trim())) throw new AppError('cancelled', 'nothing was removed');
+  if (!(await askYesNo(io, 'Their data cannot be recovered. Continue?')))
+    throw new AppError('cancelled', 'nothing was removed');
 }
 
 /** Returns once the managers know of the removal, so that a deploy right after it starts with empty volumes. */
