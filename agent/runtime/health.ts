@@ -14,6 +14,7 @@ export async function monitorHealth(
   entry: ContainerEntry,
   signal: AbortSignal,
   onStatusChange?: () => void,
+  countOomKills?: () => Promise<number>,
 ): Promise<void> {
   const plan = probePlan(entry.container.config.healthcheck);
   if (plan === undefined) return;
@@ -26,10 +27,12 @@ export async function monitorHealth(
     const result = await execs
       .collect(entry, { command }, { timeoutMs, maxBytes: outputBytesMax })
       .catch((error: unknown) => ({ exitCode: -1, output: toAppError(error).message }));
+    // A container can outlive a child that the kernel killed, which may be why its check fails.
+    const oomKills = result.exitCode === 0 ? 0 : ((await countOomKills?.()) ?? 0);
     if (signal.aborted) return;
     const before = current();
     const health = afterProbe(before, { start, end: timestamp(clock), ...result }, plan, ranMs(), isEarly);
-    entry.change({ health });
+    entry.change({ health, ...(oomKills > 0 && { oomKilled: true }) });
     if (health.status === before.status) return;
     events.emit(entry.container, `health_status: ${health.status}`);
     onStatusChange?.();

@@ -34,5 +34,9 @@ test('each cause ends with the next command', () => {
   const spec = { limits: { memoryBytes: 16 << 20 } };
   assert.match(outOfMemoryCause(task({ spec }), 'exit'), /^out of memory \(limit 16 MiB\).*--limit-memory 32M web`$/);
   assert.match(outOfMemoryCause(task({ spec, options: { compose: true } }), 'exit'), /`tsctl stack deploy`$/);
+  assert.match(
+    unhealthyCause(task({ spec }), probe(1, 'refused'), true),
+    /^out of memory.*unhealthy: refused.*32M web`$/,
+  );
   assert.match(outOfMemoryCause(task(), 'exit'), /^out of memory on its node.*`tsctl stats`$/);
 });

@@ -25,9 +25,14 @@ export function summarizeProbe({ exitCode, output }: HealthProbe): string {
   return line.length > outputCharactersMax ? `…${line.slice(-outputCharactersMax).toWellFormed()}` : line;
 }
 
-export function unhealthyCause(task: Task, probe: HealthProbe | undefined): string {
+export function unhealthyCause(task: Task, probe: HealthProbe | undefined, isOutOfMemory = false): string {
   const logs = `see \`tsctl service logs ${task.serviceName}\``;
   if (probe === undefined) return `the container is unhealthy; ${logs}`;
+  if (isOutOfMemory)
+    return outOfMemoryCause(
+      task,
+      `a child process was killed, and the container is unhealthy: ${summarizeProbe(probe)}`,
+    );
   const next = cannotRun(probe)
     ? `the health check cannot run, so fix the image or the check: ${changeCommand(task, '--health-cmd COMMAND')}`
     : logs;

@@ -145,7 +145,7 @@ export class TaskRunner {
     const hasVerdict =
       container.health?.status === 'unhealthy' || status.state === 'RUNNING' || (isDue && cannotRun(probe));
     if (this.#isSpared() && hasVerdict) {
-      const error = unhealthyCause(this.#task, probe);
+      const error = unhealthyCause(this.#task, probe, container.oomKilled);
       const checkFailure = cannotRun(probe) ? 'CHECK_CANNOT_RUN' : 'CHECK_FAILS';
       if (error !== status.error) this.#set('RUNNING', { ...this.#started(container), error, checkFailure });
     } else {
@@ -382,7 +382,7 @@ export class TaskRunner {
   }
 
   #failUnhealthy(container: Container): void {
-    const error = unhealthyCause(this.#task, container.health?.log.at(-1));
+    const error = unhealthyCause(this.#task, container.health?.log.at(-1), container.oomKilled);
     if (this.#ports.fence !== undefined) {
       this.#markUnhealthy();
       this.#abandon(error);

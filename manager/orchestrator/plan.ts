@@ -86,7 +86,12 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
 function keepRunning(slots: readonly Slot[], base: PlanContext, isDeploying: boolean): void {
   const { service, findNode, nowMs, plan } = base;
   const isDirty = dirtyCheck(service, findNode);
-  const rollout = assessRollout(service, slots, isDirty, nowMs, plan, isDeploying);
+  const rollout = assessRollout(service, slots, isDirty, nowMs, plan, isDeploying, (update) =>
+    slots.some((slot) => {
+      const old = restorableTask(slot, { ...base, service: { ...service, update } });
+      return old !== undefined && !slot.runners.includes(old);
+    }),
+  );
   const context = { ...base, isDirty, rollout, mayMove: slots.every(isStable) };
   let { allowance } = rollout;
   for (const slot of updateOrder(slots).filter((one) => !base.held.has(one))) {

@@ -48,6 +48,7 @@ export function assessRollout(
   nowMs: number,
   plan: Plan,
   isDeploying = false,
+  restartsOld: (paused: UpdateStatus) => boolean = () => false,
 ): Rollout {
   const update = currentUpdate(service, slots, isDirty, nowMs);
   const policy = policyOf(service, update.state);
@@ -79,7 +80,10 @@ export function assessRollout(
   const attempts = slots.map((slot) => attemptOf(slot, update, failsUpdate, isDirty));
   const failures = attempts.filter((attempt) => attempt.failure !== undefined);
   if (failures.length > policy.maxFailureRatio * slots.length && policy.failureAction !== 'FAILURE_CONTINUE') {
-    return fail(service, update, policy, describeFailures(failures, slots.length), plan);
+    const pauses = update.state === 'UPDATING' && policy.failureAction !== 'FAILURE_ROLLBACK';
+    const sequel =
+      pauses && restartsOld({ ...update, state: 'UPDATE_PAUSED' }) ? '; going back to the previous version' : '';
+    return fail(service, update, policy, describeFailures(failures, slots.length) + sequel, plan);
   }
   // A rollback restores a spec that has worked.
   const isOnTrial =
@@ -262,9 +266,11 @@ function complete(update: UpdateStatus, nowMs: number, caveat = ''): UpdateStatu
 }
 
 function describeFailures(failures: readonly Attempt[], total: number): string {
-  const { error = '', message = '' } = failures[0]?.failure?.status ?? {};
+  const { error = '', message = '', checkFailure, goodSinceMs } = failures[0]?.failure?.status ?? {};
   const reason = error === '' ? message : error;
-  return `${failures.length} of ${total} tasks failed${reason === '' ? '' : `: ${reason}`}`;
+  const mayBeSlow = checkFailure === 'CHECK_FAILS' && goodSinceMs === 0;
+  const advice = mayBeSlow ? '; if it is only slow to start, raise healthcheck.start_period' : '';
+  return `${failures.length} of ${total} tasks failed${reason === '' ? '' : `: ${reason}`}${advice}`;
 }
 
 function fail(service: Service, update: UpdateStatus, policy: UpdatePolicy, reason: string, plan: Plan): Rollout {

@@ -10,6 +10,7 @@ import {
   type HostTies,
 } from '../../proto/model/host-ties.ts';
 import type { Node, VolumeUser } from '../../proto/model/index.ts';
+import { missingOnHostRemedy } from '../../proto/model/task-status.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import type { DataConstraint, View } from '../store/index.ts';
 import { stateOn } from './inventory.ts';
@@ -68,7 +69,8 @@ export function withRequiredPaths(constraint: DataConstraint, user: VolumeUser, 
     if (nodes.length === eligible.length) return before;
     const lack = eligible.length > 3 ? 'any eligible node' : hostnamesOf(eligible);
     const reason = nodes.length > 0 ? `${name} is on ${hostnamesOf(nodes)}` : `${name} was not found on ${lack}`;
-    return { nodes, reason: [reason, before.reason].filter(Boolean).join(', and ') };
+    const reasons = [reason, before.reason].filter(Boolean).join(', and ');
+    return { nodes, reason: nodes.length > 0 ? reasons : `${reasons}; ${missingOnHostRemedy}` };
   }, constraint);
 }
 

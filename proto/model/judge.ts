@@ -13,6 +13,8 @@ export interface Progress {
   readonly detail: string;
   /** The tasks of an earlier spec that still run. */
   readonly outdated?: number;
+  /** Some tasks that `running` leaves out do run, but are not healthy. */
+  readonly hasUnhealthy?: boolean;
   /** The task that failed last. */
   readonly failedTask?: Task;
   /** The task that `detail` describes waits for an address or a node. */
@@ -59,16 +61,19 @@ export function judge(
     ({ status }) => status.checkFailure === 'CHECK_CANNOT_RUN' || (isAllUp && !awaitsSlowStart),
   );
   const failedTask = latestOf(failures) ?? hopeless;
+  // The orchestrator is about to fail such an update, and may stop the task. Its message says what happens next.
+  const awaitsVerdict = service.update.state === 'UPDATING' && own.some(({ status }) => status.goodSinceMs !== 0);
   const failure =
     updateFailure(service, before) ??
     taskFailure(
       service,
       failures.filter((task) => !recovered.has(slotOf(task))),
     ) ??
-    (hopeless && reasonOf(hopeless)) ??
+    (hopeless === undefined || awaitsVerdict ? undefined : reasonOf(hopeless)) ??
     failedReload(current);
   const outdated = live.filter((task) => task.status.state === 'RUNNING' && !isUpToDate(task, service)).length;
-  const counts = { running, wanted, ...(outdated > 0 && { outdated }) };
+  const hasUnhealthy = goal === 'healthy' && current.some((task) => isGood(task, 'started') && !task.status.healthy);
+  const counts = { running, wanted, ...(outdated > 0 && { outdated }), ...(hasUnhealthy && { hasUnhealthy }) };
   if (failure !== undefined) return { state: 'failed', ...counts, detail: failure, ...(failedTask && { failedTask }) };
   const settled = !['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
   // An update waits for the health checks, but in Compose `service_started` does not.
@@ -174,9 +179,13 @@ export function progressLine({ name, mode }: ServiceSpec, { running, wanted, out
 }
 
 /** Why a service is not done. */
-export function progressProblem({ name }: ServiceSpec, { running, wanted, outdated, detail }: Progress): string {
-  const previous = outdated === undefined ? '' : ` the new version, and ${outdated} the previous one`;
-  return `${name} has ${running} of ${wanted} tasks running${previous}; ${detail}`;
+export function progressProblem(
+  { name }: ServiceSpec,
+  { running, wanted, outdated, hasUnhealthy, detail }: Progress,
+): string {
+  const [state, on] = hasUnhealthy ? ['healthy', 'on '] : ['running', ''];
+  const previous = outdated === undefined ? '' : ` ${on}the new version, and ${outdated} ${on}the previous one`;
+  return `${name} has ${running} of ${wanted} tasks ${state}${previous}; ${detail}`;
 }
 
 /** Says at once why a wait may take until its timeout. The text stays the same while the check's output changes. */

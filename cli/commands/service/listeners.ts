@@ -1,4 +1,5 @@
 import type { Listener, Service, Task } from '../../../proto/model/index.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { listSome } from '../../output/units.ts';
@@ -11,14 +12,18 @@ export interface PortProblem {
 
 /** How long a server may take to open its ports before that looks like a mistake. */
 const startMsMax = 60_000;
-const answerMsMax = 2000;
+const answerMsMax = 5000;
 const portsShownMax = 5;
 
-/** By service ID, the published TCP ports that lead nowhere. One task of each service is asked; a node that does not answer is skipped. */
+/**
+ * By service ID, the published TCP ports that lead nowhere. One task of each service is asked. A note names each service whose node
+ * does not answer, and with `notesErrors` also those whose node answers with an error, as an older one does.
+ */
 export async function findPortProblems(
   context: Context,
   services: readonly Service[],
   tasks: readonly Task[],
+  notesErrors = false,
 ): Promise<Map<string, PortProblem>> {
   const problems = new Map<string, PortProblem>();
   const running = tasks.filter(({ status, desiredState }) => status.state === 'RUNNING' && desiredState === 'RUNNING');
@@ -36,8 +41,19 @@ export async function findPortProblems(
     if (problem !== undefined) problems.set(service.id, problem);
   };
   const signal = AbortSignal.timeout(answerMsMax);
-  const timeout = new Promise((resolve) => signal.addEventListener('abort', resolve));
-  await Promise.race([Promise.allSettled(services.map(check)), timeout]);
+  const timeout = new Promise<string>((resolve) =>
+    signal.addEventListener('abort', () => resolve('its node did not answer in time')),
+  );
+  await Promise.all(
+    services.map(async (service) => {
+      const failure = await Promise.race([
+        check(service).catch((error: unknown) => (notesErrors ? toAppError(error).message : undefined)),
+        timeout,
+      ]);
+      if (failure)
+        note(context.io, `note: service ${service.spec.name}: its published ports were not checked: ${failure}`);
+    }),
+  );
   return problems;
 }
 

@@ -57,7 +57,7 @@ export async function followDeployment(
     throw new AppError(code, `${message}; the deployment may still be running, see ${attach}`, error);
   }
   if (!isOver()) throw new AppError('cancelled', `interrupted; the deployment continues, follow it with ${attach}`);
-  if (status.state === 'DEPLOYMENT_RUNNING' && status.revision === 0)
+  if (status.state === 'DEPLOYMENT_RUNNING' && status.revision === 0 && !flags.quiet)
     note(context.io, `the remaining steps continue in the cluster; follow them with ${attach}`);
   conclude(context, status, flags, report);
 }
@@ -89,6 +89,8 @@ function conclude(context: Context, status: DeploymentStatus, { detach = false }
   }
   if (rollback === undefined) {
     if (workingRevision !== 0) note(context.io, `to roll back, run: tsctl stack rollback ${stack} ${workingRevision}`);
+    else if (error.taskId !== '')
+      note(context.io, `for the state of each service and the next step, run: tsctl stack status ${stack}`);
     throw errorOf(error, '');
   }
   report.outcome = 'rolled-back';

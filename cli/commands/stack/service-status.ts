@@ -1,8 +1,24 @@
 import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
-import { isGlobal, isJob, scheduleLabel, type Node, type Service, type Task } from '../../../proto/model/index.ts';
+import {
+  isGlobal,
+  isJob,
+  isUpToDate,
+  scheduleLabel,
+  type Node,
+  type Service,
+  type Task,
+} from '../../../proto/model/index.ts';
 import { judge } from '../../../proto/model/judge.ts';
 import { imageLabel } from '../../../proto/model/stack.ts';
-import { hasFailed, isActive, isServing, isUnplaced, slotOf } from '../../../proto/model/task-status.ts';
+import {
+  hasFailed,
+  isActive,
+  isServing,
+  isUnplaced,
+  missingOnHostRemedy,
+  slotOf,
+} from '../../../proto/model/task-status.ts';
+import { ago } from '../../output/units.ts';
 import { shortName } from './select.ts';
 
 /** One row of `stack status`, as its JSON shows it. */
@@ -30,7 +46,7 @@ interface Verdict {
     | 'unhealthy'
     | 'degraded'
     | 'failed';
-  /** Empty when nothing is wrong, like `next`. */
+  /** Empty when nothing is or recently was wrong, like `next`. */
   readonly cause: string;
   /** The command to run next. */
   readonly next: string;
@@ -43,6 +59,9 @@ export interface StackView {
   readonly nodes: ReadonlyMap<string, Node>;
   readonly nowMs: number;
 }
+
+/** For how long a failure is shown after its task has been replaced. */
+const recentMs = 3_600_000;
 
 /** Pure. `tasks` are the service's own. */
 export function statusOf(service: Service, tasks: readonly Task[], view: StackView): ServiceStatus {
@@ -85,7 +104,7 @@ function verdictOf(service: Service, tasks: readonly Task[], desired: number, vi
     slotOf,
   );
   const [problem] = [...slots].flatMap(([slot, own]) =>
-    serving.has(slot) ? [] : (problemOf(own, view, command('logs')) ?? []),
+    serving.has(slot) ? [] : (problemOf(own, view, command) ?? []),
   );
   if (problem !== undefined) return { ...problem, health: impaired(problem.health) };
   const isRunning = tasks.some(isActive);
@@ -96,14 +115,21 @@ function verdictOf(service: Service, tasks: readonly Task[], desired: number, vi
   if (serving.size < (isJob(spec.mode) ? 1 : desired) && judge(service, tasks, service).state !== 'done')
     return fine('starting');
   const test = spec.task.container.healthCheck?.test ?? [];
-  return fine(test.length > 0 && test[0] !== 'NONE' ? 'healthy' : 'running');
+  const health = test.length > 0 && test[0] !== 'NONE' ? 'healthy' : 'running';
+  const [last] = tasks
+    .filter((task) => hasFailed(task) && isUpToDate(task, service) && view.nowMs - task.status.atMs < recentMs)
+    .map(({ status }) => status)
+    .toSorted((a, b) => b.atMs - a.atMs);
+  if (last === undefined) return fine(health);
+  const cause = `a task failed ${ago(last.atMs, view.nowMs)}: ${last.error || last.message}`;
+  return { health, cause, next: command('ps', ` --service ${name}`) };
 }
 
 /** Why a slot does not serve. Its tasks are sorted newest first. Undefined while it only starts. */
 function problemOf(
   [task, ...earlier]: readonly Task[],
   { nodes, nowMs }: StackView,
-  logs: string,
+  command: (verb: string, rest?: string) => string,
 ): Verdict | undefined {
   if (task === undefined) return undefined;
   const reasonOf = ({ status }: Task): string => status.error || status.message;
@@ -116,9 +142,17 @@ function problemOf(
       next: 'tsctl node ls',
     };
   if (isActive(task) && isUnplaced(task) && task.status.blocked === true)
-    return { health: 'pending', cause: reasonOf(task), next: 'tsctl node ls' };
+    return {
+      health: 'pending',
+      cause: reasonOf(task),
+      next: reasonOf(task).includes(missingOnHostRemedy) ? '' : 'tsctl node ls',
+    };
   if (isActive(task) && task.status.state === 'RUNNING')
-    return { health: 'unhealthy', cause: task.status.error || 'its health check fails', next: logs };
+    return {
+      health: 'unhealthy',
+      cause: task.status.error || 'its health check fails',
+      next: task.status.checkFailure === 'CHECK_CANNOT_RUN' ? command('deploy', '') : command('logs'),
+    };
   const failed = isActive(task) ? earlier[0] : task;
   if (failed === undefined || !hasFailed(failed) || (!isActive(task) && task.desiredState === 'SHUTDOWN'))
     return undefined;
@@ -127,7 +161,7 @@ function problemOf(
   return {
     health: 'failed',
     cause,
-    next: failed.status.state === 'REJECTED' ? `tsctl service ps --no-trunc ${task.serviceName}` : logs,
+    next: failed.status.state === 'REJECTED' ? `tsctl service ps --no-trunc ${task.serviceName}` : command('logs'),
   };
 }
 

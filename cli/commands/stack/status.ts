@@ -55,10 +55,10 @@ export function statusCommand(context: Context): Command {
         nowMs: Date.now(),
       };
       const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
-      const ports = await findPortProblems(context, services, tasks);
+      const ports = await findPortProblems(context, services, tasks, true);
       const rows = services.map((service) => {
         const row = statusOf(service, byService.get(service.id) ?? [], view);
-        return { ...row, cause: row.cause || (ports.get(service.id)?.text ?? '') };
+        return { ...row, cause: [row.cause, ports.get(service.id)?.text].filter(Boolean).join('; ') };
       });
       const hasDetails = flags.format !== undefined || rows.some(({ cause }) => cause !== '');
       const columns = listing.columns.filter(({ detail }) => hasDetails || !detail);

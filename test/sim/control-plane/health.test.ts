@@ -64,7 +64,7 @@ test('a check that never passed fails each deploy, but blocks no update, scaling
   ] as const) {
     const { error } = await stack.deploy({ services: [checked(image, 'absent', { replicas })] });
     assert.equal(error?.code, 'failedPrecondition');
-    assert.match(error.message, /health check cannot run/);
+    assert.match(error.message, /has 0 of \d tasks healthy.*health check cannot run/);
     await cluster.clock.advance(30_000);
     assert.deepEqual(liveImages(stack), Array(replicas).fill(image));
   }
@@ -98,6 +98,14 @@ for (const order of ['STOP_FIRST', 'START_FIRST'] as const) {
       for (const [image, check, timeoutMs] of releases) {
         const { error } = await stack.deploy(release(image, check), { timeoutMs });
         assert.equal(error?.code, timeoutMs === 0 ? 'failedPrecondition' : 'timeout', image);
+        if (timeoutMs === 0) {
+          assert.equal(error?.message.includes('start_period'), check === 'false', error?.message);
+          assert.equal(
+            error?.message.endsWith('going back to the previous version'),
+            order === 'STOP_FIRST',
+            error?.message,
+          );
+        }
         await stack.cluster.clock.advance(10_000);
         assert.deepEqual(
           [liveImages(stack), stack.services()[0]?.update.state],
@@ -120,7 +128,10 @@ test('a failed update does not start the old version on data, unless it is told 
   });
   stack.onTick = () => assert.ok(liveImages(stack).length <= 1);
   await stack.mustDeploy(release('v1', 'true'));
-  assert.match((await stack.deploy(release('v2', 'false'))).error?.message ?? '', /update paused.*unhealthy/);
+  assert.match(
+    (await stack.deploy(release('v2', 'false'))).error?.message ?? '',
+    /update paused.*unhealthy.*start_period$/,
+  );
   await stack.cluster.clock.advance(60_000);
   assert.deepEqual(liveImages(stack), ['v2']);
   await stack.mustDeploy(release('v3', 'true'));

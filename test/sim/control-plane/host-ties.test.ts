@@ -39,14 +39,17 @@ function warningOn(cluster: DataCluster, node: number, name: string): string | u
 test('a task waits for its device, and starts where it is plugged in', async (t) => {
   const cluster = await start(t);
   await cluster.deploy('zigbee', [], compose({ ...stick, replicas: 2 }));
-  cluster.assertWaits('zigbee', /^device \/dev\/serial\/by-id\/usb-stick was not found on node1, node2, node3$/);
+  cluster.assertWaits(
+    'zigbee',
+    /^device \/dev\/serial\/by-id\/usb-stick was not found on node1, node2, node3; add it to a node/,
+  );
   await cluster.setDisk(3, '/dev/serial/by-id/usb-stick', 'STORAGE_SHARED');
   assert.deepEqual(cluster.nodesOf('zigbee'), [3, 3]);
   const [task = assert.fail()] = cluster.agent(3).running();
   assert.match(reasonsToStay(cluster.sim.store.view())(task), /devices/);
 
   await cluster.deploy('constrained', [], compose({ ...stick, on: 2 }));
-  cluster.assertWaits('constrained', /was not found on node2$/);
+  cluster.assertWaits('constrained', /was not found on node2;/);
   await cluster.deploy('swarm', [], stick);
   await cluster.deploy('privileged', [], compose({ container: { devices: ['/dev/none'], privileged: true } }));
   assert.deepEqual(nodesOf(cluster, 'swarm', 'privileged'), [1, 2]);

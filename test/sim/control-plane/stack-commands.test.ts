@@ -286,11 +286,20 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     assert.equal(shop.running(), '');
   });
 
+  it('gives a next command when the first deploy crashes, and none of stack wait after a kill', async (t) => {
+    const shop = new Shop(await startCliCluster(3));
+    t.after(() => shop.cli.stop());
+    shop.cli.cluster.fate = () => 'FAILED';
+    await shop.write({ db: { image: 'bad', restart: 'no' } });
+    assert.match(await shop.run(deploy, 1), /the next step, run: tsctl stack status shop\n/);
+    assert.equal(await shop.run('compose kill'), '');
+  });
+
   it('shows each service and why it waits within 80 columns', async (t) => {
     const shop = await Shop.deploy(t);
     await shop.run("service update -d --constraint-add 'node.labels.disk==none' --replicas 3 web");
     while ((await shop.status('web'))?.cause === '') await sleep(10, undefined, { signal: t.signal });
-    const text = await shop.run('stack status');
+    const { out: text } = await shop.cli.tsctl('stack status');
     assert.match(text, /^agent +2\/2 +running +agent\n.*\njob +0\/1 +completed +once\nmigrate +0\/1 +completed/m);
     assert.match(
       text,
