@@ -10,6 +10,7 @@ import { monitorEnd } from './liveness.ts';
 import { probePlan, startingHealth } from './health-plan.ts';
 import { saveState, saveDesiredState } from './records.ts';
 import { startContainer } from './start.ts';
+import { oomKills } from './stats.ts';
 import { sendSignal, stopSignalOf, stopContainer } from './stop.ts';
 import type { StopOptions } from './stop.ts';
 import type { ContainerEntry } from './container-entry.ts';
@@ -72,7 +73,14 @@ export class Lifecycle {
     const { signal } = entry.healthChecks;
     // Otherwise the next agent would find the container starting, and grant it the start period again.
     const save = async (): Promise<void> => (signal.aborted ? undefined : saveState(this.#context, entry));
-    void monitorHealth(this.#context, this.#execs, entry, signal, () => void this.#locked(entry, save));
+    void monitorHealth(
+      this.#context,
+      this.#execs,
+      entry,
+      signal,
+      () => void this.#locked(entry, save),
+      () => oomKills(this.#context, entry),
+    );
     this.followMonitor(entry);
   }
 
