@@ -55,7 +55,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'secret rotate': ['db-password ./new-password.txt', '--rollback db-password'],
   'config rotate': ['--signal HUP site ./nginx.conf'],
   'config create': ['site ./nginx.conf'],
-  'network create': ['--subnet 10.20.0.0/24 backend', '--local --driver bridge scratch'],
+  'network create': ['--attachable --subnet 10.20.0.0/24 backend', '--local --driver bridge scratch'],
   'network trace': ['shop_web api:8080', 'shop_web example.com:443', 'vm1 vm2:8090', 'vm1 vm2'],
   'network check': ['--outbound example.com:443'],
   events: ['--filter type=node', '--local --since 10m'],

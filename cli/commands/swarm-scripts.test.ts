@@ -191,19 +191,6 @@ test("--pretty shows a config's content but not a secret's, and rm continues aft
   assert.deepEqual([code, out, manager.all('CONFIG')], [3, 'c\n', []]);
 });
 
-test('a new overlay takes standalone containers unless it is closed', async () => {
-  for (const [name, flags, attachable, labels] of [
-    ['plain', '-d overlay', true, {}],
-    ['flag', '--attachable=false', false, { 'tallship.attachable': 'false' }],
-    ['label', '--label tallship.attachable=false', false, { 'tallship.attachable': 'false' }],
-    ['bridged', '-d bridge', false, {}],
-  ] as const) {
-    await tsctl(`network create ${flags} ${name}`);
-    const spec = manager.all('NETWORK').find((network) => network.spec.name === name)?.spec;
-    assert.deepEqual([spec?.attachable, spec?.labels], [attachable, labels], name);
-  }
-});
-
 test('network flags reach the API', async () => {
   await tsctl('network create --subnet fd00::/64 --subnet 10.1.0.0/24 --gateway 10.1.0.9 net');
   assert.deepEqual(

@@ -82,7 +82,7 @@ it('projects share a network by name, and the last one removes it', async () => 
 });
 
 it('a proxy starts on a new network before its sites, which keep their virtual IPs when they are deployed again', async () => {
-  await run('h1', 'network create edge');
+  await run('h1', 'network create --attachable edge');
   await run('h4', `run -d --name edge --network edge ${cluster.image}`);
   const deploySite = async (): Promise<string[]> => {
     await deploy(cluster, 'site', project('web', 'h5', { external: true, name: 'edge' }));

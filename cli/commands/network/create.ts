@@ -1,6 +1,5 @@
 import { Command, Option } from 'commander';
 import type { NetworkSpecInput } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
-import { attachableLabel } from '../../../proto/model/attachable.ts';
 import { containsAddress, parseAddress, parseCidr } from '../../../proto/model/cidr.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { pairsOf } from '../../values/pairs.ts';
@@ -41,10 +40,7 @@ export function createCommand(context: Context): Command {
     .addOption(repeated('-o, --opt <key=value>', 'set a driver option'))
     .addOption(repeated('--label <key=value>', 'add a label'))
     .option('--internal', 'block traffic to and from external networks')
-    .option(
-      '--attachable',
-      'let standalone containers join the overlay network (the default; --attachable=false keeps them out)',
-    )
+    .option('--attachable', 'let standalone containers join the overlay network')
     .option('--ipv4', 'assign IPv4 addresses (always enabled)')
     .option('--ipv6', 'assign IPv6 addresses')
     .addOption(repeated('--aux-address <name=address>', 'reserve an address in a local network'))
@@ -70,9 +66,7 @@ export function createCommand(context: Context): Command {
     const spec = specOf(name, flags);
     print(
       context.io,
-      await (inCluster
-        ? createInCluster(context, withAccess(spec, flags))
-        : createOnHost(context, spec, pairsOf(flags.auxAddress))),
+      await (inCluster ? createInCluster(context, spec) : createOnHost(context, spec, pairsOf(flags.auxAddress))),
     );
   });
 }
@@ -115,13 +109,6 @@ function specOf(name: string, flags: CreateFlags): NetworkSpecInput {
     ipv6: flags.ipv6 ?? false,
     subnets: subnetsOf(flags),
   };
-}
-
-/** An overlay takes standalone containers, as the bridge from `docker network create` does. The label keeps it closed when a stack uses it. */
-function withAccess(spec: NetworkSpecInput, { attachable, driver = 'overlay' }: CreateFlags): NetworkSpecInput {
-  if (driver !== 'overlay') return spec;
-  if (attachable === false) return { ...spec, labels: { ...spec.labels, [attachableLabel]: 'false' } };
-  return { ...spec, attachable: attachable ?? spec.labels?.[attachableLabel] !== 'false' };
 }
 
 async function createInCluster(context: Context, spec: NetworkSpecInput): Promise<string> {
