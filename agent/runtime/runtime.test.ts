@@ -390,6 +390,20 @@ if (inOwnMounts(import.meta.filename)) {
     assert.deepEqual(outcomes, ['137 true', '3 true', '137 false']);
   });
 
+  test('a failing health check records the out-of-memory kill of a child', async () => {
+    const { id } = await runtime.create({
+      name: 'survivor',
+      image: 'busybox',
+      command: ['sh', '-c', 'tail /dev/zero; exec sleep 600'],
+      limits: { memoryBytes: 16 << 20, memorySwapBytes: 16 << 20 },
+      healthcheck: { test: ['CMD', 'false'], intervalMs: 500 },
+    });
+    await runtime.start(id);
+    await until(async () => runtime.get(id).oomKilled);
+    assert.equal(runtime.get(id).status, 'running');
+    await runtime.remove(id, { force: true });
+  });
+
   test('names are unique, may be changed, and are free again after removal', async () => {
     const create = (name: string) => runtime.create({ name, image: 'busybox', command: ['true'] });
     const { id } = await create('one');
