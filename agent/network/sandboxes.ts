@@ -247,7 +247,8 @@ export class Sandboxes {
       else await createOwnedNamespace(path, request.idMap);
       setSysctls(path, { ...defaultSysctls, ...request.sysctls });
       await configureDevice(path, { device: 'lo', ipv4: '', ipv6: '' });
-      await Promise.all(endpoints.map((endpoint) => attachEndpoint(this.#context, path, endpoint)));
+      // In order, because programs announce the address of the first interface that the kernel lists.
+      for (const endpoint of endpoints) await attachEndpoint(this.#context, path, endpoint);
       return await this.#commit(record, { isNew: true });
     } catch (error) {
       await this.#tearDownNow(record);
