@@ -9,7 +9,7 @@ import type { Cluster, Service } from '../e2e/cluster.ts';
 import { databaseOf, databases, hosts, plainDeploy, Release, stack, volumeName } from './commands.ts';
 import type { Checkout, Command, Database, Deploy, Host } from './commands.ts';
 import { createLedgers, problemsOf } from './ledger.ts';
-import { hostAt, offeredAdoption, type Player } from './play.ts';
+import { hostAt, offeredAdoption, olderCopyToForget, type Player } from './play.ts';
 import { composeFile, listenToWriters, locate, preparations, writersImage } from './project.ts';
 
 /** The user interrupts a command that takes longer. */
@@ -156,6 +156,8 @@ export class LabPlayer implements Player {
       const { host } = this.ledgers[database];
       const source = offeredAdoption(status.message, host);
       if (source !== undefined) return this.#try('volume', 'adopt', source, host);
+      const older = olderCopyToForget(status.message, this.ledgers);
+      if (older !== undefined) return this.#try('volume', 'forget', volumeName, older);
     }
     const services = await Promise.all(databases.map((database) => this.#services(database)));
     const isStopped = services.some((list) => list.every(({ spec }) => spec.replicas === 0));

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import type { Tally } from '../sim/tally.ts';
-import { describeCommand, hosts, type Command, type Host, type Place } from './commands.ts';
+import { describeCommand, hosts, volumeName, type Command, type Host, type Place } from './commands.ts';
 import { problemsOf, type Ledgers } from './ledger.ts';
 
 /** Carries out commands on a cluster, in the lab or in the simulation. */
@@ -46,4 +46,10 @@ export function hostAt(ledgers: Ledgers, { database, offset }: Place): Host {
 /** The source that a waiting task's message offers to adopt on this host. */
 export function offeredAdoption(message: string, hostname: string): string | undefined {
   return [...message.matchAll(/`tsctl volume adopt (\S+) (\S+)`/g)].find((match) => match[2] === hostname)?.[1];
+}
+
+/** A restore can bring back the record of a copy older than the one that the user gave up. Returns the host of that copy. */
+export function olderCopyToForget(message: string, { postgres }: Ledgers): string | undefined {
+  const offer = new RegExp(`after the restored snapshot.*\`tsctl volume forget ${volumeName} (\\S+)\``);
+  return postgres.isGivenUp ? offer.exec(message)?.[1] : undefined;
 }

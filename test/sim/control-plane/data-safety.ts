@@ -31,7 +31,14 @@ import {
 } from '../../data-safety/commands.ts';
 import type { Command, Database, Deploy, Host } from '../../data-safety/commands.ts';
 import { createLedgers } from '../../data-safety/ledger.ts';
-import { describeOutcome, hostAt, offeredAdoption, play, type Player } from '../../data-safety/play.ts';
+import {
+  describeOutcome,
+  hostAt,
+  offeredAdoption,
+  olderCopyToForget,
+  play,
+  type Player,
+} from '../../data-safety/play.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
 import { Tally } from '../tally.ts';
@@ -222,6 +229,8 @@ class SimulatedPlayer implements Player {
       const node = this.#agent(this.ledgers[databaseOf(service) ?? assert.fail()].host).nodeId;
       const source = offeredAdoption(message, node);
       if (source !== undefined) await refusalOf(adoptVolume(this.#sim.store, { source, node }));
+      const older = source === undefined ? olderCopyToForget(message, this.ledgers) : undefined;
+      if (older !== undefined) await refusalOf(forgetVolume(this.#sim.store, { source: volumeName, node: older }));
     }
   }
 
