@@ -300,7 +300,7 @@ class Check {
 
   #hasRunOn(name: string, { source }: SpecWriter): boolean {
     const { database, claims } = this.#volumes.get(source);
-    return database !== undefined && claims.some(({ service }) => service === name);
+    return database !== undefined && claims.some(({ service, nodeId }) => service === name && nodeId !== '');
   }
 
   #isFilled(next: SpecWriter | undefined, held?: Held): boolean {

@@ -68,13 +68,17 @@ export function reconcile(source: string, context: DataContext): void {
   if (volume.isUnverified) return volumes.set(volume);
   for (const copy of volume.copies) volume = reconcileCopy(volume, copy, context);
   const isGone = volume.copies.length === 0 && !(volume.wasReset && volumes.holdersOf(source).length > 0);
-  volumes.set(isGone ? emptyVolume(source) : withDatabase(volume, view));
+  volumes.set(isGone ? emptyVolume(source) : withDatabase(volume, context));
 }
 
-/** It stays a database until its last current copy is gone. */
-function withDatabase({ database: known, stack: last, ...volume }: Volume, view: View): Volume {
+/** It stays a database until its last current copy is gone, and after a `forget` for as long as a service would make it one again. */
+function withDatabase(
+  { database: known, stack: last, ...volume }: Volume,
+  { users, volumes: { view } }: DataContext,
+): Volume {
   const current = volume.copies.filter(({ state }) => state !== 'COPY_STALE');
-  if (current.length === 0 || clusterVersion(view) < 3) return volume;
+  if (clusterVersion(view) < 3) return volume;
+  if (current.length === 0 && (known !== 'DATABASE_SERVER' || users.sharing(volume.id).length === 0)) return volume;
   const nodes = current.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
   const kinds = [known, ...nodes.map((node) => entryOn(view, node, volume.id)?.database)];
   const database = kinds.includes('DATABASE_SERVER') ? 'DATABASE_SERVER' : kinds.find(Boolean);

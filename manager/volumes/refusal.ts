@@ -30,7 +30,8 @@ export function explainRefusal(
   const isNew = next !== undefined && next.source !== source && !next.isRemote && !next.source.includes('{{');
   const declaration = volumes.get(source).anonymous ? `\`external: true\` and ` : '';
   const naming = isBindSource(source) ? '' : ` (in a Compose file, give the volume ${declaration}\`name: ${source}\`)`;
-  const isOlder = isNew && volumes.get(next.source).database !== undefined;
+  const { database: kind, copies } = volumes.get(next?.source ?? '');
+  const isOlder = isNew && kind !== undefined && copies.some(({ state }) => state !== 'COPY_STALE');
   const copy = isNew &&
     !isOlder && [
       ...stop,

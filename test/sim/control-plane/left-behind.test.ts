@@ -239,3 +239,15 @@ test('a rename is recognized although it changes the name of the image', async (
   assert.match(await plan(cluster, built('app', 'db'), gis('new')), refused);
   assert.equal(await plan(cluster, built('app', 'db'), gis('pg')), '');
 });
+
+test('an unknown server is still limited to one replica after its database was given up', async (t) => {
+  const server = (replicas: number): Input =>
+    service('db', [{ source: 'data', target: '/files' }], { replicas, container: { image: 'custom' } });
+  const { cluster } = await start(t, server(1));
+  await cluster.deploy(...server(0));
+  await forgetVolume(cluster.sim.store, { source: 'data', node: 'node3' });
+  await cluster.settle();
+  assert.match(await plan(cluster, server(3)), /would be a second server/);
+  await cluster.remove('db');
+  assert.equal(cluster.sim.store.view().get('VOLUME', 'data')?.database, undefined);
+});
