@@ -220,6 +220,8 @@ class SimulatedPlayer implements Player {
     await rm(directory, { recursive: true });
     // The simulated leader has no agent.
     await store.update((tx) => tx.remove('NODE', manager.nodeId));
+    // The snapshot lists tasks as running that have since ended, so they rightly get a container again.
+    for (const { containers } of agents) containers.history.clear();
     this.#sim.lead();
     assert.equal(store.view().list('NODE').length, agents.length);
   }
