@@ -189,7 +189,9 @@ export const schedulingTopic: Topic = {
       given: { restart: 'no' },
       verify: async ({ tasks, written }) => {
         // With the default interval or timeout, five failures would take longer than this wait.
-        await eventually('the task fails', async () => (await tasks()).some(({ status }) => status.state === 'FAILED'));
+        await eventually('the task is unhealthy, and left running since nothing would replace it', async () =>
+          (await tasks()).some(({ status }) => status.state === 'RUNNING' && status.checkFailure === 'CHECK_FAILS'),
+        );
         assert.ok((await written('retries', /^/)).split('\n').length >= 6);
       },
     },
