@@ -19,7 +19,7 @@ export class NetworkStateCache {
   readonly #changed = new Set<Feed>();
   /** The networks that list each service. */
   readonly #serviceNetworks = new Map<string, readonly string[]>();
-  /** By deployment: the entries that stand in for the services it has yet to write, each with its network. */
+  /** By deployment: placeholder entries for the services it has yet to write, each with its network. */
   readonly #reserved = new Map<string, ReadonlyMap<string, string>>();
 
   static *build(view: View): Steps<NetworkStateCache> {

@@ -52,7 +52,7 @@ export function withRequiredPaths(constraint: DataConstraint, user: VolumeUser, 
   const needs = [
     ...required.map((path) => ({
       name: path.name,
-      // An empty directory of the same name must not stand in for the one with the files.
+      // An empty directory of the same name must not be used instead of the one with the files.
       tests: [false, path.mayBeEmpty].map((mayBeEmpty) => (node: Node) => hasPath(view, node, { ...path, mayBeEmpty })),
       isUnknown: (node: Node) => node.description.storage === undefined,
     })),

@@ -126,7 +126,7 @@ class Check {
     }
   }
 
-  /** A sidecar's mount does not stand in for the server's. */
+  /** A sidecar's mount does not count as the server's. */
   #isTakenOver({ id, projectKey }: Volume, spec: ServiceSpec, slot: number): boolean {
     this.#users ??= Users.of(this.#view);
     const isServer = serverOf(processOf(spec)) !== undefined;

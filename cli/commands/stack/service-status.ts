@@ -165,7 +165,7 @@ function problemOf(
   };
 }
 
-/** Every node serves an ingress port, so one that runs a task stands for them all. */
+/** Every node serves an ingress port, so only one is shown, preferably one that runs a task. */
 function addressesOf({ ports }: Service, up: readonly Task[], { nodes }: StackView): string[] {
   const addressOf = (nodeId: string | undefined): string | undefined => nodes.get(nodeId ?? '')?.status.address;
   const any = addressOf(up[0]?.nodeId) ?? nodes.values().find(({ status }) => status.state === 'READY')?.status.address;
