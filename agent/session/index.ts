@@ -3,4 +3,4 @@ export { dial, serveTunnel, type TunnelRequest } from './tunnel.ts';
 export { openBus, type Bus } from './bus.ts';
 export { serveContentTunnel } from './content-tunnel.ts';
 export { serveProbeTunnel } from './probe-tunnel.ts';
-export { serveMoveTunnel } from './move-tunnel.ts';
+export { StepServer, type StepStreams } from './step-server.ts';

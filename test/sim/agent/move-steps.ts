@@ -1,7 +1,7 @@
-import type { Dispatcher } from '../../../manager/dispatcher/index.ts';
+import { StepRelay, type Dispatcher } from '../../../manager/dispatcher/index.ts';
 import { relayMoveSteps } from '../../../manager/dispatcher/move-relay.ts';
 import { sleep, type Clock } from '../../../proto/base/index.ts';
-import type { MoveStep, RunMoveSteps } from '../../../proto/model/volume-move.ts';
+import { moveProtocol, type MoveStep, type RunMoveSteps } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { SimulatedHost } from './host.ts';
 
@@ -15,9 +15,10 @@ export function observeMoveSteps(
   afterStep: (step: MoveStep, host: SimulatedHost) => void,
 ): RunMoveSteps {
   const lost = (): AppError => new AppError('unavailable', 'the connection to a node was lost');
-  const relay = relayMoveSteps(
-    (nodeId, address) => dispatcher()?.openTunnel(nodeId, address) ?? Promise.reject(lost()),
-  );
+  const tunnels = new StepRelay({
+    openTunnel: (nodeId, address) => dispatcher()?.openTunnel(nodeId, address) ?? Promise.reject(lost()),
+  });
+  const relay = relayMoveSteps(tunnels.steps(moveProtocol));
   return async (calls, signal) => {
     const reply = await relay(calls, signal);
     const involved = hosts.filter((host) => calls.some(({ nodeId }) => nodeId === host.nodeId));

@@ -1,0 +1,62 @@
+import { hostname } from 'node:os';
+import { PassThrough } from 'node:stream';
+import { untilAborted } from '../../proto/base/index.ts';
+import type { StepProtocol } from '../../proto/model/steps.ts';
+import { readSection, readTextSection, writeTextSection } from '../../proto/rpc/tunnel-sections.ts';
+import type { ByteStreams } from '../host/index.ts';
+import type { DispatcherClient } from './session.ts';
+import type { TunnelRequest } from './tunnel.ts';
+
+/** `input` has what the paired step writes, and ends only if that step has succeeded. */
+export type StepStreams = Required<ByteStreams>;
+
+type Handler = (step: string, streams: StepStreams) => Promise<unknown>;
+
+/** Runs the leader's steps, each in a tunnel of its own. Closing the tunnel cancels the step. */
+export class StepServer {
+  readonly #handlers = new Map<string, Handler>();
+
+  handle<Step, Reply>(
+    { address }: StepProtocol<Step, Reply>,
+    run: (step: Step, streams: StepStreams) => Promise<Reply>,
+  ): void {
+    this.#handlers.set(address, (step, streams) => run(JSON.parse(step), streams));
+  }
+
+  /** Returns undefined if the tunnel is not for a step. */
+  serve(client: DispatcherClient, { tunnelId, address }: TunnelRequest): Promise<void> | undefined {
+    const handler = this.#handlers.get(address);
+    return handler && serveStep(client, tunnelId, handler);
+  }
+}
+
+async function serveStep(client: DispatcherClient, tunnelId: string, handler: Handler): Promise<void> {
+  const stream = client.acceptTunnel({ metadata: { 'ts-tunnel': tunnelId } });
+  const frames = stream[Symbol.asyncIterator]();
+  const input = new PassThrough();
+  const ended = new AbortController();
+  const { signal } = ended;
+  const respond = async (step: string): Promise<void> => {
+    try {
+      const reply = await handler(step, { input, write: (data) => stream.write({ data }), signal });
+      await stream.write({ end: true });
+      await writeTextSection(stream, JSON.stringify(reply ?? null));
+    } catch (error) {
+      await stream.write({ error: `${hostname()}: ${error instanceof Error ? error.message : String(error)}` });
+    } finally {
+      ended.abort();
+    }
+  };
+  try {
+    respond(await readTextSection(frames)).catch(() => stream.cancel());
+    for await (const data of readSection(frames)) {
+      if (signal.aborted) continue;
+      await untilAborted(new Promise((resolve) => input.write(data, resolve)), signal).catch(() => undefined);
+    }
+    input.end();
+    await frames.next();
+  } finally {
+    ended.abort();
+    stream.cancel();
+  }
+}

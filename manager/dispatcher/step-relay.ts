@@ -1,0 +1,67 @@
+import { untilAborted } from '../../proto/base/index.ts';
+import type { StepCall, StepProtocol, Steps } from '../../proto/model/steps.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import { readSection, readTextSection, writeTextSection } from '../../proto/rpc/tunnel-sections.ts';
+import type { Tunnel } from './tunnels.ts';
+
+export interface StepRelayOptions {
+  readonly openTunnel: (nodeId: string, address: string) => Promise<Tunnel>;
+}
+
+/** An agent receives its step and then its peer's bytes. It sends its own bytes and then its reply. */
+export class StepRelay {
+  readonly #options: StepRelayOptions;
+
+  constructor(options: StepRelayOptions) {
+    this.#options = options;
+  }
+
+  steps<Step, Reply>({ address }: StepProtocol<Step, Reply>): Steps<Step, Reply> {
+    return {
+      run: async (call, signal) => {
+        const [reply = ''] = await this.#relay(address, [call], signal);
+        return JSON.parse(reply);
+      },
+      pair: async (first, second, signal) => {
+        const [one = '', other = ''] = await this.#relay(address, [first, second], signal);
+        return [JSON.parse(one), JSON.parse(other)];
+      },
+    };
+  }
+
+  async #relay(address: string, calls: readonly StepCall<unknown>[], signal: AbortSignal): Promise<string[]> {
+    signal.throwIfAborted();
+    const opening = calls.map(({ nodeId }) => this.#options.openTunnel(nodeId, address));
+    const relay = async (): Promise<string[]> => {
+      const tunnels = await Promise.all(opening);
+      signal.throwIfAborted();
+      await Promise.all(tunnels.map((tunnel, at) => writeTextSection(tunnel, JSON.stringify(calls[at]?.step))));
+      return Promise.all(
+        tunnels.map((tunnel, at) =>
+          forward(tunnel, tunnels[1 - at]).catch((error: unknown) => {
+            if (!isUnknownAddress(error, address)) throw error;
+            const advice = `node ${calls[at]?.nodeId} runs a release without ${address}; upgrade it`;
+            throw new AppError('failedPrecondition', advice);
+          }),
+        ),
+      );
+    };
+    try {
+      return await untilAborted(relay(), signal);
+    } finally {
+      for (const tunnel of opening) tunnel.then((opened) => opened.close()).catch(() => undefined);
+    }
+  }
+}
+
+async function forward(tunnel: Tunnel, peer: Tunnel | undefined): Promise<string> {
+  const frames = tunnel[Symbol.asyncIterator]();
+  for await (const data of readSection(frames)) await peer?.write({ data });
+  await peer?.write({ end: true });
+  return readTextSection(frames);
+}
+
+/** An agent takes an address that it does not know for a task's. */
+function isUnknownAddress(error: unknown, address: string): boolean {
+  return error instanceof AppError && error.message.startsWith(`task ${address} `);
+}
