@@ -4,11 +4,11 @@ import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts'
 import { contentTunnelPrefix } from '../proto/model/content.ts';
 import { probeTunnelAddress } from '../proto/model/host-probe.ts';
 import { keepaliveTunnelPrefix } from '../proto/model/one-off.ts';
-import { moveTunnelAddress } from '../proto/model/volume-move.ts';
+import { moveProtocol } from '../proto/model/volume-move.ts';
 import { AppError } from '../proto/rpc/index.ts';
 import type { Content } from './content/index.ts';
 import { probeHost } from './host-probe.ts';
-import { dial, serveContentTunnel, serveMoveTunnel, serveProbeTunnel, serveTunnel, Session } from './session/index.ts';
+import { dial, serveContentTunnel, serveProbeTunnel, serveTunnel, Session, StepServer } from './session/index.ts';
 import type { DispatcherClient, SessionPorts, TunnelRequest } from './session/index.ts';
 import { dialTask, MoveSteps, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
 import type { ClusterNetwork, MoveStepsOptions, NodeStorageOptions, WorkerOptions } from './worker/index.ts';
@@ -33,7 +33,7 @@ export class WorkerNode {
   readonly storage: NodeStorage;
   readonly #options: WorkerNodeOptions;
   readonly #networks: NetworkSync;
-  readonly #moves: MoveSteps;
+  readonly #steps = new StepServer();
   #client: DispatcherClient | undefined;
 
   constructor(options: WorkerNodeOptions) {
@@ -60,7 +60,8 @@ export class WorkerNode {
     });
     const onChange = (): void => this.session.reportDescription();
     this.storage = new NodeStorage({ ...options, tasks: () => this.worker.tasks(), onChange });
-    this.#moves = new MoveSteps({ ...options, storage: this.storage });
+    const moves = new MoveSteps({ ...options, storage: this.storage });
+    this.#steps.handle(moveProtocol, (step, streams) => moves.run(step, streams));
     this.worker = new Worker({
       ...options,
       directory: join(options.stateDirectory, 'agent'),
@@ -110,14 +111,15 @@ export class WorkerNode {
     this.#serveTunnel(client, tunnel).catch((err: unknown) => this.#options.log.debug({ err }, 'tunnel failed'));
   }
 
-  /** The leader may reach only moves, content, probes, this agent's API and the ports of this node's tasks. */
+  /** The leader may reach only steps, content, probes, this agent's API and the ports of this node's tasks. */
   #serveTunnel(client: DispatcherClient, tunnel: TunnelRequest): Promise<void> {
     const { content, runtime, socket, volumes } = this.#options;
     if (tunnel.address === probeTunnelAddress)
       return serveProbeTunnel(client, tunnel, (probe) =>
         probeHost(probe, { runtime, volumes, tasks: this.worker.tasks() }),
       );
-    if (tunnel.address === moveTunnelAddress) return serveMoveTunnel(client, tunnel, this.#moves);
+    const step = this.#steps.serve(client, tunnel);
+    if (step !== undefined) return step;
     if (tunnel.address.startsWith(contentTunnelPrefix))
       return serveContentTunnel(client, tunnel, (digest, blobs) => content.store.read(digest, blobs));
     const isKeepalive = tunnel.address.startsWith(keepaliveTunnelPrefix);

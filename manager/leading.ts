@@ -1,11 +1,11 @@
 import { createLog, createRandom, systemClock, type Running } from '../proto/base/index.ts';
-import type { RunMoveSteps } from '../proto/model/volume-move.ts';
+import { moveProtocol, type RunMoveSteps } from '../proto/model/volume-move.ts';
 import { startAllocator, type Allocator } from './allocator/index.ts';
 import { stackWriter, startEvents, startOneOffCollector, startSweeper, startVersionCollector } from './api/index.ts';
 import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
 import { startDeployer } from './deployments/index.ts';
-import { startDispatcher, type Dispatcher } from './dispatcher/index.ts';
+import { startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
 import { relayMoveSteps } from './dispatcher/move-relay.ts';
 import { startMembers } from './members.ts';
 import { startOrchestrator } from './orchestrator/index.ts';
@@ -50,7 +50,8 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
     random: createRandom(Date.now()),
     acknowledged: (networkId) => dispatcher.acknowledgedVersion(networkId),
   });
-  const runSteps = runMoveSteps ?? relayMoveSteps((nodeId, address) => dispatcher.openTunnel(nodeId, address));
+  const relay = new StepRelay({ openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address) });
+  const runSteps = runMoveSteps ?? relayMoveSteps(relay.steps(moveProtocol));
   const running = [
     startMover({ ...common('mover'), runSteps, tryPlacement }),
     dispatcher,

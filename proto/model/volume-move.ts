@@ -2,6 +2,7 @@
 
 import type { DiskUsage } from '../base/free-space.ts';
 import type { VolumeMove } from './objects.ts';
+import type { StepProtocol } from './steps.ts';
 
 /** As in `VolumeMoveStatus.phase`. */
 export const phaseNames = {
@@ -11,8 +12,7 @@ export const phaseNames = {
   MOVE_FAILED: 'failed',
 };
 
-/** An incompatible change of the steps needs a new address. */
-export const moveTunnelAddress = 'volume-move.v1';
+export const moveProtocol: StepProtocol<MoveStep, MoveReply> = { address: 'volume-move.v1' };
 
 /** `<service id>.<slot>` -> mount target -> volume name. */
 export type AnonymousSlots = Readonly<Record<string, Readonly<Record<string, string>>>>;
