@@ -102,7 +102,10 @@ test(
     rpmbuild --quiet -bb --define '_rpmdir /srv/repository' /srv/all.spec; createrepo_c -q /srv/repository
     printf '[local]\nname=local\nbaseurl=file:///srv/repository\ngpgcheck=0\n' >/etc/yum.repos.d/local.repo`);
     assert.equal(await canRunNatsServer({ run: (script) => host.shell(script) }), false);
-    assert.match(await host.shell('bash /srv/install-packages'), /repositories: nats-server libisal or isa-l$/);
+    assert.match(
+      await host.shell('bash /srv/install-packages'),
+      /repositories: nats-server libisal or isa-l btrfs-progs restic$/,
+    );
     assert.equal(await host.shell(String.raw`rpm -qa --qf '%{NAME}\n' | sort | xargs`), names);
     assert.match(await host.shell('bash /srv/check-host'), /^note: without nats-server this host can only be a worker/);
     await host.shell('cp /bin/true /usr/local/bin/nats-server');
