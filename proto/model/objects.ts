@@ -8,6 +8,7 @@ export type { Deployment } from '../gen/tallship/v1/Deployment.ts';
 export type { Endpoint } from '../gen/tallship/v1/Endpoint.ts';
 export type { Network } from '../gen/tallship/v1/Network.ts';
 export type { Node } from '../gen/tallship/v1/Node.ts';
+export type { Replication } from '../gen/tallship/v1/Replication.ts';
 export type { Secret } from '../gen/tallship/v1/Secret.ts';
 export type { Service } from '../gen/tallship/v1/Service.ts';
 export type { Task } from '../gen/tallship/v1/Task.ts';
@@ -39,6 +40,7 @@ export const fieldOfStoredKind = {
   UPCOMING_SERVICE: 'upcomingService',
   NODE_STORAGE: 'nodeStorage',
   DEPLOYMENT: 'deployment',
+  REPLICATION: 'replication',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

@@ -100,6 +100,7 @@ const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefi
   StateEncryption: ['manager', 'operator'],
   ImageRetention: ['manager', 'worker'],
   VolumeRetention: ['manager', 'worker'],
+  VolumeReplication: ['manager', 'operator'],
 };
 
 function findRefusal(path: string, peer: Identity | undefined): AppError | undefined {

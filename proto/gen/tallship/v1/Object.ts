@@ -18,6 +18,7 @@ import type { VolumeMoveInput as _tallship_v1_VolumeMoveInput, VolumeMove as _ta
 import type { UpcomingServiceInput as _tallship_v1_UpcomingServiceInput, UpcomingService as _tallship_v1_UpcomingService } from '../../tallship/v1/UpcomingService.ts';
 import type { NodeStorageInput as _tallship_v1_NodeStorageInput, NodeStorage as _tallship_v1_NodeStorage } from '../../tallship/v1/NodeStorage.ts';
 import type { DeploymentInput as _tallship_v1_DeploymentInput, Deployment as _tallship_v1_Deployment } from '../../tallship/v1/Deployment.ts';
+import type { ReplicationInput as _tallship_v1_ReplicationInput, Replication as _tallship_v1_Replication } from '../../tallship/v1/Replication.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -43,6 +44,7 @@ export interface ObjectInput {
   'upcomingService'?: (_tallship_v1_UpcomingServiceInput);
   'nodeStorage'?: (_tallship_v1_NodeStorageInput);
   'deployment'?: (_tallship_v1_DeploymentInput);
+  'replication'?: (_tallship_v1_ReplicationInput);
 }
 
 /**
@@ -69,4 +71,5 @@ export interface Object {
   'upcomingService'?: (_tallship_v1_UpcomingService);
   'nodeStorage'?: (_tallship_v1_NodeStorage);
   'deployment'?: (_tallship_v1_Deployment);
+  'replication'?: (_tallship_v1_Replication);
 }

@@ -32,6 +32,10 @@ export interface TaskStorageInput {
    * The slot's anonymous volumes that hold a database.
    */
   'anonymous'?: (_tallship_v1_AnonymousVolumesInput);
+  /**
+   * The task needs a lease whatever its outage policy, because one of its volumes fails over automatically.
+   */
+  'isFenced'?: (boolean);
 }
 
 /**
@@ -62,4 +66,8 @@ export interface TaskStorage {
    * The slot's anonymous volumes that hold a database.
    */
   'anonymous'?: (_tallship_v1_AnonymousVolumes);
+  /**
+   * The task needs a lease whatever its outage policy, because one of its volumes fails over automatically.
+   */
+  'isFenced'?: (boolean);
 }

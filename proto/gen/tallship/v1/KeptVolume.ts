@@ -1,0 +1,22 @@
+// @ts-nocheck
+// Original file: replication.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * An ordinary volume with diverged data.
+ */
+export interface KeptVolumeInput {
+  'name'?: (string);
+  'hostname'?: (string);
+  'atMs'?: (number | string | Long);
+}
+
+/**
+ * An ordinary volume with diverged data.
+ */
+export interface KeptVolume {
+  'name': (string);
+  'hostname': (string);
+  'atMs': (number);
+}

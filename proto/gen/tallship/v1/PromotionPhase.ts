@@ -1,0 +1,45 @@
+// @ts-nocheck
+// Original file: replication.proto
+
+export const PromotionPhase = {
+  /**
+   * Nothing has changed: the owner is unreachable and has no fence. Repeat the request with `is_confirmed`.
+   */
+  PROMOTION_UNCONFIRMED: 'PROMOTION_UNCONFIRMED',
+  /**
+   * The owner is well, so this is a move that loses nothing. Follow it with Control.MoveVolume and the same id.
+   */
+  PROMOTION_MOVE: 'PROMOTION_MOVE',
+  /**
+   * Waits until the old tasks have stopped or their leases have expired.
+   */
+  PROMOTION_FENCING: 'PROMOTION_FENCING',
+  PROMOTION_ACTIVATING: 'PROMOTION_ACTIVATING',
+  PROMOTION_DONE: 'PROMOTION_DONE',
+  PROMOTION_FAILED: 'PROMOTION_FAILED',
+} as const;
+
+export type PromotionPhaseInput =
+  /**
+   * Nothing has changed: the owner is unreachable and has no fence. Repeat the request with `is_confirmed`.
+   */
+  | 'PROMOTION_UNCONFIRMED'
+  | 0
+  /**
+   * The owner is well, so this is a move that loses nothing. Follow it with Control.MoveVolume and the same id.
+   */
+  | 'PROMOTION_MOVE'
+  | 1
+  /**
+   * Waits until the old tasks have stopped or their leases have expired.
+   */
+  | 'PROMOTION_FENCING'
+  | 2
+  | 'PROMOTION_ACTIVATING'
+  | 3
+  | 'PROMOTION_DONE'
+  | 4
+  | 'PROMOTION_FAILED'
+  | 5
+
+export type PromotionPhase = typeof PromotionPhase[keyof typeof PromotionPhase]
