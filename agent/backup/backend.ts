@@ -1,0 +1,79 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { S3Target } from '../../proto/gen/tallship/v1/S3Target.ts';
+import type { SftpTarget } from '../../proto/gen/tallship/v1/SftpTarget.ts';
+import type { BackupTarget } from '../../proto/model/backups.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { ByteStreams } from '../host/index.ts';
+import { connectDirectory } from './directory-client.ts';
+
+/** How restic reaches a target. Secrets are in the environment or in files, never in the arguments. */
+export interface Backend {
+  readonly env: Readonly<Record<string, string>>;
+  readonly args: readonly string[];
+  redact(text: string): string;
+  close(): Promise<void>;
+}
+
+const plain = { args: [], redact: (text: string): string => text, close: async (): Promise<void> => undefined };
+
+/** `keys` is a private directory for files that hold secrets. */
+export async function openBackend(target: BackupTarget, keys: string, link?: ByteStreams): Promise<Backend> {
+  if (target.s3 !== undefined) return s3Backend(target.s3, keys);
+  if (target.sftp !== undefined) return sftpBackend(target.sftp, keys);
+  if (target.directory === undefined) throw new AppError('invalid', 'the backup target is empty');
+  if (link === undefined) return { ...plain, env: { RESTIC_REPOSITORY: `local:${target.directory.path}` } };
+  const { url, password, close } = await connectDirectory(link);
+  const redact = (text: string): string => text.replaceAll(password, '***');
+  return { ...plain, env: { RESTIC_REPOSITORY: `rest:${url}` }, redact, close };
+}
+
+async function s3Backend(s3: S3Target, keys: string): Promise<Backend> {
+  // Without both, restic would ask the cloud's metadata service for the host's own credentials.
+  if (s3.accessKeyId === '' || s3.secretAccessKey === '')
+    throw new AppError('invalid', 'an S3 target needs an access key ID and a secret access key');
+  const certificate = join(keys, 'ca.pem');
+  if (s3.caCertificate !== '') await writeFile(certificate, s3.caCertificate);
+  const proxies = Object.entries(process.env).filter(([name]) => /^(https?|no)_proxy$/i.test(name));
+  return {
+    ...plain,
+    args: s3.caCertificate === '' ? [] : ['--cacert', certificate],
+    env: {
+      ...Object.fromEntries(proxies),
+      RESTIC_REPOSITORY: `s3:${s3.url}`,
+      AWS_ACCESS_KEY_ID: s3.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: s3.secretAccessKey,
+      AWS_DEFAULT_REGION: s3.region,
+    },
+  };
+}
+
+/** `-F` keeps root's own SSH configuration, keys and known hosts out. */
+async function sftpBackend(sftp: SftpTarget, keys: string): Promise<Backend> {
+  if (![sftp.host, sftp.user].every((word) => /^\w[\w.:@+-]*$|^::[\da-f:]+$/.test(word)))
+    throw new AppError('invalid', 'the SFTP user or host has an invalid character');
+  const config = `HostName ${sftp.host}
+    Port ${sftp.port}
+    User ${sftp.user}
+    IdentityFile "${keys}/key"
+    IdentitiesOnly yes
+    IdentityAgent none
+    BatchMode yes
+    HostKeyAlias backups
+    UserKnownHostsFile "${keys}/known_hosts"
+    GlobalKnownHostsFile /dev/null
+    StrictHostKeyChecking yes
+    CheckHostIP no
+    UpdateHostKeys no
+    ConnectTimeout 20
+    ServerAliveInterval 30
+    LogLevel ERROR\n`;
+  await writeFile(join(keys, 'config'), config);
+  await writeFile(join(keys, 'key'), `${sftp.privateKey.trim()}\n`, { mode: 0o600 });
+  await writeFile(join(keys, 'known_hosts'), sftp.hostKeys.map((key) => `backups ${key}\n`).join(''));
+  return {
+    ...plain,
+    args: ['--option', `sftp.command=ssh -F '${keys}/config' backups -s sftp`],
+    env: { RESTIC_REPOSITORY: `sftp:backups:${sftp.path}` },
+  };
+}

@@ -1,0 +1,115 @@
+/** How runs and their items are stored as restic snapshots. manager/backups/README.md describes the layout. */
+import { hash } from 'node:crypto';
+import { mkdir, rm, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { backupEntryName, isSaved, type BackupItem, type BackupRun } from '../../proto/model/backups.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { decode, encode } from '../../proto/rpc/index.ts';
+import type { Restic, ResticCall } from './restic.ts';
+
+export interface SnapshotName {
+  readonly clusterId: string;
+  readonly runId: string;
+  /** The item's name. */
+  readonly name: string;
+}
+
+export interface Snapshot {
+  readonly id: string;
+  readonly clusterId: string;
+  readonly runId: string;
+  readonly isManifest: boolean;
+  readonly timeMs: number;
+}
+
+export type Saved = Pick<BackupItem, 'snapshotId' | 'bytes' | 'addedBytes'>;
+
+const hostPrefix = 'tallship-';
+const manifestTag = 'manifest';
+const readersMax = 4;
+
+/** Saves a directory or a file. `flags` tell restic how to find changed files. */
+export async function saveTree(restic: Restic, name: SnapshotName, path: string, flags: string[]): Promise<Saved> {
+  // A private bind mount gives the item the same path on every node, wherever its data is.
+  const cwd = join(restic.runDirectory, 'items', hash('sha256', name.name).slice(0, 16));
+  const mountPoint = join(cwd, backupEntryName);
+  const script = `mount --rbind -- "$0" ${backupEntryName} && exec "$@"`;
+  const wrapper = ['unshare', '--mount', '--propagation', 'slave', 'sh', '-c', script, path];
+  await rm(cwd, { recursive: true, force: true });
+  await mkdir(cwd, { recursive: true });
+  await ((await stat(path)).isDirectory() ? mkdir(mountPoint) : writeFile(mountPoint, ''));
+  return save(restic, name, [...flags, backupEntryName], { cwd, wrapper });
+}
+
+/** Before 0.17, restic takes any end of its input for success. So the input ends only if `chunks` does; otherwise restic is killed. */
+export async function saveStream(
+  restic: Restic,
+  name: SnapshotName,
+  chunks: AsyncIterable<Uint8Array> | Uint8Array[],
+  flags: string[] = [],
+): Promise<Saved> {
+  const failed = new AbortController();
+  const input = Readable.from(chunks, { objectMode: false }).on('error', (error) => failed.abort(error));
+  const args = [...flags, '--force', '--stdin', '--stdin-filename', backupEntryName];
+  try {
+    return await save(restic, name, args, { input, signal: failed.signal });
+  } finally {
+    input.destroy();
+  }
+}
+
+async function save(restic: Restic, name: SnapshotName, args: string[], call: ResticCall): Promise<Saved> {
+  const tags = ['--tag', `run=${name.runId}`, '--tag', `item=${name.name.replaceAll(',', '%2C')}`];
+  let tail = '';
+  // Some versions print their progress despite `--quiet`.
+  const write = async (data: Buffer): Promise<void> => void (tail = (tail + data.toString()).slice(-8192));
+  const host = hostPrefix + name.clusterId;
+  await restic.run(['backup', '--json', '--quiet', '--host', host, ...tags, ...args], { ...call, write });
+  const line = /\{"message_type":"summary".*\}/.exec(tail)?.[0] ?? '{}';
+  const summary = JSON.parse(line) as { snapshot_id?: string; total_bytes_processed: number; data_added: number };
+  if (!summary.snapshot_id) throw new AppError('internal', 'restic did not report a snapshot');
+  return { snapshotId: summary.snapshot_id, bytes: summary.total_bytes_processed, addedBytes: summary.data_added };
+}
+
+/** Makes a run restorable. Old versions report short snapshot IDs, which are completed here. */
+export async function saveManifest(restic: Restic, run: BackupRun): Promise<BackupRun> {
+  const snapshots = (await listSnapshots(restic)).filter(({ runId }) => runId === run.id);
+  const items = run.items.map((item) => {
+    if (!isSaved(item)) return item;
+    const snapshot = snapshots.find(({ id }) => id.startsWith(item.snapshotId));
+    if (snapshot === undefined) throw new AppError('notFound', `the repository has lost the snapshot of ${item.name}`);
+    return { ...item, snapshotId: snapshot.id };
+  });
+  const name = { clusterId: run.clusterId, runId: run.id, name: manifestTag };
+  const body = Buffer.from(JSON.stringify({ ...run, items }, undefined, 2));
+  const { snapshotId } = await saveStream(restic, name, [body], ['--tag', manifestTag]);
+  return { ...run, items, manifestId: snapshotId };
+}
+
+/** The snapshots that any cluster has made. Others in the repository are not ours to touch. */
+export async function listSnapshots(restic: Restic): Promise<Snapshot[]> {
+  const text = await restic.text(['snapshots', '--json', '--no-lock']);
+  const all = JSON.parse(text) as { id: string; hostname?: string; time: string; tags?: string[] }[] | null;
+  return (all ?? []).flatMap(({ id, hostname = '', time, tags = [] }) => {
+    const runId = tags.find((tag) => tag.startsWith('run='))?.slice('run='.length);
+    if (runId === undefined || !hostname.startsWith(hostPrefix)) return [];
+    const clusterId = hostname.slice(hostPrefix.length);
+    return { id, clusterId, runId, isManifest: tags.includes(manifestTag), timeMs: Date.parse(time) };
+  });
+}
+
+/** The runs whose manifests are among the snapshots; by default, those of every cluster. It takes no lock. */
+export async function listRuns(restic: Restic, snapshots?: readonly Snapshot[]): Promise<BackupRun[]> {
+  const manifests = (snapshots ?? (await listSnapshots(restic))).filter(({ isManifest }) => isManifest);
+  const runs: BackupRun[] = [];
+  for (let at = 0; at < manifests.length; at += readersMax)
+    runs.push(...(await Promise.all(manifests.slice(at, at + readersMax).map(({ id }) => readManifest(restic, id)))));
+  return runs;
+}
+
+async function readManifest(restic: Restic, manifestId: string): Promise<BackupRun> {
+  const text = await restic.text(['dump', '--no-lock', manifestId, `/${backupEntryName}`]);
+  // The codec fills in fields that an older writer lacked.
+  return { ...decode('BackupRun', encode('BackupRun', JSON.parse(text) as BackupRun)), manifestId };
+}

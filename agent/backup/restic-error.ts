@@ -1,0 +1,49 @@
+import { AppError } from '../../proto/rpc/error.ts';
+
+const messageCharactersMax = 500;
+
+/** Before 0.17, only restic's text tells its failures apart. */
+export function resticError(code: number | null, stderr: string, target: string): AppError {
+  const detail = detailOf(stderr) || `restic ${code === null ? 'was killed' : `exited with ${code}`}`;
+  if (/(failed to execute|exec:) restic/.test(stderr))
+    return new AppError('failedPrecondition', 'restic is not installed; install the package restic');
+  if (code === 3) return new AppError('failedPrecondition', `some files could not be read: ${detail}`);
+  if (/wrong password or no key found/.test(stderr))
+    return new AppError('forbidden', `the recovery key does not open the repository at ${target}`);
+  if (/repository is already locked/.test(stderr))
+    return new AppError('conflict', `the repository at ${target} is locked: ${detail}`);
+  if (/unsupported repository version/.test(stderr))
+    return new AppError('failedPrecondition', `this restic is too old for the repository at ${target}; upgrade it`);
+  if (/Host key verification failed/.test(stderr))
+    return new AppError('failedPrecondition', `the server of ${target} does not have the pinned host key`);
+  if (/unable to open (config file|repo)|repository does not exist/.test(stderr)) {
+    return /does not exist|no such file/.test(stderr)
+      ? new AppError('notFound', `there is no repository at ${target}`)
+      : new AppError('unavailable', `cannot open ${target}: ${detail}`);
+  }
+  return new AppError('failedPrecondition', `restic failed on ${target}: ${detail}`);
+}
+
+function detailOf(stderr: string): string {
+  const [text = ''] = stderr.split(/Is there a repository at|the `unlock` command/);
+  const lines = text.split('\n').map((line) => messageOf(line).replace(/^Fatal: |^subprocess ssh: /, ''));
+  // File names are the users', and may hold control characters.
+  return [...new Set(lines.map((line) => line.trim()).filter((line) => line !== ''))]
+    .join('; ')
+    .replace(/\p{Cc}/gu, ' ')
+    .slice(0, messageCharactersMax);
+}
+
+/** With `--json`, errors are objects, whose shape depends on the version. */
+function messageOf(line: string): string {
+  try {
+    const { message, error, item } = JSON.parse(line) as {
+      message?: string;
+      error?: { message?: string };
+      item?: string;
+    };
+    return message ?? error?.message ?? item ?? line;
+  } catch {
+    return line;
+  }
+}

@@ -1,0 +1,100 @@
+/** Runs restic 0.12 or later on one repository. Nothing here needs a cluster. */
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Readable } from 'node:stream';
+import { describeTarget, type Repository } from '../../proto/model/backups.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { runStreaming, type ByteStreams } from '../host/index.ts';
+import { openBackend, type Backend } from './backend.ts';
+import { resticError } from './restic-error.ts';
+
+export interface ResticOptions {
+  readonly repository: Repository;
+  /** A directory in memory, for key files. It is created if it is missing. */
+  readonly runDirectory: string;
+  /** Without it, restic caches nothing. */
+  readonly cacheDirectory?: string;
+  /** For a directory on another node: the streams of a step that is paired with that node's `serve` step. */
+  readonly link?: ByteStreams | undefined;
+  readonly signal: AbortSignal;
+}
+
+export interface ResticCall {
+  readonly input?: Readable;
+  readonly write?: (data: Buffer) => Promise<void>;
+  readonly cwd?: string;
+  /** A command that sets something up and then executes its remaining arguments. */
+  readonly wrapper?: readonly string[];
+  /** In addition to the repository's. */
+  readonly signal?: AbortSignal;
+}
+
+/** Newer versions retry a server that is down for a quarter of an hour. */
+const openTimeoutMs = 60_000;
+
+/** Every failure is an `AppError`: `notFound` if there is no repository, `forbidden` for a wrong key, `conflict` for a lock. */
+export class Restic {
+  readonly runDirectory: string;
+  readonly #options: ResticOptions;
+  readonly #backend: Backend;
+
+  constructor(options: ResticOptions, backend: Backend) {
+    this.runDirectory = options.runDirectory;
+    this.#options = options;
+    this.#backend = backend;
+  }
+
+  /** Any exit code but 0 throws, including the 3 of an incomplete snapshot. */
+  async run(args: readonly string[], { wrapper = [], signal, ...call }: ResticCall = {}): Promise<void> {
+    const { repository, cacheDirectory } = this.#options;
+    // The agent's own environment could name other credentials, another repository or a password command.
+    const env = { PATH: process.env['PATH'], RESTIC_PASSWORD: repository.recoveryKey, ...this.#backend.env };
+    const cache = cacheDirectory === undefined ? ['--no-cache'] : ['--cache-dir', cacheDirectory, '--cleanup-cache'];
+    // A restic that outlived its agent would keep its lock fresh. On SIGINT it removes the lock.
+    const command = ['--pdeathsig', 'INT', ...wrapper, 'restic', ...cache, ...this.#backend.args, ...args];
+    const { code, stderr } = await runStreaming('setpriv', command, {
+      ...call,
+      env,
+      signal: AbortSignal.any([this.#options.signal, ...(signal === undefined ? [] : [signal])]),
+    });
+    if (code !== 0) throw resticError(code, this.#backend.redact(stderr), describeTarget(repository.target));
+  }
+
+  async text(args: readonly string[], call: ResticCall = {}): Promise<string> {
+    const chunks: Buffer[] = [];
+    await this.run(args, { ...call, write: async (data) => void chunks.push(data) });
+    return Buffer.concat(chunks).toString();
+  }
+
+  /** Opens the repository without writing to it. */
+  async repositoryId(): Promise<string> {
+    const signal = AbortSignal.timeout(openTimeoutMs);
+    const text = await this.text(['cat', 'config', '--no-lock'], { signal }).catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+      const target = describeTarget(this.#options.repository.target);
+      throw new AppError('unavailable', `cannot open ${target} within ${openTimeoutMs / 1000} s`);
+    });
+    return (JSON.parse(text) as { id: string }).id;
+  }
+
+  /** Creates format 1, so that a host with restic 0.12 can restore it. restic refuses to replace a repository. */
+  async init(): Promise<void> {
+    const hasFormats = (await this.text(['init', '--help'])).includes('--repository-version');
+    await this.run(['init', ...(hasFormats ? ['--repository-version', '1'] : [])]);
+  }
+}
+
+export async function withRestic<T>(options: ResticOptions, work: (restic: Restic) => Promise<T>): Promise<T> {
+  await mkdir(options.runDirectory, { recursive: true, mode: 0o700 });
+  const keys = await mkdtemp(join(options.runDirectory, 'keys-'));
+  try {
+    const backend = await openBackend(options.repository.target, keys, options.link);
+    try {
+      return await work(new Restic(options, backend));
+    } finally {
+      await backend.close();
+    }
+  } finally {
+    await rm(keys, { recursive: true, force: true });
+  }
+}
