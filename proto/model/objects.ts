@@ -41,6 +41,8 @@ export const fieldOfStoredKind = {
   NODE_STORAGE: 'nodeStorage',
   DEPLOYMENT: 'deployment',
   REPLICATION: 'replication',
+  BACKUP_CONFIG: 'backupConfig',
+  BACKUP_RUN: 'backupRun',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

@@ -19,6 +19,8 @@ import type { UpcomingServiceInput as _tallship_v1_UpcomingServiceInput, Upcomin
 import type { NodeStorageInput as _tallship_v1_NodeStorageInput, NodeStorage as _tallship_v1_NodeStorage } from '../../tallship/v1/NodeStorage.ts';
 import type { DeploymentInput as _tallship_v1_DeploymentInput, Deployment as _tallship_v1_Deployment } from '../../tallship/v1/Deployment.ts';
 import type { ReplicationInput as _tallship_v1_ReplicationInput, Replication as _tallship_v1_Replication } from '../../tallship/v1/Replication.ts';
+import type { BackupConfigInput as _tallship_v1_BackupConfigInput, BackupConfig as _tallship_v1_BackupConfig } from '../../tallship/v1/BackupConfig.ts';
+import type { BackupRunInput as _tallship_v1_BackupRunInput, BackupRun as _tallship_v1_BackupRun } from '../../tallship/v1/BackupRun.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -45,6 +47,8 @@ export interface ObjectInput {
   'nodeStorage'?: (_tallship_v1_NodeStorageInput);
   'deployment'?: (_tallship_v1_DeploymentInput);
   'replication'?: (_tallship_v1_ReplicationInput);
+  'backupConfig'?: (_tallship_v1_BackupConfigInput);
+  'backupRun'?: (_tallship_v1_BackupRunInput);
 }
 
 /**
@@ -72,4 +76,6 @@ export interface Object {
   'nodeStorage'?: (_tallship_v1_NodeStorage);
   'deployment'?: (_tallship_v1_Deployment);
   'replication'?: (_tallship_v1_Replication);
+  'backupConfig'?: (_tallship_v1_BackupConfig);
+  'backupRun'?: (_tallship_v1_BackupRun);
 }

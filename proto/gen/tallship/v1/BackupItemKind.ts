@@ -1,0 +1,33 @@
+// @ts-nocheck
+// Original file: backups.proto
+
+export const BackupItemKind = {
+  /**
+   * A volume, a directory or a single file.
+   */
+  BACKUP_DATA: 'BACKUP_DATA',
+  BACKUP_DUMP: 'BACKUP_DUMP',
+  /**
+   * Built images and project files.
+   */
+  BACKUP_CONTENT: 'BACKUP_CONTENT',
+  BACKUP_STATE: 'BACKUP_STATE',
+} as const;
+
+export type BackupItemKindInput =
+  /**
+   * A volume, a directory or a single file.
+   */
+  | 'BACKUP_DATA'
+  | 0
+  | 'BACKUP_DUMP'
+  | 1
+  /**
+   * Built images and project files.
+   */
+  | 'BACKUP_CONTENT'
+  | 2
+  | 'BACKUP_STATE'
+  | 3
+
+export type BackupItemKind = typeof BackupItemKind[keyof typeof BackupItemKind]

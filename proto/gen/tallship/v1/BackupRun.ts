@@ -1,0 +1,70 @@
+// @ts-nocheck
+// Original file: backups.proto
+
+import type { BackupRunStateInput as _tallship_v1_BackupRunStateInput, BackupRunState as _tallship_v1_BackupRunState } from '../../tallship/v1/BackupRunState.ts';
+import type { BackupItemInput as _tallship_v1_BackupItemInput, BackupItem as _tallship_v1_BackupItem } from '../../tallship/v1/BackupItem.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * Stored. A finished run is also in the repository as JSON, which is what counts.
+ */
+export interface BackupRunInput {
+  'id'?: (string);
+  'version'?: (number | string | Long);
+  'createdAtMs'?: (number | string | Long);
+  'updatedAtMs'?: (number | string | Long);
+  'clusterId'?: (string);
+  'state'?: (_tallship_v1_BackupRunStateInput);
+  'startedAtMs'?: (number | string | Long);
+  'finishedAtMs'?: (number | string | Long);
+  'items'?: (_tallship_v1_BackupItemInput)[];
+  /**
+   * Why the run failed as a whole.
+   */
+  'error'?: (string);
+  /**
+   * Why old runs could not be removed afterwards.
+   */
+  'retentionError'?: (string);
+  /**
+   * The restic snapshot that holds this message. Nothing can be restored from a run without one.
+   */
+  'manifestId'?: (string);
+  'isScheduled'?: (boolean);
+  /**
+   * How often a leader has started it.
+   */
+  'attempts'?: (number);
+}
+
+/**
+ * Stored. A finished run is also in the repository as JSON, which is what counts.
+ */
+export interface BackupRun {
+  'id': (string);
+  'version': (number);
+  'createdAtMs': (number);
+  'updatedAtMs': (number);
+  'clusterId': (string);
+  'state': (_tallship_v1_BackupRunState);
+  'startedAtMs': (number);
+  'finishedAtMs': (number);
+  'items': (_tallship_v1_BackupItem)[];
+  /**
+   * Why the run failed as a whole.
+   */
+  'error': (string);
+  /**
+   * Why old runs could not be removed afterwards.
+   */
+  'retentionError': (string);
+  /**
+   * The restic snapshot that holds this message. Nothing can be restored from a run without one.
+   */
+  'manifestId': (string);
+  'isScheduled': (boolean);
+  /**
+   * How often a leader has started it.
+   */
+  'attempts': (number);
+}

@@ -1,0 +1,33 @@
+// @ts-nocheck
+// Original file: backups.proto
+
+import type { BackupTargetInput as _tallship_v1_BackupTargetInput, BackupTarget as _tallship_v1_BackupTarget } from '../../tallship/v1/BackupTarget.ts';
+import type { BackupRetentionInput as _tallship_v1_BackupRetentionInput, BackupRetention as _tallship_v1_BackupRetention } from '../../tallship/v1/BackupRetention.ts';
+
+/**
+ * Absent fields keep their values.
+ */
+export interface ConfigureBackupsRequestInput {
+  'target'?: (_tallship_v1_BackupTargetInput);
+  /**
+   * Opens a repository that exists already.
+   */
+  'recoveryKey'?: (string);
+  'schedule'?: (string);
+  'retention'?: (_tallship_v1_BackupRetentionInput);
+  'isPaused'?: (boolean);
+}
+
+/**
+ * Absent fields keep their values.
+ */
+export interface ConfigureBackupsRequest {
+  'target'?: (_tallship_v1_BackupTarget);
+  /**
+   * Opens a repository that exists already.
+   */
+  'recoveryKey'?: (string);
+  'schedule'?: (string);
+  'retention'?: (_tallship_v1_BackupRetention);
+  'isPaused'?: (boolean);
+}

@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: backups.proto
+
+
+export interface GetRecoveryKeyRequestInput {
+}
+
+export interface GetRecoveryKeyRequest {
+}
