@@ -1,7 +1,7 @@
 /** The only place where the labels for a volume's replication and backup are read. */
 import { nanosecondsPerMs, parseDuration } from '../base/duration.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
-import { accessLabel, problemsOfVolumeAccess } from './data-access.ts';
+import { accessLabel } from './data-access.ts';
 import { isDisposable } from './data-mounts.ts';
 import { disposableLabel } from './service-options.ts';
 
@@ -99,7 +99,7 @@ export interface VolumeDefinition {
 
 /** What is wrong with a volume's labels, apart from the services that mount it. */
 export function problemsOfVolumeLabels(labels: Labels, definition: VolumeDefinition = {}): string[] {
-  const problems = [...problemsOfVolumeAccess(labels), ...Object.entries(labels).flatMap(problemsOfLabel)];
+  const problems = Object.entries(labels).flatMap(problemsOfLabel);
   if (problems.length > 0) return problems;
   const { copies, failover, intervalMs, maxAgeMs } = volumeOptionsOf(labels);
   const obstacle = copies > 1 ? obstacleToCopies(labels, definition) : undefined;

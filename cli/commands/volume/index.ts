@@ -12,6 +12,7 @@ import { repeated } from '../shared/repeated.ts';
 import { backupCommand, restoreCommand } from './backup.ts';
 import { adoptCommand, forgetCommand, printClusterVolumes, withLocationHint } from './cluster.ts';
 import { moveCommand } from './move.ts';
+import { applyCreationLabels, checkCreationLabels, updateCommand } from './update.ts';
 
 const listing: Listing<Volume> = {
   id: ({ Name: name }) => name,
@@ -38,6 +39,7 @@ export function volumeCommand(context: Context): Command {
     .addCommand(createCommand(context))
     .addCommand(listCommand(context))
     .addCommand(inspect)
+    .addCommand(updateCommand(context))
     .addCommand(removeCommand(context))
     .addCommand(pruneCommand(context, 'volumes'))
     .addCommand(moveCommand(context))
@@ -67,7 +69,9 @@ function createCommand(context: Context): Command {
         DriverOpts: pairsOf(opt),
         Labels: pairsOf(label),
       };
+      checkCreationLabels(body.Name, body.Labels, { driver, options: body.DriverOpts });
       const volume = await (await context.engine()).json<Volume>('POST', '/volumes/create', { body });
+      await applyCreationLabels(context, volume.Name, body.Labels);
       print(context.io, volume.Name);
     });
 }

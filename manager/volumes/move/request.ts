@@ -25,10 +25,10 @@ export function applyMoveRequest(tx: Transaction, request: MoveOptions & { reado
 }
 
 export function moveStatusOf(move: VolumeMove, view: View): VolumeMoveStatus {
-  const { id, sources, error } = move;
+  const { id, sources, replicated, error } = move;
   const hostnameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
   const services = [...new Set(move.members.map(({ serviceName }) => serviceName))];
   const settled = !isActive(move) && move.unclean.every((nodeId) => cleanUpOf(move, nodeId, view) === 'wait');
   const [from, to] = [hostnameOf(move.fromId), hostnameOf(move.toId)];
-  return { id, phase: phaseNames[move.phase], error, sources, services, from, to, settled };
+  return { id, phase: phaseNames[move.phase], error, sources, replicated, services, from, to, settled };
 }

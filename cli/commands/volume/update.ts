@@ -1,0 +1,67 @@
+import { Command } from 'commander';
+import { sleep, systemClock } from '../../../proto/base/clock.ts';
+import type { UpdateVolumeRequestInput } from '../../../proto/gen/tallship/v1/UpdateVolumeRequest.ts';
+import {
+  pickVolumeLabels,
+  problemsOfVolumeLabels,
+  type Labels,
+  type VolumeDefinition,
+} from '../../../proto/model/replication-options.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { note, print } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { callOrRefuse } from '../../legacy/managers.ts';
+import { pairsOf } from '../../values/pairs.ts';
+import { repeated } from '../shared/repeated.ts';
+
+interface UpdateFlags {
+  readonly labelAdd?: string[];
+  readonly labelRm?: string[];
+}
+
+/** A node reports a new volume a moment after it was created. */
+const retry = { attemptsMax: 12, delayMs: 250 };
+
+export function updateCommand(context: Context): Command {
+  return new Command('update')
+    .description("Change the labels for a volume's replication and backup")
+    .argument('<volume>')
+    .addOption(repeated('--label-add <key=value>', 'add or change a label, such as tallship.copies=2'))
+    .addOption(repeated('--label-rm <key>', 'remove a label, which restores its default'))
+    .action(async (name: string, { labelAdd = [], labelRm = [] }: UpdateFlags) => {
+      if (labelAdd.length + labelRm.length === 0)
+        throw new AppError('invalid', 'nothing to change; use --label-add or --label-rm');
+      await updateLabels(context, { name, addLabels: pairsOf(labelAdd), removeLabels: labelRm });
+      print(context.io, name);
+    });
+}
+
+async function updateLabels(context: Context, request: UpdateVolumeRequestInput): Promise<void> {
+  const control = await context.control();
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      const { warnings } = await callOrRefuse(control, 'updateVolume', request);
+      for (const warning of warnings) note(context.io, `warning: ${warning}`);
+      return;
+    } catch (error) {
+      if (toAppError(error).code !== 'notFound' || attempt === retry.attemptsMax) throw error;
+    }
+    await sleep(systemClock, retry.delayMs, context.io.signal);
+  }
+}
+
+export function checkCreationLabels(name: string, labels: Labels, definition: VolumeDefinition): void {
+  const [problem] = problemsOfVolumeLabels(labels, definition);
+  if (problem !== undefined) throw new AppError('invalid', problem);
+  const [setting] = Object.keys(pickVolumeLabels(labels));
+  if (name === '' && setting !== undefined) throw new AppError('invalid', `${setting} needs a named volume`);
+}
+
+/** The node reports the labels of a new volume by itself. This also covers a volume that existed, and shows the leader's warnings. */
+export async function applyCreationLabels(context: Context, name: string, labels: Labels): Promise<void> {
+  const addLabels = pickVolumeLabels(labels);
+  if (Object.keys(addLabels).length === 0) return;
+  if (context.hasManager) await updateLabels(context, { name, addLabels });
+  else
+    note(context.io, 'warning: no manager is reachable here; check the labels with `tsctl volume ls --cluster` on one');
+}

@@ -1,0 +1,99 @@
+import { follow, type Clock, type Log, type Running } from '../../../proto/base/index.ts';
+import { isEqual, type Service } from '../../../proto/model/index.ts';
+import type { Labels } from '../../../proto/model/replication-options.ts';
+import { clusterVersion, type ChangeEvent, type Store, type Transaction, type View } from '../../store/index.ts';
+import { changedDeclarations, declarationsOf, noSettings, withDeclaration } from './labels.ts';
+import { isKnownVolume, liveServices } from './presence.ts';
+
+export interface SettingsFollowerOptions {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+type Write = (tx: Transaction) => void;
+
+/** Keeps `VolumeSettings` in step with what no request says: labels that nodes report, automatic rollbacks, and deleted volumes. */
+export function startSettingsFollower({ store, clock, log }: SettingsFollowerOptions): Running {
+  let isAllDirty = true;
+  let mayBeUnused = true;
+  const dirtyNodes = new Set<string>();
+  const rollbacks: [Service, Service][] = [];
+  const note = ({ kind, action, object, previous }: ChangeEvent): void => {
+    if (kind === 'NODE_STORAGE') dirtyNodes.add(object.id);
+    if (kind === 'CLUSTER') isAllDirty ||= object.formatVersion !== previous?.formatVersion;
+    if (kind === 'NODE_STORAGE' || kind === 'VOLUME' || (kind === 'SERVICE' && action === 'removed'))
+      mayBeUnused = true;
+    if (kind === 'SERVICE' && previous !== undefined && isRolledBack(object, previous))
+      rollbacks.push([object, previous]);
+  };
+  const work = async (): Promise<undefined> => {
+    const view = store.view();
+    if (clusterVersion(view) >= 3) {
+      const nodeIds = isAllDirty ? view.list('NODE_STORAGE').map(({ id }) => id) : [...dirtyNodes];
+      const writes = [
+        ...(isAllDirty ? seedsOfServices(view) : []),
+        ...nodeIds.flatMap((id) => seedsOfNode(id, view)),
+        ...rollbacks.flatMap(([service, previous]) => changedDeclarations(service, previous, view)).map(redeclare),
+        ...(mayBeUnused ? removals(view) : []),
+      ];
+      if (writes.length > 0) await store.updateMany(writes, (tx, write) => write(tx));
+    }
+    isAllDirty = mayBeUnused = false;
+    dirtyNodes.clear();
+    rollbacks.length = 0;
+    return undefined;
+  };
+  return follow({
+    source: store.watch(),
+    clock,
+    onError: (error) => log.warn({ err: error }, 'cannot update the labels of volumes; retrying'),
+    follower: {
+      observe(batch) {
+        if (batch.overflow) isAllDirty = mayBeUnused = true;
+        else for (const event of batch.events) note(event);
+      },
+      work,
+    },
+  });
+}
+
+function isRolledBack(service: Service, previous: Service): boolean {
+  return service.specVersion !== previous.specVersion && isEqual(service.spec, previous.previousSpec);
+}
+
+/** The labels that a volume was created with count only until the cluster has a record of its own. */
+function seed(view: View, id: string, labels: Labels, declared: Labels): Write[] {
+  if (Object.keys(labels).length === 0 || view.get('VOLUME_SETTINGS', id) !== undefined) return [];
+  return [(tx) => tx.get('VOLUME_SETTINGS', id) ?? tx.put('VOLUME_SETTINGS', { id, labels, declared })];
+}
+
+/** An earlier release stored these labels without acting on them. */
+function seedsOfServices(view: View): Write[] {
+  const declarations = liveServices(view).flatMap((service) => [...declarationsOf(service, view)]);
+  return declarations.flatMap(([name, labels]) => seed(view, name, labels, labels));
+}
+
+function seedsOfNode(nodeId: string, view: View): Write[] {
+  const entries = view.get('NODE_STORAGE', nodeId)?.entries ?? [];
+  return entries.flatMap(({ source, labels }) => seed(view, source, labels?.byKey ?? {}, {}));
+}
+
+function redeclare([id, declared]: [string, Labels]): Write {
+  return (tx) => {
+    const before = tx.get('VOLUME_SETTINGS', id) ?? noSettings;
+    if (!isEqual(before.declared, declared)) tx.put('VOLUME_SETTINGS', { id, ...withDeclaration(before, declared) });
+  };
+}
+
+/** A new volume of the same name must not inherit the labels. */
+function removals(view: View): Write[] {
+  return view
+    .list('VOLUME_SETTINGS')
+    .filter(({ id }) => !isKnownVolume(id, view))
+    .map(
+      ({ id }) =>
+        (tx) =>
+          isKnownVolume(id, tx.view) || tx.remove('VOLUME_SETTINGS', id),
+    );
+}

@@ -1,0 +1,3 @@
+export { startSettingsFollower } from './follower.ts';
+export { labelsOfVolume, settingsOf } from './labels.ts';
+export { applyMountLabels, describeSettingsChanges, previewSettings, updateVolumeLabels } from './update.ts';

@@ -1,0 +1,79 @@
+/** Which labels are in effect for a volume, and what the mounts of services declare. */
+import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
+import { dataMountsOf, defaultOptions, isEqual, isGlobal, type VolumeUser } from '../../../proto/model/index.ts';
+import {
+  pickVolumeLabels,
+  volumeOptionsOf,
+  type Labels,
+  type ReplicationOptions,
+} from '../../../proto/model/replication-options.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import type { View } from '../../store/index.ts';
+import { slotsOf } from '../users.ts';
+
+export interface Settings {
+  readonly labels: Labels;
+  readonly declared: Labels;
+}
+
+export const noSettings: Settings = { labels: {}, declared: {} };
+
+export function labelsOfVolume(view: View, name: string): Labels {
+  return view.get('VOLUME_SETTINGS', name)?.labels ?? {};
+}
+
+export function settingsOf(view: View, name: string): ReplicationOptions {
+  return volumeOptionsOf(labelsOfVolume(view, name));
+}
+
+/** A service's mounts of named volumes, by name, including those that hold no data of the cluster's. */
+export function namedMountsOf(user: VolumeUser, view: View): [string, Mount][] {
+  const { name: serviceName, labels, task, mode } = user.spec;
+  return task.container.mounts
+    .filter(({ type, source }) => type === 'VOLUME' && source !== '')
+    .flatMap((mount): [string, Mount][] => {
+      if (!mount.source.includes('{{')) return [[mount.source, mount]];
+      const bare = { ...mount, volumeDriver: '', volumeOptions: {}, volumeLabels: {} };
+      const spec = { ...task, container: { ...task.container, mounts: [bare] } };
+      return (isGlobal(mode) ? [0] : slotsOf(user, view)).map((slot) => {
+        const [expanded] = dataMountsOf({ serviceId: user.id, serviceName, labels, slot, spec }, defaultOptions);
+        return [expanded?.source ?? mount.source, mount];
+      });
+    });
+}
+
+/** The labels that a service declares for each volume. A mount without any declares none only where a stack defines the volume. */
+export function declarationsOf(user: VolumeUser | undefined, view: View): Map<string, Labels> {
+  const declarations = new Map<string, Labels>();
+  for (const [name, { volumeLabels }] of user === undefined ? [] : namedMountsOf(user, view)) {
+    const labels = { ...declarations.get(name), ...pickVolumeLabels(volumeLabels) };
+    if (Object.keys(labels).length > 0 || stackLabel in volumeLabels) declarations.set(name, labels);
+  }
+  return declarations;
+}
+
+/** The declarations that a new spec changes. An update of something else must not bring back labels that were since replaced. */
+export function changedDeclarations(
+  user: VolumeUser,
+  previous: VolumeUser | undefined,
+  view: View,
+): [string, Labels][] {
+  const [before, after] = [declarationsOf(previous, view), declarationsOf(user, view)];
+  for (const [name] of namedMountsOf(user, view)) if (before.has(name) && !after.has(name)) after.set(name, {});
+  return [...after].filter(([name, labels]) => !isEqual(labels, before.get(name)));
+}
+
+/** Applies the labels whose declaration has changed, and keeps what `volume update` did to the others. */
+export function withDeclaration(settings: Settings, declared: Labels): Settings {
+  const isChanged = ([key]: [string, string]): boolean => declared[key] !== settings.declared[key];
+  const kept = Object.entries(settings.labels).filter((entry) => !isChanged(entry));
+  return { labels: Object.fromEntries([...kept, ...Object.entries(declared).filter(isChanged)]), declared };
+}
+
+/** Such as `tallship.copies: 2 -> 3`. */
+export function describeChanges(before: Labels, after: Labels): string[] {
+  return Object.keys({ ...before, ...after })
+    .filter((key) => before[key] !== after[key])
+    .toSorted()
+    .map((key) => `${key}: ${before[key] ?? 'unset'} -> ${after[key] ?? 'unset'}`);
+}

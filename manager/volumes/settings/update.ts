@@ -1,0 +1,118 @@
+/** The two ways in which a user changes a volume's labels: through the mounts of services, and with `volume update`. */
+import type { UpdateVolumeRequest } from '../../../proto/gen/tallship/v1/UpdateVolumeRequest.ts';
+import { isEqual, type Service, type VolumeUser } from '../../../proto/model/index.ts';
+import { problemsOfVolumeLabels, settingLabels, type Labels } from '../../../proto/model/replication-options.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
+import { checkSettings, type Findings } from './check.ts';
+import {
+  changedDeclarations,
+  declarationsOf,
+  describeChanges,
+  labelsOfVolume,
+  namedMountsOf,
+  noSettings,
+  withDeclaration,
+  type Settings,
+} from './labels.ts';
+import { isKnownVolume, liveServices } from './presence.ts';
+
+export interface SettingsPreview extends Findings {
+  /** By volume name. */
+  readonly changed: ReadonlyMap<string, Settings>;
+}
+
+const tooOld = 'the managers are too old for replication and backup labels; upgrade all of them';
+
+function storedSettings(view: View, name: string): Settings {
+  const { labels, declared } = view.get('VOLUME_SETTINGS', name) ?? noSettings;
+  return { labels, declared };
+}
+
+/** What storing the specs would do to the labels of their volumes. `removed` names services that go at the same time. */
+export function previewSettings(
+  view: View,
+  written: readonly VolumeUser[],
+  removed: readonly string[] = [],
+): SettingsPreview {
+  const declarations = written.flatMap((user) =>
+    changedDeclarations(user, view.byName('SERVICE', user.spec.name), view),
+  );
+  const changed = new Map<string, Settings>();
+  for (const [name, labels] of declarations) {
+    const next = withDeclaration(storedSettings(view, name), labels);
+    if (!isEqual(next, storedSettings(view, name))) changed.set(name, next);
+  }
+  const labelsOf = (name: string): Labels => changed.get(name)?.labels ?? labelsOfVolume(view, name);
+  const mounted = new Set(written.flatMap((user) => namedMountsOf(user, view).map(([name]) => name)));
+  const names = [...mounted].filter((name) => changed.has(name) || view.get('VOLUME_SETTINGS', name) !== undefined);
+  if (names.length === 0) return { changed, errors: [], warnings: [] };
+  if (clusterVersion(view) < 3) return { changed, errors: [`volume ${names.join(', ')}: ${tooOld}`], warnings: [] };
+  const replaced = new Set([...removed, ...written.map(({ spec }) => spec.name)]);
+  const users = [...written, ...liveServices(view).filter(({ spec }) => !replaced.has(spec.name))];
+  const findings = names.map((name) => checkSettings(name, { view, users, labelsOf }));
+  const declared = written.flatMap((user) => [...declarationsOf(user, view)]);
+  return {
+    changed,
+    errors: [...conflicts(declarations), ...findings.flatMap(({ errors }) => errors)],
+    warnings: [
+      ...findings.flatMap(({ warnings }) => warnings),
+      ...declared.flatMap(([name, labels]) => overrideWarnings(name, labels, labelsOf(name))),
+    ],
+  };
+}
+
+function conflicts(declarations: readonly [string, Labels][]): string[] {
+  return [...Map.groupBy(declarations, ([name]) => name)]
+    .filter(([, own]) => own.some(([, labels]) => !isEqual(labels, own[0]?.[1])))
+    .map(([name]) => `volume ${name}: its mounts give it different labels; set them once, where the volume is defined`);
+}
+
+function overrideWarnings(name: string, declared: Labels, effective: Labels): string[] {
+  return Object.entries(declared)
+    .filter(([key, value]) => effective[key] !== value)
+    .map(
+      ([key, value]) =>
+        `volume ${name}: ${key} was changed to ${effective[key] ?? 'its default'} later, and stays so; to undo that, run \`tsctl volume update --label-add ${key}=${value} ${name}\``,
+    );
+}
+
+/** Stores the labels together with the specs, so that no task starts before them. Returns why the specs must be refused. */
+export function applyMountLabels(tx: Transaction, services: readonly Service[]): string[] {
+  const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
+  const written = services.filter(({ removing }) => !removing);
+  const { changed, errors } = previewSettings(tx.view, written, removed);
+  if (errors.length === 0) for (const [id, settings] of changed) tx.put('VOLUME_SETTINGS', { id, ...settings });
+  return errors;
+}
+
+/** One line for each volume whose labels would change. */
+export function describeSettingsChanges(view: View, { changed }: SettingsPreview): string[] {
+  return [...changed].flatMap(([name, { labels }]) =>
+    describeChanges(labelsOfVolume(view, name), labels).map((change) => `volume ${name}: ${change}`),
+  );
+}
+
+/** Returns warnings. */
+export function updateVolumeLabels(tx: Transaction, { name, addLabels, removeLabels }: UpdateVolumeRequest): string[] {
+  const { view } = tx;
+  const fixed = [...Object.keys(addLabels), ...removeLabels].find((key) => !settingLabels.includes(key));
+  if (fixed !== undefined)
+    throw new AppError(
+      'invalid',
+      `cannot change the label ${JSON.stringify(fixed)}; only these can change: ${settingLabels.join(', ')}`,
+    );
+  if (clusterVersion(view) < 3) throw new AppError('failedPrecondition', tooOld);
+  const before = storedSettings(view, name);
+  const kept = Object.entries(before.labels).filter(([key]) => !removeLabels.includes(key));
+  const labels = { ...Object.fromEntries(kept), ...addLabels };
+  const [invalid] = problemsOfVolumeLabels(labels);
+  if (invalid !== undefined) throw new AppError('invalid', `volume ${name}: ${invalid}`);
+  if (!isKnownVolume(name, view))
+    throw new AppError('notFound', `no such named volume: ${name}; see \`tsctl volume ls --cluster\``);
+  const labelsOf = (other: string): Labels => (other === name ? labels : labelsOfVolume(view, other));
+  const { errors, warnings } = checkSettings(name, { view, users: liveServices(view), labelsOf });
+  if (errors.length > 0) throw new AppError('invalid', errors.join('\n'));
+  tx.put('VOLUME_SETTINGS', { id: name, ...before, labels });
+  return warnings;
+}
