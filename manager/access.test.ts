@@ -48,6 +48,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Control.ForgetVolume': admins,
   'Control.AdoptVolume': admins,
   'Control.MoveVolume': admins,
+  'Control.UpdateVolume': admins,
   'Control.CreateCredential': admins,
   'Control.ListCredentials': admins,
   'Control.RevokeCredential': admins,

@@ -14,6 +14,7 @@ import { startRejoinCleanup } from './rejoin-cleanup.ts';
 import { startScheduler, tryPlacement } from './scheduler/index.ts';
 import type { Store } from './store/index.ts';
 import { startMover, trackVolumes } from './volumes/index.ts';
+import { startSettingsFollower } from './volumes/settings/index.ts';
 
 export interface LeadingOptions {
   readonly store: Store;
@@ -54,6 +55,7 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
   const runSteps = runMoveSteps ?? relayMoveSteps(relay.steps(moveProtocol));
   const running = [
     startMover({ ...common('mover'), runSteps, tryPlacement }),
+    startSettingsFollower(common('volumes')),
     dispatcher,
     allocator,
     startOrchestrator(common('orchestrator')),

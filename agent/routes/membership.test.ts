@@ -105,6 +105,7 @@ describe('the recovery of a cluster', () => {
       ForgetVolume: never,
       AdoptVolume: never,
       MoveVolume: never,
+      UpdateVolume: never,
     };
     const services = {
       Control: {

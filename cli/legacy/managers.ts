@@ -31,6 +31,7 @@ const refusals = {
   forgetVolume: noVolumeTracking,
   adoptVolume: noVolumeTracking,
   moveVolume: noVolumeMoves,
+  updateVolume: 'the managers are too old for replication and backup labels; upgrade all of them',
 } as const;
 
 type Method = keyof typeof refusals;

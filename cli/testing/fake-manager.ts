@@ -201,6 +201,7 @@ export class FakeManager {
       PlanDeployment: async () => ({}),
       ForgetVolume: async () => ({}),
       MoveVolume: async () => ({}),
+      UpdateVolume: async () => ({}),
       AdoptVolume: async () => ({}),
       RotateToken: async () => this.all('CLUSTER')[0] ?? {},
       Snapshot: async function* snapshot() {

@@ -3,6 +3,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { DataPreview } from '../volumes/index.ts';
+import { applyMountLabels } from '../volumes/settings/index.ts';
 import { createData, removeData, updateData } from './change-data.ts';
 import { createNetwork, removeNetwork, updateNetwork } from './change-network.ts';
 import { removeNode, updateCluster, updateNode } from './change-node.ts';
@@ -37,6 +38,7 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
   const specs = services.filter(({ removing }) => !removing).map(({ spec }) => spec);
   const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
   refuse(new DataPreview(tx.view, specs).errors(removed));
+  refuse(applyMountLabels(tx, services));
   dropHistoryOfEmptyStacks(tx, services);
   return changed;
 }

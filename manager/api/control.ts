@@ -23,7 +23,7 @@ import { select } from './select.ts';
 import { listRevisions, recordRevision } from './stack-history.ts';
 import { restoreRevision } from './stack-restore.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
-import { adoptVolume, forgetVolume, moveVolume, planVolumes } from './volumes.ts';
+import { adoptVolume, forgetVolume, moveVolume, planVolumes, updateVolume } from './volumes.ts';
 import { watchDeployment } from './watch-deployment.ts';
 import { watchObjects } from './watch.ts';
 import { parseChange } from './object-change.ts';
@@ -178,6 +178,7 @@ function stackAndVolumeMethods({ store, raft, openTunnel }: ControlOptions) {
     PlanVolumes: async (request) => planVolumes(store, request),
     ForgetVolume: (request, context) => forgetVolume(store, request, actorOf(context)),
     MoveVolume: (request, context) => moveVolume(store, request, actorOf(context)),
+    UpdateVolume: (request, context) => updateVolume(store, request, actorOf(context)),
     AdoptVolume: (request, context) => adoptVolume(store, request, actorOf(context)),
   } satisfies Methods;
 }

@@ -1,5 +1,7 @@
 import type { MoveVolumeRequest } from '../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
 import type { PlanVolumesRequest } from '../../proto/gen/tallship/v1/PlanVolumesRequest.ts';
+import type { UpdatedVolume } from '../../proto/gen/tallship/v1/UpdatedVolume.ts';
+import type { UpdateVolumeRequest } from '../../proto/gen/tallship/v1/UpdateVolumeRequest.ts';
 import type { VolumeCopyRequest } from '../../proto/gen/tallship/v1/VolumeCopyRequest.ts';
 import type { VolumeList } from '../../proto/gen/tallship/v1/VolumeList.ts';
 import type { VolumeMoveStatus } from '../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
@@ -17,6 +19,7 @@ import {
   listCopies,
   moveStatusOf,
 } from '../volumes/index.ts';
+import { updateVolumeLabels } from '../volumes/settings/index.ts';
 import { find } from './resolve.ts';
 
 export async function planVolumes(store: Store, { stack, services, dryRun }: PlanVolumesRequest): Promise<VolumePlan> {
@@ -53,6 +56,14 @@ export async function moveVolume(store: Store, request: MoveVolumeRequest, actor
   const move = store.view().get('VOLUME_MOVE', id);
   if (move === undefined) throw new AppError('notFound', `no such move: ${id}; see \`tsctl volume ls --cluster\``);
   return moveStatusOf(move, store.view());
+}
+
+export async function updateVolume(store: Store, request: UpdateVolumeRequest, actor?: string): Promise<UpdatedVolume> {
+  let warnings: string[] = [];
+  await store.update((tx) => {
+    warnings = updateVolumeLabels(tx, request);
+  }, actor);
+  return { warnings };
 }
 
 function copiesOf(store: Store, source: string): VolumeList {

@@ -18,6 +18,7 @@ import { copyOn, Volumes } from './volumes.ts';
 import { explainAmbiguity, explainUnavailable, explainUnusable } from './messages.ts';
 import { isEligible, pinOf, type DataContext, type Pin } from './pin.ts';
 import { serverErrors } from './server-errors.ts';
+import { describeSettingsChanges, previewSettings } from './settings/index.ts';
 import { slotsOf, Users } from './users.ts';
 import { databasesOf, describeDatabase, writersOfService } from './writers.ts';
 
@@ -105,7 +106,10 @@ export class DataPreview {
       services: namesOf(own),
       copies: copiesOf(source, volumes),
     }));
-    return { volumes: planned, warnings: [...new Set(warnings)], errors };
+    // Errors about labels come from the deploy's transactions, which know what it removes.
+    const settings = previewSettings(volumes.view, this.#users);
+    const labelChanges = describeSettingsChanges(volumes.view, settings);
+    return { volumes: planned, warnings: [...new Set([...warnings, ...settings.warnings])], errors, labelChanges };
   }
 
   /** The specs that affect where another service is placed. */

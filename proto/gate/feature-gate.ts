@@ -3,6 +3,7 @@ import { parseEncryptedOption } from '../model/encryption.ts';
 import { isOlderThan, versionOf } from '../model/format.ts';
 import type { Node, Task } from '../model/objects.ts';
 import { isFenced } from '../model/outage.ts';
+import { pickVolumeLabels } from '../model/replication-options.ts';
 import type { ServiceName } from '../rpc/protocol.ts';
 import { featuresOf, markOf, type Feature } from './marks.ts';
 
@@ -32,7 +33,10 @@ export function featuresOfChange({ object, ...change }: ChangeInput): Feature[] 
   const specs = Object.entries(object ?? {}).map(([kind, stored]) => [kind, stored && { spec: stored.spec }]);
   const features = featuresOf('Change', { ...change, object: Object.fromEntries(specs) });
   const isCreated = change.action !== 'UPDATE' && change.action !== 'DELETE';
-  // A driver option has no mark.
+  // Labels and driver options have no mark.
+  const mounts = change.action === 'DELETE' ? [] : (object?.service?.spec?.task?.container?.mounts ?? []);
+  const labels = mounts.flatMap(({ volumeLabels }) => Object.keys(pickVolumeLabels(volumeLabels ?? {})));
+  features.push(...labels.map((name) => ({ name, version: 3 })));
   const isEncrypted = isCreated && parseEncryptedOption(object?.network?.spec?.driverOptions) === true;
   return isEncrypted ? [{ name: 'encrypted networks', version: 2 }, ...features] : features;
 }

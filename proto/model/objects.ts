@@ -37,6 +37,7 @@ export const fieldOfStoredKind = {
   REVISION: 'revision',
   VOLUME: 'volume',
   VOLUME_MOVE: 'volumeMove',
+  VOLUME_SETTINGS: 'volumeSettings',
   UPCOMING_SERVICE: 'upcomingService',
   NODE_STORAGE: 'nodeStorage',
   DEPLOYMENT: 'deployment',

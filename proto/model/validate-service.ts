@@ -6,6 +6,7 @@ import { parseAddress } from './cidr.ts';
 import { problemsOfGenericResources } from './generic-resources.ts';
 import { problemsOfAccess } from './data-access.ts';
 import { problemsOfOutagePolicy } from './outage.ts';
+import { problemsOfMountLabels } from './replication-options.ts';
 import { isGlobal } from './service-mode.ts';
 import { problemsOfContainer } from './validate-container.ts';
 import { problemsOfKeptScale } from './kept-scale.ts';
@@ -38,6 +39,7 @@ export function problemsOfService(spec: ServiceSpec): string[] {
     ...problemsOfSharing(spec),
     ...problemsOfOutagePolicy(spec),
     ...problemsOfAccess(spec),
+    ...problemsOfMountLabels(spec),
     ...problemsOfPolicy('update', spec.update),
     ...(spec.rollback === undefined ? [] : problemsOfPolicy('rollback', spec.rollback)),
   ];

@@ -30,6 +30,7 @@ async function clusterThatThrows(t: TestContext, errorOf: () => AppError): Promi
     ForgetVolume: never,
     AdoptVolume: never,
     MoveVolume: never,
+    UpdateVolume: never,
   };
   const Control = {
     ...rest,

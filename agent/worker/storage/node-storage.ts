@@ -4,6 +4,7 @@ import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.t
 import type { StorageInventory } from '../../../proto/gen/tallship/v1/StorageInventory.ts';
 import type { StorageRequest } from '../../../proto/gen/tallship/v1/StorageRequest.ts';
 import { accessLabel } from '../../../proto/model/data-access.ts';
+import { pickVolumeLabels } from '../../../proto/model/replication-options.ts';
 import { isWritableProjectFile } from '../../../proto/model/data-mounts.ts';
 import {
   dataMountsOf,
@@ -344,9 +345,11 @@ export class NodeStorage {
 
   #entryOf(source: string): StorageEntry {
     const { mark, database, anonymous } = this.#copies.get(source);
-    const access = this.#options.volumes.find(source)?.labels[accessLabel];
+    const own = this.#options.volumes.find(source)?.labels ?? {};
+    const [access, byKey] = [own[accessLabel], pickVolumeLabels(own)];
+    const labels = Object.keys(byKey).length > 0 && { labels: { byKey } };
     const details = { ...(mark && { mark }), ...(database && { database }), ...(anonymous && { anonymous }) };
-    return { source, state: this.#inspect(source), ...details, ...(access && { access }) };
+    return { source, state: this.#inspect(source), ...details, ...(access && { access }), ...labels };
   }
 
   #inspect(source: string): StorageEntry['state'] {

@@ -26,6 +26,7 @@ export async function planVolumes(
   const plan = await callIfSupported(control, 'planVolumes', request);
   if (plan === undefined) return note(context.io, `warning: ${noVolumeTracking}`);
   for (const volume of plan.volumes) print(context.io, volumeLine(volume));
+  for (const change of plan.labelChanges) print(context.io, `  ~ ${change}`);
   for (const warning of plan.warnings) note(context.io, `warning: ${warning}`);
   if (plan.errors.length > 0) throw new AppError('invalid', plan.errors.join('\n'));
 }

@@ -1,5 +1,6 @@
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import { isWithin } from '../../../proto/model/content.ts';
+import { problemsOfVolumeLabels } from '../../../proto/model/replication-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { Fields } from '../fields.ts';
 import { normalizePath, resolvePath } from '../paths.ts';
@@ -43,6 +44,7 @@ export function convertVolumes(
       options,
       labels: { ...fields.pairs('labels'), ...(external === undefined ? { [stackLabel]: conversion.stack } : {}) },
     };
+    for (const problem of problemsOfVolumeLabels(definition.labels, definition)) fields.refuse('labels', problem);
     fields.finish();
     return [key, definition] as const;
   });

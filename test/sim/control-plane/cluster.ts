@@ -12,6 +12,7 @@ import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
 import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { startMover, trackVolumes } from '../../../manager/volumes/index.ts';
+import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
 import { SimulatedHost } from '../agent/host.ts';
 import { observeMoveSteps } from '../agent/move-steps.ts';
@@ -130,6 +131,7 @@ export class SimulatedCluster {
       startDeployer({ store, clock, log, writer: stackWriter({ status: () => ({}) as RaftStatus }) }),
       startAllocator({ store, clock, log, random: this.world.random, acknowledged }),
       startScheduler({ store, clock, log, createDataRules: trackVolumes }),
+      startSettingsFollower({ store, clock, log }),
       startMover({ store, clock, log, runSteps, tryPlacement }),
     ];
   }

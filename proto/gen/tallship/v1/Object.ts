@@ -21,6 +21,7 @@ import type { DeploymentInput as _tallship_v1_DeploymentInput, Deployment as _ta
 import type { ReplicationInput as _tallship_v1_ReplicationInput, Replication as _tallship_v1_Replication } from '../../tallship/v1/Replication.ts';
 import type { BackupConfigInput as _tallship_v1_BackupConfigInput, BackupConfig as _tallship_v1_BackupConfig } from '../../tallship/v1/BackupConfig.ts';
 import type { BackupRunInput as _tallship_v1_BackupRunInput, BackupRun as _tallship_v1_BackupRun } from '../../tallship/v1/BackupRun.ts';
+import type { VolumeSettingsInput as _tallship_v1_VolumeSettingsInput, VolumeSettings as _tallship_v1_VolumeSettings } from '../../tallship/v1/VolumeSettings.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -49,6 +50,7 @@ export interface ObjectInput {
   'replication'?: (_tallship_v1_ReplicationInput);
   'backupConfig'?: (_tallship_v1_BackupConfigInput);
   'backupRun'?: (_tallship_v1_BackupRunInput);
+  'volumeSettings'?: (_tallship_v1_VolumeSettingsInput);
 }
 
 /**
@@ -78,4 +80,5 @@ export interface Object {
   'replication'?: (_tallship_v1_Replication);
   'backupConfig'?: (_tallship_v1_BackupConfig);
   'backupRun'?: (_tallship_v1_BackupRun);
+  'volumeSettings'?: (_tallship_v1_VolumeSettings);
 }

@@ -5,6 +5,7 @@ import type { StorageStateInput as _tallship_v1_StorageStateInput, StorageState 
 import type { DatabaseKindInput as _tallship_v1_DatabaseKindInput, DatabaseKind as _tallship_v1_DatabaseKind } from '../../tallship/v1/DatabaseKind.ts';
 import type { CopyMarkInput as _tallship_v1_CopyMarkInput, CopyMark as _tallship_v1_CopyMark } from '../../tallship/v1/CopyMark.ts';
 import type { AnonymousMountInput as _tallship_v1_AnonymousMountInput, AnonymousMount as _tallship_v1_AnonymousMount } from '../../tallship/v1/AnonymousMount.ts';
+import type { VolumeLabelsInput as _tallship_v1_VolumeLabelsInput, VolumeLabels as _tallship_v1_VolumeLabels } from '../../tallship/v1/VolumeLabels.ts';
 
 export interface StorageEntryInput {
   'source'?: (string);
@@ -26,6 +27,10 @@ export interface StorageEntryInput {
    * The volume's `tallship.access` label.
    */
   'access'?: (string);
+  /**
+   * The labels for replication and backup that the volume was created with.
+   */
+  'labels'?: (_tallship_v1_VolumeLabelsInput);
 }
 
 export interface StorageEntry {
@@ -48,4 +53,8 @@ export interface StorageEntry {
    * The volume's `tallship.access` label.
    */
   'access'?: (string);
+  /**
+   * The labels for replication and backup that the volume was created with.
+   */
+  'labels'?: (_tallship_v1_VolumeLabels);
 }

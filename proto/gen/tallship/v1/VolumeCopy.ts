@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: volumes.proto
 
+import type { VolumeProtectionInput as _tallship_v1_VolumeProtectionInput, VolumeProtection as _tallship_v1_VolumeProtection } from '../../tallship/v1/VolumeProtection.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -35,6 +36,10 @@ export interface VolumeCopyInput {
    * For an anonymous volume, where its service mounts it.
    */
   'anonymousTarget'?: (string);
+  /**
+   * Standby copies are no rows of their own, because no task can use them.
+   */
+  'protection'?: (_tallship_v1_VolumeProtectionInput);
 }
 
 /**
@@ -69,4 +74,8 @@ export interface VolumeCopy {
    * For an anonymous volume, where its service mounts it.
    */
   'anonymousTarget'?: (string);
+  /**
+   * Standby copies are no rows of their own, because no task can use them.
+   */
+  'protection'?: (_tallship_v1_VolumeProtection);
 }

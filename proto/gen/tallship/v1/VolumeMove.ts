@@ -36,6 +36,10 @@ export interface VolumeMoveInput {
    * The nodes that have yet to clean up.
    */
   'unclean'?: (string)[];
+  /**
+   * Those of `sources` that move as snapshots.
+   */
+  'replicated'?: (string)[];
 }
 
 export interface VolumeMove {
@@ -68,4 +72,8 @@ export interface VolumeMove {
    * The nodes that have yet to clean up.
    */
   'unclean': (string)[];
+  /**
+   * Those of `sources` that move as snapshots.
+   */
+  'replicated': (string)[];
 }

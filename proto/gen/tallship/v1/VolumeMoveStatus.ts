@@ -23,6 +23,10 @@ export interface VolumeMoveStatusInput {
    * Both nodes have cleaned up, or are down.
    */
   'settled'?: (boolean);
+  /**
+   * Those of `sources` that move as snapshots, and of which the source node keeps no stale copy.
+   */
+  'replicated'?: (string)[];
 }
 
 export interface VolumeMoveStatus {
@@ -46,4 +50,8 @@ export interface VolumeMoveStatus {
    * Both nodes have cleaned up, or are down.
    */
   'settled': (boolean);
+  /**
+   * Those of `sources` that move as snapshots, and of which the source node keeps no stale copy.
+   */
+  'replicated': (string)[];
 }

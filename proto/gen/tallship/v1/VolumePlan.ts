@@ -10,6 +10,10 @@ export interface VolumePlanInput {
    * Why the services cannot be deployed.
    */
   'errors'?: (string)[];
+  /**
+   * Such as `volume data: tallship.copies: 2 -> 3`.
+   */
+  'labelChanges'?: (string)[];
 }
 
 export interface VolumePlan {
@@ -19,4 +23,8 @@ export interface VolumePlan {
    * Why the services cannot be deployed.
    */
   'errors': (string)[];
+  /**
+   * Such as `volume data: tallship.copies: 2 -> 3`.
+   */
+  'labelChanges': (string)[];
 }

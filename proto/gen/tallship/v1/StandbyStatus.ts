@@ -1,0 +1,26 @@
+// @ts-nocheck
+// Original file: volume-settings.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+export interface StandbyStatusInput {
+  'nodeId'?: (string);
+  'hostname'?: (string);
+  /**
+   * Both are absent until the first snapshot has arrived.
+   */
+  'takenAtMs'?: (number | string | Long);
+  'ageMs'?: (number | string | Long);
+  'error'?: (string);
+}
+
+export interface StandbyStatus {
+  'nodeId': (string);
+  'hostname': (string);
+  /**
+   * Both are absent until the first snapshot has arrived.
+   */
+  'takenAtMs'?: (number);
+  'ageMs'?: (number);
+  'error': (string);
+}

@@ -1,0 +1,28 @@
+// @ts-nocheck
+// Original file: volume-settings.proto
+
+import type { StandbyStatusInput as _tallship_v1_StandbyStatusInput, StandbyStatus as _tallship_v1_StandbyStatus } from '../../tallship/v1/StandbyStatus.ts';
+
+/**
+ * What `volume ls --cluster` shows about the copy that services use.
+ */
+export interface VolumeProtectionInput {
+  'labels'?: ({[key: string]: string});
+  'standbys'?: (_tallship_v1_StandbyStatusInput)[];
+  /**
+   * Why the volume has fewer or older copies than its labels ask for, if no single standby is the cause.
+   */
+  'error'?: (string);
+}
+
+/**
+ * What `volume ls --cluster` shows about the copy that services use.
+ */
+export interface VolumeProtection {
+  'labels': ({[key: string]: string});
+  'standbys': (_tallship_v1_StandbyStatus)[];
+  /**
+   * Why the volume has fewer or older copies than its labels ask for, if no single standby is the cause.
+   */
+  'error': (string);
+}
