@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import { Transport } from './transport.ts';
+import { Transport } from '../../proto/http/transport.ts';
 
 export interface Download {
   readonly body: Readable;

@@ -17,7 +17,7 @@ import { startRegistry } from '../image/testing/registry.ts';
 import { eventually } from '../network/testing/lab.ts';
 import { inOwnMounts } from '../runtime/testing/own-mounts.ts';
 import { download } from './download.ts';
-import { Transport } from './transport.ts';
+import { Transport } from '../../proto/http/transport.ts';
 
 const tinyproxy = findProgram('tinyproxy');
 const skip = skipUnless(tinyproxy, 'tinyproxy is not installed');

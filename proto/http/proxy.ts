@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net';
-import { AppError } from '../../proto/rpc/error.ts';
+import { AppError } from '../rpc/error.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

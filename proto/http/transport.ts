@@ -1,7 +1,7 @@
 import type { Agent, IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { SecureContext } from 'node:tls';
-import { AppError } from '../../proto/rpc/error.ts';
+import { AppError } from '../rpc/error.ts';
 import { proxyFor } from './proxy.ts';
 
 /*
@@ -33,6 +33,8 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | undefined;
   /** How long the server may send nothing. */
   readonly idleMs?: number;
+  /** Default: for GET and HEAD. */
+  readonly followsRedirects?: boolean;
 }
 
 export interface HttpResponse {
@@ -58,13 +60,14 @@ export class Transport {
 
   /** Follows redirects of reads, without credentials when they lead to another host. Throws what Node throws. */
   async send(request: HttpRequest): Promise<HttpResponse> {
+    const { followsRedirects = ['GET', 'HEAD'].includes(request.method) } = request;
     let { url, headers = {} } = request;
     for (let redirects = 0; ; redirects++) {
       const body = await this.#sendOnce({ ...request, url, headers });
       const status = body.statusCode ?? 0;
       const location = body.headers.location;
       const redirected = [301, 302, 303, 307, 308].includes(status) && location !== undefined;
-      if (!redirected || !['GET', 'HEAD'].includes(request.method)) return { status, headers: body.headers, body, url };
+      if (!redirected || !followsRedirects) return { status, headers: body.headers, body, url };
       body.destroy();
       if (redirects === redirectsMax) throw new Error(`${request.url.host} returned too many redirects`);
       const next = new URL(location, url);
