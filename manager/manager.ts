@@ -51,7 +51,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     log,
     onFailure,
     start: () => {
-      const term = startLeading({ store, raft, bus });
+      const term = startLeading({ store, raft, bus, reports: bus.telemetry.reports });
       dispatcher = term.dispatcher;
       return term.running;
     },
@@ -92,7 +92,13 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
         config,
         listener,
         services,
-        admitClients({ control: services.Control, telemetry: services.Telemetry, store, raft }),
+        admitClients({
+          control: services.Control,
+          telemetry: services.Telemetry,
+          notifications: services.Notifications,
+          store,
+          raft,
+        }),
       )),
     );
     if (config.mode !== 'restart') await untilClusterLoaded(store);

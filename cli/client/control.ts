@@ -43,6 +43,7 @@ export class Control {
   readonly #observer: NodeObserver | undefined;
   #isNodeListDue: boolean;
   #telemetry: Client<'Telemetry'> | undefined;
+  #notifications: Client<'Notifications'> | undefined;
   #leaderlessSinceMs: number | undefined;
 
   /** Without a relay, connects to the local manager or to TALLSHIP_MANAGER. */
@@ -51,12 +52,17 @@ export class Control {
     this.#isNodeListDue = observer?.wantsNodes === true;
     this.#relay = relay;
     this.#io = io;
-    this.#destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address };
-    this.api = connect('Control', { ...this.#destination, actor: () => actor });
+    const destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address };
+    this.#destination = { ...destination, actor: () => actor };
+    this.api = connect('Control', this.#destination);
   }
 
   get telemetry(): Client<'Telemetry'> {
     return (this.#telemetry ??= connect('Telemetry', this.#destination));
+  }
+
+  get notifications(): Client<'Notifications'> {
+    return (this.#notifications ??= connect('Notifications', this.#destination));
   }
 
   get signal(): AbortSignal {
@@ -66,6 +72,7 @@ export class Control {
   close(): void {
     this.api.close();
     this.#telemetry?.close();
+    this.#notifications?.close();
     this.#relay?.close();
   }
 

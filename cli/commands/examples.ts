@@ -6,6 +6,12 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'cluster join': ['--token TOKEN 10.0.0.1:2377'],
   'cluster token': ['manager', '--rotate --quiet worker'],
   'cluster update': ['--task-history-limit 10 --cert-expiry 720h'],
+  'cluster notify set': [
+    '--type slack --url-file slack-url.txt chat',
+    '--type ntfy --token-file token.txt phone https://ntfy.example.com/production',
+    '--type heartbeat --interval 5m --url-file - monitor',
+  ],
+  'cluster notify show': ['--problems'],
   'cluster snapshot': ['/var/backups/cluster.snapshot'],
   'machine init': ['admin@vm1', '--name production --advertise-addr eth1 root@203.0.113.10'],
   'machine add': ['admin@vm2 admin@vm3', '--role manager admin@vm4 admin@vm5'],

@@ -1,24 +1,27 @@
+import type { Node } from '../../proto/model/index.ts';
 import { AppError, type CallContext, type Implementation, type ServiceName } from '../../proto/rpc/index.ts';
 import type { AdmitClient } from '../../proto/rpc/server.ts';
 import { findCredential, isCredentialValid } from '../ca/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
 import { intercept } from './intercept.ts';
+import { readOnlyNotifications } from './notifications.ts';
 import { readOnlyControl } from './read-only.ts';
 import { find } from './resolve.ts';
 
 export interface ClientAccessOptions {
   readonly control: Implementation<'Control'>;
   readonly telemetry: Implementation<'Telemetry'>;
+  readonly notifications: Implementation<'Notifications'>;
   readonly store: Store;
   readonly raft: Pick<RaftNode, 'linearizableRead'>;
 }
 
 /**
- * Gives the holders of client credentials the Control and Telemetry services, as far as their role allows. The manager that accepts the
+ * Gives the holders of client credentials the users' services, as far as their role allows. The manager that accepts the
  * connection enforces the role, because the leader may run a version that knows no roles.
  */
-export function admitClients({ control, telemetry, store, raft }: ClientAccessOptions): AdmitClient {
+export function admitClients({ control, telemetry, notifications, store, raft }: ClientAccessOptions): AdmitClient {
   return (certificate) => {
     const credential = findCredential(store.view(), certificate, Date.now());
     if (credential === undefined) return undefined;
@@ -37,8 +40,13 @@ export function admitClients({ control, telemetry, store, raft }: ClientAccessOp
         if (name in allowed) return next(input, await authenticate(context));
         throw new AppError('forbidden', `permission denied: credential ${credential.name} is ${credential.role}`);
       });
-    const allowed =
-      credential.role === 'admin' ? control : readOnlyControl(control, (node) => find(store.view(), 'NODE', node));
-    return { isValid, services: { Control: guard('Control', allowed), Telemetry: guard('Telemetry', telemetry) } };
+    const isAdmin = credential.role === 'admin';
+    const findNode = (reference: string): Node => find(store.view(), 'NODE', reference);
+    const services = {
+      Control: guard('Control', isAdmin ? control : readOnlyControl(control, findNode)),
+      Telemetry: guard('Telemetry', telemetry),
+      Notifications: guard('Notifications', isAdmin ? notifications : readOnlyNotifications(notifications)),
+    };
+    return { isValid, services };
   };
 }

@@ -3,6 +3,7 @@ export { createControl, type ControlOptions } from './control.ts';
 export { startEvents } from './events.ts';
 export { forwardToLeader } from './forward.ts';
 export { LeaderClient } from './leader-client.ts';
+export { notificationsService } from './notifications.ts';
 export { stackWriter } from './stack-writer.ts';
 export { startOneOffCollector } from './one-off-collector.ts';
 export { startSweeper } from './sweeper.ts';

@@ -14,7 +14,7 @@ import { actorOf } from './access.ts';
 /** Marks a forwarded call, so that it cannot loop between two managers that each believe the other is the leader. */
 const forwardedKey = 'ts-forwarded';
 
-type Forwarded = 'Control' | 'StateEncryption' | 'CertificateAuthority';
+type Forwarded = 'Control' | 'StateEncryption' | 'CertificateAuthority' | 'Notifications';
 
 interface Connection {
   readonly address: string;

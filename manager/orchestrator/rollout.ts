@@ -182,7 +182,7 @@ function currentUpdate(service: Service, slots: readonly Slot[], isDirty: IsDirt
   // The API marks a rollback that a user asked for; it does not know the restored spec's version yet.
   const isRollback = update.state === 'ROLLING_BACK' && update.specVersion === 0;
   const what = isRollback ? update : { state: 'UPDATING' as const, message: '' };
-  return { state: what.state, startedAtMs: nowMs, completedAtMs: 0, message: what.message, specVersion };
+  return { ...what, startedAtMs: nowMs, completedAtMs: 0, specVersion };
 }
 
 function isActive(state: UpdateState): boolean {
@@ -281,7 +281,7 @@ function fail(service: Service, update: UpdateStatus, policy: UpdatePolicy, reas
     service.previousSpec !== undefined
   ) {
     const message = `update failed, rolling back: ${reason}`;
-    plan.add({ type: 'rollBack', update: { ...update, state: 'ROLLING_BACK', message } });
+    plan.add({ type: 'rollBack', update: { ...update, state: 'ROLLING_BACK', message, failure: reason } });
     return stopped;
   }
   const isRollback = update.state === 'ROLLING_BACK';

@@ -6,7 +6,7 @@ import { print } from '../../base/io.ts';
 import type { Listing } from '../../output/list.ts';
 import { ago, labelText, pairLines, shortId, timestamp } from '../../output/units.ts';
 import { removeObjectCommand } from '../shared/remove-object.ts';
-import { readData } from './input.ts';
+import { readData } from '../shared/read-data.ts';
 import { rotateCommand } from './rotate.ts';
 import { importDockerCommand } from './import-docker.ts';
 import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';

@@ -6,7 +6,7 @@ import type { Control } from '../../client/control.ts';
 import { parseDuration } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
-import { readData } from './input.ts';
+import { readData } from '../shared/read-data.ts';
 import { take } from '../shared/flags.ts';
 import { follow, withWaitFlags, type WaitFlags } from '../service/create.ts';
 

@@ -1,5 +1,5 @@
-import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
-import { reportSubject } from '../../../proto/model/telemetry.ts';
+import { Notifier, Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
+import { reportSubject, type NodeReport } from '../../../proto/model/telemetry.ts';
 import type { Store } from '../../store/index.ts';
 import type { History } from '../history.ts';
 import { Archive } from './archive.ts';
@@ -15,6 +15,8 @@ export class Telemetry {
   readonly stat: ReportLog;
   readonly outages: OutageLog;
   readonly topology: TopologyLog;
+  /** Each node's flow reports, once and in order. */
+  readonly reports = new Notifier<NodeReport>();
   readonly #archive: Archive;
   readonly #reconciler: Reconciler;
 
@@ -35,7 +37,8 @@ export class Telemetry {
           .tasksOfNode(nodeId)
           .some(({ serviceName, status }) => serviceName === service && status.state === 'RUNNING'),
     });
-    this.flow = new ReportLog({ ...ports, kind: 'flow', onReport: (report) => this.outages.observe(report) });
+    this.flow = new ReportLog({ ...ports, kind: 'flow', onReport: (report) => this.reports.notify(report) });
+    this.reports.subscribe((report) => this.outages.observe(report));
     this.stat = new ReportLog({ ...ports, kind: 'stat' });
     this.topology = new TopologyLog({ archive, store, clock, log });
     for (const kind of ['flow', 'stat'] as const) {

@@ -3,7 +3,7 @@ import { startLeading } from '../../../manager/leading.ts';
 import { openRaft, type RaftNode } from '../../../manager/raft/index.ts';
 import { Store, type View } from '../../../manager/store/index.ts';
 import { followTerms } from '../../../manager/term.ts';
-import { createLog } from '../../../proto/base/index.ts';
+import { createLog, Notifier } from '../../../proto/base/index.ts';
 import { fieldOfKind, type KnownKind } from '../../../proto/model/index.ts';
 import type { RunMoveSteps } from '../../../proto/model/volume-move.ts';
 import type { ProgramContext, Program } from '../raft/manager.ts';
@@ -45,7 +45,13 @@ export async function bootManager(
     onFailure: options.onFailure,
     start: () => {
       const bus = { publish: () => undefined, addresses: () => [] };
-      const term = startLeading({ store, raft, bus, runMoveSteps: runMoveSteps(() => dispatcher) });
+      const term = startLeading({
+        store,
+        raft,
+        bus,
+        reports: new Notifier(),
+        runMoveSteps: runMoveSteps(() => dispatcher),
+      });
       dispatcher = term.dispatcher;
       return term.running;
     },

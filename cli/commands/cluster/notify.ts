@@ -1,0 +1,167 @@
+import { Command, Option } from 'commander';
+import { nanosecondsPerMs, parseDuration } from '../../../proto/base/duration.ts';
+import { decodeText } from '../../../proto/base/text.ts';
+import type { Notification } from '../../../proto/gen/tallship/v1/Notification.ts';
+import type { NotifyTargetStatus } from '../../../proto/gen/tallship/v1/NotifyTargetStatus.ts';
+import { problemOfTarget, targetTypes } from '../../../proto/model/notify-target.ts';
+import type { Client } from '../../../proto/rpc/client.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { note, print, type Io } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import { ago } from '../../output/units.ts';
+import { forEachArgument } from '../shared/for-each.ts';
+import { readData } from '../shared/read-data.ts';
+
+export function notifyCommand(context: Context): Command {
+  return new Command('notify')
+    .description('Post to webhooks when a problem starts and when it ends')
+    .addCommand(setCommand(context))
+    .addCommand(showCommand(context))
+    .addCommand(testCommand(context))
+    .addCommand(removeCommand(context));
+}
+
+async function call<T>(
+  context: Context,
+  send: (api: Client<'Notifications'>, options: { signal: AbortSignal }) => Promise<T>,
+): Promise<T> {
+  const control = await context.control();
+  try {
+    return await control.call((_, options) => send(control.notifications, options));
+  } catch (error) {
+    if (toAppError(error).code !== 'unsupported') throw error;
+    throw new AppError('unsupported', 'the managers are too old to send notifications; upgrade all of them', error);
+  }
+}
+
+interface SetFlags {
+  readonly type: string;
+  readonly urlFile?: string;
+  readonly tokenFile?: string;
+  readonly interval?: string;
+}
+
+function setCommand(context: Context): Command {
+  const type = new Option('--type <type>', 'what to send').choices(targetTypes).default('json');
+  return new Command('set')
+    .description('Add a target, or replace all settings of one')
+    .argument('<name>', 'name of the target')
+    .argument('[url]', 'its URL; --url-file keeps it out of the shell history')
+    .addOption(type)
+    .option('--url-file <file>', 'read the URL from a file, or - for standard input')
+    .option('--token-file <file>', 'read a bearer token from a file, or - for standard input')
+    .option('--interval <duration>', 'time between heartbeats (default: 1m)')
+    .action(async (name: string, url: string | undefined, flags: SetFlags) => {
+      const spec = {
+        name,
+        type: flags.type,
+        intervalMs: intervalMsOf(flags),
+        ...(await secretsOf(context.io, url, flags)),
+      };
+      const problem = problemOfTarget(spec);
+      if (problem !== undefined) throw new AppError('invalid', problem);
+      await call(context, (api, options) => api.setTarget(spec, options));
+      print(context.io, name);
+      note(context.io, `Check it with \`tsctl cluster notify test ${name}\`.`);
+    });
+}
+
+function intervalMsOf({ type, interval }: SetFlags): number {
+  if (interval === undefined) return type === 'heartbeat' ? 60_000 : 0;
+  if (type !== 'heartbeat') throw new AppError('invalid', '--interval needs --type heartbeat');
+  const intervalNs = parseDuration(interval);
+  if (intervalNs !== undefined) return Math.round(intervalNs / nanosecondsPerMs);
+  throw new AppError('invalid', `--interval: invalid value '${interval}': use a duration such as 30s or 5m`);
+}
+
+async function secretsOf(
+  io: Io,
+  url: string | undefined,
+  { urlFile, tokenFile }: SetFlags,
+): Promise<{ url: string; token: string }> {
+  if ((url === undefined) === (urlFile === undefined))
+    throw new AppError('invalid', 'give the URL either as an argument or with --url-file');
+  if (urlFile === '-' && tokenFile === '-')
+    throw new AppError('invalid', 'only one of --url-file and --token-file can read standard input');
+  const read = async (flag: string, file: string | undefined): Promise<string> => {
+    if (file === undefined) return '';
+    // The error for a missing file would print it.
+    if (file.includes('://')) throw new AppError('invalid', `${flag} takes a file, not a URL`);
+    const text = decodeText(await readData(io, file)).trim();
+    if (text === '') throw new AppError('invalid', `${flag}: the input is empty`);
+    return text;
+  };
+  return { url: url ?? (await read('--url-file', urlFile)), token: await read('--token-file', tokenFile) };
+}
+
+const targetListing: Listing<NotifyTargetStatus> = {
+  id: ({ name }) => name,
+  columns: [
+    { title: 'NAME', value: ({ name }) => name },
+    { title: 'TYPE', value: ({ type, intervalMs }) => (intervalMs === 0 ? type : `${type} (${intervalMs / 1000}s)`) },
+    { title: 'HOST', value: ({ host }) => host },
+    { title: 'QUEUED', value: ({ queued, dropped }) => `${queued}${dropped === 0 ? '' : ` (${dropped} dropped)`}` },
+    { title: 'DELIVERED', value: ({ deliveredAtMs: atMs }) => (atMs === 0 ? 'never' : ago(atMs, Date.now())) },
+    { title: 'ERROR', value: ({ error }) => error },
+  ],
+};
+
+const problemListing: Listing<Notification> = {
+  id: ({ problemId }) => problemId,
+  columns: [
+    { title: 'KIND', value: ({ kind }) => kind },
+    { title: 'OBJECT', value: ({ object }) => object },
+    { title: 'STARTED', value: ({ startedAtMs }) => ago(startedAtMs, Date.now()) },
+    { title: 'CAUSE', value: ({ cause }) => cause },
+    { title: 'COMMAND', value: ({ command }) => command },
+  ],
+};
+
+function showCommand(context: Context): Command {
+  const command = new Command('show')
+    .aliases(['ls', 'list'])
+    .description('List the targets, with their undelivered messages and last error')
+    .option('--problems', 'list the open problems instead');
+  return withListFlags(command).action(async (flags: ListFlags & { problems?: boolean }) => {
+    const { targets, problems } = await call(context, (api, options) => api.getNotifications({}, options));
+    if (flags.problems !== true) return printList(context.io, targetListing, targets, flags);
+    // An empty list would read as good news.
+    if (targets.every(({ type }) => type === 'heartbeat'))
+      throw new AppError('failedPrecondition', 'problems are tracked only while a json, slack or ntfy target is set');
+    return printList(context.io, problemListing, problems, flags);
+  });
+}
+
+function testCommand(context: Context): Command {
+  return new Command('test')
+    .description('Make the leader send a test message or a heartbeat now')
+    .argument('[name...]', 'targets to test (default: all)')
+    .action(async (given: string[]) => {
+      const names = given.length > 0 ? given : await allNames(context);
+      await forEachArgument(context.io, names, async (name) => {
+        const { error } = await call(context, (api, options) => api.testTarget({ name }, options));
+        if (error !== '') throw new AppError('failedPrecondition', `cannot notify ${name}: ${error}`);
+        print(context.io, `${name}: delivered`);
+      });
+    });
+}
+
+async function allNames(context: Context): Promise<string[]> {
+  const { targets } = await call(context, (api, options) => api.getNotifications({}, options));
+  if (targets.length > 0) return targets.map(({ name }) => name);
+  throw new AppError('failedPrecondition', 'there is no target; add one with `tsctl cluster notify set`');
+}
+
+function removeCommand(context: Context): Command {
+  return new Command('remove')
+    .alias('rm')
+    .description('Remove targets and their undelivered messages')
+    .argument('<name...>')
+    .action((names: string[]) =>
+      forEachArgument(context.io, names, async (name) => {
+        await call(context, (api, options) => api.removeTarget({ name }, options));
+        print(context.io, name);
+      }),
+    );
+}

@@ -1,0 +1,61 @@
+import { newId } from '../../proto/base/index.ts';
+import type { Implementation } from '../../proto/rpc/index.ts';
+import {
+  findTarget,
+  overviewOf,
+  removeTarget,
+  renderRequest,
+  sendWebhook,
+  setTarget,
+  testMessage,
+} from '../notifications/index.ts';
+import type { RaftNode } from '../raft/index.ts';
+import type { Store } from '../store/index.ts';
+import { actorOf, requireOperator } from './access.ts';
+import { intercept } from './intercept.ts';
+import type { LeaderClient } from './leader-client.ts';
+
+type Notifications = Implementation<'Notifications'>;
+
+export function notificationsService(
+  store: Store,
+  raft: Pick<RaftNode, 'linearizableRead'>,
+  leader: Pick<LeaderClient, 'isLeading' | 'to'>,
+): Notifications {
+  const own: Notifications = {
+    async SetTarget(spec, context) {
+      await store.update((tx) => setTarget(tx, spec), actorOf(context));
+      return {};
+    },
+    async RemoveTarget({ name }, context) {
+      await store.update((tx) => removeTarget(tx, name), actorOf(context));
+      return {};
+    },
+    async TestTarget({ name }, { signal }) {
+      await raft.linearizableRead(signal);
+      const view = store.view();
+      const { spec } = findTarget(view, name);
+      const request = renderRequest(spec, view.cluster(), testMessage(name, newId(), Date.now()));
+      return { error: (await sendWebhook(request, signal)) ?? '' };
+    },
+    async GetNotifications(_, { signal }) {
+      await raft.linearizableRead(signal);
+      return overviewOf(store.view());
+    },
+  };
+  return intercept('Notifications', own, async ({ name, input, context }, next) => {
+    requireOperator(context, store.view());
+    if (leader.isLeading) return next(input, context);
+    return Reflect.get(leader.to('Notifications', context), name.charAt(0).toLowerCase() + name.slice(1))(input);
+  });
+}
+
+/** Some services put the secret into the host name. */
+export function readOnlyNotifications(notifications: Notifications): Partial<Notifications> {
+  return {
+    async GetNotifications(request, context) {
+      const overview = await notifications.GetNotifications(request, context);
+      return { ...overview, targets: (overview.targets ?? []).map((target) => ({ ...target, host: '' })) };
+    },
+  };
+}

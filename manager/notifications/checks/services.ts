@@ -1,0 +1,135 @@
+import { crashLoopFailuresMin } from '../../../proto/model/crash-loop.ts';
+import { isGlobal, optionsOf, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { isWanted } from '../../../proto/model/task-state.ts';
+import type { View } from '../../store/index.ts';
+import { flapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
+
+const serviceRemoved: Verdict = { state: 'removed', cause: 'the service was removed' };
+
+function serviceOf(view: View, id: string): Service | undefined {
+  const service = view.get('SERVICE', id);
+  return service === undefined || service.removing || optionsOf(service).oneOff ? undefined : service;
+}
+
+const allServices = (view: View): string[] => view.list('SERVICE').map(({ id }) => id);
+
+export const crashLoop: Check = {
+  kind: 'crash-loop',
+  // A new spec starts the count of crashes again, so it needs time to show whether it works.
+  delayMs: (_, state) => (state === 'ok' ? flapMs : 0),
+  subjects: allServices,
+  affected: ({ kind, object }) => (kind === 'TASK' ? [object.serviceId] : kind === 'SERVICE' ? [object.id] : []),
+  judge(view, id, { isOpen }) {
+    const service = serviceOf(view, id);
+    if (service === undefined) return serviceRemoved;
+    const { name, mode, replicas } = service.spec;
+    if (service.stopped === true || (!isGlobal(mode) && replicas === 0))
+      return { state: 'removed', cause: 'the service was stopped' };
+    const { crashing = 0, running, completed } = view.taskCounts(service);
+    if (isOpen) {
+      const hasCrashes = (task: Task): boolean => isWanted(task) && task.crashes !== undefined;
+      const works = crashing === 0 && running + completed > 0 && !view.tasksOfService(id).some(hasCrashes);
+      return works ? { state: 'ok', cause: 'its tasks no longer fail' } : unknown;
+    }
+    if (crashing === 0) return unknown;
+    const description = {
+      object: name,
+      title: `service ${name} is in a crash loop`,
+      cause: `a task failed ${crashLoopFailuresMin} or more times in a row${lastFailure(view.tasksOfService(id))}`,
+      command: tsctl('service', 'logs', '--tail', '50', name),
+    };
+    return { state: 'failing', description };
+  },
+};
+
+function lastFailure(tasks: readonly Task[]): string {
+  const failed = tasks.map(({ status }) => status).filter(({ state }) => state === 'FAILED' || state === 'REJECTED');
+  const last = failed.toSorted((a, b) => a.atMs - b.atMs).at(-1);
+  const reason = last?.error || (last?.exitCode === undefined ? '' : `exit code ${last.exitCode}`);
+  return reason === '' ? '' : `: ${reason}`;
+}
+
+/** The newest deploy or rollback that has a result. Stops and starts have none, and neither has one that was merely superseded. */
+function lastResult(view: View, stack: string): Deployment | undefined {
+  return view
+    .lookup('DEPLOYMENT', 'stack', stack)
+    .findLast(
+      ({ recorded, status: { state, rollback } }) =>
+        recorded !== 'exempt' &&
+        state !== 'DEPLOYMENT_RUNNING' &&
+        (state !== 'DEPLOYMENT_SUPERSEDED' || rollback !== undefined),
+    );
+}
+
+function failureOf({ status: { error, rollback } }: Deployment): string | undefined {
+  if (error === undefined) return rollback?.error?.message;
+  if (rollback === undefined) return error.message;
+  const outcome = rollback.error === undefined ? `rolled back to revision ${rollback.revision}` : 'the rollback failed';
+  return `${error.message} (${outcome})`;
+}
+
+const stackOf = (service: Service): string | undefined => service.spec.labels[stackLabel];
+const servicesOf = (view: View, stack: string): Service[] =>
+  view.list('SERVICE').filter((service) => !service.removing && stackOf(service) === stack);
+
+export const deployFailed: Check = {
+  kind: 'deploy-failed',
+  subjects: (view) => view.list('DEPLOYMENT').map(({ status }) => status.stack),
+  affected({ kind, action, object }) {
+    if (kind === 'DEPLOYMENT') return [object.status.stack];
+    return kind === 'SERVICE' && (object.removing || action === 'removed') ? [stackOf(object) ?? []].flat() : [];
+  },
+  judge(view, stack, { isOpen }) {
+    const last = lastResult(view, stack);
+    const cause = last && failureOf(last);
+    if (cause === undefined && !isOpen) return unknown;
+    if (servicesOf(view, stack).length === 0) return { state: 'removed', cause: 'the stack was removed' };
+    if (last === undefined) return unknown;
+    if (cause === undefined) return { state: 'ok', cause: 'a later deploy or rollback succeeded' };
+    const command = tsctl('stack', 'status', stack);
+    return {
+      state: 'failing',
+      description: { object: stack, title: `the deploy of stack ${stack} failed`, cause, command },
+    };
+  },
+};
+
+/** A rolling update that no deploy waits for: that of `service update`, or of `stack deploy --detach`. */
+export const updateFailed: Check = {
+  kind: 'update-failed',
+  subjects: allServices,
+  affected({ kind, object }, view) {
+    if (kind === 'SERVICE') return [object.id];
+    if (kind !== 'DEPLOYMENT' || object.status.state === 'DEPLOYMENT_RUNNING') return [];
+    return servicesOf(view, object.status.stack).map(({ id }) => id);
+  },
+  judge(view, id) {
+    const service = serviceOf(view, id);
+    if (service === undefined) return serviceRemoved;
+    const { state, message, failure } = service.update;
+    const isPaused = state === 'UPDATE_PAUSED' || state === 'ROLLBACK_PAUSED';
+    const cause = isPaused ? message : failure;
+    if (cause === undefined) {
+      const isDone = state === 'UPDATE_COMPLETED' || state === 'ROLLBACK_COMPLETED';
+      return isDone ? { state: 'ok', cause: 'a later update or rollback completed' } : unknown;
+    }
+    if (isReportedByDeploy(view, service)) return unknown;
+    const { name } = service.spec;
+    const command = tsctl('service', 'ps', '--no-trunc', name);
+    return {
+      state: 'failing',
+      description: { object: name, title: `the update of service ${name} failed`, cause, command },
+    };
+  },
+};
+
+function isReportedByDeploy(view: View, service: Service): boolean {
+  const stack = stackOf(service);
+  if (stack === undefined) return false;
+  if (view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack)) return true;
+  const last = lastResult(view, stack);
+  if (last === undefined) return false;
+  // A deploy that succeeded after the update began has dealt with it.
+  return failureOf(last) !== undefined || (!last.options.detach && last.updatedAtMs > service.update.startedAtMs);
+}

@@ -1,0 +1,124 @@
+import { Reconciler, type Clock, type Input, type Log } from '../../proto/base/index.ts';
+import type { NodeReport } from '../../proto/model/telemetry.ts';
+import type { Batch, Store, View } from '../store/index.ts';
+import type { Check, Verdict } from './check.ts';
+import { LinkCheck } from './checks/links.ts';
+import { diskLow, nodeDown } from './checks/nodes.ts';
+import { crashLoop, deployFailed, updateFailed } from './checks/services.ts';
+import { isNews, problemsMax, recordFindings, type Finding } from './problems.ts';
+import { listeners } from './queue.ts';
+
+export interface DetectorOptions {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** The nodes' flow reports, which carry the results of their probes. */
+  readonly reports: { subscribe(onReport: (report: NodeReport) => void): () => void };
+}
+
+/** How soon a problem that found no room is tried again. */
+const roomRetryMs = 60_000;
+
+/** Judges the subjects that have changed, and records each verdict that holds for long enough. */
+export class Detector {
+  readonly #options: DetectorOptions;
+  readonly #checks: readonly Check[];
+  readonly #reconciler: Reconciler;
+  /** These three are by the ID of the problem. */
+  readonly #dirty = new Set<string>();
+  readonly #timers = new Map<string, () => void>();
+  /** Not stored, so a new leader has to see a verdict hold by itself. */
+  readonly #pending = new Map<string, { readonly state: Verdict['state']; readonly sinceMs: number }>();
+
+  constructor(options: DetectorOptions) {
+    const { clock, log, reports } = options;
+    const links = new LinkCheck();
+    const probes: Input = {
+      subscribe: () => reports.subscribe((report) => this.#mark(links, links.observe(report, clock.now()))),
+    };
+    this.#options = options;
+    this.#checks = [nodeDown, links, diskLow, crashLoop, deployFailed, updateFailed];
+    this.#reconciler = new Reconciler({
+      reconcile: () => this.#reconcile(),
+      clock,
+      inputs: [probes],
+      onError: (error) => log.warn({ err: error }, 'cannot record problems; retrying'),
+    });
+    this.judgeAll();
+  }
+
+  observe({ overflow, events }: Batch): void {
+    const view = this.#options.store.view();
+    if (overflow) this.judgeAll();
+    for (const event of events) for (const check of this.#checks) this.#mark(check, check.affected(event, view));
+  }
+
+  async stop(): Promise<void> {
+    await this.#reconciler.stop();
+    for (const cancel of this.#timers.values()) cancel();
+  }
+
+  judgeAll(): void {
+    const view = this.#options.store.view();
+    for (const check of this.#checks) this.#mark(check, check.subjects(view));
+    for (const { id } of view.list('PROBLEM')) this.#markId(id);
+  }
+
+  #mark({ kind }: Check, subjects: readonly string[]): void {
+    for (const subject of subjects) this.#markId(`${kind}/${subject}`);
+  }
+
+  #markId(id: string): void {
+    this.#dirty.add(id);
+    this.#reconciler.markDirty();
+  }
+
+  async #reconcile(): Promise<void> {
+    const { store, clock } = this.#options;
+    const view = store.view();
+    const due = [...this.#dirty].flatMap((id) => this.#judge(view, id, clock.now()) ?? []);
+    this.#dirty.clear();
+    let room = problemsMax - view.count('PROBLEM');
+    const findings = due.filter(({ id }) => {
+      const fits = view.get('PROBLEM', id) !== undefined || room-- > 0;
+      if (!fits) this.#wakeAt(id, clock.now() + roomRetryMs);
+      return fits;
+    });
+    if (findings.length === 0) return;
+    // They are judged again whether or not the write succeeds.
+    for (const { id } of findings) this.#dirty.add(id);
+    await store.update((tx) => recordFindings(tx, findings));
+    for (const { id } of findings) this.#pending.delete(id);
+    if (listeners(store.view()).length > 0) this.#reconciler.markDirty();
+  }
+
+  #judge(view: View, id: string, nowMs: number): Finding | undefined {
+    const check = this.#checks.find(({ kind }) => id.startsWith(`${kind}/`));
+    // A leader of a later version may have stored it.
+    if (check === undefined) return undefined;
+    const stored = view.get('PROBLEM', id);
+    const verdict = check.judge(view, id.slice(check.kind.length + 1), { nowMs, isOpen: stored !== undefined });
+    const { state, expiresAtMs = Infinity } = verdict;
+    if (!isNews(stored, verdict)) {
+      this.#pending.delete(id);
+      this.#wakeAt(id, expiresAtMs);
+      return undefined;
+    }
+    const pending = this.#pending.get(id);
+    const sinceMs = pending?.state === state ? Math.min(pending.sinceMs, nowMs) : nowMs;
+    const dueMs = sinceMs + (state === 'failing' || state === 'ok' ? (check.delayMs?.(view, state) ?? 0) : 0);
+    this.#pending.set(id, { state, sinceMs });
+    if (nowMs >= dueMs) return { id, kind: check.kind, verdict, sinceMs };
+    this.#wakeAt(id, Math.min(dueMs, expiresAtMs));
+    return undefined;
+  }
+
+  #wakeAt(id: string, atMs: number): void {
+    const { clock } = this.#options;
+    this.#timers.get(id)?.();
+    this.#timers.delete(id);
+    if (atMs === Infinity) return;
+    const cancel = clock.after(atMs - clock.now(), () => this.#markId(id));
+    this.#timers.set(id, cancel);
+  }
+}

@@ -1,0 +1,61 @@
+import { follow, type Running } from '../../proto/base/index.ts';
+import type { Batch } from '../store/index.ts';
+import { Detector, type DetectorOptions } from './detector.ts';
+import { listeners } from './queue.ts';
+import { Sender, type SenderOptions } from './sender.ts';
+
+export type NotifierOptions = DetectorOptions & SenderOptions;
+
+/** Runs a sender for each target, and the detector while any target gets messages. Runs on the leader, for one term. */
+export function startNotifier(options: NotifierOptions): Running {
+  const { store, clock, log } = options;
+  const senders = new Map<string, Sender>();
+  let detector: Detector | undefined;
+  let haveTargetsChanged = true;
+  /** The last target took the problems with it, even if another has been set since. */
+  let isDetectorStale = false;
+
+  const observe = (batch: Batch): void => {
+    detector?.observe(batch);
+    haveTargetsChanged ||= batch.overflow;
+    for (const event of batch.events) {
+      if (event.kind !== 'NOTIFY_TARGET') continue;
+      haveTargetsChanged = true;
+      isDetectorStale ||= event.action === 'removed' || event.object.spec.type !== event.previous?.spec.type;
+    }
+  };
+
+  const work = async (): Promise<undefined> => {
+    if (!haveTargetsChanged) return;
+    haveTargetsChanged = false;
+    const view = store.view();
+    for (const [name, sender] of senders) {
+      if (sender.serves(view.get('NOTIFY_TARGET', name)?.spec)) continue;
+      senders.delete(name);
+      await sender.stop();
+    }
+    for (const { id, spec } of view.list('NOTIFY_TARGET')) {
+      if (senders.has(id)) senders.get(id)?.wake();
+      else senders.set(id, new Sender(spec, options));
+    }
+    if (listeners(view).length === 0) {
+      await detector?.stop();
+      detector = undefined;
+    } else if (detector === undefined) detector = new Detector(options);
+    else if (isDetectorStale) detector.judgeAll();
+    isDetectorStale = false;
+  };
+
+  const following = follow({
+    source: store.watch(),
+    clock,
+    follower: { observe, work },
+    onError: (error) => log.warn({ err: error }, 'cannot start notifications; retrying'),
+  });
+  return {
+    async stop() {
+      await following.stop();
+      await Promise.all([detector?.stop(), ...[...senders.values()].map((sender) => sender.stop())]);
+    },
+  };
+}

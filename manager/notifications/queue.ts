@@ -1,0 +1,29 @@
+import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
+import type { NotifyTarget } from '../../proto/gen/tallship/v1/NotifyTarget.ts';
+import type { View } from '../store/index.ts';
+
+export const queuedMax = 200;
+
+/** Stays the same when a message is sent again, by any leader. */
+export function messageId({ problemId, event }: Notification): string {
+  return `${problemId}-${event}`;
+}
+
+/** The targets that get messages. */
+export function listeners(view: View): NotifyTarget[] {
+  return view.list('NOTIFY_TARGET').filter(({ spec }) => spec.type !== 'heartbeat');
+}
+
+/** A full queue first loses both messages of the oldest problem that is over, because the open ones matter more. */
+export function enqueue(
+  target: Pick<NotifyTarget, 'queue' | 'dropped'>,
+  messages: readonly Notification[],
+): Pick<NotifyTarget, 'queue' | 'dropped'> {
+  const all = [...target.queue, ...messages];
+  const ended = new Set(all.filter(({ event }) => event === 'ended').map(({ problemId }) => problemId));
+  const over = all.filter(({ event, problemId }) => event === 'started' && ended.has(problemId));
+  const pairs = Math.ceil(Math.max(0, all.length - queuedMax) / 2);
+  const lost = new Set(over.slice(0, pairs).map(({ problemId }) => problemId));
+  const queue = all.filter(({ problemId }) => !lost.has(problemId)).slice(-queuedMax);
+  return { queue, dropped: target.dropped + all.length - queue.length };
+}

@@ -1,0 +1,91 @@
+import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
+import type { NotifyTargetSpec } from '../../proto/gen/tallship/v1/NotifyTargetSpec.ts';
+import type { Cluster } from '../../proto/model/index.ts';
+import { durationText } from './check.ts';
+import { oneLine } from './problems.ts';
+import { messageId } from './queue.ts';
+
+export interface WebhookRequest {
+  readonly method: 'GET' | 'POST';
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string;
+}
+
+const clusterNameLengthMax = 40;
+const json = { 'content-type': 'application/json' };
+
+/** A heartbeat needs no message. */
+export function renderRequest(
+  { type, url, token }: NotifyTargetSpec,
+  cluster: Cluster | undefined,
+  message: Notification | undefined,
+): WebhookRequest {
+  const authorization = token === '' ? {} : { authorization: `Bearer ${token}` };
+  if (type === 'heartbeat' || message === undefined) return { method: 'GET', url, headers: authorization };
+  const sender = { id: cluster?.id ?? '', name: cluster?.spec.name ?? '' };
+  const { headers, body } = (type === 'slack' ? asSlack : type === 'ntfy' ? asNtfy : asJson)(sender, message);
+  return {
+    method: 'POST',
+    url,
+    headers: { ...headers, ...authorization, 'idempotency-key': messageId(message) },
+    body,
+  };
+}
+
+interface Sender {
+  readonly id: string;
+  readonly name: string;
+}
+
+interface Content {
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+function asJson(cluster: Sender, message: Notification): Content {
+  const { problemId, event, kind, object, title, cause, command } = message;
+  const times = { startedAt: new Date(message.startedAtMs), time: new Date(message.atMs) };
+  const body = { id: messageId(message), problemId, event, kind, cluster, object, title, cause, command, ...times };
+  return { headers: json, body: JSON.stringify(body) };
+}
+
+/**
+ * Slack's mentions and links need `<`. Mattermost ignores `mrkdwn`, and finds bare `@names` and Markdown links, so a zero-width space
+ * breaks those.
+ */
+function asSlack(cluster: Sender, message: Notification): Content {
+  const text = `${headline(cluster, message)}\n${details(message)}`
+    .replaceAll('&', '&amp;')
+    .replaceAll('<', '&lt;')
+    .replaceAll('>', '&gt;')
+    .replace(/@|\](?=\()/g, '$&\u200b');
+  return { headers: json, body: JSON.stringify({ text, mrkdwn: false, unfurl_links: false, unfurl_media: false }) };
+}
+
+function asNtfy(cluster: Sender, message: Notification): Content {
+  const isStart = message.event === 'started';
+  const headers = {
+    'content-type': 'text/plain; charset=utf-8',
+    title: encodeHeader(headline(cluster, message)),
+    priority: isStart ? 'high' : 'default',
+    tags: isStart ? 'warning' : 'white_check_mark',
+  };
+  return { headers, body: details(message) };
+}
+
+/** ntfy decodes RFC 2047 in headers, so text that only looks encoded must be encoded too. */
+function encodeHeader(text: string): string {
+  const isPlain = /^[ -~]*$/.test(text) && !text.includes('=?');
+  return isPlain ? text : `=?UTF-8?B?${Buffer.from(text).toString('base64')}?=`;
+}
+
+function headline({ id, name }: Sender, { event, title, startedAtMs, atMs }: Notification): string {
+  const prefix = event === 'ended' ? `Resolved after ${durationText(atMs - startedAtMs)}: ` : '';
+  return `[${oneLine(name, clusterNameLengthMax) || id}] ${prefix}${title}`;
+}
+
+function details(message: Notification): string {
+  const time = new Date(message.atMs).toISOString().replace(/\.\d+/, '');
+  return `${message.cause}\nRun: ${message.command}\n${time}, ID ${messageId(message)}`;
+}
