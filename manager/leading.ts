@@ -8,6 +8,7 @@ import { startDeployer } from './deployments/index.ts';
 import { startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
 import { relayMoveSteps } from './dispatcher/move-relay.ts';
 import { startMembers } from './members.ts';
+import { sendWebhook, startNotifier, type NotifierOptions } from './notifications/index.ts';
 import { startOrchestrator } from './orchestrator/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { startRejoinCleanup } from './rejoin-cleanup.ts';
@@ -20,12 +21,13 @@ export interface LeadingOptions {
   readonly store: Store;
   readonly raft: RaftNode;
   readonly bus: Pick<Bus, 'publish' | 'addresses'>;
+  readonly reports: NotifierOptions['reports'];
   /** How volume moves reach the agents. Default: through the dispatcher's tunnels. */
   readonly runMoveSteps?: RunMoveSteps;
 }
 
 /** Everything that only the leader runs, for one term. The components communicate through the store and the ports passed here. */
-export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions): {
+export function startLeading({ store, raft, bus, reports, runMoveSteps }: LeadingOptions): {
   dispatcher: Dispatcher;
   running: Running[];
 } {
@@ -37,14 +39,15 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
   });
   const publish = (subject: string, data: Uint8Array): void => bus.publish(subject, data);
   const { term } = raft.status();
+  const confirmTerm = async (): Promise<boolean> => {
+    await raft.linearizableRead();
+    return raft.status().term === term;
+  };
   const dispatcher = startDispatcher({
     ...common('dispatcher'),
     busAddresses: () => bus.addresses(),
     attach: (nodeId, requests) => allocator.attach(nodeId, requests),
-    async confirmTerm() {
-      await raft.linearizableRead();
-      return raft.status().term === term;
-    },
+    confirmTerm,
   });
   const allocator: Allocator = startAllocator({
     ...common('allocator'),
@@ -67,6 +70,7 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
     startRootRotation(common('ca')),
     startMembers({ ...common('members'), raft }),
     startRejoinCleanup({ ...common('members'), raft }),
+    startNotifier({ ...common('notifications'), reports, confirmTerm, send: sendWebhook }),
     startEvents({ ...common('events'), raft, publish }),
   ];
   return { dispatcher, running };

@@ -2,7 +2,13 @@ import type { Registry } from 'prom-client';
 import type { Log } from '../proto/base/index.ts';
 import { createLog } from '../proto/base/index.ts';
 import { AppError, NotLeaderError, type Implementation, type Implementations } from '../proto/rpc/index.ts';
-import { createControl, forwardToLeader, telemetryService, type LeaderClient } from './api/index.ts';
+import {
+  createControl,
+  forwardToLeader,
+  notificationsService,
+  telemetryService,
+  type LeaderClient,
+} from './api/index.ts';
 import { stateEncryption } from './api/state-encryption.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
@@ -32,7 +38,7 @@ export function createServices({
   bus,
   leader,
   dispatcher,
-}: ServicesOptions): Implementations & Required<Pick<Implementations, 'Control' | 'Telemetry'>> {
+}: ServicesOptions): Implementations & Required<Pick<Implementations, 'Control' | 'Telemetry' | 'Notifications'>> {
   const clusterMetrics = new ClusterMetrics(store, raft);
   const control = createControl({
     store,
@@ -48,6 +54,7 @@ export function createServices({
   return {
     Control: forwardToLeader(control, leader, store),
     Telemetry: telemetryService(store, bus),
+    Notifications: notificationsService(store, raft, leader),
     Dispatcher: dispatcherService({ dispatcher, leader: () => raft.status().leader?.address }),
     CertificateAuthority: createAuthority({
       store,

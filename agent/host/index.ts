@@ -25,7 +25,7 @@ export {
 export type { DeviceNode, FilePath } from './files.ts';
 export { diskFileOptions, makeDiskFile } from './disk-file.ts';
 export { download } from './download.ts';
-export { readBody, Transport, type HttpRequest, type HttpResponse } from './transport.ts';
+export { readBody, Transport, type HttpRequest, type HttpResponse } from '../../proto/http/transport.ts';
 export { exchangePaths } from './exchange-paths.ts';
 export { runStreaming, type ByteStreams } from './run-streaming.ts';
 export { FastGunzip } from './fast-gunzip.ts';

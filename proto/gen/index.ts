@@ -68,6 +68,7 @@ import type * as FlowPeer_ from './tallship/v1/FlowPeer.ts';
 import type * as GenericResource_ from './tallship/v1/GenericResource.ts';
 import type * as GetBackupsRequest_ from './tallship/v1/GetBackupsRequest.ts';
 import type * as GetKeySettingsRequest_ from './tallship/v1/GetKeySettingsRequest.ts';
+import type * as GetNotificationsRequest_ from './tallship/v1/GetNotificationsRequest.ts';
 import type * as GetRecoveryKeyRequest_ from './tallship/v1/GetRecoveryKeyRequest.ts';
 import type * as GetRequest_ from './tallship/v1/GetRequest.ts';
 import type * as GetRootRequest_ from './tallship/v1/GetRootRequest.ts';
@@ -132,6 +133,12 @@ import type * as NodeStats_ from './tallship/v1/NodeStats.ts';
 import type * as NodeStatus_ from './tallship/v1/NodeStatus.ts';
 import type * as NodeStorage_ from './tallship/v1/NodeStorage.ts';
 import type * as NodeTrust_ from './tallship/v1/NodeTrust.ts';
+import type * as Notification_ from './tallship/v1/Notification.ts';
+import type * as NotificationOverview_ from './tallship/v1/NotificationOverview.ts';
+import type * as NotifyTarget_ from './tallship/v1/NotifyTarget.ts';
+import type * as NotifyTargetRequest_ from './tallship/v1/NotifyTargetRequest.ts';
+import type * as NotifyTargetSpec_ from './tallship/v1/NotifyTargetSpec.ts';
+import type * as NotifyTargetStatus_ from './tallship/v1/NotifyTargetStatus.ts';
 import type * as Object_ from './tallship/v1/Object.ts';
 import type * as ObjectList_ from './tallship/v1/ObjectList.ts';
 import type * as OutageImpact_ from './tallship/v1/OutageImpact.ts';
@@ -144,6 +151,7 @@ import type * as PlanDeploymentResponse_ from './tallship/v1/PlanDeploymentRespo
 import type * as PlanVolumesRequest_ from './tallship/v1/PlanVolumesRequest.ts';
 import type * as PlannedVolume_ from './tallship/v1/PlannedVolume.ts';
 import type * as Platform_ from './tallship/v1/Platform.ts';
+import type * as Problem_ from './tallship/v1/Problem.ts';
 import type * as ProjectSource_ from './tallship/v1/ProjectSource.ts';
 import type * as PromoteVolumeRequest_ from './tallship/v1/PromoteVolumeRequest.ts';
 import type * as Promotion_ from './tallship/v1/Promotion.ts';
@@ -164,6 +172,7 @@ import type * as RebalanceRequest_ from './tallship/v1/RebalanceRequest.ts';
 import type * as RecordStackRevisionRequest_ from './tallship/v1/RecordStackRevisionRequest.ts';
 import type * as RecoveryKey_ from './tallship/v1/RecoveryKey.ts';
 import type * as ReloadStatus_ from './tallship/v1/ReloadStatus.ts';
+import type * as RemoveNotifyTargetResponse_ from './tallship/v1/RemoveNotifyTargetResponse.ts';
 import type * as ReplicaCleanup_ from './tallship/v1/ReplicaCleanup.ts';
 import type * as ReplicaSnapshot_ from './tallship/v1/ReplicaSnapshot.ts';
 import type * as ReplicateContentRequest_ from './tallship/v1/ReplicateContentRequest.ts';
@@ -195,6 +204,7 @@ import type * as Service_ from './tallship/v1/Service.ts';
 import type * as ServiceDependency_ from './tallship/v1/ServiceDependency.ts';
 import type * as ServiceOptions_ from './tallship/v1/ServiceOptions.ts';
 import type * as ServiceSpec_ from './tallship/v1/ServiceSpec.ts';
+import type * as SetNotifyTargetResponse_ from './tallship/v1/SetNotifyTargetResponse.ts';
 import type * as SftpTarget_ from './tallship/v1/SftpTarget.ts';
 import type * as SnapshotChunk_ from './tallship/v1/SnapshotChunk.ts';
 import type * as SnapshotEnd_ from './tallship/v1/SnapshotEnd.ts';
@@ -221,6 +231,7 @@ import type * as TaskReport_ from './tallship/v1/TaskReport.ts';
 import type * as TaskSpec_ from './tallship/v1/TaskSpec.ts';
 import type * as TaskStatus_ from './tallship/v1/TaskStatus.ts';
 import type * as TaskStorage_ from './tallship/v1/TaskStorage.ts';
+import type * as TestNotifyTargetResponse_ from './tallship/v1/TestNotifyTargetResponse.ts';
 import type * as TopologyChange_ from './tallship/v1/TopologyChange.ts';
 import type * as TopologySnapshot_ from './tallship/v1/TopologySnapshot.ts';
 import type * as Transaction_ from './tallship/v1/Transaction.ts';
@@ -326,6 +337,7 @@ export interface MessageTypes {
   GenericResource: { input: GenericResource_.GenericResourceInput; output: GenericResource_.GenericResource };
   GetBackupsRequest: { input: GetBackupsRequest_.GetBackupsRequestInput; output: GetBackupsRequest_.GetBackupsRequest };
   GetKeySettingsRequest: { input: GetKeySettingsRequest_.GetKeySettingsRequestInput; output: GetKeySettingsRequest_.GetKeySettingsRequest };
+  GetNotificationsRequest: { input: GetNotificationsRequest_.GetNotificationsRequestInput; output: GetNotificationsRequest_.GetNotificationsRequest };
   GetRecoveryKeyRequest: { input: GetRecoveryKeyRequest_.GetRecoveryKeyRequestInput; output: GetRecoveryKeyRequest_.GetRecoveryKeyRequest };
   GetRequest: { input: GetRequest_.GetRequestInput; output: GetRequest_.GetRequest };
   GetRootRequest: { input: GetRootRequest_.GetRootRequestInput; output: GetRootRequest_.GetRootRequest };
@@ -390,6 +402,12 @@ export interface MessageTypes {
   NodeStatus: { input: NodeStatus_.NodeStatusInput; output: NodeStatus_.NodeStatus };
   NodeStorage: { input: NodeStorage_.NodeStorageInput; output: NodeStorage_.NodeStorage };
   NodeTrust: { input: NodeTrust_.NodeTrustInput; output: NodeTrust_.NodeTrust };
+  Notification: { input: Notification_.NotificationInput; output: Notification_.Notification };
+  NotificationOverview: { input: NotificationOverview_.NotificationOverviewInput; output: NotificationOverview_.NotificationOverview };
+  NotifyTarget: { input: NotifyTarget_.NotifyTargetInput; output: NotifyTarget_.NotifyTarget };
+  NotifyTargetRequest: { input: NotifyTargetRequest_.NotifyTargetRequestInput; output: NotifyTargetRequest_.NotifyTargetRequest };
+  NotifyTargetSpec: { input: NotifyTargetSpec_.NotifyTargetSpecInput; output: NotifyTargetSpec_.NotifyTargetSpec };
+  NotifyTargetStatus: { input: NotifyTargetStatus_.NotifyTargetStatusInput; output: NotifyTargetStatus_.NotifyTargetStatus };
   Object: { input: Object_.ObjectInput; output: Object_.Object };
   ObjectList: { input: ObjectList_.ObjectListInput; output: ObjectList_.ObjectList };
   OutageImpact: { input: OutageImpact_.OutageImpactInput; output: OutageImpact_.OutageImpact };
@@ -402,6 +420,7 @@ export interface MessageTypes {
   PlanVolumesRequest: { input: PlanVolumesRequest_.PlanVolumesRequestInput; output: PlanVolumesRequest_.PlanVolumesRequest };
   PlannedVolume: { input: PlannedVolume_.PlannedVolumeInput; output: PlannedVolume_.PlannedVolume };
   Platform: { input: Platform_.PlatformInput; output: Platform_.Platform };
+  Problem: { input: Problem_.ProblemInput; output: Problem_.Problem };
   ProjectSource: { input: ProjectSource_.ProjectSourceInput; output: ProjectSource_.ProjectSource };
   PromoteVolumeRequest: { input: PromoteVolumeRequest_.PromoteVolumeRequestInput; output: PromoteVolumeRequest_.PromoteVolumeRequest };
   Promotion: { input: Promotion_.PromotionInput; output: Promotion_.Promotion };
@@ -422,6 +441,7 @@ export interface MessageTypes {
   RecordStackRevisionRequest: { input: RecordStackRevisionRequest_.RecordStackRevisionRequestInput; output: RecordStackRevisionRequest_.RecordStackRevisionRequest };
   RecoveryKey: { input: RecoveryKey_.RecoveryKeyInput; output: RecoveryKey_.RecoveryKey };
   ReloadStatus: { input: ReloadStatus_.ReloadStatusInput; output: ReloadStatus_.ReloadStatus };
+  RemoveNotifyTargetResponse: { input: RemoveNotifyTargetResponse_.RemoveNotifyTargetResponseInput; output: RemoveNotifyTargetResponse_.RemoveNotifyTargetResponse };
   ReplicaCleanup: { input: ReplicaCleanup_.ReplicaCleanupInput; output: ReplicaCleanup_.ReplicaCleanup };
   ReplicaSnapshot: { input: ReplicaSnapshot_.ReplicaSnapshotInput; output: ReplicaSnapshot_.ReplicaSnapshot };
   ReplicateContentRequest: { input: ReplicateContentRequest_.ReplicateContentRequestInput; output: ReplicateContentRequest_.ReplicateContentRequest };
@@ -453,6 +473,7 @@ export interface MessageTypes {
   ServiceDependency: { input: ServiceDependency_.ServiceDependencyInput; output: ServiceDependency_.ServiceDependency };
   ServiceOptions: { input: ServiceOptions_.ServiceOptionsInput; output: ServiceOptions_.ServiceOptions };
   ServiceSpec: { input: ServiceSpec_.ServiceSpecInput; output: ServiceSpec_.ServiceSpec };
+  SetNotifyTargetResponse: { input: SetNotifyTargetResponse_.SetNotifyTargetResponseInput; output: SetNotifyTargetResponse_.SetNotifyTargetResponse };
   SftpTarget: { input: SftpTarget_.SftpTargetInput; output: SftpTarget_.SftpTarget };
   SnapshotChunk: { input: SnapshotChunk_.SnapshotChunkInput; output: SnapshotChunk_.SnapshotChunk };
   SnapshotEnd: { input: SnapshotEnd_.SnapshotEndInput; output: SnapshotEnd_.SnapshotEnd };
@@ -479,6 +500,7 @@ export interface MessageTypes {
   TaskSpec: { input: TaskSpec_.TaskSpecInput; output: TaskSpec_.TaskSpec };
   TaskStatus: { input: TaskStatus_.TaskStatusInput; output: TaskStatus_.TaskStatus };
   TaskStorage: { input: TaskStorage_.TaskStorageInput; output: TaskStorage_.TaskStorage };
+  TestNotifyTargetResponse: { input: TestNotifyTargetResponse_.TestNotifyTargetResponseInput; output: TestNotifyTargetResponse_.TestNotifyTargetResponse };
   TopologyChange: { input: TopologyChange_.TopologyChangeInput; output: TopologyChange_.TopologyChange };
   TopologySnapshot: { input: TopologySnapshot_.TopologySnapshotInput; output: TopologySnapshot_.TopologySnapshot };
   Transaction: { input: Transaction_.TransactionInput; output: Transaction_.Transaction };
@@ -570,6 +592,12 @@ export interface ServiceTypes {
   };
   LogStore: {
     Append: { kind: 'unary'; request: 'AppendLogsRequest'; response: 'AppendLogsResponse' };
+  };
+  Notifications: {
+    SetTarget: { kind: 'unary'; request: 'NotifyTargetSpec'; response: 'SetNotifyTargetResponse' };
+    RemoveTarget: { kind: 'unary'; request: 'NotifyTargetRequest'; response: 'RemoveNotifyTargetResponse' };
+    TestTarget: { kind: 'unary'; request: 'NotifyTargetRequest'; response: 'TestNotifyTargetResponse' };
+    GetNotifications: { kind: 'unary'; request: 'GetNotificationsRequest'; response: 'NotificationOverview' };
   };
   RaftTransport: {
     Stream: { kind: 'clientStream'; request: 'RaftBatch'; response: 'RaftStreamEnd' };

@@ -44,6 +44,8 @@ export const fieldOfStoredKind = {
   REPLICATION: 'replication',
   BACKUP_CONFIG: 'backupConfig',
   BACKUP_RUN: 'backupRun',
+  NOTIFY_TARGET: 'notifyTarget',
+  PROBLEM: 'problem',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

@@ -19,7 +19,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   manager: [
     ['raft/core', 'legacy'],
     ['raft', 'store'],
-    ['orchestrator', 'allocator', 'scheduler', 'volumes', 'deployments', 'dispatcher', 'ca', 'bus'],
+    ['orchestrator', 'allocator', 'scheduler', 'volumes', 'deployments', 'dispatcher', 'ca', 'bus', 'notifications'],
     ['api'],
   ],
   agent: [

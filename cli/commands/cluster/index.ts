@@ -10,6 +10,7 @@ import { repeated } from '../shared/repeated.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parseCount } from '../../values/quantity.ts';
 import { caCommand } from './ca.ts';
+import { notifyCommand } from './notify.ts';
 import { applySettings, updateCommand, withSettingFlags } from './settings.ts';
 import { take } from '../shared/flags.ts';
 
@@ -42,6 +43,7 @@ export function clusterCommand(context: Context): Command {
     .addCommand(tokenCommand(context))
     .addCommand(infoCommand(context))
     .addCommand(updateCommand(context))
+    .addCommand(notifyCommand(context))
     .addCommand(caCommand(context))
     .addCommand(unlockCommand(context))
     .addCommand(unlockKeyCommand(context))

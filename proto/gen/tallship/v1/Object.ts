@@ -21,6 +21,8 @@ import type { DeploymentInput as _tallship_v1_DeploymentInput, Deployment as _ta
 import type { ReplicationInput as _tallship_v1_ReplicationInput, Replication as _tallship_v1_Replication } from '../../tallship/v1/Replication.ts';
 import type { BackupConfigInput as _tallship_v1_BackupConfigInput, BackupConfig as _tallship_v1_BackupConfig } from '../../tallship/v1/BackupConfig.ts';
 import type { BackupRunInput as _tallship_v1_BackupRunInput, BackupRun as _tallship_v1_BackupRun } from '../../tallship/v1/BackupRun.ts';
+import type { NotifyTargetInput as _tallship_v1_NotifyTargetInput, NotifyTarget as _tallship_v1_NotifyTarget } from '../../tallship/v1/NotifyTarget.ts';
+import type { ProblemInput as _tallship_v1_ProblemInput, Problem as _tallship_v1_Problem } from '../../tallship/v1/Problem.ts';
 import type { VolumeSettingsInput as _tallship_v1_VolumeSettingsInput, VolumeSettings as _tallship_v1_VolumeSettings } from '../../tallship/v1/VolumeSettings.ts';
 
 /**
@@ -50,6 +52,8 @@ export interface ObjectInput {
   'replication'?: (_tallship_v1_ReplicationInput);
   'backupConfig'?: (_tallship_v1_BackupConfigInput);
   'backupRun'?: (_tallship_v1_BackupRunInput);
+  'notifyTarget'?: (_tallship_v1_NotifyTargetInput);
+  'problem'?: (_tallship_v1_ProblemInput);
   'volumeSettings'?: (_tallship_v1_VolumeSettingsInput);
 }
 
@@ -80,5 +84,7 @@ export interface Object {
   'replication'?: (_tallship_v1_Replication);
   'backupConfig'?: (_tallship_v1_BackupConfig);
   'backupRun'?: (_tallship_v1_BackupRun);
+  'notifyTarget'?: (_tallship_v1_NotifyTarget);
+  'problem'?: (_tallship_v1_Problem);
   'volumeSettings'?: (_tallship_v1_VolumeSettings);
 }

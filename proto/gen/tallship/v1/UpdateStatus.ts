@@ -17,6 +17,10 @@ export interface UpdateStatusInput {
    * Set on completion: tasks of the spec work, and none has failed.
    */
   'succeeded'?: (boolean);
+  /**
+   * Why the service rolled itself back. It outlasts `message`, and is absent in a rollback that a user asked for.
+   */
+  'failure'?: (string);
 }
 
 export interface UpdateStatus {
@@ -32,4 +36,8 @@ export interface UpdateStatus {
    * Set on completion: tasks of the spec work, and none has failed.
    */
   'succeeded'?: (boolean);
+  /**
+   * Why the service rolled itself back. It outlasts `message`, and is absent in a rollback that a user asked for.
+   */
+  'failure'?: (string);
 }

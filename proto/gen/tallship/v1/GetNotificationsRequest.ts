@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: notifications.proto
+
+
+export interface GetNotificationsRequestInput {
+}
+
+export interface GetNotificationsRequest {
+}

@@ -1,0 +1,11 @@
+// @ts-nocheck
+// Original file: notifications.proto
+
+
+export interface NotifyTargetRequestInput {
+  'name'?: (string);
+}
+
+export interface NotifyTargetRequest {
+  'name': (string);
+}

@@ -1,0 +1,32 @@
+// @ts-nocheck
+// Original file: notifications.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+export interface NotifyTargetStatusInput {
+  'name'?: (string);
+  'type'?: (string);
+  /**
+   * The URL's host and port. Empty for a read-only credential.
+   */
+  'host'?: (string);
+  'intervalMs'?: (number);
+  'queued'?: (number);
+  'dropped'?: (number);
+  'deliveredAtMs'?: (number | string | Long);
+  'error'?: (string);
+}
+
+export interface NotifyTargetStatus {
+  'name': (string);
+  'type': (string);
+  /**
+   * The URL's host and port. Empty for a read-only credential.
+   */
+  'host': (string);
+  'intervalMs': (number);
+  'queued': (number);
+  'dropped': (number);
+  'deliveredAtMs': (number);
+  'error': (string);
+}

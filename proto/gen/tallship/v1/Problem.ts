@@ -1,0 +1,49 @@
+// @ts-nocheck
+// Original file: notifications.proto
+
+import type { NotificationInput as _tallship_v1_NotificationInput, Notification as _tallship_v1_Notification } from '../../tallship/v1/Notification.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * Stored from a problem's start to its end. Its ID is `KIND/SUBJECT`.
+ */
+export interface ProblemInput {
+  'id'?: (string);
+  'version'?: (number | string | Long);
+  'createdAtMs'?: (number | string | Long);
+  'updatedAtMs'?: (number | string | Long);
+  /**
+   * The message that announced it.
+   */
+  'start'?: (_tallship_v1_NotificationInput);
+  /**
+   * Set for a problem that is a single event, such as a failover. It tells that event from the subject's next one.
+   */
+  'occurrence'?: (string);
+  /**
+   * Such a problem stays stored after its end, so that the same event is not reported again.
+   */
+  'hasEnded'?: (boolean);
+}
+
+/**
+ * Stored from a problem's start to its end. Its ID is `KIND/SUBJECT`.
+ */
+export interface Problem {
+  'id': (string);
+  'version': (number);
+  'createdAtMs': (number);
+  'updatedAtMs': (number);
+  /**
+   * The message that announced it.
+   */
+  'start': (_tallship_v1_Notification);
+  /**
+   * Set for a problem that is a single event, such as a failover. It tells that event from the subject's next one.
+   */
+  'occurrence': (string);
+  /**
+   * Such a problem stays stored after its end, so that the same event is not reported again.
+   */
+  'hasEnded': (boolean);
+}
