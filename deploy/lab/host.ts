@@ -8,6 +8,7 @@ import type { Lab } from './lab-state.ts';
 import { mainAddress, renderEtcHosts, routerName } from './plan.ts';
 import { attachHost, detachHost } from './network.ts';
 import { hostDirectory, initOf, startTime } from './init.ts';
+import { releaseLoopDevices } from './loop-devices.ts';
 import { configureAgent } from './registry.ts';
 import { outputOf, runAttached, runResult, until } from './run.ts';
 import type { RunOptions, RunResult } from './run.ts';
@@ -109,7 +110,16 @@ export async function powerOff(lab: Lab, host: string): Promise<void> {
   });
   await detachHost(lab, host);
   await removeGroup(group);
+  await releaseLoopDevices(hostDirectory(lab, host));
   await rm(join(hostDirectory(lab, host), 'init'), { force: true });
+}
+
+/** Loses a host together with its disk. `powerOn` then boots a new machine with the same name and address. The logs stay. */
+export async function destroy(lab: Lab, host: string): Promise<void> {
+  await powerOff(lab, host);
+  for (const part of ['etc', 'lib', 'contexts']) {
+    await rm(join(hostDirectory(lab, host), part), { recursive: true, force: true });
+  }
 }
 
 async function living(pids: readonly number[]): Promise<number[]> {

@@ -3,6 +3,7 @@ import { after, before, test } from 'node:test';
 import {
   cut,
   describeLab,
+  destroy,
   down,
   exec,
   execResult,
@@ -13,6 +14,7 @@ import {
   powerOn,
   up,
 } from './index.ts';
+import { run } from './run.ts';
 
 // Needs root: boots two bare hosts and a router made of namespaces.
 const lab = describeLab({ name: `unit-${process.pid}`, hostCount: 2, managerCount: 0 }, undefined);
@@ -47,6 +49,29 @@ test('a power cut ends every process and keeps only the disk', async () => {
   const lost = ['/run/gone', container, '/sys/class/net/lost'];
   assert.equal((await execResult(lab, 'h1', ['ls', '-d', ...lost])).stdout, '');
   assert.equal((await execResult(lab, 'h1', ['pgrep', '-f', 'sleep 1000'])).stdout, '');
+});
+
+test("a power cut releases the host's loop devices and no others, and its btrfs mounts again", async () => {
+  const shell = (host: string, script: string): Promise<string> =>
+    exec(lab, host, ['sh', '-ec', script], { cwd: '/var/lib/tallship' });
+  const attached = (host: string, file: string): Promise<string> =>
+    run('losetup', ['--associated', `${lab.root}/${host}/lib/${file}`]);
+  for (const host of ['h1', 'h2']) await shell(host, 'truncate -s 1M raw; losetup --find raw');
+  await shell('h1', 'truncate -s 128M pool; mkfs.btrfs -q pool; mkdir in; mount -o loop pool in; echo kept >in/file');
+  assert.notEqual(await attached('h1', 'pool'), '');
+  await powerOff(lab, 'h1');
+  assert.deepEqual([await attached('h1', 'raw'), await attached('h1', 'pool')], ['', '']);
+  assert.notEqual(await attached('h2', 'raw'), '');
+  await powerOn(lab, 'h1', 'bare');
+  assert.equal(await shell('h1', 'mount -o loop pool in; cat in/file'), 'kept\n');
+});
+
+test('a destroyed host comes back with an empty disk', async () => {
+  await exec(lab, 'h2', ['touch', '/var/lib/tallship/file', '/etc/tallship/file']);
+  await destroy(lab, 'h2');
+  await powerOn(lab, 'h2', 'bare');
+  assert.equal(await exec(lab, 'h2', ['find', '/var/lib/tallship', '/etc/tallship', '-name', 'file']), '');
+  assert.equal(await reaches('h1', 'h2'), true);
 });
 
 test('a lab that is down has left nothing', async () => {

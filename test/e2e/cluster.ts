@@ -83,6 +83,13 @@ export async function openOwnHosts(suffix: string, size: Omit<Lab['spec'], 'name
   return describeCluster(own);
 }
 
+/** Replaces hosts of an own cluster with new machines that belong to no cluster. The router and whatever runs on it stay. */
+export async function replaceHosts(cluster: Cluster, hosts: readonly string[] = cluster.hosts): Promise<void> {
+  await Promise.all(hosts.map((host) => lab.destroy(cluster.lab, host)));
+  await Promise.all(hosts.map((host) => lab.powerOn(cluster.lab, host, 'agent')));
+  await Promise.all(hosts.map((host) => lab.waitForAgent(cluster.lab, host)));
+}
+
 /** Ends the cluster when this file was run by itself; the command that runs all files does it at their end. */
 export async function closeCluster(cluster: Cluster | undefined): Promise<void> {
   if (process.env['TALLSHIP_TEST_LAB'] !== undefined || process.env['TALLSHIP_TEST_KEEP'] !== undefined) return;
