@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { discardVolumes, commitVolumes } from './anonymous-volumes.ts';
+import { endFreeze } from './brief-freeze.ts';
 import type { Context } from './context.ts';
 import { deleteContainerFiles } from './create.ts';
 import { missedExits } from './exits.ts';
@@ -66,6 +67,7 @@ async function adoptOne(context: Context, lifecycle: Lifecycle, entry: Container
     return;
   }
   entry.markRunning();
+  endFreeze(context, entry);
   if (!(await isProcessAlive(entry))) {
     // Its conmon may be just about to write the exit code.
     if (await isMonitorAlive(context, entry.id)) lifecycle.followMonitor(entry);

@@ -38,6 +38,8 @@ export class ContainerEntry {
   stopTimeout: { readonly timeoutMs: number; readonly untilMs: number } | undefined;
   /** Clients that attached before the start. */
   readonly pendingStreams = new Set<PendingStreams>();
+  /** `count` rises when a brief freeze begins and when it ends. `thawed` is set during one. */
+  freeze: { readonly count: number; readonly thawed?: Promise<void> } = { count: 0 };
   /** Ends the health checks of the current run. */
   healthChecks: AbortController | undefined;
 

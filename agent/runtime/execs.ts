@@ -66,6 +66,8 @@ export class Execs {
 
   async start(id: string): Promise<ProcessStreams> {
     const session = this.get(id);
+    // The OCI runtime refuses to enter a frozen cgroup.
+    await session.entry.freeze.thawed;
     const { status } = session.entry.container;
     if (status !== 'running') throw new AppError('conflict', `container ${session.entry.id} is not running`);
     return runExec(this.#context, session);
@@ -90,6 +92,7 @@ export class Execs {
     config: ExecConfig,
     { timeoutMs = -1, maxBytes }: CollectOptions = {},
   ): Promise<CollectedOutput> {
+    await entry.freeze.thawed;
     const session = this.create(entry, config);
     const streams = await runExec(this.#context, session);
     streams.stdin.end();

@@ -22,14 +22,17 @@ export async function monitorHealth(
   const current = () => entry.container.health ?? startingHealth;
   const ranMs = (): number => clock.now() - Date.parse(entry.container.startedAt);
   const probe = async (isEarly: boolean): Promise<void> => {
+    if (entry.freeze.thawed !== undefined) await entry.freeze.thawed;
     if (signal.aborted || entry.container.status !== 'running') return;
+    const freezes = entry.freeze.count;
     const start = timestamp(clock);
     const result = await execs
       .collect(entry, { command }, { timeoutMs, maxBytes: outputBytesMax })
       .catch((error: unknown) => ({ exitCode: -1, output: toAppError(error).message }));
     // A container can outlive a child that the kernel killed, which may be why its check fails.
     const oomKills = result.exitCode === 0 ? 0 : ((await countOomKills?.()) ?? 0);
-    if (signal.aborted) return;
+    // A probe that a freeze has held up says nothing about the container.
+    if (signal.aborted || (result.exitCode !== 0 && entry.freeze.count !== freezes)) return;
     const before = current();
     const health = afterProbe(before, { start, end: timestamp(clock), ...result }, plan, ranMs(), isEarly);
     entry.change({ health, ...(oomKills > 0 && { oomKilled: true }) });

@@ -124,6 +124,15 @@ export interface Runtime {
   restart(ref: string, options?: { readonly signal?: string; readonly timeoutMs?: number }): Promise<void>;
   pause(ref: string): Promise<void>;
   unpause(ref: string): Promise<void>;
+  /**
+   * Runs `work` while no process of these containers runs. They keep their status and health, and thaw after `timeoutMs` or if the agent
+   * dies. Throws `timeout`, and aborts the signal, if they thawed before `work` had ended.
+   */
+  whileFrozen<T>(
+    refs: readonly string[],
+    options: { readonly timeoutMs: number },
+    work: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T>;
   rename(ref: string, name: string): Promise<void>;
   update(ref: string, change: ContainerUpdate): Promise<void>;
   /** Replaces the content of `config.files`, also while the container runs. The paths must be the same. */

@@ -6,6 +6,7 @@ import type { StepRunner } from '../build/types.ts';
 import type { LogQuery, LogRecord, LogSource } from '../logs/types.ts';
 import type { AttachmentRequest } from '../network/types.ts';
 import { adoptAll } from './adopt.ts';
+import { whileFrozen, type FreezeOptions } from './brief-freeze.ts';
 import { etcDirectory } from './bundle.ts';
 import type { ContainerConfig, FileSpec } from './config.ts';
 import { resolveContainerPath, shownPath, statResolvedPath, viewFiles } from './container-files.ts';
@@ -126,6 +127,19 @@ export class ContainerRuntime implements Runtime {
   async unpause(ref: string): Promise<void> {
     const entry = this.#entry(ref);
     await this.#locked(entry, () => setFrozen(this.#context, entry, false));
+  }
+
+  async whileFrozen<T>(
+    refs: readonly string[],
+    options: FreezeOptions,
+    work: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    return whileFrozen(
+      this.#context,
+      refs.flatMap((ref) => this.#context.containers.find(ref) ?? []),
+      options,
+      work,
+    );
   }
 
   async rename(ref: string, name: string): Promise<void> {
