@@ -12,7 +12,14 @@ import {
 } from '../../proto/model/index.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
-import { AppError, connect, type Client, type ConnectOptions, type Credentials } from '../../proto/rpc/index.ts';
+import {
+  AppError,
+  connect,
+  type Client,
+  type ConnectOptions,
+  type Credentials,
+  type ServiceName,
+} from '../../proto/rpc/index.ts';
 import { listAll } from '../../proto/rpc/list.ts';
 import { ifFound } from '../base/if-found.ts';
 import { note, type Io } from '../base/io.ts';
@@ -42,8 +49,7 @@ export class Control {
   readonly #destination: ConnectOptions;
   readonly #observer: NodeObserver | undefined;
   #isNodeListDue: boolean;
-  #telemetry: Client<'Telemetry'> | undefined;
-  #notifications: Client<'Notifications'> | undefined;
+  readonly #services = new Map<ServiceName, { close(): void }>();
   #leaderlessSinceMs: number | undefined;
 
   /** Without a relay, connects to the local manager or to TALLSHIP_MANAGER. */
@@ -58,11 +64,14 @@ export class Control {
   }
 
   get telemetry(): Client<'Telemetry'> {
-    return (this.#telemetry ??= connect('Telemetry', this.#destination));
+    return this.service('Telemetry');
   }
 
-  get notifications(): Client<'Notifications'> {
-    return (this.#notifications ??= connect('Notifications', this.#destination));
+  /** Another service of the same manager, connected on first use. */
+  service<Name extends ServiceName>(name: Name): Client<Name> {
+    const client = this.#services.get(name) ?? connect(name, this.#destination);
+    this.#services.set(name, client);
+    return client as Client<Name>;
   }
 
   get signal(): AbortSignal {
@@ -71,8 +80,7 @@ export class Control {
 
   close(): void {
     this.api.close();
-    this.#telemetry?.close();
-    this.#notifications?.close();
+    for (const client of this.#services.values()) client.close();
     this.#relay?.close();
   }
 

@@ -6,6 +6,7 @@ import {
   type CallOptions,
   type Client,
   type Credentials,
+  type ServiceName,
 } from '../../proto/rpc/index.ts';
 import { actorHeader } from '../../proto/rpc/actor.ts';
 import type { RaftNode } from '../raft/index.ts';
@@ -14,12 +15,10 @@ import { actorOf } from './access.ts';
 /** Marks a forwarded call, so that it cannot loop between two managers that each believe the other is the leader. */
 const forwardedKey = 'ts-forwarded';
 
-type Forwarded = 'Control' | 'StateEncryption' | 'CertificateAuthority' | 'Notifications';
-
 interface Connection {
   readonly address: string;
   readonly credentials: Credentials;
-  readonly clients: Map<Forwarded, Client<Forwarded>>;
+  readonly clients: Map<ServiceName, { close(): void }>;
   /** Aborts the calls in flight. */
   readonly closing: AbortController;
 }
@@ -56,7 +55,7 @@ export class LeaderClient {
    * A client for forwarding one call, which is aborted when its caller or the leader goes away. Throws `NotLeaderError` if there is no
    * leader or the call was already forwarded, and `failedPrecondition` on a removed manager.
    */
-  to<Name extends Forwarded>(service: Name, context: CallContext): Client<Name> {
+  to<Name extends ServiceName>(service: Name, context: CallContext): Client<Name> {
     const { leader, raftId, refusal } = this.#raft.status();
     if (leader === undefined && refusal !== undefined) {
       throw new AppError('failedPrecondition', `this manager is rejected by its peers: ${refusal}`);
@@ -65,7 +64,7 @@ export class LeaderClient {
       throw new NotLeaderError('the managers have no leader at the moment; try again', leader?.address);
     }
     const { clients, credentials, closing } = this.#connect(leader.address);
-    const known = clients.get(service) ?? connect<Forwarded>(service, { address: leader.address, credentials });
+    const known = clients.get(service) ?? connect(service, { address: leader.address, credentials });
     clients.set(service, known);
     const signal = AbortSignal.any([context.signal, closing.signal]);
     return withOptions(known as Client<Name>, {
@@ -95,7 +94,7 @@ export class LeaderClient {
 }
 
 /** Appends `options` to the arguments of every call. */
-function withOptions<Name extends Forwarded>(client: Client<Name>, options: CallOptions): Client<Name> {
+function withOptions<Name extends ServiceName>(client: Client<Name>, options: CallOptions): Client<Name> {
   const methods = Object.entries(client as Record<string, (...args: unknown[]) => unknown>);
   const bound = methods.map(([name, call]) => [name, (...args: unknown[]) => call(...args, options)] as const);
   return Object.fromEntries(bound) as unknown as Client<Name>;

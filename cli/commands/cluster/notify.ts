@@ -28,7 +28,7 @@ async function call<T>(
 ): Promise<T> {
   const control = await context.control();
   try {
-    return await control.call((_, options) => send(control.notifications, options));
+    return await control.call((_, options) => send(control.service('Notifications'), options));
   } catch (error) {
     if (toAppError(error).code !== 'unsupported') throw error;
     throw new AppError('unsupported', 'the managers are too old to send notifications; upgrade all of them', error);
