@@ -1,0 +1,53 @@
+import {
+  isBindSource,
+  joinedServicesOf,
+  normalizeSource,
+  occupiesNode,
+  type Node,
+  type Task,
+} from '../../../proto/model/index.ts';
+import { isWithin } from '../../../proto/model/content.ts';
+import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../../../proto/model/restore.ts';
+import type { View } from '../../store/index.ts';
+import { mountsOfTask } from '../../volumes/users.ts';
+
+/** While this holds, no backup may be made or removed. */
+export function isRestoring(view: View): boolean {
+  return view.list('RESTORE').some(isUnderway);
+}
+
+/** Oldest first. */
+export function restoresOf(view: View): Restore[] {
+  return view.list('RESTORE').toSorted((a, b) => a.startedAtMs - b.startedAtMs);
+}
+
+export function isUp(node: Node | undefined): node is Node {
+  return node?.status.state === 'READY';
+}
+
+export function statusOf({ status, unclean }: Restore, view: View): RestoreStatus {
+  return { ...status, isSettled: !isUnderway({ status }) && !unclean.some((id) => isUp(view.get('NODE', id))) };
+}
+
+/** `before-restore-20260102-100000`, in UTC. */
+export function suffixOf({ startedAtMs }: Pick<Restore, 'startedAtMs'>): string {
+  const time = new Date(startedAtMs).toISOString().slice(0, 19);
+  return `before-restore-${time.replaceAll(/[-:]/g, '').replace('T', '-')}`;
+}
+
+/** The tasks that have not ended and can see one of the sources, also read-only or through a service that they join. */
+export function usersOf(restore: Pick<Restore, 'status'>, view: View): Task[] {
+  const sources = restore.status.items.map(({ data }) => data.source);
+  const mountsOne = (task: Task): boolean =>
+    mountsOfTask(task, view).some(({ source }) => itemsAround(restore, source).length > 0) ||
+    task.spec.container.mounts.some(({ source }) =>
+      sources.some((one) => (isBindSource(source) ? isWithin(normalizeSource(source), one) : source === one)),
+    );
+  const tasks = view.list('TASK').filter(occupiesNode);
+  const users = new Set(tasks.filter(mountsOne));
+  for (const user of users) {
+    for (const task of view.tasksOfNode(user.nodeId).filter(occupiesNode))
+      if (joinedServicesOf(task.spec.container).includes(user.serviceName)) users.add(task);
+  }
+  return [...users];
+}
