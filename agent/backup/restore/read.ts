@@ -1,0 +1,106 @@
+/** What a restore reads from the repository. Nothing here takes a lock in it, so read-only credentials are enough. */
+import { once } from 'node:events';
+import { createReadStream } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ByteReader } from '../../../proto/base/byte-reader.ts';
+import { untilAborted } from '../../../proto/base/index.ts';
+import { backupEntryName } from '../../../proto/model/backups.ts';
+import type { StoredObject } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { encode } from '../../../proto/rpc/index.ts';
+import { readSnapshot } from '../../../proto/rpc/snapshot.ts';
+import type { Content } from '../../content/index.ts';
+import type { Runtime } from '../../runtime/index.ts';
+import type { Restic } from '../restic.ts';
+
+export type LoadRuntime = Pick<Runtime, 'list' | 'createExec' | 'startExec' | 'waitExec'>;
+
+const outputCharactersMax = 500;
+
+/** Writes the snapshot's entry into `directory`, and reads it back against its checksums. `parts` are paths below the entry. */
+export async function extract(
+  restic: Restic,
+  snapshotId: string,
+  directory: string,
+  { signal, parts = [] }: { readonly signal: AbortSignal; readonly parts?: readonly string[] },
+): Promise<string> {
+  const includes = parts.flatMap((part) => ['--include', `/${backupEntryName}/${part}`]);
+  const args = ['restore', '--no-lock', '--verify', '--target', directory, ...includes, snapshotId];
+  await restic.run(args, { signal });
+  return join(directory, backupEntryName);
+}
+
+function dump(restic: Restic, snapshotId: string, write: (data: Buffer) => Promise<void>): Promise<void> {
+  return restic.run(['dump', '--no-lock', snapshotId, `/${backupEntryName}`], { write });
+}
+
+export async function readState(restic: Restic, snapshotId: string): Promise<string> {
+  const chunks: Buffer[] = [];
+  await dump(restic, snapshotId, async (data) => void chunks.push(data));
+  const objects: StoredObject[] = [];
+  for await (const record of readSnapshot(ReadableStream.from(chunks)))
+    objects.push(...record.objects.filter(({ task, endpoint, revision }) => !(task ?? endpoint ?? revision)));
+  return encode('SnapshotRecord', { objects }).toString('base64');
+}
+
+/** Adds images and project files to the node's content store, which checks every digest. */
+export async function readContent(
+  restic: Restic,
+  { snapshotId, digests }: { readonly snapshotId: string; readonly digests: readonly string[] },
+  { store, scratch, signal }: { store: Content['store']; scratch: string; signal: AbortSignal },
+): Promise<void> {
+  const pathOf = (kind: string, digest: string): string => `${kind}/${digest.slice('sha256:'.length)}`;
+  const wanted = digests.filter((digest) => !store.has(digest));
+  if (wanted.length === 0) return;
+  const root = await extract(restic, snapshotId, scratch, { signal });
+  for (const digest of wanted) {
+    await using ingest = store.ingest(await readFile(join(root, pathOf('manifests', digest))));
+    if (ingest.digest !== digest) throw new AppError('invalid', `the backup of content ${digest} is damaged`);
+    for (const blob of ingest.missing()) {
+      await using source = createReadStream(join(root, pathOf('blobs', blob.digest)));
+      await store.receive([blob], new ByteReader(source));
+    }
+    await ingest.commit();
+  }
+}
+
+/** Throws unless both restic and the command succeed. */
+export async function loadDump(
+  restic: Restic,
+  step: { readonly snapshotId: string; readonly taskId: string; readonly command: readonly string[] },
+  { runtime, signal }: { readonly runtime: LoadRuntime; readonly signal: AbortSignal },
+): Promise<void> {
+  const container = runtime.list().find(({ config, status }) => config.taskId === step.taskId && status === 'running');
+  if (container === undefined) throw new AppError('failedPrecondition', 'the container for the dump has stopped');
+  const attached = { openStdin: true, attachStdin: true, attachStdout: true, attachStderr: true };
+  const exec = runtime.createExec(container.id, { command: step.command, ...attached });
+  const streams = await runtime.startExec(exec.id);
+  const { stdin } = streams;
+  let tail = '';
+  const collect = async (): Promise<number> => {
+    for await (const { data } of streams.output) tail = (tail + data.toString()).slice(-outputCharactersMax);
+    return runtime.waitExec(exec.id);
+  };
+  const exited = collect();
+  // A command that has ended reads nothing more, and its exit code says why.
+  let isCutOff = false;
+  const ended = Promise.race([exited, once(stdin, 'error')]).then(() => void (isCutOff = true));
+  stdin.on('error', () => undefined);
+  const write = async (data: Buffer): Promise<void> => {
+    if (isCutOff) throw new AppError('failedPrecondition', 'the restore command did not read the whole dump');
+    await Promise.race([ended, new Promise((resolve) => stdin.write(data, resolve))]);
+  };
+  try {
+    const failure = await dump(restic, step.snapshotId, write).then(
+      () => void stdin.end(),
+      (error: unknown) => (isCutOff ? error : Promise.reject(error)),
+    );
+    const code = await untilAborted(exited, signal);
+    const output = tail.replaceAll(/\p{Cc}+/gu, ' ').trim();
+    if (code !== 0) throw new AppError('failedPrecondition', `the restore command exited with ${code}: ${output}`);
+    if (failure !== undefined) throw failure;
+  } finally {
+    streams.close();
+  }
+}

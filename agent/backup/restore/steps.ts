@@ -1,0 +1,200 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { noUsage } from '../../../proto/base/free-space.ts';
+import type { Clock } from '../../../proto/base/index.ts';
+import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
+import { isWithin } from '../../../proto/model/content.ts';
+import { loaderPrefix } from '../../../proto/model/restore.ts';
+import type { ItemAction, ItemReference, RestoreReply, RestoreStep } from '../../../proto/model/restore.ts';
+import type { Content } from '../../content/index.ts';
+import { fsyncPath, runOrThrow, writeFileAtomic, type ByteStreams } from '../../host/index.ts';
+import { SpaceGuard, type StorageDriver, type VolumeStore } from '../../volume/index.ts';
+import type { NodeStorage } from '../../worker/index.ts';
+import { serveDirectory } from '../directory-server.ts';
+import { listRuns, listSnapshots } from '../repository.ts';
+import { withRestic, type Restic } from '../restic.ts';
+import { keyOf, refusal, withPlace, type Journal, type JournalFile, type Place } from './place.ts';
+import { extract, loadDump, readContent, readState, type LoadRuntime } from './read.ts';
+
+export interface RestoreStepsOptions {
+  readonly stateDirectory: string;
+  /** As in `ResticOptions`. */
+  readonly runDirectory: string;
+  readonly clock: Clock;
+  readonly volumes: VolumeStore;
+  readonly runtime: LoadRuntime;
+  readonly content: Pick<Content, 'store'>;
+  readonly storage: Pick<NodeStorage, 'inventory' | 'receive'>;
+}
+
+type ReadStep = Extract<RestoreStep, { repository: unknown }>;
+
+/** This node's part in restores. The leader decides; no step deletes data that a container has written. */
+export class RestoreSteps {
+  readonly #options: RestoreStepsOptions;
+  readonly #driver: StorageDriver;
+  readonly #lock = new KeyedLock();
+  readonly #running = new Map<string, AbortController>();
+
+  constructor(options: RestoreStepsOptions) {
+    this.#options = options;
+    this.#driver = options.volumes.driver;
+  }
+
+  /** Cancels the item's previous step, whose leader may have died without closing the tunnel. */
+  async run(step: RestoreStep, streams: ByteStreams): Promise<RestoreReply> {
+    if (step.type === 'serve') return serveDirectory(step.path, streams).then(() => ({}));
+    if (step.type === 'runs' || step.type === 'state' || step.type === 'load') return this.#read(step, streams);
+    const key = step.type === 'content' ? 'content' : keyOf(step);
+    const superseded = new AbortController();
+    const own = { ...streams, signal: AbortSignal.any([streams.signal, superseded.signal]) };
+    this.#running.get(key)?.abort();
+    this.#running.set(key, superseded);
+    try {
+      return await this.#lock.run(key, () => ('repository' in step ? this.#read(step, own) : this.#change(step)));
+    } finally {
+      if (this.#running.get(key) === superseded) this.#running.delete(key);
+    }
+  }
+
+  #read(step: ReadStep, streams: ByteStreams): Promise<RestoreReply> {
+    const { runDirectory, runtime, volumes } = this.#options;
+    const { signal } = streams;
+    const link = step.isLinked ? streams : undefined;
+    return withRestic({ repository: step.repository, runDirectory, link, signal }, async (restic) => {
+      if (step.type === 'state') return { state: await readState(restic, step.snapshotId) };
+      if (step.type === 'runs') {
+        // Unlike other commands, this one gives up in time if the server is down.
+        await restic.repositoryId();
+        const snapshots = (await listSnapshots(restic)).filter(({ runId }) => runId.startsWith(step.prefix));
+        return { runs: await listRuns(restic, snapshots) };
+      }
+      if (step.type === 'load') await loadDump(restic, step, { runtime, signal });
+      else if (step.type === 'content') await this.#addContent(restic, step, signal);
+      else await withPlace(step, volumes, (place) => this.#download(restic, step, place, signal));
+      return {};
+    });
+  }
+
+  async #addContent(restic: Restic, step: ReadStep & { type: 'content' }, signal: AbortSignal): Promise<void> {
+    const { stateDirectory, content, clock } = this.#options;
+    // The content store empties its scratch directory at each start.
+    const scratch = join(stateDirectory, 'content/scratch/restore');
+    try {
+      await new SpaceGuard(this.#driver, stateDirectory).watch({ signal }, clock, (guarded) =>
+        readContent(restic, step, { store: content.store, scratch, signal: guarded.signal }),
+      );
+    } finally {
+      await this.#driver.remove(scratch);
+    }
+  }
+
+  async #download(restic: Restic, step: ItemReference, place: Place, signal: AbortSignal): Promise<void> {
+    if (existsSync(this.#journalPath(step))) return;
+    await this.#clear(step, place);
+    const guard = new SpaceGuard(this.#driver, place.staging);
+    guard.require({ ...noUsage, bytes: step.item.bytes });
+    const entry = await guard.watch({ signal }, this.#options.clock, (guarded) =>
+      extract(restic, step.item.from, join(place.staging, 'download'), guarded),
+    );
+    this.#driver.rename(entry, place.incoming);
+    await this.#seal(step, place);
+  }
+
+  async #clear(step: ItemReference, place: Place): Promise<void> {
+    const { storage, stateDirectory } = this.#options;
+    const { source } = step.item.data;
+    // Files below a bare mount point would be hidden by the mount.
+    if (storage.inventory().entries.some((one) => one.state === 'STORAGE_UNMOUNTED' && isWithin(source, one.source)))
+      throw refusal(step, 'is on a file system that is not mounted; mount it first');
+    if (isWithin(stateDirectory, place.path)) throw refusal(step, "contains the agent's own state");
+    await this.#removeLoaderVolumes(step);
+    await this.#driver.remove(this.#journalPath(step), place.staging);
+    this.#driver.create(dirname(place.staging), 0o755);
+    this.#driver.create(place.staging, 0o700);
+    this.#driver.create(dirname(place.incoming), 0o701);
+  }
+
+  async #seal(step: ItemReference, place: Place): Promise<void> {
+    if (!existsSync(place.incoming)) throw refusal(step, `cannot be restored, because ${place.incoming} is gone`);
+    await runOrThrow('sync', ['--file-system', place.incoming]);
+    this.#driver.create(dirname(this.#journalPath(step)), 0o700);
+    if (!existsSync(this.#journalPath(step))) await this.#journal(step).write({});
+  }
+
+  async #change(step: ItemReference & { readonly type: ItemAction }): Promise<RestoreReply> {
+    let isPlaced = false;
+    const work = async (place: Place): Promise<RestoreReply> => {
+      isPlaced = true;
+      if (step.type === 'swap') return { kept: await this.#swap(step, place) };
+      if (step.type === 'seal') await this.#seal(step, place);
+      else if (step.type === 'clear') {
+        await this.#clear(step, place);
+        if (step.item.data.isFile) writeFileSync(place.incoming, '');
+        else this.#driver.create(place.incoming, 0o755);
+      } else await this.#cleanUp(step, place);
+      return { path: place.incoming };
+    };
+    return withPlace(step, this.#options.volumes, work).catch((error: unknown) => {
+      // What kept the download from starting must not keep the clean-up from ending.
+      if (step.type === 'revert' && !isPlaced && !existsSync(this.#journalPath(step))) return {};
+      throw error;
+    });
+  }
+
+  async #swap(step: ItemReference, place: Place): Promise<string> {
+    this.#requireUnused(step, place);
+    const kept = await place.swap(this.#journal(step));
+    await this.#options.storage.receive({ id: '', sources: [step.item.data.source], anonymous: {}, replaceable: [] });
+    return kept;
+  }
+
+  async #cleanUp(step: ItemReference & { readonly type: ItemAction }, place: Place): Promise<void> {
+    const journal = this.#journalPath(step);
+    if (step.type === 'revert' && existsSync(journal) && Object.keys(this.#journal(step).read()).length > 0) {
+      this.#requireUnused(step, place);
+      await place.revert(this.#journal(step));
+    }
+    // Without its journal, an item can be neither swapped nor reverted by a step that arrives late.
+    await this.#driver.remove(journal);
+    if (existsSync(dirname(journal))) await fsyncPath(dirname(journal));
+    await this.#removeLoaderVolumes(step);
+    await this.#driver.remove(place.staging);
+  }
+
+  /** They only bind the staging directory, so no data goes with them. */
+  async #removeLoaderVolumes({ id }: ItemReference): Promise<void> {
+    const { volumes } = this.#options;
+    for (const { name } of volumes.list()) if (name.startsWith(loaderPrefix(id))) await volumes.remove(name);
+  }
+
+  /** The leader has stopped the tasks. This finds other containers. */
+  #requireUnused(step: ItemReference, { path }: Place): void {
+    const { data, origin, from } = step.item;
+    const names = [data.source, ...(origin === 'ORIGIN_KEPT' ? [from] : [])];
+    const user = this.#options.runtime
+      .list()
+      .filter(({ status }) => ['running', 'paused', 'restarting'].includes(status))
+      .find(({ mounts }) =>
+        mounts.some(({ type, name, source }) =>
+          type === 'volume' ? names.includes(name) : [path, ...names].some((one) => isWithin(source, one)),
+        ),
+      );
+    if (user !== undefined) throw refusal(step, `is in use by container ${user.name}; stop it first`);
+  }
+
+  #journalPath(step: ItemReference): string {
+    return join(this.#options.stateDirectory, 'restores', `${keyOf(step)}.json`);
+  }
+
+  #journal(step: ItemReference): JournalFile {
+    const path = this.#journalPath(step);
+    return {
+      read() {
+        if (!existsSync(path)) throw refusal(step, 'has no complete download to restore from');
+        return JSON.parse(readFileSync(path, 'utf8')) as Journal;
+      },
+      write: (journal) => writeFileAtomic(path, JSON.stringify(journal)),
+    };
+  }
+}
