@@ -46,6 +46,7 @@ export const fieldOfStoredKind = {
   BACKUP_RUN: 'backupRun',
   NOTIFY_TARGET: 'notifyTarget',
   PROBLEM: 'problem',
+  RESTORE: 'restore',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

@@ -21,6 +21,7 @@ import type { DeploymentInput as _tallship_v1_DeploymentInput, Deployment as _ta
 import type { ReplicationInput as _tallship_v1_ReplicationInput, Replication as _tallship_v1_Replication } from '../../tallship/v1/Replication.ts';
 import type { BackupConfigInput as _tallship_v1_BackupConfigInput, BackupConfig as _tallship_v1_BackupConfig } from '../../tallship/v1/BackupConfig.ts';
 import type { BackupRunInput as _tallship_v1_BackupRunInput, BackupRun as _tallship_v1_BackupRun } from '../../tallship/v1/BackupRun.ts';
+import type { RestoreInput as _tallship_v1_RestoreInput, Restore as _tallship_v1_Restore } from '../../tallship/v1/Restore.ts';
 import type { NotifyTargetInput as _tallship_v1_NotifyTargetInput, NotifyTarget as _tallship_v1_NotifyTarget } from '../../tallship/v1/NotifyTarget.ts';
 import type { ProblemInput as _tallship_v1_ProblemInput, Problem as _tallship_v1_Problem } from '../../tallship/v1/Problem.ts';
 import type { VolumeSettingsInput as _tallship_v1_VolumeSettingsInput, VolumeSettings as _tallship_v1_VolumeSettings } from '../../tallship/v1/VolumeSettings.ts';
@@ -52,6 +53,7 @@ export interface ObjectInput {
   'replication'?: (_tallship_v1_ReplicationInput);
   'backupConfig'?: (_tallship_v1_BackupConfigInput);
   'backupRun'?: (_tallship_v1_BackupRunInput);
+  'restore'?: (_tallship_v1_RestoreInput);
   'notifyTarget'?: (_tallship_v1_NotifyTargetInput);
   'problem'?: (_tallship_v1_ProblemInput);
   'volumeSettings'?: (_tallship_v1_VolumeSettingsInput);
@@ -84,6 +86,7 @@ export interface Object {
   'replication'?: (_tallship_v1_Replication);
   'backupConfig'?: (_tallship_v1_BackupConfig);
   'backupRun'?: (_tallship_v1_BackupRun);
+  'restore'?: (_tallship_v1_Restore);
   'notifyTarget'?: (_tallship_v1_NotifyTarget);
   'problem'?: (_tallship_v1_Problem);
   'volumeSettings'?: (_tallship_v1_VolumeSettings);

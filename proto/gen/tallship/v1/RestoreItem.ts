@@ -1,0 +1,74 @@
+// @ts-nocheck
+// Original file: restores.proto
+
+import type { BackupSourceInput as _tallship_v1_BackupSourceInput, BackupSource as _tallship_v1_BackupSource } from '../../tallship/v1/BackupSource.ts';
+import type { RestoreOriginInput as _tallship_v1_RestoreOriginInput, RestoreOrigin as _tallship_v1_RestoreOrigin } from '../../tallship/v1/RestoreOrigin.ts';
+import type { ClaimInput as _tallship_v1_ClaimInput, Claim as _tallship_v1_Claim } from '../../tallship/v1/Claim.ts';
+import type { AnonymousMountInput as _tallship_v1_AnonymousMountInput, AnonymousMount as _tallship_v1_AnonymousMount } from '../../tallship/v1/AnonymousMount.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * One copy of a volume or bind directory.
+ */
+export interface RestoreItemInput {
+  /**
+   * With the name that it is restored under.
+   */
+  'data'?: (_tallship_v1_BackupSourceInput);
+  'origin'?: (_tallship_v1_RestoreOriginInput);
+  /**
+   * For ORIGIN_FILES, a restic snapshot. For ORIGIN_KEPT, the `kept` of an earlier restore.
+   */
+  'from'?: (string);
+  'bytes'?: (number | string | Long);
+  'nodeId'?: (string);
+  'hostname'?: (string);
+  /**
+   * The node of the copy that was current before; empty if there was none. If that is another node, its copy becomes stale.
+   */
+  'previousNodeId'?: (string);
+  'previousHostname'?: (string);
+  /**
+   * The volume or path that has what the node had under this name. Empty if it had nothing.
+   */
+  'kept'?: (string);
+  /**
+   * What the backed-up cluster knew about the copy, for services that the restore creates. The claims have no node.
+   */
+  'claims'?: (_tallship_v1_ClaimInput)[];
+  'anonymous'?: (_tallship_v1_AnonymousMountInput);
+  'projectKey'?: (string);
+}
+
+/**
+ * One copy of a volume or bind directory.
+ */
+export interface RestoreItem {
+  /**
+   * With the name that it is restored under.
+   */
+  'data': (_tallship_v1_BackupSource);
+  'origin': (_tallship_v1_RestoreOrigin);
+  /**
+   * For ORIGIN_FILES, a restic snapshot. For ORIGIN_KEPT, the `kept` of an earlier restore.
+   */
+  'from': (string);
+  'bytes': (number);
+  'nodeId': (string);
+  'hostname': (string);
+  /**
+   * The node of the copy that was current before; empty if there was none. If that is another node, its copy becomes stale.
+   */
+  'previousNodeId': (string);
+  'previousHostname': (string);
+  /**
+   * The volume or path that has what the node had under this name. Empty if it had nothing.
+   */
+  'kept': (string);
+  /**
+   * What the backed-up cluster knew about the copy, for services that the restore creates. The claims have no node.
+   */
+  'claims': (_tallship_v1_Claim)[];
+  'anonymous'?: (_tallship_v1_AnonymousMount);
+  'projectKey': (string);
+}

@@ -1,0 +1,80 @@
+// @ts-nocheck
+// Original file: restores.proto
+
+import type { RestorePhaseInput as _tallship_v1_RestorePhaseInput, RestorePhase as _tallship_v1_RestorePhase } from '../../tallship/v1/RestorePhase.ts';
+import type { RestoreItemInput as _tallship_v1_RestoreItemInput, RestoreItem as _tallship_v1_RestoreItem } from '../../tallship/v1/RestoreItem.ts';
+import type { Long } from '@grpc/proto-loader';
+
+export interface RestoreStatusInput {
+  'id'?: (string);
+  /**
+   * `volume shop_db`, `stack shop as trial` or `the cluster`.
+   */
+  'subject'?: (string);
+  'phase'?: (_tallship_v1_RestorePhaseInput);
+  'error'?: (string);
+  /**
+   * Empty for an undo.
+   */
+  'backupId'?: (string);
+  'backupAtMs'?: (number | string | Long);
+  'items'?: (_tallship_v1_RestoreItemInput)[];
+  /**
+   * The existing services that stop for the swap.
+   */
+  'stoppedServices'?: (string)[];
+  /**
+   * `service shop_db`, `secret shop_password`, and so on.
+   */
+  'created'?: (string)[];
+  /**
+   * The stacks that it deploys.
+   */
+  'stacks'?: (string)[];
+  'warnings'?: (string)[];
+  /**
+   * The restored copies have become the current ones. A later failure leaves them so.
+   */
+  'isSwitched'?: (boolean);
+  /**
+   * Never stored: it has ended, and its nodes have cleaned up or are down.
+   */
+  'isSettled'?: (boolean);
+}
+
+export interface RestoreStatus {
+  'id': (string);
+  /**
+   * `volume shop_db`, `stack shop as trial` or `the cluster`.
+   */
+  'subject': (string);
+  'phase': (_tallship_v1_RestorePhase);
+  'error': (string);
+  /**
+   * Empty for an undo.
+   */
+  'backupId': (string);
+  'backupAtMs': (number);
+  'items': (_tallship_v1_RestoreItem)[];
+  /**
+   * The existing services that stop for the swap.
+   */
+  'stoppedServices': (string)[];
+  /**
+   * `service shop_db`, `secret shop_password`, and so on.
+   */
+  'created': (string)[];
+  /**
+   * The stacks that it deploys.
+   */
+  'stacks': (string)[];
+  'warnings': (string)[];
+  /**
+   * The restored copies have become the current ones. A later failure leaves them so.
+   */
+  'isSwitched': (boolean);
+  /**
+   * Never stored: it has ended, and its nodes have cleaned up or are down.
+   */
+  'isSettled': (boolean);
+}

@@ -1,0 +1,41 @@
+// @ts-nocheck
+// Original file: restores.proto
+
+import type { BackupItemInput as _tallship_v1_BackupItemInput, BackupItem as _tallship_v1_BackupItem } from '../../tallship/v1/BackupItem.ts';
+import type { RestoreDumpInput as _tallship_v1_RestoreDumpInput, RestoreDump as _tallship_v1_RestoreDump } from '../../tallship/v1/RestoreDump.ts';
+import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from '../../tallship/v1/ServiceSpec.ts';
+import type { ServiceDependencyInput as _tallship_v1_ServiceDependencyInput, ServiceDependency as _tallship_v1_ServiceDependency } from '../../tallship/v1/ServiceDependency.ts';
+
+/**
+ * What a restore does besides replacing files. References inside specs are names.
+ */
+export interface RestoreWorkInput {
+  /**
+   * The items with the images and project files of the services below, and only their digests.
+   */
+  'content'?: (_tallship_v1_BackupItemInput)[];
+  'dumps'?: (_tallship_v1_RestoreDumpInput)[];
+  /**
+   * These are created once all data is in place.
+   */
+  'services'?: (_tallship_v1_ServiceSpecInput)[];
+  'stoppedServices'?: (string)[];
+  'dependencies'?: (_tallship_v1_ServiceDependencyInput)[];
+}
+
+/**
+ * What a restore does besides replacing files. References inside specs are names.
+ */
+export interface RestoreWork {
+  /**
+   * The items with the images and project files of the services below, and only their digests.
+   */
+  'content': (_tallship_v1_BackupItem)[];
+  'dumps': (_tallship_v1_RestoreDump)[];
+  /**
+   * These are created once all data is in place.
+   */
+  'services': (_tallship_v1_ServiceSpec)[];
+  'stoppedServices': (string)[];
+  'dependencies': (_tallship_v1_ServiceDependency)[];
+}
