@@ -5,6 +5,7 @@ import { updateStates } from '../proto/model/update-state.ts';
 import { listCredentials } from './ca/index.ts';
 import type { RaftNode, RaftStatus } from './raft/index.ts';
 import type { ChangeEvent, Store, View } from './store/index.ts';
+import { addReplicationMetrics } from './volumes/settings/index.ts';
 
 /** Metrics of services, nodes and credentials. Only the leader exports them, so that each exists once and none is out of date. */
 export class ClusterMetrics {
@@ -30,6 +31,7 @@ export class ClusterMetrics {
     this.#addServices(scrape, view, services);
     addRollouts(scrape, services);
     addNodes(scrape, view, status);
+    addReplicationMetrics(scrape, view, Date.now());
     scrape.table(listCredentials(view), ({ name }) => ({ credential: name }), {
       credential_expiry_timestamp_seconds: ['When a client credential expires', (one) => one.expiresAtMs / 1000],
     });

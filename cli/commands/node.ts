@@ -17,7 +17,7 @@ import { nodeStatsCommand } from './stats/index.ts';
 import { hasLabel } from '../output/match.ts';
 import { renderOutline } from '../output/outline.ts';
 import { editNode, findNode, localNodeId, nodeStates } from './shared/nodes.ts';
-import { moveVolumesOff, reportVolumesOn } from './volume/move.ts';
+import { moveReplicatedOff, moveVolumesOff, reportVolumesOn } from './volume/move.ts';
 
 const nodeListing: Listing<Node> = {
   id: (node, full) => shortId(node.id, full),
@@ -157,6 +157,7 @@ function updateCommand(context: Context): Command {
         throw new AppError('invalid', '--move-volumes requires --availability drain');
       const node = await findNode(context, reference);
       if (flags.moveVolumes) await moveVolumesOff(context, node);
+      else if (isDrained) await moveReplicatedOff(context, node);
       if (isDrained) await reportVolumesOn(context, node);
       await editNode(await context.control(), node.id, (spec) => edited(spec, flags));
       print(context.io, node.description.hostname);

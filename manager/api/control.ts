@@ -11,6 +11,7 @@ import type { RaftNode } from '../raft/index.ts';
 import { planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { anonymousHolders, changeWarnings, listCopies, reasonsToStay } from '../volumes/index.ts';
+import { withProtection } from '../volumes/settings/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
 import { deploymentsOf, submitDeployment } from './deployments.ts';
@@ -172,7 +173,7 @@ function stackAndVolumeMethods({ store, raft, openTunnel }: ControlOptions) {
       return { warnings };
     },
     ListVolumes: async ({ serviceIds }) => ({
-      copies: listCopies(store.view()),
+      copies: withProtection(listCopies(store.view()), store.view(), Date.now()),
       anonymous: anonymousHolders(store.view(), serviceIds),
     }),
     PlanVolumes: async (request) => planVolumes(store, request),

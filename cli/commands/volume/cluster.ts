@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import type { StandbyStatus } from '../../../proto/gen/tallship/v1/StandbyStatus.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isFinal, optionsOf } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
@@ -8,6 +9,8 @@ import { note, print } from '../../base/io.ts';
 import { callIfSupported, callOrRefuse } from '../../legacy/managers.ts';
 import { printList, type ListFlags, type Listing } from '../../output/list.ts';
 import { matcherOf } from '../../output/match.ts';
+import type { Column } from '../../output/table.ts';
+import { ago, labelText } from '../../output/units.ts';
 import type { FilterFlags } from '../shared/filters.ts';
 
 const listing: Listing<VolumeCopy> = {
@@ -25,6 +28,30 @@ const listing: Listing<VolumeCopy> = {
   },
 };
 
+/** A row is a copy that tasks can use, as scripts expect. Its standby copies are columns, shown only where some volume has any. */
+function listingOf(copies: readonly VolumeCopy[]): Listing<VolumeCopy> {
+  const shownIfUsed = (column: Column<VolumeCopy>): Column<VolumeCopy> =>
+    copies.some((copy) => column.value(copy, true) !== '') ? column : { ...column, wide: true };
+  const columns: Column<VolumeCopy>[] = [
+    shownIfUsed({
+      title: 'STANDBYS',
+      value: ({ protection }) => protection?.standbys.map(standbyText).join(', ') ?? '',
+    }),
+    { title: 'LABELS', wide: true, value: ({ protection }) => labelText(protection?.labels ?? {}) },
+    shownIfUsed({ title: 'ERROR', detail: true, value: errorText }),
+  ];
+  return { ...listing, columns: [...listing.columns, ...columns] };
+}
+
+function standbyText({ hostname, ageMs }: StandbyStatus): string {
+  return `${hostname} (${ageMs === undefined ? 'no copy yet' : ago(0, ageMs)})`;
+}
+
+function errorText({ protection }: VolumeCopy): string {
+  const ofStandbys = protection?.standbys.map(({ hostname, error }) => error && `copy on ${hostname}: ${error}`) ?? [];
+  return [protection?.error, ...ofStandbys].filter(Boolean).join('; ');
+}
+
 /** Empty when the managers do not track volumes yet. */
 export async function listVolumeCopies(control: Control): Promise<VolumeCopy[]> {
   return (await callIfSupported(control, 'listVolumes', {}))?.copies ?? [];
@@ -35,7 +62,8 @@ export async function printClusterVolumes(context: Context, flags: ListFlags & F
   const matches = matcherOf(listing, [...(flags.filter ?? []), ...node]);
   const control = await context.control();
   const { copies } = await callOrRefuse(control, 'listVolumes', {});
-  await printList(context.io, listing, (await withoutEndedRuns(control, copies)).filter(matches), flags);
+  const rows = (await withoutEndedRuns(control, copies)).filter(matches);
+  await printList(context.io, listingOf(rows), rows, flags);
 }
 
 /** A volume remembers the names of its past users, among them the jobs of `stack run`. */

@@ -12,6 +12,7 @@ import { repeated } from '../shared/repeated.ts';
 import { backupCommand, restoreCommand } from './backup.ts';
 import { adoptCommand, forgetCommand, printClusterVolumes, withLocationHint } from './cluster.ts';
 import { moveCommand } from './move.ts';
+import { promoteCommand } from './promote.ts';
 import { applyCreationLabels, checkCreationLabels, updateCommand } from './update.ts';
 
 const listing: Listing<Volume> = {
@@ -43,6 +44,7 @@ export function volumeCommand(context: Context): Command {
     .addCommand(removeCommand(context))
     .addCommand(pruneCommand(context, 'volumes'))
     .addCommand(moveCommand(context))
+    .addCommand(promoteCommand(context))
     .addCommand(backupCommand(context))
     .addCommand(restoreCommand(context))
     .addCommand(forgetCommand(context))

@@ -4,7 +4,8 @@ import { newId } from '../../../proto/base/id.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
 import type { Node } from '../../../proto/model/index.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { volumeOptionsOf } from '../../../proto/model/replication-options.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { callIfSupported, callOrRefuse, noVolumeMoves } from '../../legacy/managers.ts';
@@ -41,24 +42,31 @@ export function moveCommand(context: Context): Command {
         node: node ?? '',
       });
       if (move.phase === 'done' && move.from === move.to) note(context.io, `${source} is already on ${move.to}`);
-      else if (!detach && !flags.cancel) await follow(context, move, flags);
+      else if (!detach && !flags.cancel) await followMove(context, move, flags);
       print(context.io, source);
     });
 }
 
-async function follow(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {
+export async function followMove(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {
   const { io } = context;
   const { from, to, sources } = started;
   const names = sources.join(', ');
   note(io, `copying ${names} from ${from} to ${to}`);
-  const { phase, error, services } = await waitForMove(context, started).catch((cause: unknown) => {
+  const { phase, error, services, replicated } = await waitForMove(context, started).catch((cause: unknown) => {
     note(io, 'the move continues in the cluster; follow or cancel it with `tsctl volume move`');
     throw cause;
   });
   if (phase !== 'done')
     throw new AppError('failedPrecondition', `cannot move ${names}: ${error}; the data stays on ${from}`);
-  note(io, `verified and moved to ${to}; ${from} keeps a stale copy until you remove it`);
-  if (force) return;
+  const plain = sources.filter((source) => !replicated.includes(source));
+  if (replicated.length > 0) note(io, `moved ${replicated.join(', ')} to ${to} with all writes`);
+  const what = replicated.length > 0 ? ` ${plain.join(', ')}` : '';
+  if (plain.length > 0) note(io, `verified and moved${what} to ${to}; ${from} keeps a stale copy until you remove it`);
+  if (!force) await waitForMoved(context, services);
+}
+
+/** Waits until the services run on the node that their data has gone to. */
+export async function waitForMoved(context: Context, services: readonly string[]): Promise<void> {
   const control = await context.control();
   const moved = (await control.list('SERVICE')).filter(
     ({ spec }) => services.includes(spec.name) && spec.mode === 'REPLICATED',
@@ -68,7 +76,7 @@ async function follow(context: Context, started: VolumeMoveStatus, { force }: Mo
   const latest = tasks.reduce((highest, { version }) => Math.max(highest, version), 0);
   const { waitForServices } = await import('../../converge/wait.ts');
   await waitForServices(
-    io,
+    context.io,
     control,
     moved.map((service) => ({ ...service, version: Math.max(service.version, latest) })),
   );
@@ -115,9 +123,24 @@ export async function moveVolumesOff(context: Context, node: Node): Promise<void
   }
 }
 
+/** A plain drain takes replicated volumes along. The leader would move them too, but only after their services have stopped. */
+export async function moveReplicatedOff(context: Context, node: Node): Promise<void> {
+  if (node.status.state !== 'READY') return;
+  const tried = new Set<string>();
+  for (const { source, services, protection } of await copiesOn(context, node)) {
+    if (services.length === 0 || tried.has(source) || volumeOptionsOf(protection?.labels ?? {}).copies === 1) continue;
+    try {
+      for (const one of (await moveOff(context, node, source)).sources) tried.add(one);
+    } catch (error) {
+      context.io.signal.throwIfAborted();
+      note(context.io, `warning: ${toAppError(error).message}`);
+    }
+  }
+}
+
 async function moveOff(context: Context, node: Node, source: string): Promise<VolumeMoveStatus> {
   const move = await callOrRefuse(await context.control(), 'moveVolume', { id: newId(), source, from: node.id });
-  await follow(context, move, {});
+  await followMove(context, move, {});
   return move;
 }
 

@@ -1,3 +1,4 @@
 export { startSettingsFollower } from './follower.ts';
 export { labelsOfVolume, settingsOf } from './labels.ts';
 export { applyMountLabels, describeSettingsChanges, previewSettings, updateVolumeLabels } from './update.ts';
+export { addReplicationMetrics, withProtection } from './protection.ts';

@@ -2,6 +2,7 @@
 // Original file: volume-settings.proto
 
 import type { StandbyStatusInput as _tallship_v1_StandbyStatusInput, StandbyStatus as _tallship_v1_StandbyStatus } from '../../tallship/v1/StandbyStatus.ts';
+import type { FailoverInput as _tallship_v1_FailoverInput, Failover as _tallship_v1_Failover } from '../../tallship/v1/Failover.ts';
 
 /**
  * What `volume ls --cluster` shows about the copy that services use.
@@ -13,6 +14,7 @@ export interface VolumeProtectionInput {
    * Why the volume has fewer or older copies than its labels ask for, if no single standby is the cause.
    */
   'error'?: (string);
+  'lastFailover'?: (_tallship_v1_FailoverInput);
 }
 
 /**
@@ -25,4 +27,5 @@ export interface VolumeProtection {
    * Why the volume has fewer or older copies than its labels ask for, if no single standby is the cause.
    */
   'error': (string);
+  'lastFailover'?: (_tallship_v1_Failover);
 }

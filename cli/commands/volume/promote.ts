@@ -1,0 +1,101 @@
+import { Command } from 'commander';
+import { sleep, systemClock } from '../../../proto/base/clock.ts';
+import { newId } from '../../../proto/base/id.ts';
+import type { PromoteVolumeRequestInput } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
+import type { PromotionStatus } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { isTerminal, note, print } from '../../base/io.ts';
+import { askYesNo } from '../../base/prompt.ts';
+import type { Context } from '../../context.ts';
+import { callOrRefuse } from '../../legacy/managers.ts';
+import { timestamp } from '../../output/units.ts';
+import { followMove, waitForMoved } from './move.ts';
+
+interface PromoteFlags {
+  readonly hostIsOff?: boolean;
+  readonly dryRun?: boolean;
+}
+
+const pollPeriodMs = 200;
+
+export function promoteCommand(context: Context): Command {
+  return new Command('promote')
+    .description("Start a replicated volume's services on a standby copy")
+    .argument('<volume>')
+    .argument('[node]', 'hostname or ID of the node with the standby copy (default: the newest copy)')
+    .option('--host-is-off', "confirm that the volume's unreachable host runs no containers")
+    .option('--dry-run', 'only show which copy would be used and what would be lost')
+    .action(async (source: string, node: string | undefined, { hostIsOff = false, dryRun = false }: PromoteFlags) => {
+      const request = { id: newId(), source, node: node ?? '', isConfirmed: hostIsOff, dryRun };
+      const first = await promote(context, request);
+      if (dryRun) return print(context.io, describePlan(first));
+      if (first.phase === 'PROMOTION_UNCONFIRMED') await confirm(context, first);
+      // The user has agreed to the loss on this node's copy.
+      const confirmed = { ...request, node: first.to, isConfirmed: true };
+      const started = first.phase === 'PROMOTION_UNCONFIRMED' ? await promote(context, confirmed) : first;
+      await (started.phase === 'PROMOTION_MOVE' ? followAsMove(context, started) : follow(context, started, source));
+      print(context.io, source);
+    });
+}
+
+async function promote(context: Context, request: PromoteVolumeRequestInput): Promise<PromotionStatus> {
+  const control = await context.control();
+  try {
+    return await control.call((_, options) => control.service('VolumeReplication').promote(request, options));
+  } catch (error) {
+    if (toAppError(error).code !== 'unsupported') throw error;
+    throw new AppError('unsupported', 'the managers are too old to replicate volumes; upgrade all of them', error);
+  }
+}
+
+function describeLoss({ snapshotAtMs, lostMs }: PromotionStatus): string {
+  return `the writes after ${timestamp(snapshotAtMs)} (at most ${Math.ceil(lostMs / 1000)}s)`;
+}
+
+function describePlan(status: PromotionStatus): string {
+  const { phase, sources, from, to } = status;
+  return phase === 'PROMOTION_MOVE'
+    ? `${from} is up, so ${sources.join(', ')} would move to ${to} and lose nothing`
+    : `${sources.join(', ')} would start from the copy on ${to}, and lose ${describeLoss(status)}`;
+}
+
+async function confirm({ io }: Context, status: PromotionStatus): Promise<void> {
+  const { from } = status;
+  note(io, describePlan(status));
+  const risk = `${from} does not answer, but may still be running the services and taking writes`;
+  if (!isTerminal(io.stdin))
+    throw new AppError('failedPrecondition', `${risk}; switch it off, then repeat this with --host-is-off`);
+  note(io, risk);
+  if (!(await askYesNo(io, `Is ${from} switched off?`))) throw new AppError('cancelled', 'nothing was promoted');
+}
+
+async function followAsMove(context: Context, { id, from }: PromotionStatus): Promise<void> {
+  note(context.io, `${from} is up, so this is a move`);
+  await followMove(context, await callOrRefuse(await context.control(), 'moveVolume', { id }), {});
+  note(context.io, 'nothing was lost');
+}
+
+async function follow(context: Context, started: PromotionStatus, source: string): Promise<void> {
+  const { io } = context;
+  if (started.phase === 'PROMOTION_FENCING') note(io, `waiting until no task can be running on ${started.from}`);
+  let status = started;
+  try {
+    while (status.phase !== 'PROMOTION_DONE' && status.phase !== 'PROMOTION_FAILED') {
+      await sleep(systemClock, pollPeriodMs, io.signal);
+      // As a dry run, a poll can never start a second promotion.
+      status = await promote(context, { id: started.id, source, dryRun: true });
+      if (status.id !== started.id || status.phase === 'PROMOTION_MOVE' || status.phase === 'PROMOTION_UNCONFIRMED')
+        throw new AppError('failedPrecondition', 'the promotion was superseded');
+    }
+  } catch (error) {
+    note(io, 'see `tsctl volume ls --cluster` for the outcome');
+    throw error;
+  }
+  const names = status.sources.join(', ');
+  if (status.phase === 'PROMOTION_FAILED')
+    throw new AppError('failedPrecondition', `cannot promote ${names}: ${status.error}`);
+  note(io, `promoted ${names} on ${status.to}; lost ${describeLoss(status)}`);
+  for (const kept of Object.values(status.divergedVolumes))
+    note(io, `if ${status.from} returns, its data is kept there as volume ${kept}`);
+  await waitForMoved(context, status.services);
+}

@@ -1,0 +1,67 @@
+/** What users see of a volume's labels and standby copies: in `volume ls --cluster`, and as metrics. */
+import type { Scrape } from '../../../proto/base/scrape.ts';
+import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
+import type { StandbyStatus } from '../../../proto/gen/tallship/v1/StandbyStatus.ts';
+import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import type { VolumeProtection } from '../../../proto/gen/tallship/v1/VolumeProtection.ts';
+import type { View } from '../../store/index.ts';
+import { labelsOfVolume, settingsOf } from './labels.ts';
+
+export function withProtection(copies: readonly VolumeCopy[], view: View, nowMs: number): VolumeCopy[] {
+  return copies.map((copy) => {
+    const protection = copy.status === 'stale' ? undefined : protectionOf(copy.source, view, nowMs);
+    const ownerId = view.get('VOLUME', copy.source)?.ownerNodeId || copy.nodeId;
+    return protection !== undefined && copy.nodeId === ownerId ? { ...copy, protection } : copy;
+  });
+}
+
+function protectionOf(name: string, view: View, nowMs: number): VolumeProtection | undefined {
+  const labels = labelsOfVolume(view, name);
+  const { standbys = [], error = '', failoverError = '', lastFailover } = view.get('REPLICATION', name) ?? {};
+  if (Object.keys(labels).length + standbys.length === 0) return undefined;
+  return {
+    labels,
+    standbys: standbys
+      .map((one) => statusOf(one, view, nowMs))
+      .toSorted((a, b) => a.hostname.localeCompare(b.hostname)),
+    error: [error, failoverError].filter(Boolean).join('; '),
+    ...(lastFailover && { lastFailover }),
+  };
+}
+
+function statusOf(
+  { nodeId, hostname, snapshot, error, imageError }: Standby,
+  view: View,
+  nowMs: number,
+): StandbyStatus {
+  const node = view.get('NODE', nodeId);
+  return {
+    nodeId,
+    hostname: node?.description.hostname ?? hostname,
+    ...(snapshot && { takenAtMs: snapshot.takenAtMs, ageMs: Math.max(0, nowMs - snapshot.takenAtMs) }),
+    error: node?.status.state === 'READY' ? error || imageError : 'the node is down',
+  };
+}
+
+export function addReplicationMetrics(scrape: Scrape, view: View, nowMs: number): void {
+  const volumes = view
+    .list('VOLUME_SETTINGS')
+    .map(({ id }) => ({ id, ...settingsOf(view, id), standbys: protectionOf(id, view, nowMs)?.standbys ?? [] }))
+    .filter(({ copies }) => copies > 1);
+  const isUp = (nodeId = ''): boolean => view.get('NODE', nodeId)?.status.state === 'READY';
+  scrape.table(volumes, ({ id }) => ({ volume: id }), {
+    volume_desired_copies: ['Copies that a replicated volume asks for', ({ copies }) => copies],
+    volume_copies: [
+      'Complete copies on nodes that are up, including the one in use',
+      ({ id, standbys }) =>
+        Number(isUp(view.get('VOLUME', id)?.ownerNodeId)) +
+        standbys.filter(({ nodeId, ageMs }) => ageMs !== undefined && isUp(nodeId)).length,
+    ],
+    volume_copy_interval_seconds: ['How often standby copies are updated', ({ intervalMs }) => intervalMs / 1000],
+  });
+  const standbys = volumes.flatMap(({ id, standbys: own }) => own.map((standby) => ({ id, ...standby })));
+  scrape.table(standbys, ({ id, hostname }) => ({ volume: id, node: hostname }), {
+    volume_copy_age_seconds: ['Age of the data in a standby copy', ({ ageMs }) => ageMs && ageMs / 1000],
+    volume_copy_failing: ['Whether a standby copy has an error', ({ error }) => error !== ''],
+  });
+}
