@@ -89,9 +89,9 @@ export class Context {
   }
 
   /** The Engine API of the node chosen with `--node`, or else of the target host. */
-  async engine(node = this.node): Promise<Engine> {
+  async engine(node = this.node, { isBulk = false } = {}): Promise<Engine> {
     const { Engine, localDialer } = await import('./client/engine.ts');
-    const dialer = node === undefined && !this.isRemote ? localDialer(this.io) : await this.#remoteDialer(node);
+    const dialer = node === undefined && !this.isRemote ? localDialer(this.io) : await this.#remoteDialer(node, isBulk);
     return new Engine(dialer, this.io.signal, actorOf(this.io, this.target));
   }
 
@@ -151,13 +151,14 @@ export class Context {
     return anyHostCommands.test(this.#command) ? remote.anyHost() : remote.primaryHost();
   }
 
-  async #remoteDialer(node: string | undefined): Promise<Dialer> {
-    if (node !== undefined) return (await import('./client/tunnel.ts')).tunnelDialer(await this.control(), node);
+  async #remoteDialer(node: string | undefined, isBulk: boolean): Promise<Dialer> {
+    if (node !== undefined)
+      return (await import('./client/tunnel.ts')).tunnelDialer(await this.control(), node, isBulk);
     return {
       name: 'the remote host',
       dial: async () => {
         const { agent } = await this.#hostLink();
-        return typeof agent === 'function' ? agent() : (await this.#remoteDialer(agent.nodeId)).dial();
+        return typeof agent === 'function' ? agent() : (await this.#remoteDialer(agent.nodeId, isBulk)).dial();
       },
     };
   }

@@ -4,3 +4,4 @@ export { openBus, type Bus } from './bus.ts';
 export { serveContentTunnel } from './content-tunnel.ts';
 export { serveProbeTunnel } from './probe-tunnel.ts';
 export { StepServer, type StepStreams } from './step-server.ts';
+export { TransferPort } from './transfer-port.ts';

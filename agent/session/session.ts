@@ -22,6 +22,8 @@ export interface SessionPorts {
   /** Managers known now, `host:port`; asked again before every attempt. */
   readonly managers: () => readonly string[];
   readonly credentials: () => Credentials;
+  /** Without it, all data stays in the tunnels. */
+  readonly transferPort?: { wrap(client: DispatcherClient): DispatcherClient };
   readonly hello: () => HelloInput;
   /** Network versions that are programmed in this host's kernel. */
   readonly acknowledged: () => readonly NetworkVersionInput[];
@@ -129,7 +131,8 @@ export class Session {
   }
 
   async #runSession(address: string, isDirect: boolean): Promise<void> {
-    const client = connect('Dispatcher', { address, credentials: this.#ports.credentials(), isDirect });
+    const plain = connect('Dispatcher', { address, credentials: this.#ports.credentials(), isDirect });
+    const client = this.#ports.transferPort?.wrap(plain) ?? plain;
     const ended = new AbortController();
     const stream = client.session({ signal: AbortSignal.any([ended.signal, this.#stopped.signal]) });
     const { clock } = this.#ports;

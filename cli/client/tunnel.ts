@@ -1,4 +1,6 @@
 import type { Duplex } from 'node:stream';
+import { systemClock } from '../../proto/base/clock.ts';
+import { transferPort } from '../../proto/model/transfer.ts';
 import type { AppError } from '../../proto/rpc/error.ts';
 import { openTunnelStream } from '../../proto/rpc/tunnel.ts';
 import { isUnexplained, sendsReasons } from '../legacy/reasons.ts';
@@ -9,9 +11,10 @@ import { retry } from './retry.ts';
 /** With backoff, these take about five seconds. */
 const retriesMax = 9;
 
-/** Reaches another node's Engine API through a manager; nodes need no open port for it. */
-export function tunnelDialer(control: Control, node: string): Dialer {
-  const dialer = { name: `node ${node}`, dial: () => openTunnel(control, { node }) };
+/** Reaches another node's Engine API through a manager; nodes need no open port for it. `isBulk` data goes directly if it can. */
+export function tunnelDialer(control: Control, node: string, isBulk = false): Dialer {
+  const bypass = isBulk ? { clock: systemClock, port: transferPort } : undefined;
+  const dialer = { name: `node ${node}`, dial: () => openTunnelStream(control.api, { node }, bypass) };
   // Waits out an election, and the moment after it in which a ready node has yet to find the new leader.
   const retryIf = <T>(isRetryable: (error: AppError) => boolean, send: () => Promise<T>): Promise<T> => {
     const shouldRetry = async (error: AppError, attempt: number): Promise<boolean> =>

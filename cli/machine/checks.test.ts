@@ -28,7 +28,7 @@ const nats = 'listener tcp LISTEN 0 128 *:4222 *:* users:(("nats-server",pid=2,f
 const member = 'info {"Swarm":{"NodeID":"n1","ControlAvailable":true}}';
 const facts = (change: Partial<Facts>): Partial<Subject> => ({ facts: factsWith('', change) });
 const range = (cidr: string, allocated: boolean): Partial<Subject> => ({ ranges: [{ name: 'web', cidr, allocated }] });
-const probed = (kind: 'service' | 'vxlan', state: 'refused' | 'unreachable'): Partial<Subject> => ({
+const probed = (kind: 'service' | 'transfer' | 'vxlan', state: 'refused' | 'unreachable'): Partial<Subject> => ({
   probes: [{ kind, state, hostname: 'vm2', address: '10.8.0.6', port: 2377, source: undefined }],
 });
 
@@ -59,6 +59,9 @@ const cases: Record<string, [Partial<Subject>, RegExp]> = {
   'a pool with room beside a host network': [range('10.8.0.0/16', false), /^warning addresses/],
   "a VPN's default route and Tallship's own routes": [range('10.255.0.0/16', true), /^$/],
   'a closed manager port': [probed('service', 'refused'), /^error reachability 2377\/tcp on vm2/],
+  'an idle transfer port': [probed('transfer', 'refused'), /^$/],
+  'a blocked transfer port': [probed('transfer', 'unreachable'), /^warning reachability .* through the leader$/],
+  'a taken transfer port': [{ facts: factsWith(nats.replace('4222', '2378')) }, /^warning ports 2378\/tcp is in use/],
   'blocked inbound ports': [
     { ...probed('service', 'refused'), inbound: { manager: 'vm2', address: '10.8.0.5', blockedPorts: [2377, 6222] } },
     /^error reachability vm2 cannot reach this host \(10.8.0.5\): allow inbound 2377,6222\/tcp/,

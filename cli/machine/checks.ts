@@ -1,5 +1,6 @@
 import { containsAddress, overlaps, parseAddress, parseCidr } from '../../proto/model/cidr.ts';
 import { wireguardPortOf } from '../../proto/model/encryption.ts';
+import { transferPort } from '../../proto/model/transfer.ts';
 import { binarySize } from '../output/units.ts';
 import { architectureOf, isMember, type Facts, type HostAddress } from './facts.ts';
 import type { InboundResult } from './inbound.ts';
@@ -19,7 +20,7 @@ export interface Finding extends Verdict {
 export interface PeerProbe extends Probe {
   readonly hostname: string;
   /** `service` must accept the connection. For the others a refusal also proves that packets arrive. */
-  readonly kind: 'service' | 'own-address' | 'liveness' | 'vxlan';
+  readonly kind: 'service' | 'own-address' | 'liveness' | 'transfer' | 'vxlan';
 }
 
 /** A host and its place in the cluster, current or intended. */
@@ -44,6 +45,7 @@ const warning = (detail: string): Verdict => ({ status: 'warning', detail });
 const error = (detail: string): Verdict => ({ status: 'error', detail });
 
 const managerPorts = [2377, 4222, 4223, 4224, 6222].map((port) => `${port}/tcp`);
+const slowTransfers = 'so volumes and images may have to go through the leader';
 const freeBytesMin = 500 * 2 ** 20;
 const freeBytesLow = 2 * 2 ** 30;
 const clockOffsetMsHigh = 5000;
@@ -104,9 +106,13 @@ function checkPorts({ facts, isManager, dataPathPort, encryption = 'none' }: Sub
   // ss names no owner for the kernel's sockets, or without root.
   const isOurs = (owner: string): boolean =>
     isMember(facts) && /^(ts|node|MainThread|nats-server|wireguard|another )/.test(owner);
-  const taken = [...facts.listeners].filter(([port, owner]) => ports.includes(port) && !isOurs(owner));
-  if (taken.length === 0) return ok('no conflicts');
-  return error(taken.map(([port, owner]) => `${port} is in use by ${owner}`).join('; '));
+  const problems = [...facts.listeners].flatMap(([port, owner]) => {
+    const detail = `${port} is in use by ${owner}`;
+    if (isOurs(owner)) return [];
+    if (port === `${transferPort}/tcp`) return warning(`${detail}, ${slowTransfers}`);
+    return ports.includes(port) ? error(detail) : [];
+  });
+  return combine(problems, 'no conflicts');
 }
 
 function checkClock({ facts: { clockOffsetMs } }: Subject): Verdict {
@@ -157,6 +163,7 @@ function checkReachability({ probes, inbound, dataPathPort, encryption }: Subjec
     if (kind === 'vxlan')
       return warning(`no reply from ${hostname} over ${tunnel}: allow ${tunnelPort}/udp between nodes`);
     const detail = `${port}/tcp on ${hostname} (${address}) ${state === 'refused' ? 'refuses connections' : 'is unreachable'}`;
+    if (kind === 'transfer') return warning(`${detail}, ${slowTransfers}`);
     return kind === 'liveness' ? warning(`${detail}, so a slow agent restart counts as a failure`) : error(detail);
   });
   if (inbound !== undefined) problems.unshift(...inboundProblems(inbound));

@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import { containsAddress, parseAddress, parseCidr } from '../../proto/model/cidr.ts';
 import type { Node } from '../../proto/model/index.ts';
+import { transferPort } from '../../proto/model/transfer.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
 import { isContainerDevice, runChecks, type Finding, type PeerProbe, type Subject } from './checks.ts';
@@ -99,6 +100,7 @@ function probesOf(
       : [Number(manager.address.split(':').at(-1)), ports.bus, ...(fromManager ? [ports.busRoute] : [])];
   const probes = services.map((port): PeerProbe => ({ kind: 'service', hostname, address, port }));
   if (manager === undefined && fromManager) probes.push({ kind: 'liveness', hostname, address, port: ports.manager });
+  probes.push({ kind: 'transfer', hostname, address, port: transferPort });
   // Mesh addresses are reachable only through the tunnel.
   if (fromMember) probes.push({ kind: 'vxlan', hostname, address: network.ingressIpv4, port: ports.manager });
   return probes;

@@ -1,5 +1,7 @@
 import type { TunnelFrame, TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
 import { AppError, type Duplex } from '../../proto/rpc/index.ts';
+import { newSecret } from '../../proto/rpc/tunnel-bypass-socket.ts';
+import { readRoots } from '../ca/index.ts';
 import type { Store } from '../store/index.ts';
 import { find } from './resolve.ts';
 
@@ -14,12 +16,20 @@ export async function joinTunnel(store: Store, open: OpenTunnel, client: Frames,
   const first = await frames.next();
   const target = first.done === true ? undefined : first.value.target;
   if (target === undefined) throw new AppError('invalid', 'the first frame of a tunnel must specify its target');
-  const agent = await open(find(store.view(), 'NODE', target.node).id, target.address);
+  const node = find(store.view(), 'NODE', target.node);
+  const agent = await open(node.id, target.address);
   const close = (): void => agent.close();
   // Closes the agent's side if the client disconnects.
   signal.addEventListener('abort', close, { once: true });
   try {
     if (signal.aborted) return;
+    if (first.value.wantsBypass) {
+      const secret = newSecret();
+      const cluster = store.view().cluster();
+      const roots = cluster === undefined ? '' : readRoots(store.view(), cluster).trusted;
+      await agent.write({ grant: { secret } });
+      await client.write({ grant: { secret, roots, peerId: node.id, peerAddress: node.status.address } });
+    }
     const respond = async (): Promise<void> => {
       // A client that is waiting for the response would otherwise never close its half.
       if (!(await pump(agent[Symbol.asyncIterator](), client)))
@@ -35,8 +45,8 @@ export async function joinTunnel(store: Store, open: OpenTunnel, client: Frames,
 /** Copies frames up to the final one. Returns false if the stream ended without it. */
 async function pump(from: AsyncIterator<TunnelFrame>, to: Frames): Promise<boolean> {
   for (let next = await from.next(); next.done !== true; next = await from.next()) {
-    const { data, end, error } = next.value;
-    await to.write({ data, end, error });
+    const { data, end, error, bypass } = next.value;
+    await to.write({ data, end, error, ...(bypass && { bypass }) });
     if (end || error !== '') return true;
   }
   return false;

@@ -9,3 +9,4 @@ export {
 } from './client-credentials.ts';
 export { startRootRotation } from './rotation.ts';
 export { requireManagerVersion } from './manager-version.ts';
+export { readRoots } from './roots.ts';

@@ -3,21 +3,21 @@ import type { TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.t
 import { contentTunnelPrefix } from '../../proto/model/content.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { ContentReplicator } from './content-replicator.ts';
-import type { Tunnel } from './tunnels.ts';
+import { grantBypass, type Endpoint, type NodeTunnel } from './tunnels.ts';
 
 export interface RelayContext {
-  /** The node that is fetching. */
-  readonly nodeId: string;
+  readonly fetcher: Endpoint;
   readonly signal: AbortSignal;
   readonly replicator: ContentReplicator;
-  readonly openTunnel: (nodeId: string, address: string) => Promise<Tunnel>;
+  readonly openTunnel: (nodeId: string, address: string) => Promise<NodeTunnel>;
 }
 
-/** Streams blobs from a holder. Both agents dial the leader, which stores nothing. */
+/** Streams blobs from a holder. The leader stores nothing, and large blobs bypass it if the nodes reach each other. */
 export async function* relayContent(
   { digest, blobs, attempt }: FetchContentRequest,
-  { nodeId, signal, replicator, openTunnel }: RelayContext,
+  { fetcher, signal, replicator, openTunnel }: RelayContext,
 ): AsyncGenerator<TunnelFrameInput> {
+  const { nodeId } = fetcher;
   if (!replicator.mayFetch(nodeId, digest)) throw new AppError('forbidden', `no task on this node needs ${digest}`);
   const holders = replicator.holdersOf(digest).filter((id) => id !== nodeId);
   const holder = holders[attempt % holders.length];
@@ -28,10 +28,12 @@ export async function* relayContent(
   const close = (): void => tunnel.close();
   signal.addEventListener('abort', close, { once: true });
   try {
-    await tunnel.write({ data: Buffer.from(blobs.join('\n')), end: true });
-    for await (const { data, end, error } of tunnel) {
+    const [toHolder, toFetcher] = grantBypass(tunnel, fetcher);
+    await tunnel.write({ data: Buffer.from(blobs.join('\n')), end: true, grant: toHolder });
+    yield { grant: toFetcher };
+    for await (const { data, end, error, bypass } of tunnel) {
       if (error !== '') throw new AppError('unavailable', `node ${holder}: ${error}`);
-      if (data.length > 0) yield { data };
+      yield { data, end, ...(bypass && { bypass }) };
       if (end) return;
     }
     throw new AppError('unavailable', `node ${holder} disconnected during the transfer`);

@@ -25,7 +25,7 @@ import { SessionIndex } from './session-index.ts';
 import { AgentSession, type AgentStream, type Sources } from './session.ts';
 import { HeartbeatMonitor } from './heartbeat-monitor.ts';
 import { StatusWriter } from './status-writer.ts';
-import { Tunnels, type Tunnel } from './tunnels.ts';
+import { Tunnels, type Endpoint, type NodeTunnel } from './tunnels.ts';
 
 export interface DispatcherOptions extends Pick<LeaseOptions, 'confirmTerm'>, Pick<AttachmentOptions, 'attach'> {
   readonly store: Store;
@@ -64,7 +64,7 @@ export class Dispatcher implements Running {
     RenewLease: ({ taskId }, context) => this.#leases.renew(nodeIdOf(context), taskId),
     FetchContent: (request, context) =>
       relayContent(request, {
-        nodeId: nodeIdOf(context),
+        fetcher: this.#endpointOf(nodeIdOf(context)),
         signal: context.signal,
         replicator: this.#content,
         openTunnel: (nodeId, address) => this.openTunnel(nodeId, address),
@@ -157,11 +157,16 @@ export class Dispatcher implements Running {
   }
 
   /** A byte stream to a node's own API (empty address), or to `task:<task id>:<port>`. */
-  async openTunnel(nodeId: string, address: string): Promise<Tunnel> {
+  async openTunnel(nodeId: string, address: string): Promise<NodeTunnel> {
     const session = this.#sessions.get(nodeId);
     if (session === undefined)
       throw new AppError('nodeDisconnected', `node ${nodeId} is not connected; wait until it is ready`);
-    return this.#tunnels.open(nodeId, (tunnelId) => session.write({ tunnel: { tunnelId, address } }));
+    const tunnel = await this.#tunnels.open(nodeId, (tunnelId) => session.write({ tunnel: { tunnelId, address } }));
+    return { ...tunnel, ...this.#endpointOf(nodeId) };
+  }
+
+  #endpointOf(nodeId: string): Endpoint {
+    return { nodeId, address: this.#options.store.view().get('NODE', nodeId)?.status.address ?? '' };
   }
 
   /** Ends all sessions, so that agents look for the next leader. */

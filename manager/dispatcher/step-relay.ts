@@ -1,11 +1,11 @@
 import { untilAborted } from '../../proto/base/index.ts';
 import type { StepCall, StepProtocol, Steps } from '../../proto/model/steps.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { readSection, readTextSection, writeTextSection } from '../../proto/rpc/tunnel-sections.ts';
-import type { Tunnel } from './tunnels.ts';
+import { readSectionFrames, readTextSection, writeTextSection } from '../../proto/rpc/tunnel-sections.ts';
+import { grantBypass, type NodeTunnel, type Tunnel } from './tunnels.ts';
 
 export interface StepRelayOptions {
-  readonly openTunnel: (nodeId: string, address: string) => Promise<Tunnel>;
+  readonly openTunnel: (nodeId: string, address: string) => Promise<NodeTunnel>;
 }
 
 /** An agent receives its step and then its peer's bytes. It sends its own bytes and then its reply. */
@@ -35,6 +35,11 @@ export class StepRelay {
     const relay = async (): Promise<string[]> => {
       const tunnels = await Promise.all(opening);
       signal.throwIfAborted();
+      const [first, second] = tunnels;
+      if (first !== undefined && second !== undefined) {
+        const [toFirst, toSecond] = grantBypass(first, second);
+        await Promise.all([first.write({ grant: toFirst }), second.write({ grant: toSecond })]);
+      }
       await Promise.all(tunnels.map((tunnel, at) => writeTextSection(tunnel, JSON.stringify(calls[at]?.step))));
       return Promise.all(
         tunnels.map((tunnel, at) =>
@@ -56,8 +61,8 @@ export class StepRelay {
 
 async function forward(tunnel: Tunnel, peer: Tunnel | undefined): Promise<string> {
   const frames = tunnel[Symbol.asyncIterator]();
-  for await (const data of readSection(frames)) await peer?.write({ data });
-  await peer?.write({ end: true });
+  for await (const { data, end, bypass } of readSectionFrames(frames))
+    await peer?.write({ data, end, ...(bypass && { bypass }) });
   return readTextSection(frames);
 }
 

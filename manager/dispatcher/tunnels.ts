@@ -1,10 +1,27 @@
 import type { Clock } from '../../proto/base/index.ts';
+import type { BypassGrantInput } from '../../proto/gen/tallship/v1/BypassGrant.ts';
 import type { TunnelFrame, TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
 import { AppError, type Duplex } from '../../proto/rpc/index.ts';
+import { newSecret } from '../../proto/rpc/tunnel-bypass-socket.ts';
 
 /** A byte stream to one node. Iteration yields the node's frames; `close` ends both directions. */
 export interface Tunnel extends Duplex<TunnelFrame, TunnelFrameInput> {
   close(): void;
+}
+
+/** One end of a transfer. */
+export interface Endpoint {
+  readonly nodeId: string;
+  readonly address: string;
+}
+
+export type NodeTunnel = Tunnel & Endpoint;
+
+/** What each of two nodes needs to connect to the other, for one transfer. */
+export function grantBypass(first: Endpoint, second: Endpoint): [BypassGrantInput, BypassGrantInput] {
+  const secret = newSecret();
+  const to = ({ nodeId, address }: Endpoint): BypassGrantInput => ({ secret, peerId: nodeId, peerAddress: address });
+  return [to(second), to(first)];
 }
 
 interface PendingTunnel {

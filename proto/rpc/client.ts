@@ -5,6 +5,7 @@ import { protocolKey, protocolVersion } from '../model/format.ts';
 import { actorHeader } from './actor.ts';
 import { callDirectly, responseOf, type DirectCall } from './direct-client.ts';
 import { AppError } from './error.ts';
+import { flowWindowBytes } from './flow-window.ts';
 import { serverName, type Credentials } from './identity.ts';
 import { messagesOf, type Messages } from './messages.ts';
 import {
@@ -106,6 +107,7 @@ function createClient(options: ConnectOptions): grpc.Client {
     ...(secure ? { 'grpc.ssl_target_name_override': serverName, 'grpc.default_authority': serverName } : {}),
     'grpc.max_receive_message_length': messageBytesMax,
     'grpc.max_send_message_length': messageBytesMax,
+    'grpc-node.flow_control_window': flowWindowBytes,
     'grpc.keepalive_time_ms': 10_000,
     'grpc.keepalive_timeout_ms': 5000,
     'grpc.initial_reconnect_backoff_ms': 100,

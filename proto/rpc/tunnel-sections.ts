@@ -6,14 +6,18 @@ const frameBytesMax = 256 * 1024;
 const textBytesMax = 128 << 20;
 
 /** Throws `failedPrecondition` with the other side's error, and `unavailable` if the tunnel breaks. */
-export async function* readSection(frames: AsyncIterator<TunnelFrame>): AsyncGenerator<Uint8Array> {
+export async function* readSectionFrames(frames: AsyncIterator<TunnelFrame>): AsyncGenerator<TunnelFrame> {
   for (let next = await frames.next(); next.done !== true; next = await frames.next()) {
-    const { data, end, error } = next.value;
+    const { end, error } = next.value;
     if (error !== '') throw new AppError('failedPrecondition', error);
-    if (data.length > 0) yield data;
+    yield next.value;
     if (end) return;
   }
   throw new AppError('unavailable', 'the connection to a node was lost');
+}
+
+export async function* readSection(frames: AsyncIterator<TunnelFrame>): AsyncGenerator<Uint8Array> {
+  for await (const { data } of readSectionFrames(frames)) if (data.length > 0) yield data;
 }
 
 export async function readTextSection(frames: AsyncIterator<TunnelFrame>): Promise<string> {

@@ -1,18 +1,21 @@
 import { Duplex } from 'node:stream';
 import type { TunnelFrame } from '../gen/tallship/v1/TunnelFrame.ts';
 import { AppError, type Client } from './index.ts';
+import { withBypass, type BypassHost } from './tunnel-bypass.ts';
 
 /** Larger frames would delay other calls on the same connection. */
 const frameBytesMax = 256 * 1024;
 
-/** A byte stream through a manager to a node's Engine API, or to `address` (see TunnelTarget). */
+/** A byte stream through a manager to a node's Engine API, or to `address` (see TunnelTarget). With `bypass`, bulk data goes directly if it can. */
 export function openTunnelStream(
   control: Pick<Client<'Control'>, 'tunnel'>,
   target: { node: string; address?: string },
+  bypass?: BypassHost,
 ): Duplex {
   const ended = new AbortController();
-  const stream = control.tunnel({ signal: ended.signal });
-  const opened = stream.write({ target });
+  const tunnel = control.tunnel({ signal: ended.signal });
+  const stream = bypass === undefined ? tunnel : withBypass(tunnel, bypass);
+  const opened = stream.write({ target, ...(bypass && { wantsBypass: true }) });
   const nextBytes = frameReader(stream[Symbol.asyncIterator]());
   // Reported by the first write or read.
   opened.catch(() => undefined);
@@ -38,6 +41,7 @@ export function openTunnelStream(
     },
     destroy(error, done) {
       ended.abort();
+      if (bypass !== undefined) stream.cancel();
       done(error);
     },
   });
@@ -63,7 +67,7 @@ function frameReader(frames: AsyncIterator<TunnelFrame>): () => Promise<Buffer |
       const { error, data, end } = next.value;
       if (error !== '') throw new AppError('unavailable', error);
       ended = end;
-      if (data.length > 0) return Buffer.from(data);
+      if (data.length > 0) return data;
     }
     return null;
   };

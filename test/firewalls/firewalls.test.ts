@@ -28,7 +28,7 @@ const www = join(import.meta.dirname, '../e2e/box');
 const outside = 'http://192.168.91.1:8000/';
 const serveOnHost = 'mkdir /run/www; echo host to anyone >/run/www/index.html; busybox httpd -p 8000 -h /run/www';
 const engine = 'docker -H unix:///run/tallship/agent.sock';
-const clusterPorts = ['2377/tcp', '4222/tcp', '6222/tcp', '4789/udp', '4790/udp'];
+const clusterPorts = ['2377/tcp', '2378/tcp', '4222/tcp', '6222/tcp', '4789/udp', '4790/udp'];
 const tasks: Replica[] = [];
 
 const shell = (script: string): Promise<string> => onHost(cluster, 'h1', ['sh', '-ec', script], { timeoutMs: 300_000 });

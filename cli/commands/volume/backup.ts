@@ -155,7 +155,7 @@ async function request(
   action: string,
   options: EngineRequest,
 ): Promise<IncomingMessage> {
-  const engine = await context.engine(node);
+  const engine = await context.engine(node, { isBulk: true });
   return engine.stream('POST', `/volume-data/${action}`, options).catch(async (error: unknown) => {
     if (toAppError(error).code === 'notFound')
       await requireVolumeData(engine, node === undefined ? undefined : await findNode(context, node), action);
