@@ -9,7 +9,7 @@ import type { Member, Membership } from './membership/index.ts';
 import type { HostNetwork } from './network/index.ts';
 import { describeNode } from './node-description.ts';
 import type { Runtime } from './runtime/index.ts';
-import { openBus, type Bus, type Session } from './session/index.ts';
+import { openBus, TransferPort, type Bus, type Session } from './session/index.ts';
 import { NodeTelemetry, type TelemetryOptions } from './telemetry/index.ts';
 import type { VolumeStore } from './volume/index.ts';
 import { WorkerNode } from './worker-node.ts';
@@ -62,6 +62,7 @@ export class ClusterNode {
       ...options,
       managers,
       credentials,
+      transferPort: new TransferPort({ ...options, credentials }),
       node: {
         nodeId,
         get hostname() {

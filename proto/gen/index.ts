@@ -17,6 +17,8 @@ import type * as BackupRunRequest_ from './tallship/v1/BackupRunRequest.ts';
 import type * as BackupSource_ from './tallship/v1/BackupSource.ts';
 import type * as BackupTarget_ from './tallship/v1/BackupTarget.ts';
 import type * as BackupVerification_ from './tallship/v1/BackupVerification.ts';
+import type * as BypassGrant_ from './tallship/v1/BypassGrant.ts';
+import type * as BypassSignal_ from './tallship/v1/BypassSignal.ts';
 import type * as CgroupLimits_ from './tallship/v1/CgroupLimits.ts';
 import type * as Change_ from './tallship/v1/Change.ts';
 import type * as ChangeRequest_ from './tallship/v1/ChangeRequest.ts';
@@ -295,6 +297,8 @@ export interface MessageTypes {
   BackupSource: { input: BackupSource_.BackupSourceInput; output: BackupSource_.BackupSource };
   BackupTarget: { input: BackupTarget_.BackupTargetInput; output: BackupTarget_.BackupTarget };
   BackupVerification: { input: BackupVerification_.BackupVerificationInput; output: BackupVerification_.BackupVerification };
+  BypassGrant: { input: BypassGrant_.BypassGrantInput; output: BypassGrant_.BypassGrant };
+  BypassSignal: { input: BypassSignal_.BypassSignalInput; output: BypassSignal_.BypassSignal };
   CgroupLimits: { input: CgroupLimits_.CgroupLimitsInput; output: CgroupLimits_.CgroupLimits };
   Change: { input: Change_.ChangeInput; output: Change_.Change };
   ChangeRequest: { input: ChangeRequest_.ChangeRequestInput; output: ChangeRequest_.ChangeRequest };

@@ -6,6 +6,7 @@ import { protocolKey, protocolVersion } from '../model/format.ts';
 import { directProtocol } from './direct.ts';
 import { serveDirectly, type DirectService } from './direct-server.ts';
 import { AppError } from './error.ts';
+import { widenFlowWindow } from './flow-window.ts';
 import { toGrpcHandler, type AnyCall } from './grpc-handler.ts';
 import { type Identity, identityOf } from './identity.ts';
 import type { TlsListener } from './listener.ts';
@@ -163,6 +164,7 @@ async function serveLocally(options: ServerOptions): Promise<RpcServer> {
       error === null ? resolve(bound) : reject(error),
     );
   });
+  widenFlowWindow(server);
   return { port, stop: (graceMs) => stop([server], undefined, graceMs) };
 }
 
@@ -171,7 +173,9 @@ async function serveRemotely(options: ServerOptions, listener: TlsListener): Pro
   const byRole = Object.entries(limits).map(([caller, limit]) => {
     const server = createServer(handlers, options, { ...limit, interceptors: [authorizer] });
     // The listener has already terminated TLS.
-    return { caller, server, connections: server.createConnectionInjector(grpc.ServerCredentials.createInsecure()) };
+    const connections = server.createConnectionInjector(grpc.ServerCredentials.createInsecure());
+    if (caller !== 'anonymous') widenFlowWindow(server);
+    return { caller, server, connections };
   });
   const direct = handlers.filter(({ method }) => method.direct !== undefined);
   const port = await listener.listen(options.address, (socket) => {
@@ -199,7 +203,9 @@ function serveClient(socket: TLSSocket, { services, isValid }: AdmittedClient, o
     clearInterval(validityCheck);
     server.forceShutdown();
   });
-  server.createConnectionInjector(grpc.ServerCredentials.createInsecure()).injectConnection(socket);
+  const connections = server.createConnectionInjector(grpc.ServerCredentials.createInsecure());
+  widenFlowWindow(server);
+  connections.injectConnection(socket);
 }
 
 function createServer(
