@@ -1,13 +1,12 @@
 import { Reconciler, type Log } from '../proto/base/index.ts';
-import { connect } from '../proto/rpc/index.ts';
 import { trustDigest } from '../proto/rpc/trust.ts';
 import type { Agent } from './agent.ts';
+import { snapshotOf } from './backup/state.ts';
 import type { AgentConfig } from './config.ts';
 import { SnapshotDirectory } from './encryption/index.ts';
 
 const hourMs = 3_600_000;
 const checkPeriodMsMax = 60_000;
-const snapshotTimeoutMs = 300_000;
 
 /** Backs up the cluster state while this node is a manager. The files survive a manager's `cluster leave`, which a restore on this host needs first. */
 export function scheduleSnapshots(
@@ -31,13 +30,4 @@ export function scheduleSnapshots(
     clock,
   });
   clock.after(periodMs, () => reconciler.markDirty());
-}
-
-async function* snapshotOf(socket: string): AsyncGenerator<Uint8Array> {
-  const control = connect('Control', { address: `unix:${socket}` });
-  try {
-    for await (const { data } of control.snapshot({}, { timeoutMs: snapshotTimeoutMs })) yield data;
-  } finally {
-    control.close();
-  }
 }

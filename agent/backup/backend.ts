@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { S3Target } from '../../proto/gen/tallship/v1/S3Target.ts';
 import type { SftpTarget } from '../../proto/gen/tallship/v1/SftpTarget.ts';
+import { problemOfTarget } from '../../proto/model/backup-target.ts';
 import type { BackupTarget } from '../../proto/model/backups.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { ByteStreams } from '../host/index.ts';
@@ -19,19 +20,18 @@ const plain = { args: [], redact: (text: string): string => text, close: async (
 
 /** `keys` is a private directory for files that hold secrets. */
 export async function openBackend(target: BackupTarget, keys: string, link?: ByteStreams): Promise<Backend> {
+  // Without both S3 keys, restic would ask the cloud's metadata service for the host's own credentials.
+  const problem = problemOfTarget(target);
+  if (problem !== undefined) throw new AppError('invalid', problem);
   if (target.s3 !== undefined) return s3Backend(target.s3, keys);
   if (target.sftp !== undefined) return sftpBackend(target.sftp, keys);
-  if (target.directory === undefined) throw new AppError('invalid', 'the backup target is empty');
-  if (link === undefined) return { ...plain, env: { RESTIC_REPOSITORY: `local:${target.directory.path}` } };
+  if (link === undefined) return { ...plain, env: { RESTIC_REPOSITORY: `local:${target.directory?.path}` } };
   const { url, password, close } = await connectDirectory(link);
   const redact = (text: string): string => text.replaceAll(password, '***');
   return { ...plain, env: { RESTIC_REPOSITORY: `rest:${url}` }, redact, close };
 }
 
 async function s3Backend(s3: S3Target, keys: string): Promise<Backend> {
-  // Without both, restic would ask the cloud's metadata service for the host's own credentials.
-  if (s3.accessKeyId === '' || s3.secretAccessKey === '')
-    throw new AppError('invalid', 'an S3 target needs an access key ID and a secret access key');
   const certificate = join(keys, 'ca.pem');
   if (s3.caCertificate !== '') await writeFile(certificate, s3.caCertificate);
   const proxies = Object.entries(process.env).filter(([name]) => /^(https?|no)_proxy$/i.test(name));
@@ -50,8 +50,6 @@ async function s3Backend(s3: S3Target, keys: string): Promise<Backend> {
 
 /** `-F` keeps root's own SSH configuration, keys and known hosts out. */
 async function sftpBackend(sftp: SftpTarget, keys: string): Promise<Backend> {
-  if (![sftp.host, sftp.user].every((word) => /^\w[\w.:@+-]*$|^::[\da-f:]+$/.test(word)))
-    throw new AppError('invalid', 'the SFTP user or host has an invalid character');
   const config = `HostName ${sftp.host}
     Port ${sftp.port}
     User ${sftp.user}

@@ -84,7 +84,9 @@ export async function saveManifest(restic: Restic, run: BackupRun): Promise<Back
   const name = { clusterId: run.clusterId, runId: run.id, name: manifestTag };
   const body = Buffer.from(JSON.stringify({ ...run, items }, undefined, 2));
   const { snapshotId } = await saveStream(restic, name, [body], ['--tag', manifestTag]);
-  return { ...run, items, manifestId: snapshotId };
+  const manifest = (await listSnapshots(restic)).find(({ id }) => id.startsWith(snapshotId));
+  if (manifest === undefined) throw new AppError('notFound', 'the repository has lost the manifest of the run');
+  return { ...run, items, manifestId: manifest.id };
 }
 
 /** The snapshots that any cluster has made. Others in the repository are not ours to touch. */

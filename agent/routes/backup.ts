@@ -1,21 +1,19 @@
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
-import type { Clock } from '../../proto/base/index.ts';
+import { defaultFreezeTimeoutMs, freezeTimeoutMsMax } from '../../proto/model/backup-labels.ts';
 import { isWithin } from '../../proto/model/content.ts';
 import { describeSource, isBindSource, normalizeSource } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { aliasesOf, capture, writersOf, type CaptureParts } from '../backup/index.ts';
 import type { Exchange } from '../engine-api/index.ts';
 import type { Runtime } from '../runtime/index.ts';
-import { backUp, restore, type Measurement, type VolumeStore } from '../volume/index.ts';
+import { backUp, restore, type Measurement } from '../volume/index.ts';
 import type { NodeStorage } from '../worker/index.ts';
 import { Marker } from '../worker/move/marker.ts';
 import { route, type AgentRoute } from './route.ts';
 
-export interface BackupParts {
-  readonly volumes: VolumeStore;
+export interface BackupParts extends CaptureParts {
   readonly runtime: Runtime;
-  readonly stateDirectory: string;
-  readonly clock: Clock;
   readonly node: () => { readonly storage: Pick<NodeStorage, 'inventory'> } | undefined;
 }
 
@@ -52,6 +50,14 @@ function runningUsers({ runtime, volumes }: BackupParts, source: string): string
     .join(', ');
 }
 
+const advice = 'stop its containers first, or raise --freeze-timeout';
+
+function freezeTimeoutOf(exchange: Exchange): number {
+  const timeoutMs = exchange.number('freezetimeoutms') ?? defaultFreezeTimeoutMs;
+  if (timeoutMs > 0 && timeoutMs <= freezeTimeoutMsMax) return timeoutMs;
+  throw new AppError('invalid', 'the freeze timeout must be above 0 and at most 10m');
+}
+
 async function sendArchive(parts: BackupParts, exchange: Exchange): Promise<void> {
   const source = mountedSource(parts, exchange);
   const { signal } = exchange;
@@ -62,14 +68,18 @@ async function sendArchive(parts: BackupParts, exchange: Exchange): Promise<void
   };
   const write = async (data: Buffer): Promise<void> => {
     body ??= exchange.stream('application/x-tar', 200, {
-      'Tallship-In-Use': String(runningUsers(parts, source) !== ''),
+      // Clients warn that an archive of data in use may be inconsistent.
+      'Tallship-In-Use': 'false',
       'Tallship-Moved-Away': String(new Marker(source, parts).isRetired),
       ...measured,
     });
     if (!body.write(data)) await once(body, 'drain', { signal });
   };
   try {
-    await backUp(parts.volumes, source, { write, signal, onMeasured });
+    const send = (path: string): Promise<void> => backUp(parts.volumes, path, { write, signal, onMeasured });
+    const options = { sources: [source], freezeTimeoutMs: freezeTimeoutOf(exchange), advice, mayRepeat: false, signal };
+    if (writersOf(parts.runtime, aliasesOf(parts.volumes, source)).length === 0) await send(source);
+    else await capture(parts, options, ({ paths: [path = source] }) => send(path));
     body?.end();
   } catch (error) {
     // Only a broken connection can still tell the client that the archive is incomplete.

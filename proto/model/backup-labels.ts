@@ -15,7 +15,7 @@ export interface BackupLabels {
 }
 
 export const defaultFreezeTimeoutMs = 10_000;
-const freezeTimeoutMsMax = 600_000;
+export const freezeTimeoutMsMax = 600_000;
 const defaultDumpTimeoutMs = 6 * 3_600_000;
 const dumpTimeoutMsMax = 48 * 3_600_000;
 

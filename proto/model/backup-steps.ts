@@ -6,12 +6,13 @@ import type { StepProtocol } from './steps.ts';
 export interface CaptureRequest {
   readonly item: BackupItem;
   readonly freezeTimeoutMs: number;
+  /** An earlier snapshot of the same files, which did not change while it was made. restic need not read them again. */
+  readonly parentId?: string | undefined;
   readonly dump?: { readonly taskId: string; readonly command: readonly string[]; readonly timeoutMs: number };
 }
 
 export type RepositoryAction =
-  /** Creates the repository if there is none. */
-  | { readonly action: 'init' }
+  | { readonly action: 'init'; readonly mayCreate: boolean }
   /** Proves that this node can write to the repository. */
   | { readonly action: 'check' }
   /** Removes the locks that this node has left behind, and says which of the content it holds. */
@@ -21,8 +22,13 @@ export type RepositoryAction =
   | { readonly action: 'commit'; readonly run: BackupRun }
   /** Reads the manifests of this cluster, apart from the known ones. */
   | { readonly action: 'list'; readonly knownManifestIds: readonly string[] }
-  /** Removes these runs, and the snapshots of runs that never got a manifest. */
-  | { readonly action: 'forget'; readonly runIds: readonly string[]; readonly prune: boolean }
+  /** Removes these runs, those that never got a manifest, and what failed attempts added to `latest`. */
+  | {
+      readonly action: 'forget';
+      readonly runIds: readonly string[];
+      readonly latest?: BackupRun;
+      readonly prune: boolean;
+    }
   | { readonly action: 'verify'; readonly readPercent: number };
 
 export interface RepositoryAccess {
@@ -45,9 +51,8 @@ export type ProbeMode = 'write' | 'read' | 'remove';
 export interface BackupReply {
   /** For `init` and `check`. */
   readonly repositoryId?: string;
-  readonly isCreated?: boolean;
-  /** For `init`: the repository exists and has another key. */
-  readonly isForeign?: boolean;
+  /** For `init`. A `foreign` repository has another key. */
+  readonly found?: 'opened' | 'created' | 'missing' | 'foreign';
   /** For `prepare`. */
   readonly digests?: readonly string[];
   /** For `save`. */
@@ -60,6 +65,8 @@ export interface BackupReply {
   readonly errors?: readonly string[];
   /** For `probe`. */
   readonly directory?: 'missing' | 'separate' | 'marked';
+  /** For `probe`: the directory is on the file system of the agent's state. */
+  readonly isOnStateDisk?: boolean;
 }
 
 export const backupProtocol: StepProtocol<BackupStep, BackupReply> = { address: 'backup.v1' };

@@ -1,12 +1,12 @@
 /** What managers, agents and the CLI share about backups. manager/backups/README.md describes the repository's layout. */
+import type { BackupConfig } from '../gen/tallship/v1/BackupConfig.ts';
 import type { BackupItem } from '../gen/tallship/v1/BackupItem.ts';
 import type { BackupRun } from '../gen/tallship/v1/BackupRun.ts';
 import type { BackupTarget } from '../gen/tallship/v1/BackupTarget.ts';
 
-export type { BackupConfig } from '../gen/tallship/v1/BackupConfig.ts';
 export type { BackupRetention } from '../gen/tallship/v1/BackupRetention.ts';
 export type { BackupSource } from '../gen/tallship/v1/BackupSource.ts';
-export type { BackupItem, BackupRun, BackupTarget };
+export type { BackupConfig, BackupItem, BackupRun, BackupTarget };
 
 export const backupConfigId = 'backups';
 
@@ -71,4 +71,23 @@ export function problemOf({ error, items }: BackupRun): string {
   const [first] = failed;
   if (error !== '' || first === undefined) return error;
   return `${first.name}: ${first.error}${failed.length > 1 ? ` (and ${failed.length - 1} more)` : ''}`;
+}
+
+const overdueMs = 3_600_000;
+
+/** What an operator should know about backups that are on, in one sentence. */
+export function backupProblem(
+  config: BackupConfig | undefined,
+  runs: readonly BackupRun[],
+  nowMs: number,
+): string | undefined {
+  if (config?.target === undefined || config.paused !== '') return undefined;
+  const last = newestFirst(runs).find(isFinished);
+  if (last?.state === 'BACKUP_FAILED') return `the last backup failed: ${problemOf(last)}`;
+  if (last?.state === 'BACKUP_PARTIAL') return `the last backup is incomplete: ${problemOf(last)}`;
+  if (config.nextRunAtMs > 0 && nowMs - config.nextRunAtMs > overdueMs)
+    return 'a scheduled backup is more than an hour late';
+  if (last?.retentionError) return `old backups could not be removed: ${last.retentionError}`;
+  const [damage] = config.verification?.errors ?? [];
+  return damage === undefined ? undefined : `the backups failed verification: ${damage}`;
 }

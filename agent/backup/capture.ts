@@ -1,0 +1,248 @@
+/** Gives a reader the content of volumes and directories as it was at one instant, while their containers keep running. */
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import type { Clock } from '../../proto/base/index.ts';
+import { isWithin } from '../../proto/model/content.ts';
+import { describeSource, isBindSource } from '../../proto/model/index.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import type { Runtime } from '../runtime/index.ts';
+import { SpaceGuard, type VolumeStore } from '../volume/index.ts';
+import { minimumOf } from '../worker/disk/space.ts';
+import { withStaging } from './staging.ts';
+import { TreeCopy } from './tree-copy.ts';
+import { writersOf } from './writers.ts';
+
+export interface CaptureParts {
+  readonly stateDirectory: string;
+  readonly volumes: VolumeStore & {
+    isPooled?(name: string): boolean;
+    snapshot?(name: string): Promise<{ readonly path: string; release(): Promise<void> } | undefined>;
+  };
+  readonly runtime: Pick<Runtime, 'list' | 'whileFrozen'>;
+  readonly clock: Clock;
+  /** A copy must not bring the node under disk pressure. */
+  readonly disk?: { readonly minFree?: string | undefined } | undefined;
+}
+
+export interface CaptureOptions {
+  readonly sources: readonly string[];
+  readonly freezeTimeoutMs: number;
+  /** What the user can do if the freeze is too short. */
+  readonly advice: string;
+  /** The reader may be called again if the files changed under it. */
+  readonly mayRepeat: boolean;
+  readonly signal: AbortSignal;
+}
+
+export interface Captured {
+  /** In the order of the sources. */
+  readonly paths: readonly string[];
+  /** With `unchanged`, the paths are the originals, and the read counts only if they stay as they are. */
+  readonly method: 'snapshot' | 'freeze' | 'unchanged';
+  readonly capturedAtMs: number;
+  readonly frozenMs: number;
+}
+
+type Reader<T> = (captured: Captured) => Promise<T>;
+type Release = () => Promise<unknown>;
+
+const livePassesMax = 4;
+/** A pass this short leaves little for the freeze. */
+const shortPassMs = 500;
+const freezesMax = 3;
+
+/** The names under which containers can mount a source. */
+export function aliasesOf(volumes: VolumeStore, source: string): string[] {
+  const volume = isBindSource(source) ? undefined : volumes.find(source);
+  const paths = [volume?.path ?? source, volume?.options['device'] ?? ''].filter(isBindSource);
+  return [...new Set([source, ...paths, ...paths.map((path) => volumes.driver.resolve(path))])];
+}
+
+export function capture<T>(parts: CaptureParts, options: CaptureOptions, read: Reader<T>): Promise<T> {
+  return withStaging(parts.stateDirectory, parts.volumes.driver, async (staging) => {
+    const session = new Capture(parts, options, staging);
+    try {
+      return await session.run(read);
+    } finally {
+      await session.release();
+    }
+  });
+}
+
+class Capture {
+  readonly #parts: CaptureParts;
+  readonly #options: CaptureOptions;
+  readonly #staging: string;
+  readonly #releases: Release[] = [];
+  /** The sources that have no btrfs snapshots. */
+  readonly #copies = new Map<string, TreeCopy>();
+
+  constructor(parts: CaptureParts, options: CaptureOptions, staging: string) {
+    this.#parts = parts;
+    this.#options = options;
+    this.#staging = staging;
+  }
+
+  async run<T>(read: Reader<T>): Promise<T> {
+    const { sources, signal, mayRepeat } = this.#options;
+    for (const source of sources) await this.#open(source);
+    if (this.#copies.size === 0) return read(await this.#finish());
+    const { driver } = this.#parts.volumes;
+    const space = driver.spaceOf(this.#staging);
+    const guard = new SpaceGuard(driver, this.#staging, space && minimumOf(space, this.#parts.disk?.minFree));
+    const isIdle = this.#writers().length === 0;
+    const isTrackable = this.#copies.size === sources.length && (isIdle || (await this.#all((c) => c.showsChanges())));
+    const tryFirst = isTrackable && (isIdle || (mayRepeat && (await this.#all((copy) => copy.isQuiet(signal)))));
+    const obstacle = tryFirst ? undefined : await this.#obstacle(guard);
+    if (tryFirst || (isTrackable && obstacle !== undefined)) {
+      const outcome = await this.#readInPlace(read);
+      if (outcome !== undefined) return outcome.result;
+      if (!mayRepeat && obstacle === undefined) throw this.#failure('changed while it was being read; try again');
+    }
+    const lack = tryFirst ? await this.#obstacle(guard) : obstacle;
+    if (lack !== undefined) throw this.#failure(`is being written to, so it needs a local copy first, but ${lack}`);
+    const captured = await guard.watch({ signal }, this.#parts.clock, async (streams) => {
+      await this.#copyLive(streams.signal);
+      return this.#finish(streams.signal);
+    });
+    return read(captured);
+  }
+
+  async release(): Promise<void> {
+    for (const release of this.#releases.toReversed()) await release();
+  }
+
+  async #open(source: string): Promise<void> {
+    const { volumes, clock } = this.#parts;
+    let path = source;
+    if (!isBindSource(source)) {
+      // Being a user also keeps the volume from being removed.
+      const user = `backup-${randomUUID()}`;
+      volumes.inspect(source);
+      this.#releases.push(() => volumes.release(user));
+      path = await volumes.mount(source, user);
+      if (volumes.isPooled?.(source)) return;
+    }
+    if (!volumes.driver.exists(path)) throw new AppError('notFound', `${describeSource(source)} does not exist`);
+    const work = join(this.#staging, String(this.#copies.size));
+    const root = volumes.driver.resolve(path);
+    if (isWithin(volumes.driver.resolve(work), root) || root === '/')
+      throw new AppError('failedPrecondition', `${describeSource(source)} contains the agent's own state`);
+    this.#copies.set(source, new TreeCopy(root, work, volumes.driver, clock));
+  }
+
+  /** Why the sources cannot be copied, if so. */
+  async #obstacle(guard: SpaceGuard): Promise<string | undefined> {
+    const { driver } = this.#parts.volumes;
+    const needed = { bytes: 0, inodes: 0 };
+    for (const { original } of this.#copies.values()) {
+      const { bytes, inodes } = await driver.measure(original, this.#options);
+      // The scan of a single file makes a copy of its own.
+      needed.bytes += driver.contentOf(original) === 'file' ? 2 * bytes : bytes;
+      needed.inodes += inodes;
+    }
+    try {
+      guard.require(needed);
+      return undefined;
+    } catch (error) {
+      return `there is ${toAppError(error).message}`;
+    }
+  }
+
+  /** Files that did not change from before the read until after it were all in that state at one instant. */
+  async #readInPlace<T>(read: Reader<T>): Promise<{ result: T } | undefined> {
+    const { signal } = this.#options;
+    const copies = [...this.#copies.values()];
+    for (const copy of copies) await copy.scan('first', signal);
+    const paths = copies.map(({ original }) => original);
+    const isUnchanged = (): Promise<boolean> => this.#all((copy) => copy.isUnchanged(signal));
+    try {
+      const result = await read({ paths, method: 'unchanged', capturedAtMs: this.#parts.clock.now(), frozenMs: 0 });
+      return (await isUnchanged()) ? { result } : undefined;
+    } catch (error) {
+      if (await isUnchanged()) throw error;
+      return undefined;
+    }
+  }
+
+  /** Each pass copies what changed during the one before, until that takes no less time. */
+  async #copyLive(signal: AbortSignal): Promise<void> {
+    const { clock, volumes } = this.#parts;
+    await volumes.driver.requireCopy();
+    let lastMs = Infinity;
+    for (let count = 0; count < livePassesMax && lastMs > shortPassMs; count += 1) {
+      const pass = count === 0 ? 'first' : 'catchUp';
+      for (const copy of this.#copies.values()) await copy.scan(pass, signal);
+      const startMs = clock.now();
+      for (const copy of this.#copies.values()) await copy.copy(pass, signal);
+      const passMs = clock.now() - startMs;
+      // A freeze that cannot succeed would only stall the service.
+      if (count > 0 && Math.min(passMs, lastMs) > 2 * this.#options.freezeTimeoutMs) throw this.#tooSlow();
+      if (passMs > 0.8 * lastMs) return;
+      lastMs = passMs;
+    }
+  }
+
+  /** Takes the snapshots and copies the last changes. A lone snapshot is atomic, so it needs no freeze. */
+  async #finish(signal = this.#options.signal): Promise<Captured> {
+    const { runtime, clock } = this.#parts;
+    const { sources, freezeTimeoutMs: timeoutMs } = this.#options;
+    const method = this.#copies.size === 0 ? 'snapshot' : 'freeze';
+    for (let count = 0; count < freezesMax; count += 1) {
+      const writers = method === 'snapshot' && sources.length === 1 ? [] : this.#writers();
+      const capturedAtMs = clock.now();
+      const take = (thawed?: AbortSignal): Promise<string[] | undefined> =>
+        this.#take(thawed === undefined ? signal : AbortSignal.any([signal, thawed]));
+      const paths = await (writers.length === 0 ? take() : runtime.whileFrozen(writers, { timeoutMs }, take)).catch(
+        (error: unknown) => Promise.reject(toAppError(error).code === 'timeout' ? this.#tooSlow() : toAppError(error)),
+      );
+      const frozenMs = writers.length === 0 ? 0 : Math.round(clock.now() - capturedAtMs);
+      const hasNewWriter = sources.length > 1 && this.#writers().some((id) => !writers.includes(id));
+      if (paths !== undefined && !hasNewWriter) return { paths, method, capturedAtMs, frozenMs };
+    }
+    throw this.#failure('keeps changing while its containers are frozen; a process of the host writes to it');
+  }
+
+  /** Undefined if something wrote meanwhile. */
+  async #take(signal: AbortSignal): Promise<string[] | undefined> {
+    const paths: string[] = [];
+    for (const copy of this.#copies.values()) await copy.scan('final', signal);
+    const isUnchanged = (): Promise<boolean> => this.#all((copy) => copy.isUnchanged(signal));
+    for (const source of this.#options.sources) {
+      const copy = this.#copies.get(source);
+      await copy?.copy('final', signal).catch(async (error: unknown) => {
+        if (await isUnchanged()) throw error;
+      });
+      paths.push(copy?.path ?? (await this.#snapshot(source)));
+    }
+    return (await isUnchanged()) ? paths : undefined;
+  }
+
+  async #snapshot(source: string): Promise<string> {
+    const snapshot = await this.#parts.volumes.snapshot?.(source);
+    if (snapshot === undefined) throw new AppError('conflict', `volume ${source} has left the pool; try again`);
+    this.#releases.push(() => snapshot.release());
+    return snapshot.path;
+  }
+
+  #writers(): string[] {
+    const { runtime, volumes } = this.#parts;
+    const aliases = this.#options.sources.flatMap((source) => aliasesOf(volumes, source));
+    return writersOf(runtime, aliases).map(({ id }) => id);
+  }
+
+  async #all(test: (copy: TreeCopy) => Promise<boolean>): Promise<boolean> {
+    for (const copy of this.#copies.values()) if (!(await test(copy))) return false;
+    return true;
+  }
+
+  #tooSlow(): AppError {
+    return this.#failure(
+      `changes too much to be copied in a freeze of ${this.#options.freezeTimeoutMs / 1000} s; ${this.#options.advice}`,
+    );
+  }
+
+  #failure(reason: string): AppError {
+    return new AppError('failedPrecondition', `${this.#options.sources.map(describeSource).join(' or ')} ${reason}`);
+  }
+}

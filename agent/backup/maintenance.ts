@@ -1,0 +1,47 @@
+/** Removes runs from the repository, and checks those that remain. */
+import type { RepositoryAction } from '../../proto/model/backup-steps.ts';
+import { isSaved } from '../../proto/model/backups.ts';
+import { toAppError } from '../../proto/rpc/error.ts';
+import { listRuns, listSnapshots, type Snapshot } from './repository.ts';
+import type { Restic } from './restic.ts';
+
+type Forget = Extract<RepositoryAction, { action: 'forget' }>;
+
+/** A cluster that was restored from a snapshot has its original's ID, and both may be in the middle of a run. */
+const unfinishedGraceMs = 48 * 3_600_000;
+const argumentsMax = 1000;
+
+/** Manifests go first, so that an interruption leaves garbage and never a run with a missing item. */
+export async function forget(restic: Restic, step: Forget & { clusterId: string }, nowMs: number): Promise<void> {
+  const snapshots = await listSnapshots(restic);
+  const finished = new Set(snapshots.filter(({ isManifest }) => isManifest).map(({ runId }) => runId));
+  const { latest, runIds, clusterId } = step;
+  const used = new Set([latest?.manifestId, ...(latest?.items ?? []).map(({ snapshotId }) => snapshotId)]);
+  const isGarbage = ({ id, runId, timeMs, ...snapshot }: Snapshot): boolean =>
+    snapshot.clusterId === clusterId &&
+    (runId === latest?.id ? !used.has(id) : !finished.has(runId) && nowMs - timeMs > unfinishedGraceMs);
+  const doomed = snapshots.filter((snapshot) => runIds.includes(snapshot.runId) || isGarbage(snapshot));
+  if (doomed.length === 0 && !step.prune) return;
+  await restic.run(['unlock']);
+  for (const manifests of [true, false]) {
+    const ids = doomed.filter(({ isManifest }) => isManifest === manifests).map(({ id }) => id);
+    for (let at = 0; at < ids.length; at += argumentsMax)
+      await restic.run(['forget', ...ids.slice(at, at + argumentsMax)]);
+  }
+  if (step.prune) await restic.run(['prune']);
+}
+
+/** Returns what is wrong. It takes no lock, because the leader lets nothing else run meanwhile. */
+export async function verify(restic: Restic, clusterId: string, readPercent: number): Promise<string[]> {
+  const errors: string[] = [];
+  const note = (error: unknown): [] => (errors.push(toAppError(error).message), []);
+  const subset = readPercent === 100 ? ['--read-data'] : readPercent > 0 ? [`--read-data-subset=${readPercent}%`] : [];
+  await restic.run(['check', '--no-lock', ...subset]).catch(note);
+  const snapshots = (await listSnapshots(restic).catch(note)).filter((snapshot) => snapshot.clusterId === clusterId);
+  const ids = new Set(snapshots.map(({ id }) => id));
+  for (const run of await listRuns(restic, snapshots).catch(note)) {
+    const lost = run.items.filter((item) => isSaved(item) && !ids.has(item.snapshotId));
+    errors.push(...lost.map(({ name }) => `the snapshot of ${name} in backup ${run.id} is missing`));
+  }
+  return errors;
+}

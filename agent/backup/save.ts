@@ -1,0 +1,150 @@
+/** Saves the items of a run that are on this node. */
+import { link, mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { CaptureRequest } from '../../proto/model/backup-steps.ts';
+import type { BackupItem, BackupSource } from '../../proto/model/backups.ts';
+import { blobsOf, isWithin } from '../../proto/model/content.ts';
+import { describeSource, isBindSource, sourceOnNode } from '../../proto/model/index.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import type { Content } from '../content/index.ts';
+import { aliasesOf, capture, type CaptureParts } from './capture.ts';
+import { dumpOf, type DumpRuntime } from './dump.ts';
+import { listSnapshots, saveStream, saveTree, type SnapshotName } from './repository.ts';
+import type { Restic } from './restic.ts';
+import { withStaging } from './staging.ts';
+import { writersOf } from './writers.ts';
+
+export interface SaveParts extends CaptureParts {
+  readonly runtime: CaptureParts['runtime'] & DumpRuntime;
+  readonly node: { readonly nodeId: string; readonly hostname: string };
+  readonly content: { readonly store: Pick<Content['store'], 'has' | 'manifest' | 'blobPath' | 'read'> };
+  /** The cluster's state, from this host's manager. */
+  readonly state: () => AsyncIterable<Uint8Array>;
+}
+
+export interface SaveJob {
+  readonly restic: Restic;
+  readonly clusterId: string;
+  readonly runId: string;
+  /** Where the repository is on this host, if it is. */
+  readonly repositoryPath: string;
+  readonly signal: AbortSignal;
+}
+
+/** A failed item has an error, and does not stop the others. */
+export async function saveItems(
+  parts: SaveParts,
+  job: SaveJob,
+  requests: readonly CaptureRequest[],
+): Promise<BackupItem[]> {
+  const items: BackupItem[] = [];
+  const attempt = async (group: readonly CaptureRequest[], work: () => Promise<BackupItem[]>): Promise<void> => {
+    try {
+      items.push(...(await work()));
+    } catch (error) {
+      job.signal.throwIfAborted();
+      items.push(...group.map(({ item }) => ({ ...item, error: toAppError(error).message })));
+    }
+  };
+  const data: CaptureRequest[] = [];
+  for (const given of requests) {
+    await attempt([given], async () => {
+      const sources = given.item.sources.map((source) => inspectSource(parts, job, source));
+      const request = { ...given, item: { ...given.item, sources, capturedAtMs: parts.clock.now() } };
+      if (request.item.kind !== 'BACKUP_DATA') return [await saveOther(parts, job, request)];
+      data.push(request);
+      return [];
+    });
+  }
+  const parents = data.some(({ parentId }) => parentId) ? (await listSnapshots(job.restic)).map(({ id }) => id) : [];
+  for (const group of groupByWriters(parts, data)) await attempt(group, () => saveData(parts, job, group, parents));
+  return items;
+}
+
+function inspectSource({ volumes, node }: SaveParts, job: SaveJob, copy: BackupSource): BackupSource {
+  const source = sourceOnNode(copy.source, node);
+  const aliases = aliasesOf(volumes, source);
+  if (aliases.some((path) => isWithin(job.repositoryPath, path)))
+    throw new AppError('failedPrecondition', `${describeSource(source)} contains the backup repository; exclude it`);
+  if (!isBindSource(source)) {
+    const { labels, options, createdAt, anonymous } = volumes.inspect(source);
+    return { ...copy, labels, options, createdAt, isAnonymous: anonymous };
+  }
+  const content = volumes.driver.contentOf(source);
+  if (content === 'missing') throw new AppError('notFound', `${describeSource(source)} does not exist`);
+  return { ...copy, isFile: content === 'file' };
+}
+
+function localSourceOf({ node }: SaveParts, { item }: CaptureRequest): string {
+  return sourceOnNode(item.sources[0]?.source ?? '', node);
+}
+
+/** Everything that one container writes to is captured at one instant. */
+function groupByWriters(parts: SaveParts, requests: readonly CaptureRequest[]): CaptureRequest[][] {
+  let groups: { requests: CaptureRequest[]; writers: string[] }[] = [];
+  for (const request of requests) {
+    const writers = writersOf(parts.runtime, aliasesOf(parts.volumes, localSourceOf(parts, request))).map(
+      ({ id }) => id,
+    );
+    const joined = groups.filter((group) => group.writers.some((id) => writers.includes(id)));
+    groups = groups.filter((group) => !joined.includes(group));
+    groups.push({
+      requests: [...joined.flatMap((group) => group.requests), request],
+      writers: [...joined.flatMap((group) => group.writers), ...writers],
+    });
+  }
+  return groups.map((group) => group.requests);
+}
+
+function nameOf({ clusterId, runId }: SaveJob, { name }: BackupItem): SnapshotName {
+  return { clusterId, runId, name };
+}
+
+function saveData(
+  parts: SaveParts,
+  job: SaveJob,
+  group: readonly CaptureRequest[],
+  snapshotIds: readonly string[],
+): Promise<BackupItem[]> {
+  const sources = group.map((request) => localSourceOf(parts, request));
+  const freezeTimeoutMs = Math.max(...group.map((request) => request.freezeTimeoutMs));
+  const advice = 'set the label tallship.backup.dump, tallship.copies or tallship.backup.freeze-timeout';
+  const options = { sources, freezeTimeoutMs, advice, mayRepeat: true, signal: job.signal };
+  return capture(parts, options, async ({ paths, ...how }) => {
+    const items: BackupItem[] = [];
+    for (const [at, { item, parentId = '' }] of group.entries()) {
+      // Timestamps prove that a file is as its parent has it only if both reads were watched for changes.
+      const flags = how.method === 'unchanged' && snapshotIds.includes(parentId) ? ['--parent', parentId] : ['--force'];
+      items.push({ ...item, ...how, ...(await saveTree(job.restic, nameOf(job, item), paths[at] ?? '', flags)) });
+    }
+    return items;
+  });
+}
+
+async function saveOther(parts: SaveParts, job: SaveJob, { item, dump }: CaptureRequest): Promise<BackupItem> {
+  const name = nameOf(job, item);
+  if (item.kind === 'BACKUP_STATE') return { ...item, ...(await saveStream(job.restic, name, parts.state())) };
+  if (dump !== undefined) {
+    const ended = new AbortController();
+    const output = dumpOf(parts.runtime, dump, AbortSignal.any([job.signal, ended.signal]));
+    return { ...item, method: 'dump', ...(await saveStream(job.restic, name, output).finally(() => ended.abort())) };
+  }
+  return withStaging(parts.stateDirectory, parts.volumes.driver, async (staging) => {
+    await linkContent(parts.content.store, item.digests, staging);
+    // A blob's name is its digest, so the link counts that change its ctime need not make restic read it again.
+    return { ...item, ...(await saveTree(job.restic, name, staging, ['--ignore-inode'])) };
+  });
+}
+
+/** The links keep the blobs even if the node drops the content during the upload. */
+async function linkContent(
+  store: SaveParts['content']['store'],
+  digests: readonly string[],
+  to: string,
+): Promise<void> {
+  const fileOf = (digest: string): string => digest.slice('sha256:'.length);
+  for (const name of ['blobs', 'manifests']) await mkdir(join(to, name));
+  const blobs = new Set(digests.flatMap((digest) => blobsOf(store.manifest(digest)).map((blob) => blob.digest)));
+  for (const blob of blobs) await link(store.blobPath(blob), join(to, 'blobs', fileOf(blob)));
+  for (const digest of digests) await writeFile(join(to, 'manifests', fileOf(digest)), store.read(digest, [digest]));
+}

@@ -1,0 +1,102 @@
+/** Does the leader's backup steps on this node. */
+import { join } from 'node:path';
+import type { BackupReply, BackupStep, RepositoryAccess, RepositoryAction } from '../../proto/model/backup-steps.ts';
+import { describeTarget } from '../../proto/model/backups.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import type { ByteStreams } from '../host/index.ts';
+import { serveDirectory } from './directory-server.ts';
+import { forget, verify } from './maintenance.ts';
+import { probeDirectory } from './probe.ts';
+import { listRuns, listSnapshots, saveManifest } from './repository.ts';
+import { withRestic, type Restic } from './restic.ts';
+import { saveItems, type SaveParts } from './save.ts';
+
+export interface BackupParts extends SaveParts {
+  readonly runDirectory: string;
+}
+
+type RepositoryStep = RepositoryAction & RepositoryAccess;
+
+export async function runBackupStep(parts: BackupParts, step: BackupStep, streams: ByteStreams): Promise<BackupReply> {
+  if (step.action === 'probe') return probeDirectory(step, parts.volumes.driver, parts.stateDirectory);
+  if (step.action === 'serve') return serveDirectory(step.path, streams).then(() => ({}));
+  const options = {
+    repository: step.repository,
+    runDirectory: join(parts.runDirectory, 'backup'),
+    cacheDirectory: join(parts.stateDirectory, 'backup', 'cache'),
+    link: step.isLinked ? streams : undefined,
+    signal: streams.signal,
+  };
+  return withRestic(options, (restic) => inRepository(parts, restic, step, streams.signal));
+}
+
+async function inRepository(
+  parts: BackupParts,
+  restic: Restic,
+  step: RepositoryStep,
+  signal: AbortSignal,
+): Promise<BackupReply> {
+  if (step.action === 'init') return init(restic, step.mayCreate);
+  // These two follow `prepare`, which has looked.
+  if (step.action !== 'save' && step.action !== 'commit') await requireRepository(restic, step);
+  switch (step.action) {
+    case 'check':
+      await restic.run(['unlock']);
+      // It changes nothing, but takes a lock, which is a write and a deletion.
+      await restic.run(['key', 'list']);
+      return {};
+    case 'prepare':
+      // This removes only locks whose process on this host has ended, or that nobody has refreshed for 30 minutes.
+      await restic.run(['unlock']);
+      return { digests: step.digests.filter((digest) => parts.content.store.has(digest)) };
+    case 'save': {
+      const repositoryPath = step.isLinked ? '' : (step.repository.target.directory?.path ?? '');
+      const items = await saveItems(parts, { ...step, restic, repositoryPath, signal }, step.requests);
+      // A restic that was killed has left its lock, and no other host can tell that it is stale.
+      if (items.some(({ error }) => error !== '')) await restic.run(['unlock']).catch(() => undefined);
+      return { items };
+    }
+    case 'commit':
+      return { runs: [await saveManifest(restic, step.run)] };
+    case 'list': {
+      const manifests = (await listSnapshots(restic)).filter(({ isManifest }) => isManifest);
+      const unread = manifests.filter(
+        (one) => one.clusterId === step.clusterId && !step.knownManifestIds.includes(one.id),
+      );
+      return { manifestIds: manifests.map(({ id }) => id), runs: await listRuns(restic, unread) };
+    }
+    case 'forget':
+      await forget(restic, step, parts.clock.now());
+      return {};
+    case 'verify':
+      return { errors: await verify(restic, step.clusterId, step.readPercent) };
+  }
+}
+
+async function init(restic: Restic, mayCreate: boolean): Promise<BackupReply> {
+  try {
+    return { found: 'opened', repositoryId: await restic.repositoryId() };
+  } catch (error) {
+    const { code } = toAppError(error);
+    if (code === 'forbidden') return { found: 'foreign' };
+    if (code !== 'notFound') throw error;
+  }
+  if (!mayCreate) return { found: 'missing' };
+  await restic.init();
+  return { found: 'created', repositoryId: await restic.repositoryId() };
+}
+
+async function requireRepository(
+  restic: Restic,
+  { repository: { target }, repositoryId }: RepositoryAccess,
+): Promise<void> {
+  const id = await restic.repositoryId().catch((error: unknown) => {
+    if (target.directory === undefined || toAppError(error).code !== 'notFound') throw error;
+    throw new AppError('notFound', `${toAppError(error).message}; check that its disk is mounted`);
+  });
+  if (id !== repositoryId)
+    throw new AppError(
+      'failedPrecondition',
+      `${describeTarget(target)} holds another repository than the configured one`,
+    );
+}

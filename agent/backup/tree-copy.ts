@@ -1,0 +1,89 @@
+import { mkdir, stat, statfs } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { Readable } from 'node:stream';
+import { sleep, type Clock } from '../../proto/base/index.ts';
+import type { CopyPass } from '../../proto/model/volume-move.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { run, runOrThrow } from '../host/index.ts';
+import type { StorageDriver, Tree } from '../volume/index.ts';
+
+const tmpfsMagic = 0x01021994;
+/** Longer than the steps in which timestamps advance: a kernel tick, or up to two seconds on old file systems. */
+const granularityMs = { fine: 20, coarse: 2100 };
+/** rsync's exit codes for files that changed or vanished while it read them. */
+const partialTransfer = [23, 24];
+const quietMinutes = 5;
+
+/** Tracks the changes of a directory or file, and copies it in passes on the same host. */
+export class TreeCopy {
+  readonly original: string;
+  readonly path: string;
+  readonly #tree: Tree;
+  readonly #driver: StorageDriver;
+  readonly #clock: Clock;
+  #changed: Buffer[] = [];
+  #isFile = false;
+
+  /** `work` is a directory of its own. */
+  constructor(root: string, work: string, driver: StorageDriver, clock: Clock) {
+    this.original = root;
+    this.path = join(work, 'copy', basename(root));
+    this.#tree = { root, work };
+    this.#driver = driver;
+    this.#clock = clock;
+  }
+
+  /** On tmpfs, a write through a memory mapping changes no timestamp. */
+  async showsChanges(): Promise<boolean> {
+    return (await statfs(this.original)).type !== tmpfsMagic;
+  }
+
+  async isQuiet(signal: AbortSignal): Promise<boolean> {
+    const args = [this.original, '-cmin', `-${quietMinutes}`, '-print', '-quit'];
+    return (await run('find', args, { signal })).stdout === '';
+  }
+
+  /**
+   * Lists the files. Whatever is written after this returns shows as a change: the wait moves the clock past every listed timestamp, and
+   * the sync then makes a write to any mapped page fault, which updates the timestamp.
+   */
+  async scan(pass: CopyPass, signal: AbortSignal): Promise<void> {
+    const stats = await stat(this.original, { bigint: true });
+    this.#isFile = stats.isFile();
+    this.#changed = [];
+    await mkdir(dirname(this.path), { recursive: true, mode: 0o700 });
+    await this.#driver.scan(this.#tree, pass, { signal, write: async (data) => void this.#changed.push(data) });
+    if (pass === 'final') return;
+    await sleep(this.#clock, granularityMs[stats.ctimeNs % 10_000_000n === 0n ? 'coarse' : 'fine'], signal);
+    await runOrThrow('sync', ['-f', this.original], { signal });
+  }
+
+  /** Copies what the last scan found changed. Only the final pass requires that the files hold still. */
+  async copy(pass: CopyPass, signal: AbortSignal): Promise<void> {
+    if (this.#isFile) {
+      await runOrThrow('cp', ['-a', '--reflink=auto', this.original, this.path], { signal });
+      return;
+    }
+    if (pass !== 'first')
+      await this.#driver.invalidate(
+        { ...this.#tree, root: this.path },
+        { signal, input: Readable.from(this.#changed) },
+      );
+    const flags = ['--archive', '--hard-links', '--acls', '--xattrs', '--sparse', '--numeric-ids', '--inplace'];
+    const args = [...flags, '--whole-file', '--delete', `${this.original}/`, `${this.path}/`];
+    const { code, stderr } = await run('rsync', args, { signal });
+    if (code === 0 || (pass !== 'final' && partialTransfer.includes(code ?? 0))) return;
+    throw new AppError('failedPrecondition', `cannot copy ${this.original}: ${stderr.trim().slice(0, 500)}`);
+  }
+
+  /** Since the last scan. */
+  async isUnchanged(signal: AbortSignal): Promise<boolean> {
+    try {
+      await this.#driver.requireUnchanged(this.#tree, { signal });
+      return true;
+    } catch {
+      signal.throwIfAborted();
+      return false;
+    }
+  }
+}
