@@ -1,0 +1,102 @@
+import { Command, Option } from 'commander';
+import type { BackupOverview } from '../../../proto/gen/tallship/v1/BackupOverview.ts';
+import { targetForms } from '../../../proto/model/backup-target.ts';
+import type { BackupRetention } from '../../../proto/model/backups.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { note, print, type Io } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { callBackups } from './call.ts';
+import { formatTime } from './list.ts';
+import { readRecoveryKey, readTarget, refuseOtherFlags, withTargetFlags, type TargetFlags } from './target.ts';
+
+const periods = { hourly: 'hours', daily: 'days', weekly: 'weeks', monthly: 'months', yearly: 'years' } as const;
+const counts = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const;
+
+interface ConfigureFlags extends TargetFlags {
+  readonly schedule?: string;
+  readonly off?: boolean;
+  readonly resume?: boolean;
+  readonly output?: string;
+}
+
+export function configureCommand(context: Context): Command {
+  const command = new Command('configure')
+    .description('Set where and when to back up, or show the settings')
+    .argument('[repository]', targetForms)
+    .option('--schedule <cron>', 'when to back up, in UTC (at first: "0 3 * * *")')
+    .option('--keep-last <count>', 'keep this many of the newest backups');
+  for (const [name, unit] of Object.entries(periods))
+    command.option(`--keep-${name} <count>`, `keep the last backup of this many ${unit}`);
+  return withTargetFlags(command)
+    .option('--off', 'stop making and removing backups, and cancel a running one')
+    .addOption(new Option('--resume', 'turn backups on again').conflicts('off'))
+    .addOption(new Option('-o, --output <format>', 'output format').choices(['json']))
+    .action((address: string | undefined, flags: ConfigureFlags) => configure(context, address, flags));
+}
+
+async function configure(context: Context, address: string | undefined, flags: ConfigureFlags): Promise<void> {
+  const { io } = context;
+  const overview = (): Promise<BackupOverview> => callBackups(context, (api, options) => api.getBackups({}, options));
+  const kept = retentionOf(flags);
+  if (address === undefined) refuseOtherFlags({}, flags);
+  if (address === undefined && flags.keyFile !== undefined)
+    throw new AppError('invalid', '--key-file needs the address of the repository');
+  const target = address === undefined ? undefined : await readTarget(io, address, flags);
+  const recoveryKey = target && (await readRecoveryKey(io, flags));
+  const request = {
+    ...(target && { target }),
+    ...(recoveryKey !== undefined && { recoveryKey }),
+    ...(flags.schedule !== undefined && { schedule: flags.schedule }),
+    ...(Object.keys(kept).length > 0 && { retention: { ...(await overview()).retention, ...kept } }),
+    ...((flags.off || flags.resume) && { isPaused: flags.off === true }),
+  };
+  const isChange = Object.keys(request).length > 0;
+  const response = isChange
+    ? await callBackups(context, (api, options) => api.configureBackups(request, options))
+    : undefined;
+  for (const warning of response?.warnings ?? []) note(io, `warning: ${warning}`);
+  if (target !== undefined)
+    note(
+      io,
+      `${response?.isCreated ? 'Created' : 'Opened'} the repository, and checked it from ${response?.checked.join(', ')}.`,
+    );
+  const { runs: _, ...settings } = await overview();
+  const key = response?.recoveryKey ?? '';
+  if (flags.output === 'json')
+    print(io, JSON.stringify({ ...settings, ...(key && { recoveryKey: key }) }, undefined, 2));
+  else printSettings(io, settings, key);
+  if (key === '') return;
+  note(io, '\nStore the recovery key outside the cluster: without it, nobody can read the backups.');
+  note(io, '`tsctl backup key` shows it again. Make the first backup with `tsctl backup run`.');
+}
+
+function retentionOf(flags: ConfigureFlags): Partial<BackupRetention> {
+  const entries = counts.flatMap((name) => {
+    const text: unknown = Reflect.get(flags, `keep${name.charAt(0).toUpperCase()}${name.slice(1)}`);
+    if (typeof text !== 'string') return [];
+    if (/^\d{1,3}$/.test(text)) return [[name, Number(text)] as const];
+    throw new AppError('invalid', `--keep-${name}: invalid value '${text}': use a number from 0 to 999`);
+  });
+  return Object.fromEntries(entries);
+}
+
+function printSettings(io: Io, settings: Omit<BackupOverview, 'runs'>, key: string): void {
+  const { repository, servedBy, schedule, retention, paused, nextRunAtMs, verification } = settings;
+  if (repository === '') return print(io, 'Backups are not configured.');
+  const kept = counts.filter((name) => retention[name] > 0).map((name) => `${retention[name]} ${name}`);
+  const lines = {
+    Repository: repository + (servedBy && ` on ${servedBy}`),
+    Schedule: `${schedule} (UTC)`,
+    Keep: kept.join(', '),
+    'Next backup': paused === '' ? formatTime(nextRunAtMs) : `none: backups are off (${paused})`,
+    Verified: verification ? `${formatTime(verification.finishedAtMs)}, ${verification.errors.length} errors` : '',
+    'Recovery key': key,
+  };
+  for (const [name, value] of Object.entries(lines)) if (value !== '') print(io, `${name}:`.padEnd(14) + value);
+}
+
+export function keyCommand(context: Context): Command {
+  return new Command('key').description('Print the recovery key').action(async () => {
+    print(context.io, (await callBackups(context, (api, options) => api.getRecoveryKey({}, options))).key);
+  });
+}

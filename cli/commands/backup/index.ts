@@ -1,0 +1,90 @@
+import { Command } from 'commander';
+import { newId, sleep, systemClock } from '../../../proto/base/index.ts';
+import { isFinished, problemOf, type BackupRun } from '../../../proto/model/backups.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { isTerminal, note, print } from '../../base/io.ts';
+import { askYesNo } from '../../base/prompt.ts';
+import type { Context } from '../../context.ts';
+import { printList } from '../../output/list.ts';
+import { shortId } from '../../output/units.ts';
+import { forEachArgument } from '../shared/for-each.ts';
+import { callBackups } from './call.ts';
+import { configureCommand, keyCommand } from './configure.ts';
+import { findRun, formatTime, itemListing, listCommand, statusOf, totalOf } from './list.ts';
+
+const pollPeriodMs = 500;
+
+export function backupCommand(context: Context): Command {
+  return new Command('backup')
+    .description("Back up the cluster's data and state with restic")
+    .addCommand(configureCommand(context))
+    .addCommand(runCommand(context))
+    .addCommand(listCommand(context))
+    .addCommand(verifyCommand(context))
+    .addCommand(removeCommand(context))
+    .addCommand(keyCommand(context));
+}
+
+function runCommand(context: Context): Command {
+  const { io } = context;
+  const ask = (id: string): Promise<BackupRun> =>
+    callBackups(context, (api, options) => api.runBackup({ id }, options));
+  return new Command('run')
+    .description('Back up everything now; fails unless every item was saved')
+    .option('-d, --detach', 'print the ID of the backup without waiting')
+    .action(async ({ detach }: { detach?: boolean }) => {
+      let run = await ask(newId());
+      const id = shortId(run.id);
+      if (detach) return print(io, id);
+      note(io, `Waiting for backup ${id}, which continues if you interrupt this command.`);
+      while (!isFinished(run)) {
+        await sleep(systemClock, pollPeriodMs, io.signal);
+        run = await ask(run.id);
+      }
+      if (run.state === 'BACKUP_FAILED')
+        throw new AppError('failedPrecondition', `backup ${id} failed: ${problemOf(run)}`);
+      await printList(io, itemListing, run.items, { trunc: false });
+      if (run.retentionError !== '') note(io, `warning: old backups were not removed: ${run.retentionError}`);
+      if (run.state === 'BACKUP_PARTIAL')
+        throw new AppError('failedPrecondition', `backup ${id} is partial: ${problemOf(run)}`);
+      note(io, `Backup ${id} is complete: ${totalOf(run, 'bytes')}, of which ${totalOf(run, 'addedBytes')} is new.`);
+    });
+}
+
+function verifyCommand(context: Context): Command {
+  return new Command('verify')
+    .description('Check the repository, and read its data back')
+    .option('--read-data <percent>', 'how much of the data to download and check', '100%')
+    .action(async ({ readData }: { readData: string }) => {
+      if (!/^(100|\d?\d)%?$/.test(readData))
+        throw new AppError('invalid', `--read-data: invalid value '${readData}': use a percentage from 0% to 100%`);
+      const readPercent = Number.parseInt(readData, 10);
+      const { runs, errors } = await callBackups(context, (api, options) =>
+        api.verifyBackups({ readPercent }, options),
+      );
+      for (const error of errors) note(context.io, error);
+      if (errors.length > 0) throw new AppError('failedPrecondition', 'the backups failed verification');
+      print(context.io, `No errors in ${runs} ${runs === 1 ? 'backup' : 'backups'}; read ${readPercent}% of the data.`);
+    });
+}
+
+function removeCommand(context: Context): Command {
+  const { io } = context;
+  return new Command('rm')
+    .alias('remove')
+    .description('Delete backups, even the last one of a volume')
+    .argument('<backup...>', 'their IDs')
+    .option('-f, --force', 'do not ask for confirmation')
+    .action(async (references: string[], { force }: { force?: boolean }) => {
+      if (!force && !isTerminal(io.stdin))
+        throw new AppError('invalid', 'a deleted backup cannot be recovered; confirm with --force');
+      const { runs } = await callBackups(context, (api, options) => api.getBackups({}, options));
+      await forEachArgument(io, references, async (reference) => {
+        const run = findRun(runs, reference);
+        if (!force && !(await askYesNo(io, `Delete the ${statusOf(run)} backup of ${formatTime(run.startedAtMs)}?`)))
+          return;
+        await callBackups(context, (api, options) => api.removeBackup({ id: run.id }, options));
+        print(io, reference);
+      });
+    });
+}

@@ -1,0 +1,85 @@
+import { Command } from 'commander';
+import { isFinished, isSaved, problemOf, type BackupItem, type BackupRun } from '../../../proto/model/backups.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { note } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import { decimalSize, shortId } from '../../output/units.ts';
+import { callBackups } from './call.ts';
+
+export function formatTime(atMs: number): string {
+  return atMs === 0 ? '' : new Date(atMs).toISOString().replace(/\.\d+/, '');
+}
+
+export function statusOf({ state }: BackupRun): string {
+  return state.slice('BACKUP_'.length).toLowerCase();
+}
+
+export function totalOf({ items }: BackupRun, field: 'bytes' | 'addedBytes'): string {
+  return decimalSize(items.filter(isSaved).reduce((sum, item) => sum + item[field], 0));
+}
+
+const runListing: Listing<BackupRun> = {
+  id: ({ id }, full) => shortId(id, full),
+  columns: [
+    { title: 'ID', value: ({ id }, full) => shortId(id, full) },
+    { title: 'TIME', value: ({ startedAtMs, createdAtMs }) => formatTime(startedAtMs || createdAtMs) },
+    { title: 'STATUS', value: statusOf },
+    {
+      title: 'ITEMS',
+      value: ({ items }) => `${items.filter(isSaved).length}/${items.filter(({ skipped }) => skipped === '').length}`,
+    },
+    { title: 'SIZE', value: (run) => totalOf(run, 'bytes') },
+    { title: 'ADDED', value: (run) => totalOf(run, 'addedBytes') },
+    {
+      title: 'TOOK',
+      value: (run) =>
+        isFinished(run) && run.startedAtMs > 0 ? `${Math.ceil((run.finishedAtMs - run.startedAtMs) / 1000)}s` : '',
+    },
+    { title: 'ERROR', value: (run) => problemOf(run) || (run.retentionError && `retention: ${run.retentionError}`) },
+  ],
+};
+
+export const itemListing: Listing<BackupItem> = {
+  id: ({ name }) => name,
+  columns: [
+    { title: 'ITEM', value: ({ name }) => name },
+    { title: 'NODE', value: ({ hostname }) => hostname },
+    { title: 'METHOD', value: ({ method, frozenMs }) => (frozenMs > 0 ? `${method} (${frozenMs}ms)` : method) },
+    { title: 'SIZE', value: (item) => (isSaved(item) ? decimalSize(item.bytes) : '') },
+    { title: 'ADDED', value: (item) => (isSaved(item) ? decimalSize(item.addedBytes) : '') },
+    { title: 'TIME', wide: true, value: (item) => (isSaved(item) ? formatTime(item.capturedAtMs) : '') },
+    { title: 'SNAPSHOT', wide: true, value: ({ snapshotId }, full) => shortId(snapshotId, full) },
+    {
+      title: 'STATUS',
+      value: (item) =>
+        isSaved(item)
+          ? 'saved'
+          : item.skipped
+            ? `skipped: ${item.skipped}`
+            : `failed${item.error && `: ${item.error}`}`,
+    },
+  ],
+};
+
+export function findRun(runs: readonly BackupRun[], reference: string): BackupRun {
+  const [run, other] =
+    reference === 'latest' ? runs.slice(0, 1) : runs.filter(({ id }) => reference !== '' && id.startsWith(reference));
+  if (other !== undefined) throw new AppError('invalid', `several backups begin with ${reference}`);
+  if (run === undefined) throw new AppError('notFound', `backup ${reference} not found`);
+  return run;
+}
+
+export function listCommand(context: Context): Command {
+  const command = new Command('ls')
+    .alias('list')
+    .description('List backups, newest first, or the items of one')
+    .argument('[backup]', 'its ID, or latest');
+  return withListFlags(command).action(async (reference: string | undefined, flags: ListFlags) => {
+    const { runs, repository, paused } = await callBackups(context, (api, options) => api.getBackups({}, options));
+    if (reference === undefined) await printList(context.io, runListing, runs, flags);
+    else await printList(context.io, itemListing, findRun(runs, reference).items, flags);
+    if (repository === '') note(context.io, 'Backups are not configured. See `tsctl backup configure --help`.');
+    else if (paused !== '') note(context.io, `Backups are off (${paused}).`);
+  });
+}

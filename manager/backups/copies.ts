@@ -1,0 +1,131 @@
+/** Finds the copies of volumes and directories that a run is about, and the services that use them. */
+import { backupLabelsOf, type BackupLabels } from '../../proto/model/backup-labels.ts';
+import { dataMountsOf, defaultOptions, isBindSource, isGlobal, normalizeSource } from '../../proto/model/index.ts';
+import { optionsOf, type Copy, type Node, type Service, type Volume } from '../../proto/model/index.ts';
+import { storageOf, type View } from '../store/index.ts';
+import { anonymousMountsOf } from '../volumes/anonymous.ts';
+import { currentNodes, entryOn, isMissing, localSource } from '../volumes/inventory.ts';
+import { slotOfCopy } from '../volumes/marks.ts';
+import { settingsOf } from '../volumes/settings/index.ts';
+import { slotsOf } from '../volumes/users.ts';
+import { writtenFilesOf } from '../volumes/written-files.ts';
+
+export interface DataUser {
+  readonly service: Service;
+  readonly labels: BackupLabels;
+  /** Why this service does not want the data backed up, if so. */
+  readonly exclusion: string;
+}
+
+export interface DataCopy {
+  readonly source: string;
+  readonly nodeId: string;
+  readonly hostname: string;
+  /** See `BackupSource.slot`. */
+  readonly slot: number | undefined;
+  readonly isDatabase: boolean;
+  readonly users: readonly DataUser[];
+  readonly skipped: string;
+  /** Why it cannot be read, as far as the store tells. */
+  readonly error: string;
+}
+
+type Users = ReadonlyMap<string, readonly DataUser[]>;
+
+export function dataCopiesOf(view: View): DataCopy[] {
+  const users = usersBySource(view);
+  const nodes = currentNodes(view);
+  const recorded = new Set<string>();
+  const copies = view.list('VOLUME').flatMap((volume) =>
+    volume.copies.flatMap((copy) => {
+      const node = view.get('NODE', copy.nodeId);
+      if (node !== undefined) recorded.add(`${node.id} ${localSource(node, volume.id)}`);
+      return recordedCopy(view, users, volume, copy);
+    }),
+  );
+  // Volumes of plain containers, and disposable data, have no record.
+  const others = nodes.flatMap((node) =>
+    storageOf(view, node)
+      .entries.filter(({ source, mark }) => !recorded.has(`${node.id} ${source}`) && mark?.isStale !== true)
+      .filter(({ source }) => !isBindSource(source) || users.has(source))
+      .flatMap(({ source }) => copyOn(view, users, node, source, undefined)),
+  );
+  const counts = Map.groupBy([...copies, ...others], ({ source }) => source);
+  return [...copies, ...others.map((copy) => (counts.get(copy.source)?.length === 1 ? { ...copy, slot: 0 } : copy))];
+}
+
+function recordedCopy(view: View, users: Users, volume: Volume, copy: Copy): DataCopy[] {
+  if (copy.state === 'COPY_STALE') return [];
+  const { id: source } = volume;
+  const { nodeId, hostname } = copy;
+  const slot = copy.isGlobal && volume.accessMode !== 'ACCESS_SINGLE_COPY' ? undefined : slotOfCopy(volume, nodeId);
+  const node = view.get('NODE', nodeId);
+  if (node !== undefined) return copyOn(view, users, node, source, copy).map((found) => ({ ...found, slot }));
+  const error = `its node ${hostname} was removed; restore it, or give it up with \`tsctl volume forget\``;
+  return [{ source, nodeId, hostname, slot, isDatabase: false, error, ...usage(view, users, source, source) }];
+}
+
+function copyOn(view: View, users: Users, node: Node, source: string, copy: Copy | undefined): DataCopy[] {
+  const entry = entryOn(view, node, source);
+  const base = {
+    source,
+    nodeId: node.id,
+    hostname: node.description.hostname,
+    slot: undefined,
+    isDatabase: entry?.database !== undefined,
+    error: '',
+    ...usage(view, users, source, localSource(node, source)),
+  };
+  // An agent that reports no storage is too old, which its step will say.
+  if (entry?.state === 'STORAGE_USED' || node.description.storage === undefined) return [base];
+  if (entry?.state === 'STORAGE_DISPOSABLE') return [{ ...base, skipped: 'it is disposable or a tmpfs' }];
+  if (entry?.state === 'STORAGE_SHARED')
+    return [{ ...base, skipped: 'it is on a network file system, or is a file of the host' }];
+  if (entry?.state === 'STORAGE_REMOVED' || !isMissing(view, node, source, copy)) return [];
+  const error = entry?.state === 'STORAGE_UNMOUNTED' ? 'its file system is not mounted' : 'it is missing';
+  return [{ ...base, error: `${error} on ${base.hostname}` }];
+}
+
+/** Data is left out only if every service that uses it says so. */
+function usage(view: View, all: Users, source: string, local: string): Pick<DataCopy, 'users' | 'skipped'> {
+  const users = all.get(source) ?? [];
+  if (!settingsOf(view, source).backup || !settingsOf(view, local).backup)
+    return { users, skipped: 'the volume has the label tallship.backup=false' };
+  return { users, skipped: users.every(({ exclusion }) => exclusion !== '') ? (users[0]?.exclusion ?? '') : '' };
+}
+
+function usersBySource(view: View): Users {
+  const users = new Map<string, DataUser[]>();
+  for (const service of view.list('SERVICE').filter(({ removing }) => !removing)) {
+    const { name: serviceName, labels: given, task: spec, mode } = service.spec;
+    const labels = backupLabelsOf(given);
+    const { disposable, disposableMounts } = optionsOf(service);
+    for (const slot of isGlobal(mode) ? [0] : new Set([1, ...slotsOf(service, view)])) {
+      const owner = {
+        serviceId: service.id,
+        serviceName,
+        labels: given,
+        slot,
+        nodeId: '',
+        spec,
+        options: defaultOptions,
+      };
+      const mounts = [...dataMountsOf(owner), ...writtenFilesOf(owner, view), ...anonymousMountsOf(owner, view)];
+      for (const { source, mount } of mounts) {
+        const known = users.get(source) ?? [];
+        if (known.at(-1)?.service === service) continue;
+        const isIn = (names: readonly string[]): boolean =>
+          names.includes(source) || names.includes(normalizeSource(mount.target));
+        const isExcluded = !labels.isEnabled || isIn(labels.excluded);
+        const exclusion =
+          disposable || isIn(disposableMounts)
+            ? 'it is disposable'
+            : isExcluded
+              ? `service ${serviceName} excludes it`
+              : '';
+        users.set(source, [...known, { service, labels, exclusion }]);
+      }
+    }
+  }
+  return users;
+}

@@ -1,0 +1,3 @@
+export { BackupLeader } from './leader.ts';
+export { addBackupMetrics } from './metrics.ts';
+export { overviewOf, requireConfig } from './settings.ts';

@@ -1,0 +1,119 @@
+/** Decides what a run saves, and how. */
+import { backupLabelsOf, defaultFreezeTimeoutMs } from '../../proto/model/backup-labels.ts';
+import type { CaptureRequest } from '../../proto/model/backup-steps.ts';
+import { backupItem, isRestorable, isSaved, newestFirst } from '../../proto/model/backups.ts';
+import type { BackupItem, BackupSource } from '../../proto/model/backups.ts';
+import { contentOf } from '../../proto/model/content.ts';
+import { optionsOf, type Service } from '../../proto/model/index.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
+import { retainedContainers, type View } from '../store/index.ts';
+import { mountsOfTask } from '../volumes/users.ts';
+import { dataCopiesOf, type DataCopy } from './copies.ts';
+
+export const stateItemName = 'cluster state';
+
+/** An item that is skipped or has an error needs no step. */
+export function planData(view: View): CaptureRequest[] {
+  const copies = dataCopiesOf(view);
+  const dumps = planDumps(view, copies);
+  const covered = new Set(dumps.flatMap((dump) => dump.covered));
+  const parents = parentsOf(view);
+  const data = copies
+    .filter((copy) => !covered.has(copy))
+    .map((copy): CaptureRequest => {
+      const { source, slot, nodeId, hostname, skipped, users } = copy;
+      const name = slot === 0 ? source : slot === undefined ? `${source}@${hostname}` : `${source}#${slot}`;
+      const fields = { nodeId, hostname, skipped, error: skipped === '' ? copy.error : '', sources: [sourceOf(copy)] };
+      const limitsMs = users.flatMap(({ labels }) => labels.freezeTimeoutMs ?? []);
+      return {
+        item: backupItem({ kind: 'BACKUP_DATA', name, ...fields, ...ownersOf(users.map(({ service }) => service)) }),
+        freezeTimeoutMs: limitsMs.length === 0 ? defaultFreezeTimeoutMs : Math.max(...limitsMs),
+        parentId: parents.get(`${nodeId} ${name}`),
+      };
+    });
+  return withUniqueNames([...data, ...dumps.map(({ request }) => request)]);
+}
+
+/** A service that is not running has no dump, so its files are saved instead. */
+function planDumps(view: View, copies: readonly DataCopy[]): { request: CaptureRequest; covered: DataCopy[] }[] {
+  return view.list('SERVICE').flatMap((service) => {
+    const { isEnabled, dump: command, restore, dumpTimeoutMs: timeoutMs } = backupLabelsOf(service.spec.labels);
+    if (!isEnabled || command === undefined || restore === undefined || optionsOf(service).oneOff) return [];
+    const running = view
+      .tasksOfService(service.id)
+      .filter(({ desiredState, status }) => desiredState === 'RUNNING' && status.state === 'RUNNING');
+    return [...new Map(running.map((task) => [task.slot || task.nodeId, task])).values()].map((task) => {
+      const { nodeId, slot } = task;
+      const hostname = view.get('NODE', nodeId)?.description.hostname ?? nodeId;
+      const sources = mountsOfTask(task, view).map(({ source }) => source);
+      const own = copies.filter((copy) => copy.nodeId === nodeId && sources.includes(copy.source));
+      // A dump has the database, but not the uploads beside it.
+      const covered = own.length === 1 ? own : own.filter(({ isDatabase }) => isDatabase);
+      const name = `dump of ${service.spec.name}${slot === 0 ? `@${hostname}` : slot === 1 ? '' : `#${slot}`}`;
+      const fields = { nodeId, hostname, sources: covered.map(sourceOf), restoreCommand: [...restore] };
+      const item = backupItem({ kind: 'BACKUP_DUMP', name, ...fields, ...ownersOf([service]) });
+      return { covered, request: { item, freezeTimeoutMs: 0, dump: { taskId: task.id, command, timeoutMs } } };
+    });
+  });
+}
+
+function sourceOf({ source, slot }: DataCopy): BackupSource {
+  const unknown = { isFile: false, isAnonymous: false, labels: {}, options: {}, createdAt: '' };
+  return { source, ...(slot !== undefined && { slot }), ...unknown };
+}
+
+function ownersOf(services: readonly Service[]): Pick<BackupItem, 'services' | 'stacks'> {
+  return {
+    services: services.map(({ spec }) => spec.name),
+    stacks: [...new Set(services.flatMap(({ spec }) => spec.labels[stackLabel] ?? []))],
+  };
+}
+
+/** By node and name; see `CaptureRequest.parentId`. */
+function parentsOf(view: View): Map<string, string> {
+  const items = newestFirst(view.list('BACKUP_RUN').filter(isRestorable)).flatMap((run) => run.items);
+  const usable = items.filter((item) => isSaved(item) && item.method === 'unchanged').toReversed();
+  return new Map(usable.map(({ nodeId, name, snapshotId }) => [`${nodeId} ${name}`, snapshotId]));
+}
+
+/** Two nodes may have one hostname. */
+function withUniqueNames(requests: readonly CaptureRequest[]): CaptureRequest[] {
+  const byName = Map.groupBy(requests, ({ item }) => item.name);
+  return requests.map(({ item, ...rest }) => ({
+    ...rest,
+    item: byName.get(item.name)?.length === 1 ? item : { ...item, name: `${item.name}.${item.nodeId}` },
+  }));
+}
+
+/** The built images and project files that the services, or a rollback of them, need. */
+export function neededContent(view: View): string[] {
+  return [...new Set(retainedContainers(view).flatMap(contentOf))];
+}
+
+export interface Holder {
+  readonly nodeId: string;
+  readonly hostname: string;
+  readonly digests: readonly string[];
+}
+
+/** Takes each digest from one node, and prefers few nodes. */
+export function planContent(view: View, digests: readonly string[], holders: readonly Holder[]): BackupItem[] {
+  const left = new Set(digests);
+  const kind = 'BACKUP_CONTENT';
+  const items = holders
+    .toSorted((a, b) => b.digests.length - a.digests.length || a.nodeId.localeCompare(b.nodeId))
+    .map((holder) => ({ ...holder, digests: holder.digests.filter((digest) => left.delete(digest)) }))
+    .filter((holder) => holder.digests.length > 0)
+    .map((holder, at) => backupItem({ ...holder, kind, name: `images and files${at === 0 ? '' : ` #${at + 1}`}` }));
+  if (left.size === 0) return items;
+  const users = view
+    .list('SERVICE')
+    .filter(({ spec, removing }) => !removing && contentOf(spec.task.container).some((digest) => left.has(digest)));
+  const outcome =
+    users.length > 0
+      ? {
+          error: `no reachable node has the image or project files of ${users.map(({ spec }) => spec.name).join(', ')}`,
+        }
+      : { skipped: 'no reachable node has them, and only a rollback needs them' };
+  return [...items, backupItem({ kind, name: 'missing images and files', digests: [...left], ...outcome })];
+}

@@ -1,0 +1,147 @@
+/** The leader's access to a repository, through the agents. */
+import { sleep, type Clock } from '../../proto/base/index.ts';
+import type { BackupReply, BackupStep, RepositoryAction } from '../../proto/model/backup-steps.ts';
+import { isRestorable, type BackupRun, type Repository } from '../../proto/model/backups.ts';
+import type { Node } from '../../proto/model/index.ts';
+import type { Steps } from '../../proto/model/steps.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import type { Store, View } from '../store/index.ts';
+import { currentNodes } from '../volumes/inventory.ts';
+
+export interface BackupPorts {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly steps: Steps<BackupStep, BackupReply>;
+}
+
+const hourMs = 3_600_000;
+/** A server that accepts a connection and never answers must not hold up all later runs. */
+const limitsMs: Readonly<Record<RepositoryAction['action'], number>> = {
+  init: hourMs / 12,
+  check: hourMs / 12,
+  prepare: hourMs / 12,
+  commit: hourMs / 2,
+  list: hourMs,
+  save: 72 * hourMs,
+  forget: 24 * hourMs,
+  verify: 72 * hourMs,
+};
+/** After an election, agents take a moment to reconnect. */
+const reconnect = { attempts: 15, pauseMs: 2000 };
+const nodeCheckPeriodMs = 5000;
+const nodesTriedMax = 3;
+
+/** Managers first. */
+export function readyNodes(view: View): Node[] {
+  const rank = (node: Node): number => (node.manager === undefined ? 1 : 0);
+  return currentNodes(view)
+    .filter(({ status }) => status.state === 'READY')
+    .toSorted((a, b) => rank(a) - rank(b) || a.description.hostname.localeCompare(b.description.hostname));
+}
+
+export class RepositoryClient {
+  readonly #ports: BackupPorts;
+  readonly #repository: Repository;
+  readonly #repositoryId: string;
+  readonly #signal: AbortSignal;
+  /** The last node that succeeded. */
+  #preferredId = '';
+
+  constructor(ports: BackupPorts, repository: Repository, repositoryId: string, signal: AbortSignal) {
+    this.#ports = ports;
+    this.#repository = repository;
+    this.#repositoryId = repositoryId;
+    this.#signal = signal;
+  }
+
+  get clusterId(): string {
+    return this.#ports.store.view().cluster()?.id ?? '';
+  }
+
+  async on(nodeId: string, action: RepositoryAction): Promise<BackupReply> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await this.#send(nodeId, action);
+      } catch (error) {
+        if (toAppError(error).reason !== 'nodeDisconnected' || attempt === reconnect.attempts) throw error;
+        await sleep(this.#ports.clock, reconnect.pauseMs, this.#signal);
+      }
+    }
+  }
+
+  /** For an action that any node can do, and that may be repeated. Throws the first node's error. */
+  async onAny(action: RepositoryAction): Promise<BackupReply> {
+    const server = this.#repository.target.directory?.nodeId;
+    const ready = readyNodes(this.#ports.store.view()).map(({ id }) => id);
+    const ids = server ? [server] : [...new Set([...ready.filter((id) => id === this.#preferredId), ...ready])];
+    const errors: unknown[] = [];
+    for (const id of ids.slice(0, nodesTriedMax)) {
+      try {
+        const reply = await this.on(id, action);
+        this.#preferredId = id;
+        return reply;
+      } catch (error) {
+        this.#signal.throwIfAborted();
+        errors.push(error);
+      }
+    }
+    throw errors[0] ?? new AppError('unavailable', 'no node is ready');
+  }
+
+  /** The runs that the repository holds: this cluster's, and the known ones of others. */
+  async list(): Promise<BackupRun[]> {
+    const known = this.#ports.store.view().list('BACKUP_RUN').filter(isRestorable);
+    const knownManifestIds = known.map(({ manifestId }) => manifestId);
+    const { manifestIds = [], runs = [] } = await this.onAny({ action: 'list', knownManifestIds });
+    return [...runs, ...known.filter(({ manifestId }) => manifestIds.includes(manifestId))];
+  }
+
+  /** Brings the stored runs into line with the repository. */
+  async sync(listed?: readonly BackupRun[]): Promise<void> {
+    const { store } = this.#ports;
+    const present = new Map((listed ?? (await this.list())).map((run) => [run.id, run]));
+    const stored = store
+      .view()
+      .list('BACKUP_RUN')
+      .filter(({ id }) => !present.has(id));
+    await store.updateMany(stored.filter(isRestorable), (tx, { id }) => void tx.remove('BACKUP_RUN', id));
+    for (const run of present.values()) {
+      if (store.view().get('BACKUP_RUN', run.id)?.manifestId !== run.manifestId)
+        await store.update((tx) => tx.put('BACKUP_RUN', run));
+    }
+  }
+
+  async #send(nodeId: string, action: RepositoryAction): Promise<BackupReply> {
+    const { steps, clock } = this.#ports;
+    const { nodeId: serverId = '', path = '' } = this.#repository.target.directory ?? {};
+    const isLinked = serverId !== '' && serverId !== nodeId;
+    const access = { repository: this.#repository, repositoryId: this.#repositoryId, clusterId: this.clusterId };
+    const call = { nodeId, step: { ...action, ...access, isLinked } };
+    const stop = new AbortController();
+    const signal = AbortSignal.any([this.#signal, stop.signal]);
+    const deadlineMs = clock.now() + limitsMs[action.action];
+    let cancel: (() => void) | undefined;
+    const check = (): void => {
+      const late =
+        clock.now() > deadlineMs ? `restic did not finish in ${limitsMs[action.action] / 60_000} minutes` : '';
+      const problem = this.#problemOf(nodeId) || (isLinked && this.#problemOf(serverId)) || late;
+      if (problem) stop.abort(new AppError('failedPrecondition', problem));
+      else cancel = clock.after(nodeCheckPeriodMs, check);
+    };
+    try {
+      check();
+      signal.throwIfAborted();
+      if (!isLinked) return await steps.run(call, signal);
+      return (await steps.pair(call, { nodeId: serverId, step: { action: 'serve', path } }, signal))[0];
+    } finally {
+      cancel?.();
+    }
+  }
+
+  #problemOf(nodeId: string): string {
+    const node = this.#ports.store.view().get('NODE', nodeId);
+    const role = nodeId === this.#repository.target.directory?.nodeId ? ', which has the backup directory,' : '';
+    if (node === undefined) return `node ${nodeId}${role} was removed`;
+    return node.status.state === 'DOWN' ? `node ${node.description.hostname}${role} is down` : '';
+  }
+}

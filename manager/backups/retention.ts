@@ -1,0 +1,67 @@
+/** Decides which runs to remove. A run is kept or removed whole, so a kept one has its state, images and files. */
+import { isRestorable, isSaved, newestFirst } from '../../proto/model/backups.ts';
+import type { BackupItem, BackupRetention, BackupRun } from '../../proto/model/backups.ts';
+
+export const defaultRetention: BackupRetention = { last: 3, hourly: 0, daily: 7, weekly: 4, monthly: 6, yearly: 0 };
+
+const hourMs = 3_600_000;
+const dayMs = 24 * hourMs;
+
+const periods: Readonly<Record<keyof BackupRetention, (run: BackupRun) => string | number>> = {
+  last: ({ id }) => id,
+  hourly: ({ startedAtMs }) => Math.floor(startedAtMs / hourMs),
+  daily: ({ startedAtMs }) => Math.floor(startedAtMs / dayMs),
+  // 1 January 1970 was a Thursday, and weeks begin on Monday.
+  weekly: ({ startedAtMs }) => Math.floor((startedAtMs / dayMs + 3) / 7),
+  monthly: ({ startedAtMs }) => new Date(startedAtMs).toISOString().slice(0, 7),
+  yearly: ({ startedAtMs }) => new Date(startedAtMs).getUTCFullYear(),
+};
+
+/** The runs of other clusters are never among them. */
+export function expiredRuns(all: readonly BackupRun[], clusterId: string, retention: BackupRetention): BackupRun[] {
+  const runs = newestFirst(all.filter((run) => isRestorable(run) && run.clusterId === clusterId));
+  const kept = new Set([...runs.slice(0, 1), ...applyPolicy(runs, retention), ...lastGoodRuns(runs)]);
+  // The policy also applies to each item by itself, so that runs in which it fails do not use up its history.
+  const history = runsByKey(runs, copiesOf);
+  for (const key of runs[0]?.items.filter(({ skipped }) => skipped === '').flatMap(copiesOf) ?? [])
+    for (const run of applyPolicy(history.get(key) ?? [], retention)) kept.add(run);
+  // A run that failed to save an image relies on another that has it.
+  const holders = runsByKey(runs, ({ digests }) => digests);
+  for (const run of kept) {
+    for (const digest of run.items.flatMap(({ digests }) => digests)) {
+      const [newest, ...older] = holders.get(digest) ?? [];
+      if (newest !== undefined && !older.some((other) => kept.has(other))) kept.add(newest);
+    }
+  }
+  return runs.filter((run) => !kept.has(run));
+}
+
+/** The last run with each item, for ever. A volume that was deleted and created again counts as a new item. */
+export function lastGoodRuns(newest: readonly BackupRun[]): BackupRun[] {
+  const incarnationsOf = (item: BackupItem): string[] =>
+    copiesOf(item).map((key, at) => `${key} ${item.sources[at]?.createdAt ?? ''}`);
+  return [...runsByKey(newest, incarnationsOf).values()].flatMap((runs) => runs.slice(0, 1));
+}
+
+/** The data that an item protects, whether as files or as a dump. */
+function copiesOf({ kind, name, nodeId, sources }: BackupItem): string[] {
+  if (kind === 'BACKUP_CONTENT') return [];
+  return sources.length === 0 ? [name] : sources.map(({ source, slot }) => `${source} ${slot ?? nodeId}`);
+}
+
+function runsByKey(runs: readonly BackupRun[], keysOf: (item: BackupItem) => string[]): Map<string, BackupRun[]> {
+  const found = new Map<string, BackupRun[]>();
+  for (const run of runs) {
+    for (const key of new Set(run.items.filter(isSaved).flatMap(keysOf))) {
+      if (found.get(key)?.push(run) === undefined) found.set(key, [run]);
+    }
+  }
+  return found;
+}
+
+/** As in restic, periods without a run do not count. */
+function applyPolicy(newest: readonly BackupRun[], retention: BackupRetention): BackupRun[] {
+  return (Object.keys(periods) as (keyof BackupRetention)[]).flatMap((name) =>
+    [...Map.groupBy(newest, periods[name]).values()].slice(0, retention[name]).flatMap((runs) => runs.slice(0, 1)),
+  );
+}

@@ -1,0 +1,99 @@
+/** Takes one stored run to its end. A new leader calls this again for a run that was interrupted. */
+import { pastTime } from '../../proto/base/index.ts';
+import { backupConfigId, isRestorable, isSaved } from '../../proto/model/backups.ts';
+import type { BackupItem, BackupRun } from '../../proto/model/backups.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import type { View } from '../store/index.ts';
+import type { BackupPorts, RepositoryClient } from './repository.ts';
+import { defaultRetention, expiredRuns } from './retention.ts';
+import { saveItems } from './save.ts';
+
+export interface RunPorts extends BackupPorts {
+  /** A restore reads the repository without a lock, and replaces data. */
+  readonly isRestoring: (view: View) => boolean;
+}
+
+const attemptsMax = 3;
+/** Pruning downloads and rewrites data, so frequent runs share one. */
+const prunePeriodMs = 20 * 3_600_000;
+
+/** Throws only if the signal aborts or the store fails. Any other failure is stored in the run. */
+export async function executeRun(
+  ports: RunPorts,
+  client: RepositoryClient,
+  id: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const { store, clock } = ports;
+  const current = (): BackupRun | undefined => store.view().get('BACKUP_RUN', id);
+  const patch = async (fields: Partial<BackupRun>): Promise<void> => {
+    signal.throwIfAborted();
+    await store.update((tx) => tx.patch('BACKUP_RUN', id, fields));
+  };
+  const failureOf = (work: Promise<unknown>): Promise<string> =>
+    work.then(
+      () => '',
+      (error: unknown) => toAppError(error).message,
+    );
+  const save = async (run: BackupRun): Promise<void> => {
+    if (run.attempts >= attemptsMax) throw new AppError('unavailable', `it was interrupted ${run.attempts} times`);
+    const started = { attempts: run.attempts + 1, startedAtMs: Math.floor(clock.now()), clusterId: client.clusterId };
+    await patch({ ...started, state: 'BACKUP_RUNNING' });
+    const items = await saveItems(store, client, id);
+    await patch({ items });
+    if (!items.some(isSaved)) throw new AppError('failedPrecondition', items[0]?.error ?? '');
+    const finished = { ...run, ...started, items, state: stateOf(items), finishedAtMs: Math.floor(clock.now()) };
+    const { runs: [saved] = [] } = await client.onAny({ action: 'commit', run: finished });
+    if (saved === undefined) throw new AppError('internal', 'the node did not save the manifest');
+    await patch({ items: saved.items, manifestId: saved.manifestId });
+  };
+  // The last leader may have saved the manifest without noting it.
+  if (current()?.state === 'BACKUP_RUNNING') await failureOf(client.sync());
+  const stored = current();
+  const error = stored === undefined || isRestorable(stored) ? '' : await failureOf(save(stored));
+  const run = current();
+  if (run === undefined) return;
+  const retentionError = isRestorable(run) ? await failureOf(applyRetention(ports, client, run)) : '';
+  await patch({ ...endOf(run, error), retentionError, finishedAtMs: Math.floor(clock.now()) });
+}
+
+/** Without a manifest, no snapshot of the run counts. */
+export function endOf(run: BackupRun, error: string): Partial<BackupRun> {
+  if (isRestorable(run)) return { state: stateOf(run.items) };
+  return { state: 'BACKUP_FAILED', error, items: run.items.map((item) => ({ ...item, snapshotId: '' })) };
+}
+
+function stateOf(items: readonly BackupItem[]): BackupRun['state'] {
+  return items.some(({ error }) => error !== '') ? 'BACKUP_PARTIAL' : 'BACKUP_COMPLETE';
+}
+
+/** Decides on what the repository really holds: a run that is only in the store protects nothing. */
+async function applyRetention(ports: RunPorts, client: RepositoryClient, latest: BackupRun): Promise<void> {
+  const { store, clock } = ports;
+  await client.sync();
+  const view = store.view();
+  if (ports.isRestoring(view)) return;
+  const { retention = defaultRetention, prunedAtMs = 0 } = view.get('BACKUP_CONFIG', backupConfigId) ?? {};
+  const expired = expiredRuns(view.list('BACKUP_RUN'), client.clusterId, retention);
+  const runIds = expired.map(({ id }) => id).filter((id) => id !== latest.id);
+  const prune = runIds.length > 0 && clock.now() - pastTime(prunedAtMs, clock.now()) >= prunePeriodMs;
+  await forgetRuns(ports, client, { runIds, latest, prune });
+}
+
+/** The runs leave the store first, so that no restore can choose one. If they stay in the repository, the next `sync` brings them back. */
+export async function forgetRuns(
+  { store, clock, isRestoring }: RunPorts,
+  client: RepositoryClient,
+  request: { readonly runIds: readonly string[]; readonly latest?: BackupRun; readonly prune: boolean },
+): Promise<void> {
+  await store.update((tx) => request.runIds.forEach((id) => tx.remove('BACKUP_RUN', id)));
+  try {
+    if (isRestoring(store.view())) throw new AppError('failedPrecondition', 'a restore has begun');
+    await client.onAny({ action: 'forget', ...request });
+  } catch (error) {
+    await client.sync().catch(() => undefined);
+    throw error;
+  }
+  const prunedAtMs = Math.floor(clock.now());
+  if (request.prune) await store.update((tx) => tx.patch('BACKUP_CONFIG', backupConfigId, { prunedAtMs }));
+}

@@ -1,0 +1,75 @@
+/** Has the nodes save the items of one run. */
+import type { CaptureRequest } from '../../proto/model/backup-steps.ts';
+import { backupItem, isSaved, type BackupItem } from '../../proto/model/backups.ts';
+import { toAppError } from '../../proto/rpc/error.ts';
+import type { Store } from '../store/index.ts';
+import { currentNodes } from '../volumes/inventory.ts';
+import { neededContent, planContent, planData, stateItemName, type Holder } from './plan.ts';
+import type { RepositoryClient } from './repository.ts';
+
+const nodesAtOnce = 4;
+
+/** The outcome of every item. A node or an item that fails does not stop the others. */
+export async function saveItems(store: Store, client: RepositoryClient, runId: string): Promise<BackupItem[]> {
+  const failures = new Map<string, string>();
+  const save = async (nodeId: string, requests: readonly CaptureRequest[]): Promise<readonly BackupItem[]> => {
+    const fail = (error: string): BackupItem[] => requests.map(({ item }) => ({ ...item, error }));
+    const known = failures.get(nodeId);
+    if (known !== undefined) return fail(known);
+    return client.on(nodeId, { action: 'save', runId, requests }).then(
+      ({ items = [] }) => items,
+      (error: unknown) => fail(toAppError(error).message),
+    );
+  };
+  // No upload runs while nodes remove stale locks.
+  const prepare = async (digests: readonly string[]): Promise<Holder[]> => {
+    const holders: Holder[] = [];
+    await forEachLimited(currentNodes(store.view()), async ({ id: nodeId, description: { hostname } }) => {
+      await client.on(nodeId, { action: 'prepare', digests }).then(
+        (reply) => holders.push({ nodeId, hostname, digests: reply.digests ?? [] }),
+        (error: unknown) => failures.set(nodeId, toAppError(error).message),
+      );
+    });
+    return holders;
+  };
+  const before = neededContent(store.view());
+  let holders = await prepare(before);
+  const state = await saveState(store, failures, save);
+  // A deploy may have added to what the saved state refers to.
+  const digests = [...new Set([...before, ...neededContent(store.view())])];
+  if (digests.length > before.length) holders = await prepare(digests);
+  const content = planContent(store.view(), digests, holders).map((item) => ({ item, freezeTimeoutMs: 0 }));
+  const requests = [...planData(store.view()), ...content];
+  const isOpen = ({ item }: CaptureRequest): boolean => item.error === '' && item.skipped === '';
+  const items = requests.filter((request) => !isOpen(request)).map(({ item }) => item);
+  await forEachLimited([...Map.groupBy(requests.filter(isOpen), ({ item }) => item.nodeId)], async ([nodeId, own]) => {
+    items.push(...(await save(nodeId, own)));
+  });
+  return [state, ...items.toSorted((a, b) => a.name.localeCompare(b.name))];
+}
+
+/** Only managers have the state. Those that have just failed come last. */
+async function saveState(
+  store: Store,
+  failures: ReadonlyMap<string, string>,
+  save: (nodeId: string, requests: readonly CaptureRequest[]) => Promise<readonly BackupItem[]>,
+): Promise<BackupItem> {
+  const base = backupItem({ kind: 'BACKUP_STATE', name: stateItemName });
+  const managers = currentNodes(store.view()).filter(({ manager }) => manager !== undefined);
+  const failed: BackupItem[] = [];
+  for (const { id, description } of managers.toSorted((a, b) => +failures.has(a.id) - +failures.has(b.id))) {
+    const request = { item: { ...base, nodeId: id, hostname: description.hostname }, freezeTimeoutMs: 0 };
+    const [item = base] = await save(id, [request]);
+    if (isSaved(item)) return item;
+    failed.push(item);
+  }
+  return failed[0] ?? { ...base, error: 'no node is a manager' };
+}
+
+export async function forEachLimited<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+  const queue = items.values();
+  const drain = async (): Promise<void> => {
+    for (const item of queue) await work(item);
+  };
+  await Promise.all(Array.from({ length: nodesAtOnce }, drain));
+}

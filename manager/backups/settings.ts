@@ -1,0 +1,75 @@
+/** Checks and stores what `backup configure` sets, apart from the work on the repository. */
+import type { BackupOverview } from '../../proto/gen/tallship/v1/BackupOverview.ts';
+import type { ConfigureBackupsRequest } from '../../proto/gen/tallship/v1/ConfigureBackupsRequest.ts';
+import {
+  backupConfigId,
+  describeTarget,
+  newestFirst,
+  type BackupConfig,
+  type BackupTarget,
+} from '../../proto/model/backups.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { timeAfter } from '../orchestrator/schedule.ts';
+import type { Transaction, View } from '../store/index.ts';
+import { defaultRetention } from './retention.ts';
+
+export const defaultSchedule = '0 3 * * *';
+
+export type ActiveConfig = BackupConfig & { readonly target: BackupTarget };
+
+/** Throws if backups have no repository. */
+export function requireConfig(view: Pick<View, 'get'>): ActiveConfig {
+  const config = view.get('BACKUP_CONFIG', backupConfigId);
+  if (config?.target !== undefined) return { ...config, target: config.target };
+  throw new AppError('failedPrecondition', 'backups are not configured; run `tsctl backup configure REPOSITORY`');
+}
+
+export function requireOn({ paused }: BackupConfig): void {
+  if (paused !== '')
+    throw new AppError('failedPrecondition', `backups are off (${paused}); run \`tsctl backup configure --resume\``);
+}
+
+/** 0 if the schedule has no further time. */
+export function nextRunAfter(schedule: string, nowMs: number): number {
+  return timeAfter({ pattern: schedule, timezone: 'UTC' }, nowMs) ?? 0;
+}
+
+export function checkSettings({ schedule, retention }: ConfigureBackupsRequest, nowMs: number): void {
+  if (retention !== undefined && Object.values(retention).every((count) => count === 0))
+    throw new AppError('invalid', 'the retention would keep no backup; set a --keep flag above 0');
+  if (schedule === undefined) return;
+  let nextMs = 0;
+  try {
+    // The library would take a date for a schedule that runs once.
+    if (!schedule.includes(':')) nextMs = nextRunAfter(schedule, nowMs);
+  } catch {
+    // Its messages name its own classes.
+  }
+  if (nextMs === 0)
+    throw new AppError('invalid', `the schedule "${schedule}" is not a cron expression such as "${defaultSchedule}"`);
+}
+
+export function applySettings(tx: Transaction, request: ConfigureBackupsRequest): void {
+  const config = requireConfig(tx);
+  const { schedule = config.schedule, retention = config.retention, isPaused } = request;
+  const paused = isPaused === undefined ? config.paused : isPaused ? 'turned off by a user' : '';
+  const isSameTime = schedule === config.schedule && paused === config.paused && config.nextRunAtMs > 0;
+  const nextRunAtMs = isSameTime ? config.nextRunAtMs : nextRunAfter(schedule, tx.nowMs);
+  tx.patch('BACKUP_CONFIG', backupConfigId, { schedule, retention, paused, nextRunAtMs });
+}
+
+export function overviewOf(view: View): BackupOverview {
+  const config = view.get('BACKUP_CONFIG', backupConfigId);
+  const { target, schedule = defaultSchedule, retention = defaultRetention, paused = '', verification } = config ?? {};
+  const serverId = target?.directory?.nodeId ?? '';
+  return {
+    repository: target === undefined ? '' : describeTarget(target),
+    servedBy: view.get('NODE', serverId)?.description.hostname ?? serverId,
+    schedule,
+    retention,
+    paused,
+    nextRunAtMs: paused === '' ? (config?.nextRunAtMs ?? 0) : 0,
+    ...(verification && { verification }),
+    runs: newestFirst(view.list('BACKUP_RUN')),
+  };
+}
