@@ -1,8 +1,11 @@
 import { hostname } from 'node:os';
+import { backupProtocol } from '../proto/model/backup-steps.ts';
 import type { Clock, Input, Log } from '../proto/base/index.ts';
 import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { Attachments } from './worker/attachments/index.ts';
+import { sweepStaging } from './backup/index.ts';
+import { snapshotOf } from './backup/state.ts';
 import type { Content } from './content/index.ts';
 import type { ImageStore } from './image/index.ts';
 import type { Member, Membership } from './membership/index.ts';
@@ -87,6 +90,11 @@ export class ClusterNode {
       publish: (subject, data) => this.#bus.publish(subject, data),
       random: Math.random,
     });
+    this.#workerNode.steps.handle(backupProtocol, async (step, streams) => {
+      const { runBackupStep } = await import('./backup/steps.ts');
+      const state = () => snapshotOf(membership.managerSocket);
+      return runBackupStep({ ...options, node: { nodeId, hostname: hostname() }, state }, step, streams);
+    });
     this.#session = this.#workerNode.session;
     const collector = new ImageCollector({ ...options, retained: retainedImages(managers, credentials) });
     this.#diskMonitor = new DiskMonitor({ ...options, collector, onChange: () => this.#session.reportDescription() });
@@ -118,6 +126,10 @@ export class ClusterNode {
     this.#unsubscribe = inputs.map((input) => input.subscribe(report));
     await this.#diskMonitor.start();
     await this.#workerNode.start();
+    const { stateDirectory, volumes, log } = this.#options;
+    sweepStaging(stateDirectory, volumes.driver).catch((err: unknown) =>
+      log.warn({ err }, 'cannot delete old staging copies'),
+    );
   }
 
   /** Containers and their networks keep running. */

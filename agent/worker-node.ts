@@ -31,9 +31,9 @@ export class WorkerNode {
   readonly session: Session;
   readonly worker: Worker;
   readonly storage: NodeStorage;
+  readonly steps = new StepServer();
   readonly #options: WorkerNodeOptions;
   readonly #networks: NetworkSync;
-  readonly #steps = new StepServer();
   #client: DispatcherClient | undefined;
 
   constructor(options: WorkerNodeOptions) {
@@ -61,7 +61,7 @@ export class WorkerNode {
     const onChange = (): void => this.session.reportDescription();
     this.storage = new NodeStorage({ ...options, tasks: () => this.worker.tasks(), onChange });
     const moves = new MoveSteps({ ...options, storage: this.storage });
-    this.#steps.handle(moveProtocol, (step, streams) => moves.run(step, streams));
+    this.steps.handle(moveProtocol, (step, streams) => moves.run(step, streams));
     this.worker = new Worker({
       ...options,
       directory: join(options.stateDirectory, 'agent'),
@@ -118,7 +118,7 @@ export class WorkerNode {
       return serveProbeTunnel(client, tunnel, (probe) =>
         probeHost(probe, { runtime, volumes, tasks: this.worker.tasks() }),
       );
-    const step = this.#steps.serve(client, tunnel);
+    const step = this.steps.serve(client, tunnel);
     if (step !== undefined) return step;
     if (tunnel.address.startsWith(contentTunnelPrefix))
       return serveContentTunnel(client, tunnel, (digest, blobs) => content.store.read(digest, blobs));

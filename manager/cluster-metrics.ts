@@ -2,6 +2,7 @@ import { Scrape } from '../proto/base/scrape.ts';
 import { isFinal, isGlobal, isJob, type Service } from '../proto/model/index.ts';
 import { stackLabel } from '../proto/model/stack.ts';
 import { updateStates } from '../proto/model/update-state.ts';
+import { addBackupMetrics } from './backups/index.ts';
 import { listCredentials } from './ca/index.ts';
 import type { RaftNode, RaftStatus } from './raft/index.ts';
 import type { ChangeEvent, Store, View } from './store/index.ts';
@@ -31,6 +32,7 @@ export class ClusterMetrics {
     this.#addServices(scrape, view, services);
     addRollouts(scrape, services);
     addNodes(scrape, view, status);
+    addBackupMetrics(scrape, view);
     addReplicationMetrics(scrape, view, Date.now());
     scrape.table(listCredentials(view), ({ name }) => ({ credential: name }), {
       credential_expiry_timestamp_seconds: ['When a client credential expires', (one) => one.expiresAtMs / 1000],

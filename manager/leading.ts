@@ -1,7 +1,10 @@
 import { createLog, createRandom, systemClock, type Running } from '../proto/base/index.ts';
+import { backupProtocol } from '../proto/model/backup-steps.ts';
 import { moveProtocol, type RunMoveSteps } from '../proto/model/volume-move.ts';
 import { startAllocator, type Allocator } from './allocator/index.ts';
 import { stackWriter, startEvents, startOneOffCollector, startSweeper, startVersionCollector } from './api/index.ts';
+import { BackupLeader } from './backups/index.ts';
+import { isRestoring } from './backups/restore/state.ts';
 import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
 import { startDeployer } from './deployments/index.ts';
@@ -29,6 +32,7 @@ export interface LeadingOptions {
 /** Everything that only the leader runs, for one term. The components communicate through the store and the ports passed here. */
 export function startLeading({ store, raft, bus, reports, runMoveSteps }: LeadingOptions): {
   dispatcher: Dispatcher;
+  backups: BackupLeader;
   running: Running[];
 } {
   const clock = systemClock;
@@ -56,7 +60,9 @@ export function startLeading({ store, raft, bus, reports, runMoveSteps }: Leadin
   });
   const relay = new StepRelay({ openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address) });
   const runSteps = runMoveSteps ?? relayMoveSteps(relay.steps(moveProtocol));
+  const backups = new BackupLeader({ ...common('backups'), steps: relay.steps(backupProtocol), isRestoring });
   const running = [
+    backups,
     startMover({ ...common('mover'), runSteps, tryPlacement }),
     startSettingsFollower(common('volumes')),
     dispatcher,
@@ -73,5 +79,5 @@ export function startLeading({ store, raft, bus, reports, runMoveSteps }: Leadin
     startNotifier({ ...common('notifications'), reports, confirmTerm, send: sendWebhook }),
     startEvents({ ...common('events'), raft, publish }),
   ];
-  return { dispatcher, running };
+  return { dispatcher, backups, running };
 }

@@ -11,7 +11,6 @@ import type { AdmitClient } from '../proto/rpc/server.ts';
 import { admitClients, LeaderClient } from './api/index.ts';
 import { Bus, type BusOptions } from './bus/index.ts';
 import { readCredentials, type ManagerConfig } from './config.ts';
-import type { Dispatcher } from './dispatcher/index.ts';
 import { startLeading } from './leading.ts';
 import { demoteLostManagers, untilLeading } from './recovery.ts';
 import { callErrors, createServices } from './services.ts';
@@ -45,14 +44,13 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
   const { store, raft, metrics } = await openState({ config, clusterId, credentials: () => credentials, onFailure });
   const bus = new Bus(busOptions(config, clusterId, store));
   const leader = new LeaderClient(raft, () => credentials);
-  let dispatcher: Dispatcher | undefined;
+  let term: ReturnType<typeof startLeading> | undefined;
   const terms = followTerms({
     raft,
     log,
     onFailure,
     start: () => {
-      const term = startLeading({ store, raft, bus, reports: bus.telemetry.reports });
-      dispatcher = term.dispatcher;
+      term = startLeading({ store, raft, bus, reports: bus.telemetry.reports });
       return term.running;
     },
   });
@@ -62,7 +60,8 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     metrics,
     bus,
     leader,
-    dispatcher: () => (raft.status().leading ? dispatcher : undefined),
+    dispatcher: () => (raft.status().leading ? term?.dispatcher : undefined),
+    backups: () => (raft.status().leading ? term?.backups : undefined),
   });
   const servers: RpcServer[] = [];
   const announcing = startAnnouncing({ config, raft, credentials: () => credentials, log });
@@ -96,6 +95,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
           control: services.Control,
           telemetry: services.Telemetry,
           notifications: services.Notifications,
+          backups: services.Backups,
           store,
           raft,
         }),

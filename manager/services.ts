@@ -9,6 +9,7 @@ import {
   telemetryService,
   type LeaderClient,
 } from './api/index.ts';
+import { backupsService, type BackupsServiceOptions } from './api/backups.ts';
 import { stateEncryption } from './api/state-encryption.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
@@ -28,6 +29,7 @@ export interface ServicesOptions {
   readonly bus: Bus;
   readonly leader: LeaderClient;
   readonly dispatcher: () => Dispatcher | undefined;
+  readonly backups: BackupsServiceOptions['backups'];
 }
 
 /** The services of every manager, leader or follower. */
@@ -38,7 +40,9 @@ export function createServices({
   bus,
   leader,
   dispatcher,
-}: ServicesOptions): Implementations & Required<Pick<Implementations, 'Control' | 'Telemetry' | 'Notifications'>> {
+  backups,
+}: ServicesOptions): Implementations &
+  Required<Pick<Implementations, 'Control' | 'Telemetry' | 'Notifications' | 'Backups'>> {
   const clusterMetrics = new ClusterMetrics(store, raft);
   const control = createControl({
     store,
@@ -55,6 +59,7 @@ export function createServices({
     Control: forwardToLeader(control, leader, store),
     Telemetry: telemetryService(store, bus),
     Notifications: notificationsService(store, raft, leader),
+    Backups: backupsService({ store, raft, leader, backups }),
     Dispatcher: dispatcherService({ dispatcher, leader: () => raft.status().leader?.address }),
     CertificateAuthority: createAuthority({
       store,

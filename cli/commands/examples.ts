@@ -13,6 +13,13 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   ],
   'cluster notify show': ['--problems'],
   'cluster snapshot': ['/var/backups/cluster.snapshot'],
+  'backup configure': [
+    '--credentials-file s3.env s3:s3.example.com/backups/production',
+    '--ssh-key id_ed25519 --host-key nas.pub sftp:backup@nas:/srv/backups',
+    '--on vm2 /mnt/usb/backups',
+    "--schedule '0 * * * *' --keep-hourly 24",
+  ],
+  'backup ls': ['latest', '-o json'],
   'machine init': ['admin@vm1', '--name production --advertise-addr eth1 root@203.0.113.10'],
   'machine add': ['admin@vm2 admin@vm3', '--role manager admin@vm4 admin@vm5'],
   'machine ssh': ['vm2', 'vm2 sudo journalctl -u tsagent'],

@@ -13,6 +13,7 @@ export interface ClientAccessOptions {
   readonly control: Implementation<'Control'>;
   readonly telemetry: Implementation<'Telemetry'>;
   readonly notifications: Implementation<'Notifications'>;
+  readonly backups: Implementation<'Backups'>;
   readonly store: Store;
   readonly raft: Pick<RaftNode, 'linearizableRead'>;
 }
@@ -21,7 +22,14 @@ export interface ClientAccessOptions {
  * Gives the holders of client credentials the users' services, as far as their role allows. The manager that accepts the
  * connection enforces the role, because the leader may run a version that knows no roles.
  */
-export function admitClients({ control, telemetry, notifications, store, raft }: ClientAccessOptions): AdmitClient {
+export function admitClients({
+  control,
+  telemetry,
+  notifications,
+  backups,
+  store,
+  raft,
+}: ClientAccessOptions): AdmitClient {
   return (certificate) => {
     const credential = findCredential(store.view(), certificate, Date.now());
     if (credential === undefined) return undefined;
@@ -46,6 +54,7 @@ export function admitClients({ control, telemetry, notifications, store, raft }:
       Control: guard('Control', isAdmin ? control : readOnlyControl(control, findNode)),
       Telemetry: guard('Telemetry', telemetry),
       Notifications: guard('Notifications', isAdmin ? notifications : readOnlyNotifications(notifications)),
+      Backups: guard('Backups', isAdmin ? backups : { GetBackups: backups.GetBackups }),
     };
     return { isValid, services };
   };

@@ -11,6 +11,7 @@ import { isGlobal } from './service-mode.ts';
 import { problemsOfContainer } from './validate-container.ts';
 import { problemsOfKeptScale } from './kept-scale.ts';
 import { problemsOfBehavior } from './service-options.ts';
+import { backupLabelsOf } from './backup-labels.ts';
 import { problemsOfLabels, problemsOfName, repeated } from './validate-name.ts';
 import { problemsOfPorts } from './validate-ports.ts';
 
@@ -24,6 +25,7 @@ export function problemsOfService(spec: ServiceSpec): string[] {
   return [
     ...problemsOfName('service', spec.name),
     ...problemsOfLabels(spec.labels),
+    ...backupLabelsOf(spec.labels).problems,
     ...problemsOfKeptScale(spec),
     ...problemsOfBehavior(spec),
     ...problemsOfContainer(spec.task.container),

@@ -20,12 +20,14 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['raft/core', 'legacy'],
     ['raft', 'store'],
     ['orchestrator', 'allocator', 'scheduler', 'volumes', 'deployments', 'dispatcher', 'ca', 'bus', 'notifications'],
+    ['backups'],
     ['api'],
   ],
   agent: [
     ['host'],
     ['runtime', 'image', 'build', 'network', 'dns', 'volume', 'logs', 'content', 'legacy'],
     ['worker', 'engine-api', 'session', 'telemetry', 'metrics', 'membership', 'encryption'],
+    ['backup'],
     ['routes'],
   ],
   cli: [
@@ -38,7 +40,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['content', 'topology'],
     ['dashboard'],
     ['commands/shared'],
-    ['commands/cluster', 'commands/image', 'commands/stats', 'commands/volume'],
+    ['commands/backup', 'commands/cluster', 'commands/image', 'commands/stats', 'commands/volume'],
     ['commands/container', 'commands/machine', 'commands/network', 'commands/service'],
     ['commands/data', 'commands/stack'],
     ['commands/compose'],

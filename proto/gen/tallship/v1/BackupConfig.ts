@@ -36,9 +36,9 @@ export interface BackupConfigInput {
    */
   'paused'?: (string);
   /**
-   * Scheduled times up to this one have had their run.
+   * The first scheduled time that has not had its run.
    */
-  'scheduledAtMs'?: (number | string | Long);
+  'nextRunAtMs'?: (number | string | Long);
   'prunedAtMs'?: (number | string | Long);
   'verification'?: (_tallship_v1_BackupVerificationInput);
 }
@@ -73,9 +73,9 @@ export interface BackupConfig {
    */
   'paused': (string);
   /**
-   * Scheduled times up to this one have had their run.
+   * The first scheduled time that has not had its run.
    */
-  'scheduledAtMs': (number);
+  'nextRunAtMs': (number);
   'prunedAtMs': (number);
   'verification'?: (_tallship_v1_BackupVerification);
 }

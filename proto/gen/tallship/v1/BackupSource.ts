@@ -21,6 +21,10 @@ export interface BackupSourceInput {
    * The volume's driver options.
    */
   'options'?: ({[key: string]: string});
+  /**
+   * Tells a volume from an earlier one of the same name.
+   */
+  'createdAt'?: (string);
 }
 
 /**
@@ -42,4 +46,8 @@ export interface BackupSource {
    * The volume's driver options.
    */
   'options': ({[key: string]: string});
+  /**
+   * Tells a volume from an earlier one of the same name.
+   */
+  'createdAt': (string);
 }
