@@ -13,7 +13,7 @@ record() {
   [ "$skipped" = 0 ] || [ -z "${CI:-}" ] || [ "$code" != 0 ] || code=1
   [ "$all" -gt 0 ] || all=1 passed=$((code == 0))
   [ "$code" = 0 ] || [ "$failed" -gt 0 ] || failed=1
-  echo "$name $all $passed $failed $skipped" >>"$logs/results"
+  echo "$name $all $passed $failed $skipped $3" >>"$logs/results"
   [ "$failed" != 0 ] || { echo "✔ $name: $passed of $all passed in $3 s"; return; }
   echo "✖ $name: $failed of $all failed in $3 s (exit code $code)"
   return 1
@@ -39,6 +39,8 @@ save_host_logs() {
 # Failures come last, because CI systems keep the end of the output. The totals have the form of Node's own.
 summarize() {
   local name failures
+  echo '--- seconds per job'
+  sort -k 6,6nr "$logs/results" | awk '{ print $1 "=" $6 }' | xargs | fold -s -w 140
   failures=$(awk '$4 > 0 { print $1 }' "$logs/results" | xargs)
   for name in $failures; do
     [ ! -d "$logs/$name" ] || tail -n 30 "$logs/$name"/*/agent.log
