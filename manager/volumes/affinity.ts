@@ -33,6 +33,7 @@ import {
 } from './messages.ts';
 import { commonNodes, isBinding, isEligible, pinOf, probePath, type DataContext, type Pin } from './pin.ts';
 import { readOnlyPreferences } from './read-only.ts';
+import { explainHold } from './replication/state.ts';
 import { isSingle, mountsOfTask, slotsOf } from './users.ts';
 
 function wait(reason: string): DataConstraint {
@@ -49,7 +50,8 @@ export function constraintOf(
   const { view } = volumes;
   const mounts = mountsOfTask(task, volumes.view);
   const pins = task.slot === 0 ? [] : mounts.map((mount) => pinOf(user, task.slot, mount, context));
-  const obstacle = explainStopped(task, volumes) ?? findObstacle(user, pins, volumes);
+  const hold = mounts.map(({ source }) => explainHold(source, view)).find(Boolean);
+  const obstacle = hold ?? explainStopped(task, volumes) ?? findObstacle(user, pins, volumes);
   if (obstacle !== undefined) return wait(obstacle);
   const readOnly = readOnlyPathsOf(task);
   // Even a read-only bind creates its source, which would hide that another service's data is missing.

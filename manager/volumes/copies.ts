@@ -16,6 +16,7 @@ import {
   withStaleCopy,
 } from './volumes.ts';
 import { tasksUsing } from './reconcile.ts';
+import { explainHold, hasCleanupOn, noteReplaced } from './replication/state.ts';
 
 const accessModeNames = {
   ACCESS_UNKNOWN: '',
@@ -104,6 +105,7 @@ export function forgetCopy(tx: Transaction, source: string, reference: string): 
   for (const copy of copies) {
     if (copy.state !== 'COPY_STALE') refuseInUse(source, copy, tx.view);
     else if (!volumes.silentNodes.some(({ id }) => id === copy.nodeId)) continue;
+    if (copy.nodeId === volume.ownerNodeId) noteReplaced(tx, source);
     volume = withStaleCopy(volume, copy);
   }
   volumes.write(tx, volume);
@@ -124,6 +126,12 @@ export function adoptCopy(tx: Transaction, source: string, node: Node): void {
   let volume = withoutLineage(stored);
   refuseMoving(source, volumes, node.id);
   if (exists(volumes.view, node, source) === false) throw noCopy(source, node.description.hostname);
+  const replication = tx.get('REPLICATION', source);
+  if (hasCleanupOn(replication, node.id) && isReady(node.id, tx.view)) {
+    const reason = `${node.description.hostname} is setting its earlier copy of ${describeSource(source)} aside`;
+    throw new AppError('failedPrecondition', `${reason}; see \`tsctl volume ls --cluster\``);
+  }
+  if (volume.ownerNodeId !== node.id || replication?.isOwnerBehind) noteReplaced(tx, source);
   const previous = volume.ownerNodeId === node.id ? undefined : copyOn(volume, volume.ownerNodeId);
   if (previous !== undefined) {
     refuseInUse(source, previous, tx.view);
@@ -145,6 +153,8 @@ export function adoptCopy(tx: Transaction, source: string, node: Node): void {
 
 /** The target of a failed move is about to delete its copy, unless the source is down. */
 function refuseMoving(source: string, { moves, view }: Volumes, nodeId = ''): void {
+  const hold = explainHold(source, view);
+  if (hold !== undefined) throw new AppError('failedPrecondition', `${hold}; try again shortly`);
   const busy = moves.filter((move) => isActive(move) || (blocks(move, nodeId) && isReady(move.fromId, view)));
   if (!busy.some((move) => involves(move, source))) return;
   throw new AppError(

@@ -11,3 +11,4 @@ export { anonymousHolders, retainedVolumes } from './retention.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './upcoming.ts';
 export { markRestored } from './verify.ts';
+export { applyPromoteRequest, eventsOf, standbyNeeds, startReplicator } from './replication/index.ts';

@@ -11,6 +11,8 @@ import { marksFor } from './marks.ts';
 import { explainMoving } from './messages.ts';
 import { isEligible, type DataContext } from './pin.ts';
 import { readOnlyWarnings } from './read-only.ts';
+import { fenceAssignment } from './replication/fence.ts';
+import { explainHold } from './replication/state.ts';
 import { refreshAccess, ServerRule } from './server-rule.ts';
 import { mountsOfTask, Users } from './users.ts';
 import { copyOn, Volumes } from './volumes.ts';
@@ -117,8 +119,9 @@ function reserve(task: Task, node: Node, context: DataContext, assigned: Assigne
     const marks = {
       ...(Object.keys(bySource).length > 0 && { marks: { bySource } }),
       ...anonymousNames(held, tx.view),
+      ...(fenceAssignment(tx, task) && { isFenced: true }),
     };
-    if (required.length > 0 || warning !== '' || marks.marks !== undefined)
+    if (required.length > 0 || warning !== '' || marks.marks !== undefined || marks.isFenced)
       tx.patch('TASK', task.id, { storage: { stopFirst, required, adopted, warning, ...marks } });
     refreshAccess(tx, task);
     for (const { id } of stranded) tx.patch('TASK', id, { leaving: true });
@@ -132,7 +135,7 @@ function holdCopy(tx: Transaction, source: string, nodeId: string): void {
   if (volume === undefined || (copyOn(volume, nodeId)?.state ?? 'COPY_STALE') === 'COPY_STALE') {
     throw new AppError('conflict', `${source} is no longer on node ${nodeId}`);
   }
-  const moving = explainMoving(source, nodeId, new Volumes(tx.view));
+  const moving = explainMoving(source, nodeId, new Volumes(tx.view)) ?? explainHold(source, tx.view);
   if (moving !== undefined) throw new AppError('conflict', moving);
   tx.touch('VOLUME', source);
 }

@@ -5,6 +5,7 @@ import {
   isEqual,
   isFinal,
   type Node,
+  type Replication,
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
@@ -60,11 +61,17 @@ class VolumeTracker implements DataRules {
     const isRemoved = event.action === 'removed';
     if (kind === 'TASK') return this.#observeTask(object, previous, isRemoved);
     if (kind === 'SERVICE') return this.#observeService(object, previous);
+    if (kind === 'REPLICATION') return !isEqual(placementPartOf(object), previous && placementPartOf(previous));
     if (kind === 'NODE') this.#observeNode(object, isRemoved ? undefined : previous);
     else if (kind === 'NODE_STORAGE') this.#observeStorage(object.id, object, isRemoved ? undefined : previous);
     else if (kind === 'VOLUME') this.#dirtySources.add(object.id);
     else if (kind === 'UPCOMING_SERVICE') this.#dirtyServices.add(object.id);
-    else return kind === 'VOLUME_MOVE' || (kind === 'CLUSTER' && object.formatVersion !== previous?.formatVersion);
+    else
+      return (
+        kind === 'VOLUME_MOVE' ||
+        kind === 'RESTORE' ||
+        (kind === 'CLUSTER' && object.formatVersion !== previous?.formatVersion)
+      );
     return true;
   }
 
@@ -168,6 +175,11 @@ class VolumeTracker implements DataRules {
     }
     return task.nodeId !== (previous?.nodeId ?? '') && this.#users.joining(task.serviceName).length > 0;
   }
+}
+
+/** What holds a task back, or appears in its message. Most changes only record a new snapshot. */
+function placementPartOf({ promotion, convertingNodeId, failoverError, standbys }: Replication): unknown[] {
+  return [promotion, convertingNodeId, failoverError, standbys.map(({ snapshot }) => snapshot !== undefined)];
 }
 
 function identityOf({ status, description: { hostname, storage } }: Node): unknown[] {

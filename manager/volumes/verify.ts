@@ -4,6 +4,7 @@ import type { Copy, Node, Task, Volume } from '../../proto/model/index.ts';
 import { storageOf, type Transaction, type View } from '../store/index.ts';
 import { entryOn } from './inventory.ts';
 import { reportedMark, slotOfCopy } from './marks.ts';
+import { noteClusterRestored } from './replication/state.ts';
 import { isLive, unfinishedTasks } from './tasks.ts';
 import { copyOn, newCopy, withCopy, withoutCopy, withoutLineage, type Volumes } from './volumes.ts';
 
@@ -20,6 +21,7 @@ export function markRestored(tx: Transaction): void {
   for (const { id } of view.list('VOLUME')) tx.patch('VOLUME', id, { isUnverified: true });
   // The move has ended long ago. Its clean-up could delete the copy that has been in use since.
   for (const { id } of view.list('VOLUME_MOVE')) tx.remove('VOLUME_MOVE', id);
+  noteClusterRestored(tx);
 }
 
 /** Nodes that may hold a newer copy than any that is known. */

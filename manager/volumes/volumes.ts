@@ -10,6 +10,7 @@ import {
 import { AppError } from '../../proto/rpc/index.ts';
 import { storageOf, type Transaction, type View } from '../store/index.ts';
 import { currentNodes, pinsNothing, stateOn } from './inventory.ts';
+import { noteRemoved } from './replication/state.ts';
 
 /** The volumes of one view, with changes that are not stored yet. */
 export class Volumes {
@@ -103,6 +104,7 @@ export class Volumes {
     if (tx.get('VOLUME', id) !== this.view.get('VOLUME', id)) {
       throw new AppError('conflict', `the location of ${id} changed concurrently`);
     }
+    if (volume.ownerNodeId === '' && tx.get('VOLUME', id)?.ownerNodeId) noteRemoved(tx, id);
     if (copies.length === 0 && claims.length === 0 && !wasReset) tx.remove('VOLUME', id);
     else tx.put('VOLUME', this.#withGeneration(volume));
   }

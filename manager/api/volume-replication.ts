@@ -1,0 +1,35 @@
+import type { PromoteVolumeRequest } from '../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
+import type { PromotionStatusInput } from '../../proto/gen/tallship/v1/PromotionStatus.ts';
+import { AppError, type Implementation } from '../../proto/rpc/index.ts';
+import { tryPlacement } from '../scheduler/index.ts';
+import type { Store } from '../store/index.ts';
+import { applyPromoteRequest } from '../volumes/index.ts';
+import { actorOf, requireOperator } from './access.ts';
+import type { LeaderClient } from './leader-client.ts';
+import { find } from './resolve.ts';
+
+export function volumeReplication(store: Store, leader: LeaderClient): Implementation<'VolumeReplication'> {
+  return {
+    async Promote(request, context) {
+      requireOperator(context, store.view());
+      if (!leader.isLeading) return leader.to('VolumeReplication', context).promote(request);
+      return promoteVolume(store, request, actorOf(context));
+    },
+  };
+}
+
+export async function promoteVolume(
+  store: Store,
+  request: PromoteVolumeRequest,
+  actor?: string,
+): Promise<PromotionStatusInput> {
+  // It may become the id of a move, which agents use in file names.
+  if (!/^[0-9a-z]{1,32}$/.test(request.id))
+    throw new AppError('invalid', 'a promotion needs an id of 1 to 32 lowercase letters and digits');
+  let status: PromotionStatusInput = {};
+  await store.update((tx) => {
+    const toId = request.node === '' ? undefined : find(tx.view, 'NODE', request.node).id;
+    status = applyPromoteRequest(tx, { ...request, toId, tryPlacement });
+  }, actor);
+  return status;
+}

@@ -1,0 +1,73 @@
+/** Carries out a node's `ReplicaCleanup`. */
+import type { ReplicaCleanup } from '../../../proto/gen/tallship/v1/ReplicaCleanup.ts';
+import { isEqual, type Replication } from '../../../proto/model/index.ts';
+import type { ReplicationStep } from '../../../proto/model/replication-steps.ts';
+import { toAppError } from '../../../proto/rpc/index.ts';
+import type { Transaction, View } from '../../store/index.ts';
+import { generationOf, inspect, runStep, update, type StepContext } from './context.ts';
+import { edit, hasCleanupOn, newStandby, standbyOn, withCleanup, withStandby } from './state.ts';
+
+const keptMax = 10;
+
+/** Renaming a volume that the node is meant to use would take it from its tasks. */
+export function isObsolete({ action, nodeId }: ReplicaCleanup, source: string, view: View): boolean {
+  if (view.get('NODE', nodeId) === undefined) return action === 'CLEANUP_DELETE_SNAPSHOTS';
+  const copy = view.get('VOLUME', source)?.copies.find((one) => one.nodeId === nodeId);
+  return action === 'CLEANUP_KEEP_VOLUME' && copy !== undefined && copy.state !== 'COPY_STALE';
+}
+
+export async function cleanUp(context: StepContext, source: string, cleanup: ReplicaCleanup): Promise<undefined> {
+  const isIt = (other: ReplicaCleanup): boolean => isEqual({ ...other, error: '' }, { ...cleanup, error: '' });
+  try {
+    const kept = await runCleanup(context, source, cleanup);
+    await update(context, (tx) =>
+      edit(tx, source, (record) => {
+        const done = { ...record, cleanups: record.cleanups.filter((other) => !isIt(other)) };
+        return record.cleanups.some(isIt) ? afterCleanup(tx, done, cleanup, kept) : record;
+      }),
+    );
+    return undefined;
+  } catch (cause) {
+    const error = `cannot clean up the earlier copy on ${cleanup.hostname}: ${toAppError(cause).message}`;
+    const withError = (other: ReplicaCleanup): ReplicaCleanup => (isIt(other) ? { ...other, error } : other);
+    await update(context, (tx) =>
+      edit(tx, source, (record) => ({ ...record, cleanups: record.cleanups.map(withError) })),
+    );
+    throw cause;
+  }
+}
+
+/** Returns the name of the volume that keeps the data, if any had to be kept. */
+async function runCleanup(context: StepContext, name: string, cleanup: ReplicaCleanup): Promise<string | undefined> {
+  const { nodeId, action, snapshotId: snapshot, keepAs } = cleanup;
+  const replica = (await inspect(context, nodeId, [name])).of(name);
+  if (isObsolete(cleanup, name, context.store.view())) return undefined;
+  if (action === 'CLEANUP_KEEP_SNAPSHOT' && replica.snapshots.length === 0) return undefined;
+  const volume = { name, generation: Math.max(replica.generation, generationOf(context, name).generation) };
+  // After a restore of the cluster, the node may have a newer snapshot than the recorded one.
+  const newest = replica.snapshots.includes(snapshot) ? snapshot : (replica.snapshots.at(-1) ?? '');
+  const steps: Record<typeof action, ReplicationStep> = {
+    CLEANUP_DELETE_SNAPSHOTS: { type: 'drop', volume },
+    CLEANUP_KEEP_VOLUME: { type: 'demote', volume, snapshot, keepAs },
+    CLEANUP_KEEP_SNAPSHOT: { type: 'keep', volume, snapshot: newest, keepAs },
+  };
+  return (await runStep(context, nodeId, steps[action])).kept;
+}
+
+/** A node that still has snapshots becomes a standby, for which they spare a full transfer. If none is needed, it deletes them. */
+function afterCleanup(
+  tx: Transaction,
+  stored: Replication,
+  cleanup: ReplicaCleanup,
+  name: string | undefined,
+): Replication {
+  const { nodeId, hostname, action } = cleanup;
+  const kept = name === undefined ? stored.kept : [...stored.kept, { name, hostname, atMs: tx.nowMs }].slice(-keptMax);
+  const record = { ...stored, kept };
+  const ownerId = tx.get('VOLUME', record.id)?.ownerNodeId ?? '';
+  const isSettled = nodeId === ownerId || standbyOn(record, nodeId) !== undefined || hasCleanupOn(record, nodeId);
+  if (action === 'CLEANUP_DELETE_SNAPSHOTS' || isSettled) return record;
+  return ownerId === ''
+    ? withCleanup(record, cleanup, { action: 'CLEANUP_DELETE_SNAPSHOTS' })
+    : withStandby(record, newStandby(cleanup));
+}

@@ -1,0 +1,83 @@
+/** What the jobs of replication work with. */
+import type { Clock } from '../../../proto/base/index.ts';
+import type { PrefetchStep } from '../../../proto/model/prefetch.ts';
+import type {
+  ReplicaState,
+  ReplicationReply,
+  ReplicationStep,
+  VolumeGeneration,
+} from '../../../proto/model/replication-steps.ts';
+import type { Steps } from '../../../proto/model/steps.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { Store, Transaction, TryPlacement } from '../../store/index.ts';
+import { hostnameOf } from './state.ts';
+
+export interface ReplicationPorts {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly steps: Steps<ReplicationStep, ReplicationReply>;
+  readonly prefetchSteps: Steps<PrefetchStep, unknown>;
+  readonly tryPlacement: TryPlacement;
+}
+
+export type StepContext = Pick<ReplicationPorts, 'store' | 'clock' | 'steps'> & { readonly signal: AbortSignal };
+export type JobContext = ReplicationPorts & StepContext;
+
+/** For steps whose time does not grow with the data. */
+const stepMsMax = 2 * 60_000;
+
+/** A node can hang in a step and still send heartbeats. */
+export async function withDeadline<T>(
+  { clock, signal }: Pick<StepContext, 'clock' | 'signal'>,
+  { what, durationMs }: { readonly what: string; readonly durationMs: number },
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const deadline = new AbortController();
+  const cancel = clock.after(durationMs, () =>
+    deadline.abort(new AppError('timeout', `${what} did not finish within ${durationMs / 1000}s`)),
+  );
+  try {
+    return await work(AbortSignal.any([signal, deadline.signal]));
+  } finally {
+    cancel();
+  }
+}
+
+export function runStep(
+  context: StepContext,
+  nodeId: string,
+  step: ReplicationStep,
+  durationMs = stepMsMax,
+): Promise<ReplicationReply> {
+  const what = `${hostnameOf(context.store.view(), nodeId)}: the step "${step.type}"`;
+  return withDeadline(context, { what, durationMs }, (signal) => context.steps.run({ nodeId, step }, signal));
+}
+
+export interface Inspection extends ReplicationReply {
+  of(source: string): ReplicaState;
+}
+
+export async function inspect(
+  context: StepContext,
+  nodeId: string,
+  names: readonly string[],
+  durationMs?: number,
+): Promise<Inspection> {
+  const reply = await runStep(context, nodeId, { type: 'inspect', names }, durationMs);
+  const { replicas = {} } = reply;
+  const of = (name: string): ReplicaState =>
+    (Object.hasOwn(replicas, name) ? replicas[name] : undefined) ?? { generation: 0, volume: 'none', snapshots: [] };
+  return { ...reply, of };
+}
+
+export function generationOf({ store }: StepContext, name: string): VolumeGeneration {
+  return { name, generation: store.view().get('VOLUME', name)?.generation ?? 0 };
+}
+
+/** A job that was stopped acts on what is no longer true, so it writes nothing. */
+export async function update({ store, signal }: StepContext, build: (tx: Transaction) => void): Promise<void> {
+  await store.update((tx) => {
+    signal.throwIfAborted();
+    build(tx);
+  });
+}

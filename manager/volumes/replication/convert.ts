@@ -1,0 +1,76 @@
+/** Moves existing volumes into the owner's pool: a copy while they are in use, and a short stop for the rest. */
+import { pastTime, sleep } from '../../../proto/base/index.ts';
+import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import type { Transaction } from '../../store/index.ts';
+import { generationOf, inspect, runStep, update, type StepContext } from './context.ts';
+import { explainBusy, groupOf, stopTasks, tasksOf, type Group } from './group.ts';
+import { edit, explainHold } from './state.ts';
+
+/** Each attempt stops the services. */
+const retryMs = 3_600_000;
+const copyMsMax = 48 * 3_600_000;
+const finalPassMsMax = 10 * 60_000;
+const attemptsMax = 10;
+
+export function mayConvert(group: Group, nowMs: number): boolean {
+  const isDue = ({ conversionFailedAtMs: atMs }: Group['records'][number]): boolean =>
+    atMs === undefined || pastTime(atMs, nowMs) + retryMs <= nowMs;
+  return group.records.every(isDue) || tasksOf(group).length === 0;
+}
+
+export async function beginConversion(
+  context: StepContext,
+  { ownerId, sources }: Group,
+  plain: readonly string[],
+): Promise<void> {
+  for (const source of plain)
+    await runStep(
+      context,
+      ownerId,
+      { type: 'convert', volume: generationOf(context, source), isFinal: false },
+      copyMsMax,
+    );
+  await update(context, (tx) => {
+    const group = groupOf(sources[0] ?? '', tx.view);
+    const isHeld = sources.some((source) => explainHold(source, tx.view) !== undefined);
+    if (group?.ownerId !== ownerId || group.problem !== undefined || isHeld || explainBusy(group) !== undefined)
+      throw new AppError('unavailable', 'the volume changed while it was copied into the pool');
+    for (const source of group.sources) edit(tx, source, (record) => ({ ...record, convertingNodeId: ownerId }));
+    stopTasks(tx, group);
+  });
+}
+
+/** Runs once the tasks have ended, and releases them whatever the outcome. */
+export async function finishConversion(context: StepContext, group: Group): Promise<undefined> {
+  for (let attempt = 1; ; attempt += 1) {
+    const error = await convertFinally(context, group).catch(toAppError);
+    // A new leader has to wait for the owner to connect.
+    if (error?.code === 'unavailable' && attempt < attemptsMax) {
+      await sleep(context.clock, 1000, context.signal);
+      continue;
+    }
+    await update(context, (tx) => group.sources.forEach((source) => endConversion(tx, source, error?.message)));
+    return undefined;
+  }
+}
+
+async function convertFinally(context: StepContext, { ownerId, sources }: Group): Promise<undefined> {
+  const owner = await inspect(context, ownerId, sources);
+  for (const source of sources.filter((one) => owner.of(one).volume === 'plain'))
+    await runStep(
+      context,
+      ownerId,
+      { type: 'convert', volume: generationOf(context, source), isFinal: true },
+      finalPassMsMax,
+    );
+  return undefined;
+}
+
+export function endConversion(tx: Transaction, source: string, error?: string): void {
+  edit(tx, source, ({ conversionFailedAtMs: _, ...record }) => ({
+    ...record,
+    convertingNodeId: '',
+    error: error === undefined ? '' : `${error}; the next attempt is in an hour, or when its services are stopped`,
+    ...(error !== undefined && { conversionFailedAtMs: tx.nowMs }),
+  }));
+}

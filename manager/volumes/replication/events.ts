@@ -1,0 +1,38 @@
+import type { Replication } from '../../../proto/model/index.ts';
+import { problemsOf, standbyOn } from './state.ts';
+
+export interface ReplicationEvent {
+  readonly action: 'failover' | 'promote' | 'diverge' | 'add-copy' | 'remove-copy' | 'error';
+  readonly message: string;
+}
+
+/** What a change of a record means to a user. An ordinary update of a copy is no event. */
+export function eventsOf(previous: Replication | undefined, record: Replication): ReplicationEvent[] {
+  if (previous === undefined) return [];
+  const events: ReplicationEvent[] = [];
+  const add = (action: ReplicationEvent['action'], message: string): void => void events.push({ action, message });
+  const { lastFailover: failover, promotion } = record;
+  if (failover !== undefined && failover.id !== previous.lastFailover?.id) {
+    const { from, to, snapshotAtMs, lostMs, divergedVolume, isAutomatic } = failover;
+    const loss = `${Math.ceil(lostMs / 1000)}s of writes after ${new Date(snapshotAtMs).toISOString()} are lost`;
+    add(
+      isAutomatic ? 'failover' : 'promote',
+      `from ${from} to ${to}; up to ${loss}; if ${from} returns with them, it keeps them in volume ${divergedVolume}`,
+    );
+  }
+  if (promotion?.error && previous.promotion?.error === '') add('error', `the promotion failed: ${promotion.error}`);
+  for (const { name, hostname } of record.kept)
+    if (!previous.kept.some((kept) => kept.name === name))
+      add('diverge', `${hostname} keeps diverged data in volume ${name}`);
+  for (const { nodeId, hostname, snapshot, error } of record.standbys) {
+    const before = standbyOn(previous, nodeId);
+    if (snapshot !== undefined && before?.snapshot === undefined) add('add-copy', `${hostname} has a standby copy`);
+    if (error !== '' && !before?.error) add('error', `the copy on ${hostname} is not updated: ${error}`);
+  }
+  for (const { nodeId, hostname, snapshot } of previous.standbys) {
+    const isGone = standbyOn(record, nodeId)?.snapshot === undefined && record.sourceNodeId !== nodeId;
+    if (snapshot !== undefined && isGone) add('remove-copy', `${hostname} no longer has a standby copy`);
+  }
+  for (const problem of problemsOf(record)) if (!problemsOf(previous).includes(problem)) add('error', problem);
+  return events;
+}

@@ -1,0 +1,240 @@
+/** The rules and transactions of a promotion, whether a user or the cluster asked for it. */
+import { pastTime } from '../../../proto/base/index.ts';
+import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
+import { describeSource, type Replication } from '../../../proto/model/index.ts';
+import { outageTimingsOf } from '../../../proto/model/outage.ts';
+import { failoverLabel, maxAgeLabel } from '../../../proto/model/replication-options.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { isReady } from '../move/state.ts';
+import { settingsOf } from '../settings/labels.ts';
+import { copyOn, newCopy, Volumes, withCopy, withoutCopy, withoutLineage } from '../volumes.ts';
+import { denyLeases, hasEnoughManagers, hasNoWriter, isBehindFence, managersMin, wantsFailover } from './fence.ts';
+import { explainBusy, groupOf, obstacleOn, stopTasks, type Group } from './group.ts';
+import { standbysOf } from './standbys.ts';
+import {
+  activePromotion,
+  createdAtMsOf,
+  edit,
+  hasCleanupOn,
+  hostnameOf,
+  keptName,
+  raiseGeneration,
+  standbyOn,
+  withCleanup,
+  withDivergedStandby,
+  withFreshOwner,
+  withoutStandby,
+} from './state.ts';
+
+const retryMs = 10_000;
+
+export interface Target {
+  readonly nodeId: string;
+  readonly takenAtMs: number;
+}
+
+/** The standby to promote, or why there is none. */
+export function chooseTarget(
+  group: Group,
+  nowMs: number,
+  tryPlacement: TryPlacement,
+  onlyId?: string,
+): Target | string {
+  const { view, records } = group;
+  // A node on which the last promotion failed comes last.
+  const failedId = records[0]?.promotion?.toId;
+  const standbys = standbysOf(group, nowMs)
+    .filter(({ nodeId, isEmpty }) => !isEmpty && nodeId === (onlyId ?? nodeId))
+    .toSorted(
+      (a, b) =>
+        Number(a.nodeId === failedId) - Number(b.nodeId === failedId) || (b.takenAtMs ?? 0) - (a.takenAtMs ?? 0),
+    );
+  const reasons: string[] = [];
+  for (const { nodeId, takenAtMs, obstacle } of standbys) {
+    const node = view.get('NODE', nodeId);
+    const hostname = hostnameOf(view, nodeId);
+    const reason = node === undefined ? obstacle || `${nodeId} was removed` : obstacleOn(group, node, tryPlacement);
+    if (reason !== undefined) reasons.push(reason);
+    else if (takenAtMs === undefined)
+      reasons.push(`${hostname} has no copies of ${group.sources.join(', ')} from the same instant`);
+    else if (records.some((record) => hasCleanupOn(record, nodeId))) reasons.push(`${hostname} is still cleaning up`);
+    else return { nodeId, takenAtMs };
+  }
+  return (
+    reasons.join('; ') ||
+    `${onlyId === undefined ? 'no node has a' : `${hostnameOf(view, onlyId)} has no`} complete standby copy`
+  );
+}
+
+/** Why the services would start on only a part of their data; undefined if they would not. */
+export function explainPartial({ unreplicated, members }: Group): string | undefined {
+  const global = members.find(({ slot }) => slot === 0);
+  if (global !== undefined) return `global service ${global.serviceName} uses it`;
+  if (unreplicated.length === 0) return undefined;
+  return `it is used together with ${unreplicated.map(describeSource).join(', ')}, which no other node has`;
+}
+
+export function lostMsOf({ records }: Pick<Group, 'records'>, takenAtMs: number, nowMs: number): number {
+  return Math.max(0, Math.min(...records.map(({ ownerLostAtMs }) => ownerLostAtMs ?? nowMs)) - takenAtMs);
+}
+
+export type FailoverDecision =
+  | { readonly type: 'refuse'; readonly reason: string }
+  | { readonly type: 'wait'; readonly untilMs?: number }
+  | { readonly type: 'promote'; readonly target: Target };
+
+/** What keeps the group from failing over, whatever happens to its owner. */
+function explainUnprotected(group: Group): string | undefined {
+  const { view, sources } = group;
+  if (!hasEnoughManagers(view)) return `it needs ${managersMin} managers`;
+  const manual = sources.find((source) => !wantsFailover(source, view));
+  if (manual !== undefined) return `it is used together with volume ${manual}, which lacks ${failoverLabel}=auto`;
+  return explainPartial(group);
+}
+
+export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPlacement): FailoverDecision {
+  const { view, sources, records, problem } = group;
+  if (!sources.some((source) => wantsFailover(source, view))) return { type: 'wait' };
+  const refuse = (reason: string): FailoverDecision => ({ type: 'refuse', reason });
+  const unprotected = explainUnprotected(group);
+  if (unprotected !== undefined) return refuse(unprotected);
+  if (problem === undefined || explainBusy(group) !== undefined) return { type: 'wait' };
+  if (problem === 'missing' || problem === 'behind') return refuse('its node is up, but lacks the newest data');
+  // Nothing is gained by losing the last writes of a service that is not meant to run.
+  if (!group.members.some(({ serviceId }) => isMeantToRun(serviceId, view))) return { type: 'wait' };
+  if (!isBehindFence(group)) return refuse('a task without a fence may still be writing to it');
+  const target = chooseTarget(group, nowMs, tryPlacement);
+  if (typeof target === 'string') return refuse(target);
+  const lostMs = lostMsOf(group, target.takenAtMs, nowMs);
+  const maxAgeMs = Math.min(...sources.map((source) => settingsOf(view, source).maxAgeMs));
+  if (lostMs > maxAgeMs) {
+    const age = `${Math.ceil(lostMs / 1000)}s old at the time of the failure`;
+    return refuse(
+      `the copy on ${hostnameOf(view, target.nodeId)} was ${age}, and ${maxAgeLabel} is ${maxAgeMs / 1000}s`,
+    );
+  }
+  // A host that stopped its tasks for a reboot holds no lease, but gets as long to come back.
+  const { fenceLeaseMs } = outageTimingsOf(view.cluster()?.spec);
+  const untilMs = Math.max(
+    ...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs) + fenceLeaseMs),
+    ...records.map(({ promotion }) => pastTime(promotion?.startedAtMs ?? 0, nowMs) + retryMs),
+  );
+  if (untilMs > nowMs) return { type: 'wait', untilMs };
+  return hasNoWriter(group, false) ? { type: 'promote', target } : { type: 'wait' };
+}
+
+function isMeantToRun(serviceId: string, view: View): boolean {
+  const service = view.get('SERVICE', serviceId);
+  return service !== undefined && !service.removing && !service.stopped && service.spec.replicas > 0;
+}
+
+export function beginPromotion(
+  tx: Transaction,
+  group: Group,
+  { nodeId: toId, takenAtMs: snapshotAtMs }: Target,
+  request: Pick<Promotion, 'id' | 'isAutomatic' | 'isConfirmed'>,
+): void {
+  const sources = [...group.sources];
+  const promotion = { ...request, fromId: group.ownerId, toId, snapshotAtMs, sources, generation: 0, error: '' };
+  for (const source of sources) {
+    edit(tx, source, (record) => {
+      const snapshotId = standbyOn(record, toId)?.snapshot?.id ?? '';
+      return { ...record, failoverError: '', promotion: { ...promotion, snapshotId, startedAtMs: tx.nowMs } };
+    });
+    tx.touch('VOLUME', source);
+  }
+  // The tasks of a silent node are left as they are, so that they run on if it returns in time.
+  if (isReady(group.ownerId, group.view)) stopTasks(tx, group);
+}
+
+/** The group that the promotion is for, or why it cannot go on. */
+export function checkPromotion(view: View, source: string): Group | string {
+  const promotion = activePromotion(view.get('REPLICATION', source));
+  const group = groupOf(source, view);
+  if (promotion === undefined || group?.ownerId !== promotion.fromId) return 'the volume has another owner now';
+  if (group.problem === undefined) return `${hostnameOf(view, group.ownerId)} is back, and has the newest data`;
+  if (!isReady(promotion.toId, view)) return `${hostnameOf(view, promotion.toId)} went down`;
+  const isSame = (record: Replication): boolean =>
+    activePromotion(record)?.id === promotion.id &&
+    standbyOn(record, promotion.toId)?.snapshot?.id === record.promotion?.snapshotId;
+  if (group.sources.join() !== promotion.sources.join() || !group.records.every(isSame))
+    return 'the volumes or their copies changed meanwhile';
+  return explainPartial(group) ?? explainBusy(group) ?? group;
+}
+
+/** Throws unless the promotion is still on, and the old copy can have no writer. */
+function fencedGroup(view: View, source: string, id: string): Group {
+  const group = checkPromotion(view, source);
+  if (typeof group === 'string') throw new AppError('failedPrecondition', group);
+  const promotion = group.records[0]?.promotion;
+  if (promotion?.id !== id || !hasNoWriter(group, promotion.isConfirmed))
+    throw new AppError('unavailable', 'the previous tasks may still be running');
+  return group;
+}
+
+/** Chooses each volume's next generation, above any that the target has seen. A new leader keeps the choice. */
+export function beginActivation(tx: Transaction, source: string, id: string, seen: (source: string) => number): void {
+  for (const one of fencedGroup(tx.view, source, id).sources) {
+    const generation = Math.max(tx.get('VOLUME', one)?.generation ?? 0, seen(one)) + 1;
+    edit(tx, one, (record) =>
+      record.promotion?.generation === 0 ? { ...record, promotion: { ...record.promotion, generation } } : record,
+    );
+  }
+}
+
+/** Makes the target the owner of all volumes at once. */
+export function completePromotion(tx: Transaction, source: string, id: string): void {
+  const group = fencedGroup(tx.view, source, id);
+  const volumes = new Volumes(tx.view);
+  stopTasks(tx, group);
+  denyLeases(tx, group);
+  for (const { promotion, ...record } of group.records) {
+    const volume = withoutLineage(volumes.get(record.id));
+    const [old, to] = [copyOn(volume, group.ownerId), tx.get('NODE', promotion?.toId ?? '')];
+    if (promotion === undefined || old === undefined || to === undefined)
+      throw new AppError('internal', 'incomplete promotion');
+    const generation = Math.max(promotion.generation, volume.generation + 1);
+    const left = withCopy(withoutCopy(volume, old, to.id), { ...old, state: 'COPY_STALE' });
+    const promoted = withCopy(left, { ...newCopy(tx.view, to, record.id), state: 'COPY_PRESENT' });
+    tx.update('VOLUME', { ...promoted, generation });
+    // Conflicts with a report of the old owner that it is back.
+    tx.touch('NODE', group.ownerId);
+    const { snapshotId, snapshotAtMs, isAutomatic, sources } = promotion;
+    const keepAs = keptName(record.id, old.hostname, tx.nowMs);
+    const newer = record.standbys.filter(({ snapshot }) => createdAtMsOf(snapshot?.id) > createdAtMsOf(snapshotId));
+    const rest = withoutStandby(newer.reduce(withDivergedStandby, withFreshOwner(record)), to.id);
+    tx.update('REPLICATION', {
+      ...withCleanup(rest, old, { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId }),
+      sourceNodeId: to.id,
+      isFenced: false,
+      lastFailover: {
+        id,
+        atMs: tx.nowMs,
+        from: old.hostname,
+        to: to.description.hostname,
+        isAutomatic,
+        snapshotAtMs,
+        lostMs: lostMsOf(group, snapshotAtMs, tx.nowMs),
+        divergedVolume: keepAs,
+        generation,
+        sources,
+      },
+    });
+  }
+}
+
+/** Releases the tasks to wait for the old owner again. Does nothing once the promotion has ended. */
+export function failPromotion(tx: Transaction, { id, sources }: Promotion, error: string): void {
+  for (const source of sources) {
+    const record = tx.get('REPLICATION', source);
+    const promotion = activePromotion(record);
+    if (record === undefined || promotion?.id !== id) continue;
+    const failed = { ...record, promotion: { ...promotion, error } };
+    const to = { nodeId: promotion.toId, hostname: hostnameOf(tx.view, promotion.toId) };
+    const keepAs = keptName(source, to.hostname, tx.nowMs);
+    const undo = { action: 'CLEANUP_KEEP_VOLUME', keepAs, snapshotId: promotion.snapshotId } as const;
+    tx.update('REPLICATION', promotion.generation === 0 ? failed : withCleanup(failed, to, undo));
+    raiseGeneration(tx, source, promotion.generation);
+  }
+}

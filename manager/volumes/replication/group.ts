@@ -1,0 +1,117 @@
+import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
+import { lackingPlacement, type Node, type Replication, type Task } from '../../../proto/model/index.ts';
+import { versionOf } from '../../../proto/model/format.ts';
+import { isBeingRestored } from '../../../proto/model/restore.ts';
+import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { moveGroupOf } from '../move/group.ts';
+import { hasMember, involves, isActive } from '../move/state.ts';
+import { settingsOf } from '../settings/labels.ts';
+import { currentTasks, unfinishedTasks } from '../tasks.ts';
+import { copyOn, Volumes } from '../volumes.ts';
+import { ownerProblemOf, type OwnerProblem } from './state.ts';
+
+/** Replicated volumes that services use together. They share their snapshots, their standby nodes and their failover. */
+export interface Group {
+  readonly view: View;
+  readonly ownerId: string;
+  /** Sorted, and never empty. */
+  readonly sources: readonly string[];
+  readonly records: readonly Replication[];
+  /** The slots that run where the volumes are. */
+  readonly members: readonly MoveMember[];
+  /** Their other data on the owner, which has no standby copy. */
+  readonly unreplicated: readonly string[];
+  readonly problem: OwnerProblem | undefined;
+  /** The most that any of the volumes asks for. */
+  readonly standbysWanted: number;
+  readonly intervalMs: number;
+}
+
+export function wantsCopies(source: string, view: View): boolean {
+  return settingsOf(view, source).copies > 1;
+}
+
+/** Standby copies outlast their label for as long as they may be all that is left. */
+function isReplicated(source: string, view: View): boolean {
+  const record = view.get('REPLICATION', source);
+  return record !== undefined && (record.standbys.length > 0 || wantsCopies(source, view));
+}
+
+/** Undefined for a volume that is not replicated, or does not exist yet. */
+export function groupOf(source: string, view: View): Group | undefined {
+  const volumes = new Volumes(view);
+  const { ownerNodeId: ownerId } = volumes.get(source);
+  if (!isReplicated(source, view) || copyOn(volumes.get(source), ownerId)?.state !== 'COPY_PRESENT') return undefined;
+  const { sources: all, members } = moveGroupOf([source], ownerId, volumes);
+  const sources = all.filter((one) => {
+    const volume = volumes.get(one);
+    return (
+      isReplicated(one, view) && volume.ownerNodeId === ownerId && copyOn(volume, ownerId)?.state === 'COPY_PRESENT'
+    );
+  });
+  const settings = sources.map((one) => settingsOf(view, one));
+  return {
+    view,
+    ownerId,
+    sources,
+    records: sources.flatMap((one) => view.get('REPLICATION', one) ?? []),
+    members,
+    unreplicated: all.filter((one) => !sources.includes(one)),
+    problem: sources.map((one) => ownerProblemOf(one, view)).find(Boolean),
+    standbysWanted: Math.max(...settings.map(({ copies }) => copies)) - 1,
+    intervalMs: Math.min(...settings.map(({ intervalMs }) => intervalMs)),
+  };
+}
+
+export function standbyNodesOf({ records }: Group): string[] {
+  return [...new Set(records.flatMap(({ standbys }) => standbys.map(({ nodeId }) => nodeId)))];
+}
+
+/** Why replication has to leave the volumes alone for now; undefined if it need not. */
+export function explainBusy({ view, sources }: Group): string | undefined {
+  const moves = view.list('VOLUME_MOVE').filter(isActive);
+  for (const source of sources) {
+    if (moves.some((move) => involves(move, source))) return `volume ${source} is being moved`;
+    if (isBeingRestored(view.list('RESTORE'), source)) return `volume ${source} is being restored`;
+    if (view.get('VOLUME', source)?.isUnverified)
+      return `it is not known which copy of volume ${source} is the newest since the cluster was restored`;
+  }
+  return undefined;
+}
+
+/** The tasks of the group that the owner may be running. */
+export function tasksOf(group: Group): Task[] {
+  return unfinishedTasks(group.ownerId, group.view).filter((task) => hasMember({ members: [...group.members] }, task));
+}
+
+/** Stops the tasks, and makes any concurrent assignment to the volumes conflict. */
+export function stopTasks(tx: Transaction, group: Group): void {
+  for (const source of group.sources) tx.touch('VOLUME', source);
+  // Without `evictedAtMs`, the orchestrator cannot adopt a task again that an outage evicted.
+  for (const { evictedAtMs: _, ...task } of tasksOf(group))
+    if (task.desiredState !== 'REMOVE') tx.update('TASK', { ...task, desiredState: 'SHUTDOWN' });
+}
+
+/** Why the group's services could not run on the node now; undefined if they could. */
+export function obstacleOn(group: Group, node: Node, tryPlacement: TryPlacement): string | undefined {
+  const { view, members } = group;
+  const { hostname } = node.description;
+  if (node.status.state !== 'READY') return `${hostname} is down`;
+  if (node.spec.availability !== 'ACTIVE')
+    return `${hostname} is ${node.spec.availability === 'DRAIN' ? 'drained' : 'paused'}`;
+  if (versionOf(node) < 3) return `${hostname} needs an upgrade to hold copies`;
+  const isUsed = (source: string): boolean =>
+    view.get('VOLUME', source)?.copies.some(({ nodeId, state }) => nodeId === node.id && state !== 'COPY_STALE') ===
+    true;
+  const used = group.sources.find(isUsed);
+  if (used !== undefined) return `${hostname} uses a separate copy of volume ${used}`;
+  const place = tryPlacement(view, node);
+  for (const { serviceId, serviceName, slot } of members) {
+    const service = view.get('SERVICE', serviceId);
+    if (service === undefined || slot === 0) continue;
+    let reason = lackingPlacement(node, service.spec.task)?.one;
+    for (const task of currentTasks(view.tasksOfSlot(serviceId, { slot, nodeId: '' }))) reason ??= place(task, service);
+    if (reason !== undefined) return `service ${serviceName} cannot run on ${hostname}, which ${reason}`;
+  }
+  return undefined;
+}

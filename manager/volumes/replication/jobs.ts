@@ -1,0 +1,183 @@
+/** The work on nodes that the records call for. */
+import { sleep } from '../../../proto/base/index.ts';
+import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
+import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import type { View } from '../../store/index.ts';
+import { stateOn } from '../inventory.ts';
+import { isReady } from '../move/state.ts';
+import { cleanUp } from './cleanup.ts';
+import { inspect, runStep, update, type JobContext } from './context.ts';
+import { beginConversion, finishConversion, mayConvert } from './convert.ts';
+import { beginActivation, completePromotion, failPromotion } from './failover.ts';
+import { hasNoWriter } from './fence.ts';
+import { explainBusy, groupOf, standbyNodesOf, tasksOf, type Group } from './group.ts';
+import { prefetch } from './prefetch.ts';
+import { recruit } from './recruit.ts';
+import { shortageOf, standbysOf, withHealth } from './standbys.ts';
+import { activePromotion, edit, hasCleanupOn, hostnameOf, keptName, standbyOn, withStandby } from './state.ts';
+import { copySnapshot, followDisk, OwnerError, type Transfers } from './sync.ts';
+
+export interface Job {
+  /** Names all that the job depends on: it is cancelled when the store no longer calls for its key. */
+  readonly key: string;
+  /** May return the delay after which to run again. It is retried if it fails. */
+  readonly run: (context: JobContext) => Promise<number | undefined>;
+  /** Runs again at once when this changes. */
+  readonly input?: string;
+}
+
+const inventoryMsMax = 30_000;
+const inventoryPollMs = 50;
+const prefetchPeriodMs = 3_600_000;
+
+export function cleanupJobsOf(source: string, view: View): Job[] {
+  const record = view.get('REPLICATION', source);
+  if (record === undefined || view.get('VOLUME', source)?.isUnverified) return [];
+  const firstOfEachNode = [...Map.groupBy(record.cleanups, ({ nodeId }) => nodeId).values()].flatMap(
+    ([first]) => first ?? [],
+  );
+  return firstOfEachNode
+    .filter(({ nodeId }) => isReady(nodeId, view))
+    .map((cleanup) => ({
+      key: `${cleanup.action} ${source} ${cleanup.nodeId} ${cleanup.keepAs}`,
+      run: (context) => cleanUp(context, source, cleanup),
+      // The same clean-up may be asked for again before this job is cancelled.
+      input: String(record.cleanups.length),
+    }));
+}
+
+export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): Job[] {
+  const { view, records, ownerId, problem } = group;
+  const [source = ''] = group.sources;
+  const name = `${records.map(({ id, lineage }) => `${id}@${lineage}`).join()} ${ownerId}`;
+  const promotion = activePromotion(records[0]);
+  if (promotion !== undefined) {
+    const job: Job = { key: `promote ${name} ${promotion.id}`, run: (context) => promote(context, source, promotion) };
+    return hasNoWriter(group, promotion.isConfirmed) ? [job] : [];
+  }
+  if (records.some(({ convertingNodeId }) => convertingNodeId !== ''))
+    return tasksOf(group).length > 0
+      ? []
+      : [{ key: `convert ${name}`, run: (context) => finishConversion(context, group) }];
+  if (explainBusy(group) !== undefined) return [];
+  const isClean = (nodeId: string): boolean => !records.some((record) => hasCleanupOn(record, nodeId));
+  const nodeIds = standbyNodesOf(group).filter((nodeId) => isReady(nodeId, view) && isClean(nodeId));
+  if (problem !== undefined && problem !== 'behind')
+    return nodeIds.map((nodeId) => ({
+      key: `verify ${name} ${nodeId}`,
+      run: (context) => verify(context, group, nodeId),
+    }));
+  const specs = group.members.map(({ serviceId }) => view.get('SERVICE', serviceId)?.specVersion).join();
+  const jobs = (isClean(ownerId) ? nodeIds : []).flatMap((nodeId): Job[] => [
+    {
+      key: `sync ${name} ${nodeId}`,
+      run: (context) => sync(context, source, nodeId, transfers),
+      input: String(group.intervalMs),
+    },
+    { key: `prefetch ${name} ${nodeId}`, run: (context) => keepImages(context, group, nodeId), input: specs },
+  ]);
+  if (problem !== undefined || shortageOf(group, nowMs) === 0) return jobs;
+  const nodes = view.list('NODE').map(({ id, status, spec }) => [id, status.state, spec, isClean(id)]);
+  return [
+    ...jobs,
+    { key: `recruit ${name}`, run: (context) => recruit(context, source), input: JSON.stringify([specs, nodes]) },
+  ];
+}
+
+/** One round for one standby node, if it is due. The time of the last one is in the store, so a new leader keeps the pace. */
+async function sync(
+  context: JobContext,
+  source: string,
+  toId: string,
+  transfers: Transfers,
+): Promise<number | undefined> {
+  const { store, clock } = context;
+  const [group, startMs] = [groupOf(source, store.view()), clock.now()];
+  if (group === undefined) return undefined;
+  const { sources, records, intervalMs } = group;
+  const ageMs = startMs - (standbysOf(group, startMs).find(({ nodeId }) => nodeId === toId)?.takenAtMs ?? -Infinity);
+  const isWell = records.every((record) => record.error === '' && standbyOn(record, toId)?.error === '');
+  if (isWell && ageMs >= 0 && ageMs < intervalMs) return intervalMs - ageMs;
+  try {
+    await copySnapshot(context, { sources, toId }, transfers).catch(async (error: unknown) => {
+      if (!(error instanceof OwnerError) || error.plain.length === 0) throw error;
+      if (!mayConvert(group, startMs)) return;
+      await transfers.lock
+        .run(`convert ${source}`, () => beginConversion(context, group, error.plain))
+        .catch((cause: unknown) => {
+          throw new OwnerError(cause);
+        });
+    });
+  } catch (cause) {
+    const error = toAppError(cause).message;
+    await update(context, (tx) => {
+      for (const one of sources) {
+        edit(tx, one, (record) => {
+          const standby = standbyOn(record, toId);
+          if (cause instanceof OwnerError) return { ...record, error };
+          return standby === undefined ? record : withStandby(record, withHealth({ ...standby, error }, tx.nowMs));
+        });
+      }
+    });
+    throw cause;
+  }
+  return Math.max(0, Math.min(intervalMs, startMs + intervalMs - clock.now()));
+}
+
+async function keepImages(context: JobContext, { sources }: Group, nodeId: string): Promise<number> {
+  const failure = await prefetch(context, sources[0] ?? '', nodeId).then(() => undefined, toAppError);
+  await update(context, (tx) => {
+    for (const source of sources) {
+      edit(tx, source, (record) => {
+        const standby = standbyOn(record, nodeId);
+        return standby === undefined ? record : withStandby(record, { ...standby, imageError: failure?.message ?? '' });
+      });
+    }
+  });
+  if (failure !== undefined) throw failure;
+  return prefetchPeriodMs;
+}
+
+/** Checks the copies that a promotion would use, which no round does while the owner is lost. */
+async function verify(context: JobContext, { records, sources }: Group, nodeId: string): Promise<undefined> {
+  const disk = await inspect(context, nodeId, sources);
+  await update(context, (tx) => followDisk(tx, records, nodeId, disk));
+  return undefined;
+}
+
+/** Runs once the old copy can have no writer. Every part can be repeated by a new leader. */
+async function promote(context: JobContext, source: string, promotion: Promotion): Promise<undefined> {
+  const { store } = context;
+  const { id, toId, sources } = promotion;
+  try {
+    const disk = await inspect(context, toId, sources);
+    await update(context, (tx) => beginActivation(tx, source, id, (one) => disk.of(one).generation));
+    for (const name of sources) {
+      const { generation = 0, snapshotId: snapshot = '' } = store.view().get('REPLICATION', name)?.promotion ?? {};
+      const keepAs = keptName(name, hostnameOf(store.view(), toId), promotion.startedAtMs);
+      await runStep(context, toId, { type: 'activate', volume: { name, generation }, snapshot, keepAs });
+    }
+    await awaitInventory(context, promotion);
+    await update(context, (tx) => completePromotion(tx, source, id));
+  } catch (cause) {
+    const { code, message } = toAppError(cause);
+    if (code !== 'failedPrecondition' && code !== 'timeout') throw cause;
+    await update(context, (tx) => failPromotion(tx, promotion, message));
+  }
+  return undefined;
+}
+
+/** With an older inventory, the new copy would count as missing or removed. */
+async function awaitInventory({ store, clock, signal }: JobContext, { toId, sources }: Promotion): Promise<void> {
+  for (let waitedMs = 0; waitedMs < inventoryMsMax; waitedMs += inventoryPollMs) {
+    const view = store.view();
+    const node = view.get('NODE', toId);
+    if (
+      node &&
+      sources.every((source) => ['STORAGE_USED', 'STORAGE_EMPTY'].includes(stateOn(view, node, source) ?? ''))
+    )
+      return;
+    await sleep(clock, inventoryPollMs, signal);
+  }
+  throw new AppError('timeout', `${hostnameOf(store.view(), toId)} does not report the promoted volume`);
+}

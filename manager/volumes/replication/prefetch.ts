@@ -1,0 +1,39 @@
+/** Puts images and project files on a standby node while the owner, which may be the only source, is still there. */
+import { contentOf } from '../../../proto/model/content.ts';
+import type { PrefetchStep } from '../../../proto/model/prefetch.ts';
+import type { View } from '../../store/index.ts';
+import { withDeadline, type JobContext } from './context.ts';
+import { groupOf, type Group } from './group.ts';
+import { hostnameOf, standbyOn } from './state.ts';
+
+const fetchMsMax = 30 * 60_000;
+
+export function containersOf({ view, members }: Pick<Group, 'view' | 'members'>): PrefetchStep['containers'] {
+  const serviceIds = new Set(members.map(({ serviceId }) => serviceId));
+  return [...serviceIds].flatMap((id) => view.get('SERVICE', id)?.spec.task.container ?? []);
+}
+
+/** Throws if the node cannot get something that the services of the volume need. */
+export async function prefetch(
+  context: Pick<JobContext, 'store' | 'clock' | 'prefetchSteps' | 'signal'>,
+  source: string,
+  nodeId: string,
+): Promise<void> {
+  const view = context.store.view();
+  const group = groupOf(source, view);
+  if (group === undefined) return;
+  const what = `${hostnameOf(view, nodeId)}: fetching images`;
+  await withDeadline(context, { what, durationMs: fetchMsMax }, (signal) =>
+    context.prefetchSteps.run({ nodeId, step: { containers: containersOf(group) } }, signal),
+  );
+}
+
+/** Whether the node may fetch this image or project file although it has no task that needs it. */
+export function standbyNeeds(view: View, nodeId: string, digest: string): boolean {
+  const moving = view.list('VOLUME_MOVE').flatMap(({ toId, replicated }) => (toId === nodeId ? replicated : []));
+  return view
+    .list('REPLICATION')
+    .filter((record) => standbyOn(record, nodeId) !== undefined || moving.includes(record.id))
+    .flatMap(({ id }) => groupOf(id, view) ?? [])
+    .some((group) => containersOf(group).flatMap(contentOf).includes(digest));
+}

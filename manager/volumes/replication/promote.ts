@@ -1,0 +1,103 @@
+/** `tsctl volume promote`. */
+import type { PromoteVolumeRequest } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
+import type { PromotionStatusInput } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
+import { copiesLabel } from '../../../proto/model/replication-options.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { command } from '../messages.ts';
+import { beginMove } from '../move/begin.ts';
+import { beginPromotion, chooseTarget, explainPartial, lostMsOf } from './failover.ts';
+import { isBehindFence } from './fence.ts';
+import { explainBusy, groupOf, type Group } from './group.ts';
+import { activePromotion, hostnameOf } from './state.ts';
+
+export interface PromoteOptions extends Omit<PromoteVolumeRequest, 'node'> {
+  readonly toId: string | undefined;
+  readonly tryPlacement: TryPlacement;
+}
+
+/** Starts a promotion, or joins the one that is under way. */
+export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): PromotionStatusInput {
+  const { id, source, toId, isConfirmed, dryRun, tryPlacement } = request;
+  const { view } = tx;
+  const refusal = (reason: string): AppError =>
+    new AppError('failedPrecondition', `cannot promote volume ${source}: ${reason}`);
+  const current = activePromotion(view.get('REPLICATION', source));
+  const known = statusOf(view, source, id, tx.nowMs) ?? (current && statusOf(view, source, current.id, tx.nowMs));
+  if (current !== undefined && current.toId !== (toId ?? current.toId))
+    throw refusal(`it is being promoted on ${known?.to}`);
+  if (known !== undefined) return known;
+  const group = groupOf(source, view);
+  if (group === undefined) {
+    if (view.get('VOLUME', source) === undefined)
+      throw new AppError('notFound', `no service has used a volume ${source}; see \`tsctl volume ls --cluster\``);
+    throw refusal(`it has no standby copy; the label ${copiesLabel} turns replication on`);
+  }
+  const busy = explainBusy(group);
+  if (busy !== undefined) throw refusal(busy);
+  const from =
+    new Map(view.get('VOLUME', source)?.copies.map((copy) => [copy.nodeId, copy.hostname])).get(group.ownerId) ?? '';
+  if (toId === group.ownerId) throw refusal(`${from} is its owner`);
+  const target = chooseTarget(group, tx.nowMs, tryPlacement, toId);
+  if (typeof target === 'string') throw refusal(target);
+  const status = { id, ...describe(group), from, to: hostnameOf(view, target.nodeId) };
+  if (group.problem === undefined) {
+    if (!dryRun) beginMove(tx, { id, source, to: view.get('NODE', target.nodeId), tryPlacement });
+    return { ...status, phase: 'PROMOTION_MOVE' };
+  }
+  const partial = explainPartial(group);
+  if (partial !== undefined) {
+    const advice = group.unreplicated.map((other) => command('volume', 'forget', other, from)).join(' and ');
+    throw refusal(advice === '' ? partial : `${partial}; to start without that data, first run ${advice}`);
+  }
+  const isSilent = group.problem === 'down' || group.problem === 'removed';
+  const isSafe = !isSilent || isConfirmed || isBehindFence(group);
+  if (isSafe && !dryRun) beginPromotion(tx, group, target, { id, isConfirmed, isAutomatic: false });
+  const loss = { snapshotAtMs: target.takenAtMs, lostMs: lostMsOf(group, target.takenAtMs, tx.nowMs) };
+  return { ...status, ...loss, phase: isSafe ? 'PROMOTION_FENCING' : 'PROMOTION_UNCONFIRMED' };
+}
+
+function describe(group: Group | undefined): { sources: string[]; services: string[] } {
+  const services = new Set(group?.members.map(({ serviceName }) => serviceName));
+  return { sources: [...(group?.sources ?? [])], services: [...services] };
+}
+
+function statusOf(view: View, source: string, id: string, nowMs: number): PromotionStatusInput | undefined {
+  const record = view.get('REPLICATION', source);
+  if (record === undefined) return undefined;
+  const { promotion, lastFailover } = record;
+  const status = { id, ...describe(groupOf(source, view)) };
+  const move = view.get('VOLUME_MOVE', id);
+  const ends = ({ fromId, toId }: { fromId: string; toId: string }): { from: string; to: string } => ({
+    from:
+      view.get('VOLUME', source)?.copies.find(({ nodeId }) => nodeId === fromId)?.hostname ?? hostnameOf(view, fromId),
+    to: hostnameOf(view, toId),
+  });
+  if (move !== undefined) return { ...status, ...ends(move), phase: 'PROMOTION_MOVE' };
+  if (lastFailover?.id === id) {
+    const { from, to, snapshotAtMs, lostMs, sources } = lastFailover;
+    const names = sources.map((one) => [one, view.get('REPLICATION', one)?.lastFailover?.divergedVolume ?? '']);
+    return {
+      ...status,
+      sources,
+      from,
+      to,
+      snapshotAtMs,
+      lostMs,
+      divergedVolumes: Object.fromEntries(names),
+      phase: 'PROMOTION_DONE',
+    };
+  }
+  if (promotion?.id !== id) return undefined;
+  const { snapshotAtMs, error, generation } = promotion;
+  const step = generation === 0 ? 'PROMOTION_FENCING' : 'PROMOTION_ACTIVATING';
+  const lostMs = lostMsOf({ records: [record] }, snapshotAtMs, nowMs);
+  return {
+    ...status,
+    ...ends(promotion),
+    snapshotAtMs,
+    lostMs,
+    error,
+    phase: error === '' ? step : 'PROMOTION_FAILED',
+  };
+}

@@ -1,0 +1,95 @@
+/** Finds more standby nodes. */
+import type { Node } from '../../../proto/model/index.ts';
+import { toAppError } from '../../../proto/rpc/index.ts';
+import { currentNodes, stateOn } from '../inventory.ts';
+import { inspect, update, type JobContext } from './context.ts';
+import { groupOf, obstacleOn, standbyNodesOf, type Group } from './group.ts';
+import { deleteStandbys, shortageOf, standbysOf } from './standbys.ts';
+import { edit, hasCleanupOn, hostnameOf, newStandby, standbyOn, withStandby } from './state.ts';
+
+const retryMs = 30_000;
+const inspectMsMax = 10_000;
+const reasonsMax = 5;
+
+/** Those with the fewest standby copies first. */
+function candidatesOf(group: Group): Node[] {
+  const { view, ownerId } = group;
+  const taken = [ownerId, ...standbyNodesOf(group)];
+  const held = Map.groupBy(
+    view.list('REPLICATION').flatMap(({ standbys }) => standbys),
+    ({ nodeId }) => nodeId,
+  );
+  const loadOf = ({ id }: Node): number => held.get(id)?.length ?? 0;
+  return currentNodes(view)
+    .filter(({ id }) => !taken.includes(id))
+    .toSorted((a, b) => loadOf(a) - loadOf(b));
+}
+
+function explainOccupied({ view, records }: Group, node: Node): string | undefined {
+  const { hostname } = node.description;
+  if (records.some((record) => hasCleanupOn(record, node.id)))
+    return `${hostname} is still cleaning up an earlier copy`;
+  const isOther = (source: string): boolean =>
+    stateOn(view, node, source) === 'STORAGE_USED' &&
+    !view.get('VOLUME', source)?.copies.some(({ nodeId }) => nodeId === node.id);
+  const other = records.find(({ id }) => isOther(id));
+  return other && `${hostname} has other data in a volume named ${other.id}`;
+}
+
+async function explainUnsuitable(context: JobContext, group: Group, node: Node): Promise<string | undefined> {
+  const known = obstacleOn(group, node, context.tryPlacement) ?? explainOccupied(group, node);
+  if (known !== undefined) return known;
+  const { hostname } = node.description;
+  try {
+    const { obstacle } = await inspect(context, node.id, group.sources, inspectMsMax);
+    return obstacle && `${hostname}: ${obstacle}`;
+  } catch (error) {
+    return toAppError(error).message;
+  }
+}
+
+/** Adds one standby node, or records why there is none. */
+export async function recruit(context: JobContext, source: string): Promise<number> {
+  const group = groupOf(source, context.store.view());
+  const nowMs = context.clock.now();
+  if (group === undefined || shortageOf(group, nowMs) === 0) return retryMs;
+  const unfit = standbysOf(group, nowMs).filter(({ unfitAtMs }) => unfitAtMs <= nowMs);
+  const reasons = unfit.map(({ reason }) => reason);
+  const owner = await inspect(context, group.ownerId, group.sources);
+  // If transfers to one node after another fail, the cause is hardly theirs.
+  const isFutile = unfit.filter(({ obstacle, isEmpty }) => obstacle === '' && !isEmpty).length > group.standbysWanted;
+  if (owner.obstacle !== undefined) reasons.unshift(`${hostnameOf(group.view, group.ownerId)}: ${owner.obstacle}`);
+  for (const node of owner.obstacle !== undefined || isFutile ? [] : candidatesOf(group)) {
+    const reason = await explainUnsuitable(context, group, node);
+    if (reason === undefined) {
+      await addStandby(
+        context,
+        group,
+        node,
+        unfit.flatMap(({ nodeId, isEmpty }) => (isEmpty ? nodeId : [])),
+      );
+      return 0;
+    }
+    reasons.push(reason);
+  }
+  const listed =
+    reasons.length > reasonsMax ? [...reasons.slice(0, reasonsMax), `${reasons.length - reasonsMax} more`] : reasons;
+  const shortage = `no node for another copy: ${listed.join('; ') || 'the cluster has too few nodes'}`;
+  await update(context, (tx) => group.sources.forEach((one) => edit(tx, one, (record) => ({ ...record, shortage }))));
+  return retryMs;
+}
+
+/** `emptyIds` are the nodes that it replaces, unless they have received something meanwhile. */
+function addStandby(context: JobContext, { sources }: Group, node: Node, emptyIds: readonly string[]): Promise<void> {
+  const standby = newStandby({ nodeId: node.id, hostname: node.description.hostname });
+  return update(context, (tx) => {
+    for (const source of sources) {
+      deleteStandbys(
+        tx,
+        source,
+        emptyIds.filter((id) => !standbyOn(tx.get('REPLICATION', source), id)?.snapshot),
+      );
+      edit(tx, source, (record) => withStandby(record, standbyOn(record, node.id) ?? standby));
+    }
+  });
+}

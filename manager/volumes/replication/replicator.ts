@@ -1,0 +1,180 @@
+import { follow, Reconciler, type Log, type Running } from '../../../proto/base/index.ts';
+import { dataMountsOf, isEqual, isFinal, type Node, type Replication } from '../../../proto/model/index.ts';
+import type { Batch, ChangeEvent, View } from '../../store/index.ts';
+import type { ReplicationPorts } from './context.ts';
+import { eventsOf } from './events.ts';
+import { groupOf, wantsCopies, type Group } from './group.ts';
+import { cleanupJobsOf, groupJobsOf, type Job } from './jobs.ts';
+import { reviewGroup, reviewVolume } from './review.ts';
+import { Transfers } from './sync.ts';
+
+export interface ReplicatorOptions extends ReplicationPorts {
+  readonly log: Log;
+}
+
+/** Notices what no watched change shows, such as a standby node that other tasks have filled. */
+const reviewPeriodMs = 60_000;
+const backoff = { firstMs: 1000, maxMs: 30_000 };
+
+/** Keeps the standby copies of volumes, and fails over to them. A job runs for as long as the store calls for it. */
+export function startReplicator(options: ReplicatorOptions): Running {
+  const { store, clock, log } = options;
+  const replicator = new Replicator(options);
+  const onError = (error: unknown): void => log.warn({ err: error }, 'cannot review replicated volumes; retrying');
+  const following = follow({ source: store.watch(), clock, onError, follower: replicator });
+  return { stop: () => following.stop().then(() => replicator.stop()) };
+}
+
+interface RunningJob {
+  readonly reconciler: Reconciler;
+  input: string | undefined;
+}
+
+interface Tracked {
+  /** The volumes of its group, itself included. */
+  readonly peers: readonly string[];
+  readonly dueAtMs: number;
+  /** A group's jobs belong to its first volume. */
+  readonly jobs: Map<string, RunningJob>;
+}
+
+class Replicator {
+  readonly #options: ReplicatorOptions;
+  readonly #transfers = new Transfers();
+  readonly #tracked = new Map<string, Tracked>();
+  readonly #dirty = new Set<string>();
+
+  constructor(options: ReplicatorOptions) {
+    this.#options = options;
+    this.#markAll(options.store.view());
+  }
+
+  observe(batch: Batch): void {
+    const view = this.#options.store.view();
+    if (batch.overflow) return this.#markAll(view);
+    for (const event of batch.events) {
+      const isAboutOne = event.kind === 'VOLUME' || event.kind === 'VOLUME_SETTINGS' || event.kind === 'REPLICATION';
+      if (event.kind === 'CLUSTER') this.#markAll(view);
+      if (event.kind === 'REPLICATION') this.#logEvents(event.previous, event.object);
+      if (isAboutOne) this.#dirty.add(event.object.id);
+      else if (this.#tracked.size > 0) for (const source of this.#affectedBy(event, view)) this.#dirty.add(source);
+    }
+  }
+
+  async work(): Promise<number | undefined> {
+    const { store, clock } = this.#options;
+    for (const [source, { dueAtMs }] of this.#tracked) if (dueAtMs <= clock.now()) this.#dirty.add(source);
+    for (const source of [...this.#dirty]) {
+      if (!this.#dirty.has(source)) continue;
+      const view = store.view();
+      if (this.#tracked.has(source) || view.get('REPLICATION', source) || wantsCopies(source, view))
+        await this.#review(source);
+      this.#dirty.delete(source);
+    }
+    return this.#tracked.size === 0
+      ? undefined
+      : Math.min(...[...this.#tracked.values()].map(({ dueAtMs }) => dueAtMs));
+  }
+
+  stop(): void {
+    for (const source of this.#tracked.keys()) this.#run(source, []);
+  }
+
+  #markAll(view: View): void {
+    for (const { id } of [...view.list('VOLUME_SETTINGS'), ...view.list('REPLICATION')]) this.#dirty.add(id);
+  }
+
+  #affectedBy({ kind, action, object, previous }: ChangeEvent, view: View): Iterable<string> {
+    const heldBy = (nodeId: string): string[] => view.lookup('VOLUME', 'node', nodeId).map(({ id }) => id);
+    if (kind === 'NODE_STORAGE') return heldBy(object.id);
+    if (kind === 'TASK') {
+      const isEnd = action === 'removed' || isFinal(object.status.state);
+      if (!isEnd && object.nodeId === (previous?.nodeId ?? '')) return [];
+      // A task without mounts may still be the sidecar that a stop waits for.
+      const sources = dataMountsOf(object).map(({ source }) => source);
+      return sources.length > 0 || !isEnd
+        ? sources
+        : heldBy(object.nodeId).filter((id) => this.#isWaiting(view.get('REPLICATION', id)));
+    }
+    if (kind === 'NODE')
+      return action === 'updated' && isEqual(traitsOf(object), previous && traitsOf(previous))
+        ? []
+        : this.#tracked.keys();
+    if (kind === 'SERVICE') {
+      const isSame =
+        object.specVersion === previous?.specVersion && object.stopped === previous.stopped && action !== 'removed';
+      return isSame ||
+        object.spec.task.container.mounts.length + (previous?.spec.task.container.mounts.length ?? 0) === 0
+        ? []
+        : this.#tracked.keys();
+    }
+    return kind === 'VOLUME_MOVE' || kind === 'RESTORE' ? this.#tracked.keys() : [];
+  }
+
+  #isWaiting(record: Replication | undefined): boolean {
+    return record !== undefined && (record.convertingNodeId !== '' || record.ownerLostAtMs !== undefined);
+  }
+
+  /** Reviews the volume together with those that are, or were, in its group. */
+  async #review(source: string): Promise<void> {
+    const { store, clock, tryPlacement } = this.#options;
+    const sources = new Set([source]);
+    for (const one of sources)
+      for (const peer of [...(this.#tracked.get(one)?.peers ?? []), ...(groupOf(one, store.view())?.sources ?? [])])
+        sources.add(peer);
+    for (const one of sources) await store.update((tx) => reviewVolume(tx, one));
+    let dueAtMs = clock.now() + reviewPeriodMs;
+    for (const [first = ''] of [...groupsOf(sources, store.view()).values()].map((group) => group.sources)) {
+      await store.update((tx) => {
+        const group = groupOf(first, tx.view);
+        if (group !== undefined) dueAtMs = Math.min(dueAtMs, reviewGroup(tx, group, tryPlacement));
+      });
+    }
+    const view = store.view();
+    const groups = groupsOf(sources, view);
+    for (const one of sources) {
+      const own = groups.get(one);
+      const peers = [...groups.values()].find((group) => group.sources.includes(one))?.sources ?? [];
+      this.#tracked.set(one, { peers, dueAtMs, jobs: this.#tracked.get(one)?.jobs ?? new Map() });
+      this.#run(one, [...cleanupJobsOf(one, view), ...(own ? groupJobsOf(own, clock.now(), this.#transfers) : [])]);
+      if (view.get('REPLICATION', one) === undefined) this.#tracked.delete(one);
+      this.#dirty.delete(one);
+    }
+  }
+
+  #run(source: string, jobs: readonly Job[]): void {
+    const { clock, log } = this.#options;
+    const running = this.#tracked.get(source)?.jobs ?? new Map<string, RunningJob>();
+    for (const [key, { reconciler }] of running)
+      if (!jobs.some((job) => job.key === key) && running.delete(key)) void reconciler.stop();
+    for (const { key, run, input } of jobs) {
+      const known = running.get(key);
+      if (known !== undefined && known.input === input) continue;
+      const reconciler =
+        known?.reconciler ??
+        new Reconciler({
+          reconcile: (signal) => run({ ...this.#options, signal }),
+          onError: (error) => log.warn({ err: error, job: key }, 'a step of volume replication failed; retrying'),
+          clock,
+          backoff,
+        });
+      running.set(key, { reconciler, input });
+      reconciler.markDirty();
+    }
+  }
+
+  #logEvents(previous: Replication | undefined, record: Replication): void {
+    for (const { action, message } of eventsOf(previous, record))
+      this.#options.log.info({ volume: record.id, action }, message);
+  }
+}
+
+/** By their first volume. */
+function groupsOf(sources: ReadonlySet<string>, view: View): Map<string, Group> {
+  const groups = [...sources].flatMap((source) => groupOf(source, view) ?? []);
+  return new Map(groups.map((group) => [group.sources[0] ?? '', group]));
+}
+
+function traitsOf({ status, spec, manager, description: { storage, ...description } }: Node): unknown[] {
+  return [status.state, spec, manager?.voter, description, storage?.formerNodeIds];
+}

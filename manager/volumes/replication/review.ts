@@ -1,0 +1,124 @@
+/** Brings the records in line with the rest of the store. Needs no node, so no volume can delay another here. */
+import type { Replication } from '../../../proto/model/index.ts';
+import { clusterVersion, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
+import { successorOf } from '../inventory.ts';
+import { isObsolete } from './cleanup.ts';
+import { endConversion } from './convert.ts';
+import { beginPromotion, checkPromotion, decideFailover, failPromotion } from './failover.ts';
+import { releaseFence, reviewFence, wantsFailover } from './fence.ts';
+import { explainBusy, groupOf, wantsCopies, type Group } from './group.ts';
+import { deleteStandbys, reviewObstacles, shortageOf, standbysOf, surplusOf } from './standbys.ts';
+import {
+  activePromotion,
+  edit,
+  hasCleanupOn,
+  hostnameOf,
+  ownerProblemOf,
+  standbyOn,
+  withCleanup,
+  withFreshOwner,
+  withoutStandby,
+} from './state.ts';
+
+/** The first part, for one volume: creates and removes its record, and ends what cannot go on. */
+export function reviewVolume(tx: Transaction, source: string): void {
+  const { view } = tx;
+  const stored = view.get('REPLICATION', source);
+  const ownerId = view.get('VOLUME', source)?.ownerNodeId ?? '';
+  const isWanted = ownerId !== '' && wantsCopies(source, view);
+  if (stored === undefined) {
+    if (isWanted && clusterVersion(view) >= 3) tx.create('REPLICATION', { id: source });
+    return;
+  }
+  const problem = ownerProblemOf(source, view);
+  edit(tx, source, (record) => followNodes(record, ownerId, view));
+  edit(tx, source, ({ ownerLostAtMs = Math.floor(tx.nowMs), ...record }) =>
+    problem ? { ...record, ownerLostAtMs } : record,
+  );
+  const promotion = activePromotion(stored);
+  const group = promotion && checkPromotion(view, source);
+  if (promotion !== undefined && typeof group === 'string') failPromotion(tx, promotion, group);
+  const isOn = isWanted && problem === undefined && stored.convertingNodeId === ownerId;
+  if (stored.convertingNodeId !== '' && !isOn) endConversion(tx, source);
+  if (problem === undefined) releaseFence(tx, source);
+  if (!isWanted && promotion === undefined) turnOff(tx, stored, groupOf(source, view));
+}
+
+/** A host that leaves and joins again keeps its disk. */
+function followNodes(stored: Replication, ownerId: string, view: View): Replication {
+  const follow = <T extends { nodeId: string; hostname: string }>(entry: T): T => ({
+    ...entry,
+    nodeId: successorOf(view, entry.nodeId, entry.hostname)?.id ?? entry.nodeId,
+  });
+  const standbys = stored.standbys.map(follow);
+  const record = {
+    ...stored,
+    standbys: standbys.filter(({ nodeId }, at) => standbys.findIndex((other) => other.nodeId === nodeId) === at),
+    cleanups: stored.cleanups.map(follow).filter((cleanup) => !isObsolete(cleanup, stored.id, view)),
+  };
+  const { sourceNodeId } = record;
+  if (view.get('VOLUME', record.id)?.isUnverified) return record;
+  const current = withoutStandby(record, ownerId);
+  if (sourceNodeId === ownerId || sourceNodeId === '') return current;
+  // Only a report of the new owner can show that its tasks are fenced.
+  const moved = { ...current, sourceNodeId: '', isFenced: false };
+  const isSame = successorOf(view, sourceNodeId, hostnameOf(view, sourceNodeId)) !== undefined;
+  return isSame || standbyOn(moved, sourceNodeId) !== undefined || hasCleanupOn(moved, sourceNodeId)
+    ? moved
+    : withoutSnapshotsOn(moved, sourceNodeId, view);
+}
+
+function withoutSnapshotsOn(record: Replication, nodeId: string, view: View): Replication {
+  if (view.get('NODE', nodeId) === undefined) return record;
+  return withCleanup(record, { nodeId, hostname: hostnameOf(view, nodeId) }, { action: 'CLEANUP_DELETE_SNAPSHOTS' });
+}
+
+/** Copies that may be all that is left stay until the owner is well again, or a user has decided. */
+function turnOff(tx: Transaction, stored: Replication, group: Group | undefined): void {
+  const { view } = tx;
+  if (group !== undefined && (group.problem !== undefined || explainBusy(group) !== undefined)) return;
+  deleteStandbys(
+    tx,
+    stored.id,
+    stored.standbys.map(({ nodeId }) => nodeId),
+  );
+  edit(tx, stored.id, (record) => ({
+    ...withFreshOwner(withoutSnapshotsOn(record, record.sourceNodeId, view)),
+    sourceNodeId: '',
+    shortage: '',
+    isFenced: false,
+  }));
+  const isDone =
+    tx.get('REPLICATION', stored.id) === stored && stored.cleanups.every(({ nodeId }) => !view.get('NODE', nodeId));
+  if (isDone) tx.remove('REPLICATION', stored.id);
+}
+
+/** The second part, for a whole group. Returns the time at which it has to be repeated without any change. */
+export function reviewGroup(tx: Transaction, group: Group, tryPlacement: TryPlacement): number {
+  const { nowMs, view } = tx;
+  if (group.records.some(activePromotion)) return Infinity;
+  const decision = decideFailover(group, nowMs, tryPlacement);
+  if (decision.type === 'promote') {
+    beginPromotion(tx, group, decision.target, { id: `auto${view.version}`, isAutomatic: true, isConfirmed: false });
+    return Infinity;
+  }
+  for (const source of group.sources) {
+    const isRefused = decision.type === 'refuse' && wantsFailover(source, view);
+    const failoverError = isRefused ? `no automatic failover: ${decision.reason}` : '';
+    edit(tx, source, (record) => ({
+      ...record,
+      failoverError,
+      shortage: shortageOf(group, nowMs) > 0 ? record.shortage : '',
+    }));
+  }
+  reviewFence(tx, group);
+  reviewObstacles(tx, group, tryPlacement);
+  // A copy is judged by obstacles that are stored, so this transaction must have found no new one.
+  if (tx.size === 0 && group.problem === undefined && explainBusy(group) === undefined)
+    for (const source of group.sources) deleteStandbys(tx, source, surplusOf(group, nowMs));
+  const times = [
+    ...standbysOf(group, nowMs).map(({ unfitAtMs }) => unfitAtMs),
+    decision.type === 'wait' ? (decision.untilMs ?? 0) : 0,
+  ];
+  return Math.min(...times.filter((atMs) => atMs > nowMs));
+}

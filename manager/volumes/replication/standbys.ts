@@ -1,0 +1,91 @@
+/** Decides which standby copies count, which have to be replaced, and which may go. */
+import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
+import { pastTime } from '../../../proto/base/index.ts';
+import type { Transaction, TryPlacement } from '../../store/index.ts';
+import { obstacleOn, standbyNodesOf, wantsCopies, type Group } from './group.ts';
+import { edit, newStandby, standbyOn, withDeletedStandby, withStandby } from './state.ts';
+
+/** Longer than a reboot, because a replacement copies everything again. */
+const graceMs = 5 * 60_000;
+/** For a node that has nothing yet. */
+const firstCopyGraceMs = 60_000;
+
+/** One node's copies of all the volumes of a group. */
+export interface StandbyNode {
+  readonly nodeId: string;
+  /** The time of its snapshots; undefined unless it has one of every volume, and all are from the same instant. */
+  readonly takenAtMs: number | undefined;
+  readonly isEmpty: boolean;
+  /** Why it is failing, if it is. */
+  readonly reason: string;
+  /** From then on it needs a replacement. */
+  readonly unfitAtMs: number;
+  readonly obstacle: string;
+}
+
+export function standbysOf(group: Group, nowMs: number): StandbyNode[] {
+  return standbyNodesOf(group).map((nodeId) => {
+    const all = group.records.map((record) => standbyOn(record, nodeId));
+    const times = new Set(all.map((standby) => standby?.snapshot?.takenAtMs));
+    const isEmpty = all.every((standby) => standby?.snapshot === undefined);
+    const failing = all.find((standby) => standby?.failingSinceMs !== undefined);
+    const isGone = (group.view.get('NODE', nodeId)?.spec.availability ?? 'DRAIN') === 'DRAIN';
+    const sinceMs = failing?.failingSinceMs === undefined ? Infinity : pastTime(failing.failingSinceMs, nowMs);
+    return {
+      nodeId,
+      takenAtMs: times.size === 1 ? [...times][0] : undefined,
+      isEmpty,
+      reason: failing?.obstacle || failing?.error || '',
+      unfitAtMs: isGone ? 0 : sinceMs + (isEmpty ? firstCopyGraceMs : graceMs),
+      obstacle: failing?.obstacle ?? '',
+    };
+  });
+}
+
+/** Sets `failingSinceMs` from the error and the obstacle. */
+export function withHealth({ failingSinceMs, ...standby }: Standby, nowMs: number): Standby {
+  return standby.error === '' && standby.obstacle === ''
+    ? standby
+    : { ...standby, failingSinceMs: failingSinceMs ?? nowMs };
+}
+
+/** Gives all volumes of the group the same standby nodes, and notes on which of them the services could not run. */
+export function reviewObstacles(tx: Transaction, group: Group, tryPlacement: TryPlacement): void {
+  const known = new Map(group.records.flatMap(({ standbys }) => standbys.map((one) => [one.nodeId, one] as const)));
+  for (const [nodeId, model] of known) {
+    const node = group.view.get('NODE', nodeId);
+    const obstacle =
+      node === undefined
+        ? `${model.hostname} was removed from the cluster`
+        : (obstacleOn(group, node, tryPlacement) ?? '');
+    for (const source of group.sources.filter((one) => wantsCopies(one, group.view))) {
+      edit(tx, source, (record) =>
+        withStandby(record, withHealth({ ...(standbyOn(record, nodeId) ?? newStandby(model)), obstacle }, tx.nowMs)),
+      );
+    }
+  }
+}
+
+/** How many more standby nodes the group needs. */
+export function shortageOf(group: Group, nowMs: number): number {
+  const standbys = standbysOf(group, nowMs);
+  const missing = group.standbysWanted - standbys.filter(({ unfitAtMs }) => unfitAtMs > nowMs).length;
+  return Math.max(missing, 0);
+}
+
+/** The nodes whose copies may be deleted: none until enough others are complete and up to date. */
+export function surplusOf(group: Group, nowMs: number): string[] {
+  const standbys = standbysOf(group, nowMs);
+  const good = standbys.filter(
+    ({ takenAtMs, reason, unfitAtMs }) => takenAtMs !== undefined && !reason && unfitAtMs > nowMs,
+  );
+  if (good.length < group.standbysWanted) return [];
+  const kept = good.slice(0, group.standbysWanted);
+  return standbys.filter((standby) => !kept.includes(standby)).map(({ nodeId }) => nodeId);
+}
+
+export function deleteStandbys(tx: Transaction, source: string, nodeIds: readonly string[]): void {
+  edit(tx, source, (record) =>
+    record.standbys.filter(({ nodeId }) => nodeIds.includes(nodeId)).reduce(withDeletedStandby, record),
+  );
+}

@@ -1,0 +1,260 @@
+/** Brings one node's copies of a group's volumes up to date. */
+import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
+import type { Replication } from '../../../proto/model/index.ts';
+import { commonSnapshot, type ReplicaState } from '../../../proto/model/replication-steps.ts';
+import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import type { Transaction, View } from '../../store/index.ts';
+import { command } from '../messages.ts';
+import { generationOf, inspect, runStep, update, withDeadline, type Inspection, type StepContext } from './context.ts';
+import { withHealth } from './standbys.ts';
+import {
+  createdAtMsOf,
+  edit,
+  explainHold,
+  hasCleanupOn,
+  hostnameOf,
+  newStandby,
+  raiseGeneration,
+  standbyOn,
+  withStandby,
+} from './state.ts';
+
+const hourMs = 3_600_000;
+const transferMsMax = { incremental: hourMs, full: 48 * hourMs };
+
+export interface CopyRequest {
+  /** All have the same owner. */
+  readonly sources: readonly string[];
+  readonly toId: string;
+  /** The volumes must be unused. */
+  readonly isFinal?: boolean;
+}
+
+export interface CopyResult {
+  /** By source. */
+  readonly snapshots: Readonly<Record<string, string>>;
+  readonly bytes: number;
+}
+
+/** An error of the owner, which another standby would not avoid. */
+export class OwnerError extends AppError {
+  /** The volumes that have to be converted first. */
+  readonly plain: readonly string[];
+
+  constructor(cause: unknown, plain: readonly string[] = []) {
+    const { code, message } = toAppError(cause);
+    super(code, message, cause);
+    this.plain = plain;
+  }
+}
+
+/** Shared by the jobs that copy from the same volumes, so that none prunes a snapshot that another is sending. */
+export class Transfers {
+  readonly lock = new KeyedLock();
+  readonly inFlight = new Set<CopyResult['snapshots']>();
+}
+
+/** Whether the owner's volume descends from every snapshot that a standby has, and so may overwrite it. */
+export function isUpToDate({ standbys }: Replication, owner: ReplicaState): boolean {
+  return standbys.every(({ snapshot }) => createdAtMsOf(snapshot?.id) <= createdAtMsOf(owner.basis));
+}
+
+/** Records what a standby really has if it lacks a recorded snapshot, as after a restore of the cluster or with a new disk. */
+export function followDisk(tx: Transaction, records: readonly Replication[], nodeId: string, disk: Inspection): void {
+  const isLacking = (record: Replication): boolean => {
+    const snapshot = standbyOn(record, nodeId)?.snapshot;
+    return snapshot !== undefined && !disk.of(record.id).snapshots.includes(snapshot.id);
+  };
+  if (!records.some(isLacking)) return;
+  const timesOf = ({ id }: Replication): number[] => disk.of(id).snapshots.map(createdAtMsOf);
+  // Only a round that was completed and pruned shows which snapshots belong together.
+  const isOneRound = records.every((record) => timesOf(record).length === 1);
+  for (const before of records) {
+    const id = disk.of(before.id).snapshots.at(-1);
+    const takenAtMs = isOneRound ? Math.max(...records.flatMap(timesOf)) : createdAtMsOf(id);
+    edit(tx, before.id, (record) => {
+      const standby = standbyOn(record, nodeId);
+      if (standby?.snapshot === undefined || standby.snapshot.id !== standbyOn(before, nodeId)?.snapshot?.id)
+        return record;
+      const { snapshot: _, ...empty } = standby;
+      const { generation } = disk.of(record.id);
+      return withStandby(record, id === undefined ? empty : { ...empty, snapshot: { id, takenAtMs, generation } });
+    });
+  }
+}
+
+/** Takes one snapshot of all sources, sends it to the node, and records it once the node has synced all of it. */
+export function copySnapshot(
+  context: StepContext,
+  request: CopyRequest,
+  transfers = new Transfers(),
+): Promise<CopyResult> {
+  return new Round(context, request, transfers).run();
+}
+
+class Round {
+  readonly #context: StepContext;
+  readonly #request: CopyRequest;
+  readonly #transfers: Transfers;
+  readonly #start: View;
+  readonly #ownerId: string;
+
+  constructor(context: StepContext, request: CopyRequest, transfers: Transfers) {
+    this.#context = context;
+    this.#request = request;
+    this.#transfers = transfers;
+    this.#start = context.store.view();
+    this.#ownerId = this.#start.get('VOLUME', request.sources[0] ?? '')?.ownerNodeId ?? '';
+  }
+
+  async run(): Promise<CopyResult> {
+    const context = this.#context;
+    const { sources, toId } = this.#request;
+    const records = this.#records(this.#start);
+    const target = await inspect(context, toId, sources);
+    if (target.obstacle !== undefined)
+      throw new AppError('failedPrecondition', `${hostnameOf(this.#start, toId)}: ${target.obstacle}`);
+    await update(context, (tx) => followDisk(tx, records, toId, target));
+    const { owner, takenAtMs, snapshots } = await this.#onOwner(() => this.#snapshot(target)).catch(
+      (error: unknown) => {
+        throw error instanceof OwnerError ? error : new OwnerError(error);
+      },
+    );
+    let bytes = 0;
+    try {
+      for (const source of sources) bytes += await this.#send(source, snapshots[source] ?? '', owner, target);
+      await update(context, (tx) => this.#record(tx, snapshots, takenAtMs));
+    } finally {
+      this.#transfers.inFlight.delete(snapshots);
+      if (this.#request.isFinal !== true) await this.#prune(snapshots);
+    }
+    return { snapshots, bytes };
+  }
+
+  /** Throws if the volumes are no longer those that the round began with, or not to be touched. */
+  #records(view: View): Replication[] {
+    return this.#request.sources.map((source) => {
+      const [record, volume] = [view.get('REPLICATION', source), view.get('VOLUME', source)];
+      const hold = explainHold(source, view);
+      if (hold !== undefined) throw new AppError('unavailable', hold);
+      const isSame =
+        volume?.ownerNodeId === this.#ownerId && record?.lineage === this.#start.get('REPLICATION', source)?.lineage;
+      if (record === undefined || !isSame || volume.isUnverified)
+        throw new AppError('unavailable', `volume ${source} changed while it was copied`);
+      const unclean = [this.#ownerId, this.#request.toId].find((nodeId) => hasCleanupOn(record, nodeId));
+      if (unclean !== undefined)
+        throw new AppError(
+          'unavailable',
+          `${hostnameOf(view, unclean)} is still cleaning up an earlier copy of volume ${source}`,
+        );
+      return record;
+    });
+  }
+
+  #onOwner<T>(work: () => Promise<T>): Promise<T> {
+    return this.#transfers.lock.run(`${this.#ownerId} ${this.#request.sources.join()}`, work);
+  }
+
+  async #snapshot(
+    target: Inspection,
+  ): Promise<{ owner: Inspection; takenAtMs: number; snapshots: CopyResult['snapshots'] }> {
+    const context = this.#context;
+    const { sources, isFinal = false } = this.#request;
+    // Read first: a snapshot that is recorded after the inspection would make the owner seem behind.
+    const records = this.#records(context.store.view());
+    const owner = await inspect(context, this.#ownerId, sources);
+    await this.#checkOwner(records, owner, target);
+    const takenAtMs = Math.floor(context.clock.now());
+    const known = sources.flatMap((source) => [
+      owner.of(source).basis,
+      ...owner.of(source).snapshots,
+      ...target.of(source).snapshots,
+    ]);
+    const id = `${Math.max(takenAtMs, ...known.map((one) => createdAtMsOf(one) + 1))}-${context.store.view().version}`;
+    const volumes = sources.map((source) => generationOf(context, source));
+    const { snapshots = {} } = await runStep(context, this.#ownerId, { type: 'snapshot', volumes, id, isFinal });
+    this.#transfers.inFlight.add(snapshots);
+    return { owner, takenAtMs, snapshots };
+  }
+
+  async #checkOwner(records: readonly Replication[], owner: Inspection, target: Inspection): Promise<void> {
+    const hostname = hostnameOf(this.#start, this.#ownerId);
+    const behind = records.filter((record) => !isUpToDate(record, owner.of(record.id))).map(({ id }) => id);
+    await update(this.#context, (tx) => {
+      for (const { id } of this.#records(tx.view)) {
+        edit(tx, id, (record) => ({ ...record, isOwnerBehind: behind.includes(id), sourceNodeId: this.#ownerId }));
+        raiseGeneration(tx, id, Math.max(owner.of(id).generation, target.of(id).generation));
+      }
+    });
+    const fail = (message: string, plain?: string[]): OwnerError =>
+      new OwnerError(new AppError('failedPrecondition', message), plain);
+    const [source] = behind;
+    if (source !== undefined) {
+      const choices = `use the standby with ${command('volume', 'promote', source)}, or this data with ${command('volume', 'adopt', source, hostname)}`;
+      throw fail(`volume ${source} on ${hostname} is older than its standby copy, which is not updated; ${choices}`);
+    }
+    if (owner.obstacle !== undefined) throw fail(`${hostname}: ${owner.obstacle}`);
+    const plain = this.#request.sources.filter((one) => owner.of(one).volume === 'plain');
+    if (plain.length > 0) throw fail(`volume ${plain.join(', ')} is not in the pool of ${hostname} yet`, plain);
+  }
+
+  async #send(source: string, snapshot: string, owner: Inspection, target: Inspection): Promise<number> {
+    if (target.of(source).snapshots.includes(snapshot)) return 0;
+    const { toId } = this.#request;
+    const parent = commonSnapshot(owner.of(source), target.of(source));
+    const transfer = { volume: generationOf(this.#context, source), snapshot, parent };
+    const what = `the transfer of volume ${source} to ${hostnameOf(this.#start, toId)}`;
+    const durationMs = transferMsMax[parent === undefined ? 'full' : 'incremental'];
+    const [{ bytes = 0 }] = await withDeadline(this.#context, { what, durationMs }, (signal) =>
+      this.#context.steps.pair(
+        { nodeId: this.#ownerId, step: { type: 'send', ...transfer } },
+        { nodeId: toId, step: { type: 'receive', ...transfer } },
+        signal,
+      ),
+    );
+    return bytes;
+  }
+
+  #record(tx: Transaction, snapshots: CopyResult['snapshots'], takenAtMs: number): void {
+    const { toId: nodeId } = this.#request;
+    for (const record of this.#records(tx.view)) {
+      const snapshot = {
+        id: snapshots[record.id] ?? '',
+        takenAtMs,
+        generation: tx.get('VOLUME', record.id)?.generation ?? 0,
+      };
+      const standby = standbyOn(record, nodeId) ?? newStandby({ nodeId, hostname: hostnameOf(tx.view, nodeId) });
+      tx.update('REPLICATION', {
+        ...withStandby(record, withHealth({ ...standby, snapshot, error: '' }, tx.nowMs)),
+        error: '',
+      });
+    }
+  }
+
+  /** Also after a failure, which would otherwise leave a snapshot for every attempt. The next round repeats what fails here. */
+  async #prune(snapshots: CopyResult['snapshots']): Promise<void> {
+    const context = this.#context;
+    const { sources, toId } = this.#request;
+    const prune = async (
+      nodeId: string,
+      keepOf: (record: Replication) => (string | undefined)[] | undefined,
+    ): Promise<void> => {
+      for (const source of sources) {
+        const record = this.#records(context.store.view()).find(({ id }) => id === source);
+        const keep = record && keepOf(record)?.filter((id) => id !== undefined);
+        if (keep !== undefined)
+          await runStep(context, nodeId, { type: 'prune', volume: generationOf(context, source), keep });
+      }
+    };
+    const onOwner = ({ id, standbys }: Replication): (string | undefined)[] => [
+      ...standbys.map(({ snapshot }) => snapshot?.id),
+      ...[snapshots, ...this.#transfers.inFlight].map((sent) => sent[id]),
+    ];
+    // A write that seemed to fail may yet be committed, so the new snapshot stays in any case.
+    const onTarget = (record: Replication): (string | undefined)[] | undefined => {
+      const recorded = standbyOn(record, toId)?.snapshot?.id;
+      return recorded === undefined ? undefined : [recorded, snapshots[record.id]];
+    };
+    await Promise.allSettled([this.#onOwner(() => prune(this.#ownerId, onOwner)), prune(toId, onTarget)]);
+  }
+}
