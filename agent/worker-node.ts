@@ -4,6 +4,7 @@ import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts'
 import { contentTunnelPrefix } from '../proto/model/content.ts';
 import { probeTunnelAddress } from '../proto/model/host-probe.ts';
 import { keepaliveTunnelPrefix } from '../proto/model/one-off.ts';
+import { prefetchProtocol } from '../proto/model/prefetch.ts';
 import { moveProtocol } from '../proto/model/volume-move.ts';
 import { AppError } from '../proto/rpc/index.ts';
 import type { Content } from './content/index.ts';
@@ -70,6 +71,9 @@ export class WorkerNode {
       leader: () => (this.session.connected ? this.#client : undefined),
       serve: (...request) => options.network.serve(...request),
       report: (task) => this.session.report(task.id, task.status),
+    });
+    this.steps.handle(prefetchProtocol, async ({ containers }, { signal }) => {
+      for (const container of containers) await this.worker.prefetch(container, signal);
     });
   }
 

@@ -75,6 +75,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Notifications.TestTarget': admins,
   'Notifications.RemoveTarget': admins,
   'ImageRetention.List': nodes,
+  'VolumeReplication.Promote': admins,
   'VolumeRetention.List': nodes,
   'Dispatcher.Session': nodes,
   'Dispatcher.CheckClaim': nodes,

@@ -1,5 +1,7 @@
 import { createLog, createRandom, systemClock, type Running } from '../proto/base/index.ts';
 import { backupProtocol } from '../proto/model/backup-steps.ts';
+import { prefetchProtocol } from '../proto/model/prefetch.ts';
+import { replicationProtocol } from '../proto/model/replication-steps.ts';
 import { moveProtocol, type RunMoveSteps } from '../proto/model/volume-move.ts';
 import { startAllocator, type Allocator } from './allocator/index.ts';
 import { stackWriter, startEvents, startOneOffCollector, startSweeper, startVersionCollector } from './api/index.ts';
@@ -17,7 +19,7 @@ import type { RaftNode } from './raft/index.ts';
 import { startRejoinCleanup } from './rejoin-cleanup.ts';
 import { startScheduler, tryPlacement } from './scheduler/index.ts';
 import type { Store } from './store/index.ts';
-import { startMover, trackVolumes } from './volumes/index.ts';
+import { standbyNeeds, startMover, startReplicator, trackVolumes } from './volumes/index.ts';
 import { startSettingsFollower } from './volumes/settings/index.ts';
 
 export interface LeadingOptions {
@@ -52,6 +54,7 @@ export function startLeading({ store, raft, bus, reports, runMoveSteps }: Leadin
     busAddresses: () => bus.addresses(),
     attach: (nodeId, requests) => allocator.attach(nodeId, requests),
     confirmTerm,
+    standbyNeeds,
   });
   const allocator: Allocator = startAllocator({
     ...common('allocator'),
@@ -61,8 +64,10 @@ export function startLeading({ store, raft, bus, reports, runMoveSteps }: Leadin
   const relay = new StepRelay({ openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address) });
   const runSteps = runMoveSteps ?? relayMoveSteps(relay.steps(moveProtocol));
   const backups = new BackupLeader({ ...common('backups'), steps: relay.steps(backupProtocol), isRestoring });
+  const replication = { steps: relay.steps(replicationProtocol), prefetchSteps: relay.steps(prefetchProtocol) };
   const running = [
     backups,
+    startReplicator({ ...common('replicator'), ...replication, tryPlacement }),
     startMover({ ...common('mover'), runSteps, tryPlacement }),
     startSettingsFollower(common('volumes')),
     dispatcher,

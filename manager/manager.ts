@@ -96,6 +96,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
           telemetry: services.Telemetry,
           notifications: services.Notifications,
           backups: services.Backups,
+          replication: services.VolumeReplication,
           store,
           raft,
         }),

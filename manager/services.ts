@@ -11,6 +11,7 @@ import {
 } from './api/index.ts';
 import { backupsService, type BackupsServiceOptions } from './api/backups.ts';
 import { stateEncryption } from './api/state-encryption.ts';
+import { volumeReplication } from './api/volume-replication.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
 import { ClusterMetrics } from './cluster-metrics.ts';
@@ -42,7 +43,7 @@ export function createServices({
   dispatcher,
   backups,
 }: ServicesOptions): Implementations &
-  Required<Pick<Implementations, 'Control' | 'Telemetry' | 'Notifications' | 'Backups'>> {
+  Required<Pick<Implementations, 'Control' | 'Telemetry' | 'Notifications' | 'Backups' | 'VolumeReplication'>> {
   const clusterMetrics = new ClusterMetrics(store, raft);
   const control = createControl({
     store,
@@ -60,6 +61,7 @@ export function createServices({
     Telemetry: telemetryService(store, bus),
     Notifications: notificationsService(store, raft, leader),
     Backups: backupsService({ store, raft, leader, backups }),
+    VolumeReplication: volumeReplication(store, leader),
     Dispatcher: dispatcherService({ dispatcher, leader: () => raft.status().leader?.address }),
     CertificateAuthority: createAuthority({
       store,

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
 import type { Config, Endpoint, Network, Secret, Task } from '../../proto/model/index.ts';
-import { isFenced } from '../../proto/model/outage.ts';
+import { needsLease } from '../../proto/model/outage.ts';
+import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Content } from '../content/index.ts';
 import { parseRegistryAuth } from '../image/index.ts';
 import { processEnd } from '../host/index.ts';
@@ -139,7 +140,7 @@ export class Worker {
       reload: (changed) => reloadContainer(changed, this.#options.runtime, this.#taskContext()),
       processEnd: this.#options.processEnd ?? processEnd,
       pendingHooks: this.#store.pendingHooks(task.id),
-      fence: isFenced(task) ? new Fence(task.id, this.#options) : undefined,
+      fence: needsLease(task) ? new Fence(task.id, this.#options) : undefined,
       tasks: () => this.tasks(),
       onStatus: (changed) => {
         this.#save(changed);
@@ -151,6 +152,17 @@ export class Worker {
     });
     this.#runners.set(task.id, runner);
     return runner;
+  }
+
+  /** Fetches what a container would need here. Its mounts count as read-only, so that no data directory is created. */
+  async prefetch(container: Task['spec']['container'], signal: AbortSignal): Promise<void> {
+    const files = container.mounts.filter(({ project }) => project?.digest && project.dataRoot === '');
+    const mounts = files.map((mount) => ({ ...mount, readOnly: true }));
+    const wanted = decode('Task', encode('Task', { spec: { container: { ...container, mounts } } }));
+    const own = (await this.#options.content.localize(wanted, signal)).spec.container;
+    await this.#images.fetch(own.image, parseRegistryAuth(own.registryAuth), signal, own);
+    for (const { type, source } of container.mounts)
+      if (type === 'IMAGE') await this.#images.fetch(source, undefined, signal);
   }
 
   async #prepare(assigned: Task, signal: AbortSignal): Promise<ContainerConfig> {

@@ -14,6 +14,7 @@ export interface ClientAccessOptions {
   readonly telemetry: Implementation<'Telemetry'>;
   readonly notifications: Implementation<'Notifications'>;
   readonly backups: Implementation<'Backups'>;
+  readonly replication: Implementation<'VolumeReplication'>;
   readonly store: Store;
   readonly raft: Pick<RaftNode, 'linearizableRead'>;
 }
@@ -27,6 +28,7 @@ export function admitClients({
   telemetry,
   notifications,
   backups,
+  replication,
   store,
   raft,
 }: ClientAccessOptions): AdmitClient {
@@ -55,6 +57,7 @@ export function admitClients({
       Telemetry: guard('Telemetry', telemetry),
       Notifications: guard('Notifications', isAdmin ? notifications : readOnlyNotifications(notifications)),
       Backups: guard('Backups', isAdmin ? backups : { GetBackups: backups.GetBackups }),
+      VolumeReplication: guard('VolumeReplication', isAdmin ? replication : {}),
     };
     return { isValid, services };
   };

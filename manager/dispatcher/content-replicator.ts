@@ -12,6 +12,8 @@ export interface ContentReplicatorOptions {
   readonly view: () => View;
   readonly hasSession: (nodeId: string) => boolean;
   readonly send: (nodeId: string, command: ContentCommandInput) => void;
+  /** Whether the node stands by for a service that needs the content. */
+  readonly standbyNeeds?: (view: View, nodeId: string, digest: string) => boolean;
 }
 
 /** A connected node whose agent can store content. */
@@ -77,7 +79,8 @@ export class ContentReplicator {
 
   mayFetch(nodeId: string, digest: string): boolean {
     if (this.#members.get(nodeId)?.fetching.has(digest) === true) return true;
-    return contentOfTasks(this.#options.view().tasksOfNode(nodeId)).has(digest);
+    const { view, standbyNeeds } = this.#options;
+    return contentOfTasks(view().tasksOfNode(nodeId)).has(digest) || standbyNeeds?.(view(), nodeId, digest) === true;
   }
 
   /** Idempotent; a deploy calls it until nothing is pending. */

@@ -10,7 +10,7 @@ import { putInventory, type Batch, type ChangeEvent, type Store, type Transactio
 import { Attachments, type AttachmentOptions } from './attachments.ts';
 import { Broadcaster } from './broadcaster.ts';
 import { relayContent } from './content-relay.ts';
-import { ContentReplicator } from './content-replicator.ts';
+import { ContentReplicator, type ContentReplicatorOptions } from './content-replicator.ts';
 import { Drains } from './drains.ts';
 import { AffectedObjects } from './events.ts';
 import { HostClaims, isSameHost } from './host-claims.ts';
@@ -27,7 +27,11 @@ import { HeartbeatMonitor } from './heartbeat-monitor.ts';
 import { StatusWriter } from './status-writer.ts';
 import { Tunnels, type Endpoint, type NodeTunnel } from './tunnels.ts';
 
-export interface DispatcherOptions extends Pick<LeaseOptions, 'confirmTerm'>, Pick<AttachmentOptions, 'attach'> {
+export interface DispatcherOptions
+  extends
+    Pick<LeaseOptions, 'confirmTerm'>,
+    Pick<AttachmentOptions, 'attach'>,
+    Pick<ContentReplicatorOptions, 'standbyNeeds'> {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
@@ -121,7 +125,7 @@ export class Dispatcher implements Running {
     this.#attachments = new Attachments({ ...options, sessions: this.#sessions });
     this.#tunnels = new Tunnels(clock, options.newId ?? newId);
     this.#content = new ContentReplicator({
-      clock,
+      ...options,
       view: () => store.view(),
       hasSession: (id) => this.#sessions.has(id),
       send: (id, content) => this.#sessions.get(id)?.send({ content }),

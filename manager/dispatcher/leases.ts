@@ -2,7 +2,7 @@ import type { Clock, Log } from '../../proto/base/index.ts';
 import type { Lease } from '../../proto/gen/tallship/v1/Lease.ts';
 import { isFinal, type Task } from '../../proto/model/index.ts';
 import { versionOf } from '../../proto/model/format.ts';
-import { holdsLease, isFenced, leaseLabel, leaseMsOf, outageTimingsOf } from '../../proto/model/outage.ts';
+import { holdsLease, leaseLabel, leaseMsOf, needsLease, outageTimingsOf } from '../../proto/model/outage.ts';
 import { AppError, NotLeaderError } from '../../proto/rpc/index.ts';
 import type { Store, View } from '../store/index.ts';
 
@@ -53,7 +53,7 @@ export class Leases {
     const view = store.view();
     const task = unfinished(view.get('TASK', taskId));
     const holder = this.#holders.get(taskId);
-    if (task?.nodeId !== nodeId || !isFenced(task) || holder?.isExpired === true) {
+    if (task?.nodeId !== nodeId || !needsLease(task) || holder?.isExpired === true) {
       return { durationMs: 0, refusal: 'the task is no longer assigned to this node' };
     }
     const refusal = holder === undefined ? this.#findRefusal(task, view) : undefined;

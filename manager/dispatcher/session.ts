@@ -4,7 +4,7 @@ import type { FeedDigests } from '../../proto/gen/tallship/v1/FeedDigests.ts';
 import type { ManagerMessageInput } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
 import { isEqual, type Task } from '../../proto/model/index.ts';
-import { isFenced } from '../../proto/model/outage.ts';
+import { needsLease } from '../../proto/model/outage.ts';
 import type { Duplex } from '../../proto/rpc/index.ts';
 import { nodeForAgent, type View } from '../store/index.ts';
 import { diffAssignmentSets, assignmentSetOf, emptyAssignmentSet, type AssignmentSet } from './assignment-set.ts';
@@ -190,7 +190,7 @@ export class AgentSession {
     for (const id of changes?.removedNetworkIds ?? []) this.#feeds.forget(id);
     this.usedIds = used;
     this.#assignments = assignments;
-    this.#hasFencedTasks = assignments.tasks.values().some(isFenced);
+    this.#hasFencedTasks = assignments.tasks.values().some(needsLease);
     return changes;
   }
 }

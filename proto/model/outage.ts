@@ -14,6 +14,11 @@ export function isFenced(object: WithOptions): boolean {
   return optionsOf(object).outagePolicy === 'OUTAGE_FENCE';
 }
 
+/** The service asks for a fence, or a volume that fails over does. */
+export function needsLease(task: Task): boolean {
+  return isFenced(task) || task.storage?.isFenced === true;
+}
+
 /** 0 for a task that was never granted a lease. */
 export function leaseMsOf({ labels }: Task): number {
   return Number(labels[leaseLabel]) || 0;

@@ -52,10 +52,11 @@ export interface TransferStep {
 /**
  * `activate` makes a snapshot the node's writable volume; repeated at the same generation, it changes nothing. `demote` takes the
  * writable volume away, and leaves the snapshots; `snapshot` is the one that the current owner started from. Both need the volume to be
- * unused. What the node had is deleted if it equals one of its snapshots (for `demote`, that one), or else becomes the volume `keepAs`.
+ * unused. What the node had is deleted if it is empty or equals that snapshot, or else becomes the volume `keepAs`.
+ * `keep` makes the snapshot itself the volume `keepAs`, and leaves the writable volume alone.
  */
 export interface RoleStep {
-  readonly type: 'activate' | 'demote';
+  readonly type: 'activate' | 'demote' | 'keep';
   readonly volume: VolumeGeneration;
   readonly snapshot: string;
   /** The same in every attempt. */
@@ -77,6 +78,11 @@ export interface ReplicaState {
   readonly volume: 'none' | 'plain' | 'pooled';
   /** Complete and on disk, oldest first. An owner whose pool is almost full deletes its own. */
   readonly snapshots: readonly string[];
+  /**
+   * The newest unpruned snapshot that the writable volume was taken as or activated from, even if a full pool has deleted it. Absent once
+   * the volume was removed, recreated or replaced.
+   */
+  readonly basis?: string | undefined;
 }
 
 export interface ReplicationReply {
@@ -88,7 +94,7 @@ export interface ReplicationReply {
   readonly snapshots?: Readonly<Record<string, string>>;
   /** Of `send`: the length of the stream. */
   readonly bytes?: number;
-  /** Of `activate` and `demote`: `keepAs`, if that volume exists now. */
+  /** Of `activate`, `demote` and `keep`: `keepAs`, if that volume exists now. */
   readonly kept?: string | undefined;
 }
 

@@ -29,6 +29,7 @@ export interface PromotionInput {
    */
   'error'?: (string);
   'startedAtMs'?: (number | string | Long);
+  'snapshotId'?: (string);
 }
 
 /**
@@ -57,4 +58,5 @@ export interface Promotion {
    */
   'error': (string);
   'startedAtMs': (number);
+  'snapshotId': (string);
 }

@@ -18,6 +18,10 @@ export interface ReplicaCleanupInput {
    * The snapshot to keep, or the one that makes the volume redundant if it has not changed since.
    */
   'snapshotId'?: (string);
+  /**
+   * Of the last attempt.
+   */
+  'error'?: (string);
 }
 
 /**
@@ -35,4 +39,8 @@ export interface ReplicaCleanup {
    * The snapshot to keep, or the one that makes the volume redundant if it has not changed since.
    */
   'snapshotId': (string);
+  /**
+   * Of the last attempt.
+   */
+  'error': (string);
 }

@@ -13,7 +13,7 @@ export interface ReplicaSnapshotInput {
    */
   'generation'?: (number | string | Long);
   /**
-   * Its name on the nodes: `<lineage>-<time of creation>`.
+   * Its name on the nodes: `<time of creation>-<version of the store>`.
    */
   'id'?: (string);
 }
@@ -28,7 +28,7 @@ export interface ReplicaSnapshot {
    */
   'generation': (number);
   /**
-   * Its name on the nodes: `<lineage>-<time of creation>`.
+   * Its name on the nodes: `<time of creation>-<version of the store>`.
    */
   'id': (string);
 }

@@ -20,12 +20,12 @@ export interface ReplicationInput {
   'createdAtMs'?: (number | string | Long);
   'updatedAtMs'?: (number | string | Long);
   /**
-   * Part of every snapshot's name. A new volume of the same name gets another.
+   * Rises when the owner's data is removed or replaced. A snapshot from before that cannot be recorded.
    */
-  'lineage'?: (string);
+  'lineage'?: (number | string | Long);
   'standbys'?: (_tallship_v1_StandbyInput)[];
   /**
-   * Why there are fewer copies than asked for, or why none is updated. Empty if all is well.
+   * Why the owner gives no snapshots.
    */
   'error'?: (string);
   /**
@@ -45,9 +45,9 @@ export interface ReplicationInput {
    */
   'isOwnerBehind'?: (boolean);
   /**
-   * A user chose or replaced the owner's data after the newest snapshot.
+   * Why there are fewer standbys than asked for.
    */
-  'isReplaced'?: (boolean);
+  'shortage'?: (string);
   /**
    * The volume's tasks are stopped on this node while its data moves into the pool.
    */
@@ -63,6 +63,10 @@ export interface ReplicationInput {
    * The owner on which snapshots were last taken.
    */
   'sourceNodeId'?: (string);
+  /**
+   * The tasks were stopped for a conversion that failed then.
+   */
+  'conversionFailedAtMs'?: (number | string | Long);
 }
 
 /**
@@ -77,12 +81,12 @@ export interface Replication {
   'createdAtMs': (number);
   'updatedAtMs': (number);
   /**
-   * Part of every snapshot's name. A new volume of the same name gets another.
+   * Rises when the owner's data is removed or replaced. A snapshot from before that cannot be recorded.
    */
-  'lineage': (string);
+  'lineage': (number);
   'standbys': (_tallship_v1_Standby)[];
   /**
-   * Why there are fewer copies than asked for, or why none is updated. Empty if all is well.
+   * Why the owner gives no snapshots.
    */
   'error': (string);
   /**
@@ -102,9 +106,9 @@ export interface Replication {
    */
   'isOwnerBehind': (boolean);
   /**
-   * A user chose or replaced the owner's data after the newest snapshot.
+   * Why there are fewer standbys than asked for.
    */
-  'isReplaced': (boolean);
+  'shortage': (string);
   /**
    * The volume's tasks are stopped on this node while its data moves into the pool.
    */
@@ -120,4 +124,8 @@ export interface Replication {
    * The owner on which snapshots were last taken.
    */
   'sourceNodeId': (string);
+  /**
+   * The tasks were stopped for a conversion that failed then.
+   */
+  'conversionFailedAtMs'?: (number);
 }

@@ -23,9 +23,13 @@ export interface StandbyInput {
    */
   'imageError'?: (string);
   /**
-   * Since when the node has been down or the updates have failed.
+   * Since when there has been an error or an obstacle.
    */
   'failingSinceMs'?: (number | string | Long);
+  /**
+   * Why the volume's services could not run on the node.
+   */
+  'obstacle'?: (string);
 }
 
 export interface Standby {
@@ -47,7 +51,11 @@ export interface Standby {
    */
   'imageError': (string);
   /**
-   * Since when the node has been down or the updates have failed.
+   * Since when there has been an error or an obstacle.
    */
   'failingSinceMs'?: (number);
+  /**
+   * Why the volume's services could not run on the node.
+   */
+  'obstacle': (string);
 }

@@ -40,6 +40,10 @@ export interface VolumeMoveInput {
    * Those of `sources` that move as snapshots.
    */
   'replicated'?: (string)[];
+  /**
+   * By replicated source: the generation at which the target may have made its copy writable.
+   */
+  'activated'?: ({[key: string]: number | string | Long});
 }
 
 export interface VolumeMove {
@@ -76,4 +80,8 @@ export interface VolumeMove {
    * Those of `sources` that move as snapshots.
    */
   'replicated': (string)[];
+  /**
+   * By replicated source: the generation at which the target may have made its copy writable.
+   */
+  'activated': ({[key: string]: number});
 }
