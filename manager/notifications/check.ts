@@ -9,6 +9,8 @@ export type Verdict = (
   | {
       readonly state: 'failing';
       readonly description: Description;
+      /** Replaces the check's delay. */
+      readonly delayMs?: number;
       /** For a single event. `end` is set once its consequences are over, which may be before anyone has seen it. */
       readonly occurrence?: { readonly id: string; readonly atMs: number; readonly end: string | undefined };
     }
@@ -50,6 +52,10 @@ export function nameOf({ id, description }: Node): string {
 export function tsctl(...words: readonly string[]): string {
   const quote = (word: string): string => (/^[\w.:/=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
   return ['tsctl', ...words.map(quote)].join(' ');
+}
+
+export function timeText(atMs: number): string {
+  return new Date(atMs).toISOString().replace(/\.\d+/, '');
 }
 
 /** `45s`, `3m 20s` or `26h 5m`. */

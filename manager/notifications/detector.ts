@@ -5,6 +5,7 @@ import type { Check, Verdict } from './check.ts';
 import { LinkCheck } from './checks/links.ts';
 import { diskLow, nodeDown } from './checks/nodes.ts';
 import { crashLoop, deployFailed, updateFailed } from './checks/services.ts';
+import { copyLate, failover, volumeUnavailable } from './checks/volumes.ts';
 import { isNews, problemsMax, recordFindings, type Finding } from './problems.ts';
 import { listeners } from './queue.ts';
 
@@ -37,7 +38,17 @@ export class Detector {
       subscribe: () => reports.subscribe((report) => this.#mark(links, links.observe(report, clock.now()))),
     };
     this.#options = options;
-    this.#checks = [nodeDown, links, diskLow, crashLoop, deployFailed, updateFailed];
+    this.#checks = [
+      nodeDown,
+      links,
+      diskLow,
+      crashLoop,
+      deployFailed,
+      updateFailed,
+      copyLate,
+      volumeUnavailable,
+      failover,
+    ];
     this.#reconciler = new Reconciler({
       reconcile: () => this.#reconcile(),
       clock,
@@ -106,7 +117,7 @@ export class Detector {
     }
     const pending = this.#pending.get(id);
     const sinceMs = pending?.state === state ? Math.min(pending.sinceMs, nowMs) : nowMs;
-    const dueMs = sinceMs + (state === 'failing' || state === 'ok' ? (check.delayMs?.(view, state) ?? 0) : 0);
+    const dueMs = sinceMs + delayMsOf(view, check, verdict);
     this.#pending.set(id, { state, sinceMs });
     if (nowMs >= dueMs) return { id, kind: check.kind, verdict, sinceMs };
     this.#wakeAt(id, Math.min(dueMs, expiresAtMs));
@@ -121,4 +132,9 @@ export class Detector {
     const cancel = clock.after(atMs - clock.now(), () => this.#markId(id));
     this.#timers.set(id, cancel);
   }
+}
+
+function delayMsOf(view: View, check: Check, verdict: Verdict): number {
+  if (verdict.state === 'failing') return verdict.delayMs ?? check.delayMs?.(view, 'failing') ?? 0;
+  return verdict.state === 'ok' ? (check.delayMs?.(view, 'ok') ?? 0) : 0;
 }

@@ -1,7 +1,7 @@
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { NotifyTargetSpec } from '../../proto/gen/tallship/v1/NotifyTargetSpec.ts';
 import type { Cluster } from '../../proto/model/index.ts';
-import { durationText } from './check.ts';
+import { durationText, timeText } from './check.ts';
 import { oneLine } from './problems.ts';
 import { messageId } from './queue.ts';
 
@@ -86,6 +86,5 @@ function headline({ id, name }: Sender, { event, title, startedAtMs, atMs }: Not
 }
 
 function details(message: Notification): string {
-  const time = new Date(message.atMs).toISOString().replace(/\.\d+/, '');
-  return `${message.cause}\nRun: ${message.command}\n${time}, ID ${messageId(message)}`;
+  return `${message.cause}\nRun: ${message.command}\n${timeText(message.atMs)}, ID ${messageId(message)}`;
 }

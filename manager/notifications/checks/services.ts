@@ -2,6 +2,7 @@ import { crashLoopFailuresMin } from '../../../proto/model/crash-loop.ts';
 import { isGlobal, optionsOf, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { isWanted } from '../../../proto/model/task-state.ts';
+import { slotOf } from '../../../proto/model/task-status.ts';
 import type { View } from '../../store/index.ts';
 import { flapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
 
@@ -28,8 +29,7 @@ export const crashLoop: Check = {
       return { state: 'removed', cause: 'the service was stopped' };
     const { crashing = 0, running, completed } = view.taskCounts(service);
     if (isOpen) {
-      const hasCrashes = (task: Task): boolean => isWanted(task) && task.crashes !== undefined;
-      const works = crashing === 0 && running + completed > 0 && !view.tasksOfService(id).some(hasCrashes);
+      const works = crashing === 0 && running + completed > 0 && !hasCrashes(view.tasksOfService(id));
       return works ? { state: 'ok', cause: 'its tasks no longer fail' } : unknown;
     }
     if (crashing === 0) return unknown;
@@ -42,6 +42,14 @@ export const crashLoop: Check = {
     return { state: 'failing', description };
   },
 };
+
+/** The orchestrator clears the count of a slot's newest task once that has run stably. */
+function hasCrashes(tasks: readonly Task[]): boolean {
+  const newest = new Map(tasks.toSorted((a, b) => a.createdAtMs - b.createdAtMs).map((task) => [slotOf(task), task]));
+  return newest
+    .values()
+    .some((task) => isWanted(task) && task.crashes !== undefined && task.status.state !== 'COMPLETE');
+}
 
 function lastFailure(tasks: readonly Task[]): string {
   const failed = tasks.map(({ status }) => status).filter(({ state }) => state === 'FAILED' || state === 'REJECTED');

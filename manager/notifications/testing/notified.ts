@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { createLog, Notifier, type Clock, type Running } from '../../../proto/base/index.ts';
+import type { NotifyTargetSpec } from '../../../proto/gen/tallship/v1/NotifyTargetSpec.ts';
+import type { NodeReport } from '../../../proto/model/telemetry.ts';
+import type { Store } from '../../store/index.ts';
+import { setTarget, startNotifier } from '../index.ts';
+import type { SendWebhook } from '../webhook.ts';
+
+export type Payload = Readonly<Record<'id' | 'problemId' | 'event' | 'kind' | 'object' | 'cause' | 'command', string>>;
+
+type TestClock = Clock & { advance(durationMs: number): Promise<void> };
+
+/** The leader's other components. */
+interface Others {
+  abdicate(): Promise<void>;
+  lead(): void;
+}
+
+/** A notifier on a simulated clock, with the JSON target `main`. */
+export class Notified {
+  readonly reports = new Notifier<NodeReport>();
+  /** Every request, accepted or not. */
+  readonly requests: { readonly target: string; readonly atMs: number; readonly payload: Payload | undefined }[] = [];
+  /** By target. Others accept every request. */
+  readonly answers = new Map<string, SendWebhook>();
+  confirmTerm = async (): Promise<boolean> => true;
+  readonly store: Store;
+  readonly clock: TestClock;
+  readonly #others: Others | undefined;
+  #running: Running;
+  #seen = 0;
+
+  constructor(store: Store, clock: TestClock, others: Others | undefined) {
+    this.store = store;
+    this.clock = clock;
+    this.#others = others;
+    this.#running = this.#lead();
+  }
+
+  static async start(t: TestContext, store: Store, clock: TestClock, others?: Others): Promise<Notified> {
+    const notified = new Notified(store, clock, others);
+    t.after(() => notified.#running.stop());
+    await notified.set('main');
+    return notified;
+  }
+
+  async set(name: string, fields: Partial<NotifyTargetSpec> = {}): Promise<void> {
+    const spec = { name, type: 'json', url: `http://127.0.0.1/${name}`, token: '', intervalMs: 0, ...fields };
+    await this.store.update((tx) => setTarget(tx, spec));
+  }
+
+  async elect(): Promise<void> {
+    await Promise.all([this.#running.stop(), this.#others?.abdicate()]);
+    this.#others?.lead();
+    this.#running = this.#lead();
+  }
+
+  payloads(target = 'main'): Payload[] {
+    return this.requests.flatMap((request) => (request.target === target ? (request.payload ?? []) : []));
+  }
+
+  get last(): Payload {
+    return this.payloads().at(-1) ?? assert.fail('nothing was sent');
+  }
+
+  /** Lets time pass, and compares what `main` was sent since the last call. */
+  async expect(durationMs: number, expected: readonly string[]): Promise<void> {
+    await this.clock.advance(durationMs);
+    const sent = this.payloads().slice(this.#seen);
+    this.#seen += sent.length;
+    assert.deepEqual(sent.map(summaryOf), expected);
+  }
+
+  #lead(): Running {
+    const { store, clock, reports } = this;
+    const send: SendWebhook = async (request, signal) => {
+      const target = new URL(request.url).pathname.slice(1);
+      const payload = request.body === undefined ? undefined : (JSON.parse(request.body) as Payload);
+      this.requests.push({ target, atMs: clock.now(), payload });
+      return this.answers.get(target)?.(request, signal);
+    };
+    const log = createLog({ component: 'notifications', level: 'error' });
+    return startNotifier({ store, clock, log, reports, send, confirmTerm: () => this.confirmTerm() });
+  }
+}
+
+export function summaryOf({ event, kind, object }: Payload): string {
+  return `${event} ${kind} ${object}`;
+}
