@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { BackupRunState } from '../../proto/gen/tallship/v1/BackupRunState.ts';
 import type { ReplicationInput } from '../../proto/gen/tallship/v1/Replication.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { problemsMax } from './problems.ts';
@@ -75,6 +76,48 @@ test('a filling disk starts and ends once, and does not end because its node is 
   await notified.expect(60_000, ['started node-down a']);
   await setNode(notified, 'a', 'READY');
   await notified.expect(30_000, ['ended node-down a', 'ended disk-low a']);
+});
+
+test('a filling pool starts and ends once', async (t) => {
+  const notified = await startWithNodes(t);
+  const node = { id: 'a', description: { hostname: 'a', poolPressure: 'full' }, status: { state: 'READY' } } as const;
+  await notified.store.update((tx) => tx.put('NODE', node));
+  await notified.expect(30_000, ['started pool-low a']);
+  await notified.elect();
+  await notified.expect(60_000, []);
+  await setNode(notified, 'a', 'READY');
+  await notified.expect(30_000, ['ended pool-low a']);
+});
+
+test('backups that are overdue or failed are a problem until one completes or they are turned off', async (t) => {
+  const notified = await startWithNodes(t);
+  const { store, clock } = notified;
+  const hourMs = 3_600_000;
+  const configure = (nextRunAtMs: number, paused = ''): Promise<unknown> =>
+    store.update((tx) => tx.put('BACKUP_CONFIG', { id: 'backups', target: { directory: {} }, nextRunAtMs, paused }));
+  const run = (id: string, state: BackupRunState, error = ''): Promise<unknown> =>
+    store.update((tx) => tx.put('BACKUP_RUN', { id, state, error }));
+  await configure(clock.now());
+  await notified.expect(hourMs, []);
+  await notified.expect(120_000, ['started backup-failed backups']);
+  assert.match(notified.last.cause, /more than an hour late/);
+  await run('1', 'BACKUP_RUNNING');
+  await configure(clock.now() + 24 * hourMs);
+  await notified.elect();
+  await notified.expect(120_000, []);
+  await run('1', 'BACKUP_COMPLETE');
+  await notified.expect(1000, ['ended backup-failed backups']);
+  await run('2', 'BACKUP_FAILED', 'the bucket is gone');
+  await notified.expect(60_000, ['started backup-failed backups']);
+  assert.match(notified.last.cause, /the bucket is gone/);
+  await notified.elect();
+  await run('3', 'BACKUP_COMPLETE');
+  await notified.expect(1000, ['ended backup-failed backups']);
+  await run('4', 'BACKUP_PARTIAL');
+  await notified.expect(60_000, ['started backup-failed backups']);
+  assert.match(notified.last.cause, /incomplete/);
+  await configure(0, 'turned off');
+  await notified.expect(0, ['ended backup-failed backups']);
 });
 
 async function replicate({ store }: Notified, fields: ReplicationInput, copies = '2'): Promise<void> {

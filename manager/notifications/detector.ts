@@ -2,8 +2,9 @@ import { Reconciler, type Clock, type Input, type Log } from '../../proto/base/i
 import type { NodeReport } from '../../proto/model/telemetry.ts';
 import type { Batch, Store, View } from '../store/index.ts';
 import type { Check, Verdict } from './check.ts';
+import { backupFailed } from './checks/backups.ts';
 import { LinkCheck } from './checks/links.ts';
-import { diskLow, nodeDown } from './checks/nodes.ts';
+import { diskLow, nodeDown, poolLow } from './checks/nodes.ts';
 import { crashLoop, deployFailed, updateFailed } from './checks/services.ts';
 import { copyLate, failover, volumeUnavailable } from './checks/volumes.ts';
 import { isNews, problemsMax, recordFindings, type Finding } from './problems.ts';
@@ -42,6 +43,8 @@ export class Detector {
       nodeDown,
       links,
       diskLow,
+      poolLow,
+      backupFailed,
       crashLoop,
       deployFailed,
       updateFailed,

@@ -1,6 +1,7 @@
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { NotifyTargetSpec } from '../../proto/gen/tallship/v1/NotifyTargetSpec.ts';
 import type { Cluster } from '../../proto/model/index.ts';
+import { clusterNameLengthMax } from '../../proto/model/notify-target.ts';
 import { durationText, timeText } from './check.ts';
 import { oneLine } from './problems.ts';
 import { messageId } from './queue.ts';
@@ -12,18 +13,17 @@ export interface WebhookRequest {
   readonly body?: string;
 }
 
-const clusterNameLengthMax = 40;
 const json = { 'content-type': 'application/json' };
 
 /** A heartbeat needs no message. */
 export function renderRequest(
-  { type, url, token }: NotifyTargetSpec,
+  { type, url, token, clusterName }: NotifyTargetSpec,
   cluster: Cluster | undefined,
   message: Notification | undefined,
 ): WebhookRequest {
   const authorization = token === '' ? {} : { authorization: `Bearer ${token}` };
   if (type === 'heartbeat' || message === undefined) return { method: 'GET', url, headers: authorization };
-  const sender = { id: cluster?.id ?? '', name: cluster?.spec.name ?? '' };
+  const sender = { id: cluster?.id ?? '', name: oneLine(clusterName || nameOf(cluster), clusterNameLengthMax) };
   const { headers, body } = (type === 'slack' ? asSlack : type === 'ntfy' ? asNtfy : asJson)(sender, message);
   return {
     method: 'POST',
@@ -31,6 +31,12 @@ export function renderRequest(
     headers: { ...headers, ...authorization, 'idempotency-key': messageId(message) },
     body,
   };
+}
+
+/** Most clusters are called `default`, which does not tell them apart. */
+function nameOf(cluster: Cluster | undefined): string {
+  const { name = '' } = cluster?.spec ?? {};
+  return name === '' || name === 'default' ? `cluster ${cluster?.id.slice(0, 12)}` : name;
 }
 
 interface Sender {
@@ -80,9 +86,9 @@ function encodeHeader(text: string): string {
   return isPlain ? text : `=?UTF-8?B?${Buffer.from(text).toString('base64')}?=`;
 }
 
-function headline({ id, name }: Sender, { event, title, startedAtMs, atMs }: Notification): string {
+function headline({ name }: Sender, { event, title, startedAtMs, atMs }: Notification): string {
   const prefix = event === 'ended' ? `Resolved after ${durationText(atMs - startedAtMs)}: ` : '';
-  return `[${oneLine(name, clusterNameLengthMax) || id}] ${prefix}${title}`;
+  return `[${name}] ${prefix}${title}`;
 }
 
 function details(message: Notification): string {

@@ -18,7 +18,7 @@ async function requestsOf(type: string, description: Description, name = 'shop')
   await using receiver = await startReceiver();
   let nowMs = Date.UTC(2026, 0, 2, 10);
   const store = createMemoryStore({ now: () => nowMs });
-  const spec = { name: 'main', type, url: `${receiver.url}/topic`, token: 'tk_1', intervalMs: 0 };
+  const spec = { name: 'main', type, url: `${receiver.url}/topic`, token: 'tk_1', intervalMs: 0, clusterName: '' };
   const cluster = decode('Cluster', encode('Cluster', { id: 'c1', formatVersion: 3, spec: { name } }));
   await store.update((tx) => tx.create('CLUSTER', cluster));
   await store.update((tx) => setTarget(tx, spec));
@@ -74,6 +74,11 @@ test('Slack gets plain text, in which nothing mentions anyone or links anywhere'
     ...flags,
     text: '[shop] Resolved after 3m 20s: node h2 is down\nit is ready\nRun: tsctl node ps h2\n2026-01-02T10:03:20Z, ID ID-ended',
   });
+});
+
+test('a cluster with the default name is named by its ID', async () => {
+  const [start] = await requestsOf('ntfy', plain, 'default');
+  assert.equal(start?.headers['title'], '[cluster c1] node h2 is down');
 });
 
 test('ntfy gets a title, a priority and a tag as headers', async () => {

@@ -2,6 +2,8 @@ import type { NotifyTargetSpec } from '../gen/tallship/v1/NotifyTargetSpec.ts';
 
 export const targetTypes: readonly string[] = ['json', 'slack', 'ntfy', 'heartbeat'];
 
+export const clusterNameLengthMax = 40;
+
 const secretLengthMax = 4096;
 const intervalMs = { min: 10_000, max: 24 * 3_600_000 } as const;
 
@@ -17,6 +19,9 @@ export function problemOfTarget(spec: NotifyTargetSpec): string | undefined {
   if (spec.type !== 'heartbeat' && spec.intervalMs !== 0) return 'only a target of type heartbeat has an interval';
   if (spec.type === 'heartbeat' && !(spec.intervalMs >= intervalMs.min && spec.intervalMs <= intervalMs.max))
     return 'the interval must be between 10s and 24h';
+  if (spec.type === 'heartbeat' && spec.clusterName !== '') return 'a heartbeat carries no cluster name';
+  if (spec.clusterName.length > clusterNameLengthMax)
+    return `the cluster name can have at most ${clusterNameLengthMax} characters`;
   if (Math.max(spec.url.length, spec.token.length) > secretLengthMax)
     return `the URL and the token can each have at most ${secretLengthMax} characters`;
   if (!/^[!-~]*$/.test(spec.token)) return 'invalid token: it must be one word of ASCII characters, without `Bearer`';

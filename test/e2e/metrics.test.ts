@@ -132,4 +132,28 @@ describe('metrics', { skip: skipUnless(findProgram('prometheus'), 'prometheus is
       'ALERTS{alertname="TallshipServiceDown",service="bad"}',
     );
   });
+
+  it('posts the start and the end of a crash loop to a webhook', async () => {
+    const receiver = `require('http').createServer((request, response) => {
+      request.on('data', (data) => require('fs').appendFileSync('/run/webhook', data)).on('end', () => response.end());
+    }).listen(9099, '127.0.0.1')`;
+    await onHost(cluster, 'h1', [
+      'sh',
+      '-c',
+      'setsid -f "$0" -e "$1" >/dev/null 2>&1 </dev/null',
+      process.execPath,
+      receiver,
+    ]);
+    await tsctl(cluster, ['cluster', 'notify', 'set', 'hook', 'http://127.0.0.1:9099/hook']);
+    await tsctl(cluster, ['service', 'update', '-d', '--restart-condition=any', '--restart-delay=100ms', 'bad']);
+    const received = (event: string): Promise<void> =>
+      eventually(`the crash loop has ${event}`, async () =>
+        (await onHost(cluster, 'h1', ['sh', '-c', 'cat /run/webhook || true'])).includes(
+          `"event":"${event}","kind":"crash-loop"`,
+        ),
+      );
+    await received('started');
+    await tsctl(cluster, ['service', 'rm', 'bad']);
+    await received('ended');
+  });
 });

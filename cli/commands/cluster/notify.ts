@@ -40,6 +40,7 @@ interface SetFlags {
   readonly urlFile?: string;
   readonly tokenFile?: string;
   readonly interval?: string;
+  readonly clusterName?: string;
 }
 
 function setCommand(context: Context): Command {
@@ -51,11 +52,13 @@ function setCommand(context: Context): Command {
     .addOption(type)
     .option('--url-file <file>', 'read the URL from a file, or - for standard input')
     .option('--token-file <file>', 'read a bearer token from a file, or - for standard input')
+    .option('--cluster-name <name>', 'what messages call this cluster (default: the start of its ID)')
     .option('--interval <duration>', 'time between heartbeats (default: 1m)')
     .action(async (name: string, url: string | undefined, flags: SetFlags) => {
       const spec = {
         name,
         type: flags.type,
+        clusterName: flags.clusterName ?? '',
         intervalMs: intervalMsOf(flags),
         ...(await secretsOf(context.io, url, flags)),
       };

@@ -8,9 +8,9 @@ export function memberOf(view: View, nodeId: string): Node | undefined {
   return node?.status.hasLeft === true ? undefined : node;
 }
 
-export const nodeRemoved: Verdict = { state: 'removed', cause: 'the node is no longer in the cluster' };
+const nodeRemoved: Verdict = { state: 'removed', cause: 'the node is no longer in the cluster' };
 
-export const ofNodes: Pick<Check, 'subjects' | 'affected'> = {
+const ofNodes: Pick<Check, 'subjects' | 'affected'> = {
   subjects: (view) => view.list('NODE').map(({ id }) => id),
   affected: ({ kind, object }) => (kind === 'NODE' ? [object.id] : []),
 };
@@ -31,23 +31,31 @@ export const nodeDown: Check = {
   },
 };
 
-export const diskLow: Check = {
-  ...ofNodes,
-  kind: 'disk-low',
-  delayMs: () => flapMs,
-  judge(view, nodeId) {
+function spaceCheck(
+  kind: string,
+  what: string,
+  causeOf: (description: Node['description']) => string | undefined,
+): Check {
+  const judge = (view: View, nodeId: string): Verdict => {
     const node = memberOf(view, nodeId);
     if (node === undefined) return nodeRemoved;
     if (node.status.state !== 'READY') return unknown;
-    const { diskPressure } = node.description;
-    if (diskPressure === undefined) return { state: 'ok', cause: 'the disk has enough space again' };
+    const cause = causeOf(node.description);
+    if (cause === undefined) return { state: 'ok', cause: `the ${what} has enough space again` };
     const object = nameOf(node);
-    const description = {
-      object,
-      title: `the disk of node ${object} is filling up`,
-      cause: `${diskPressure}, so the node takes no new tasks`,
-      command: tsctl('--node', object, 'system', 'df'),
+    const title = `the ${what} of node ${object} is filling up`;
+    return {
+      state: 'failing',
+      description: { object, title, cause, command: tsctl('--node', object, 'system', 'df') },
     };
-    return { state: 'failing', description };
-  },
-};
+  };
+  return { ...ofNodes, kind, delayMs: () => flapMs, judge };
+}
+
+export const diskLow = spaceCheck(
+  'disk-low',
+  'disk',
+  ({ diskPressure }) => diskPressure && `${diskPressure}, so the node takes no new tasks`,
+);
+
+export const poolLow = spaceCheck('pool-low', 'volume pool', ({ poolPressure }) => poolPressure);

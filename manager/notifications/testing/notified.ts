@@ -46,7 +46,15 @@ export class Notified {
   }
 
   async set(name: string, fields: Partial<NotifyTargetSpec> = {}): Promise<void> {
-    const spec = { name, type: 'json', url: `http://127.0.0.1/${name}`, token: '', intervalMs: 0, ...fields };
+    const spec = {
+      name,
+      type: 'json',
+      url: `http://127.0.0.1/${name}`,
+      token: '',
+      intervalMs: 0,
+      clusterName: '',
+      ...fields,
+    };
     await this.store.update((tx) => setTarget(tx, spec));
   }
 

@@ -44,7 +44,10 @@ test('targets are set, tested, shown and removed, and their secrets are never pr
   await using receiver = await startReceiver();
   const { notify, directory, store } = await start(t);
   await writeFile(join(directory, 'token'), 'SECRET-token\n');
-  assert.equal((await notify('set a --url-file - --token-file token', `${receiver.url}/SECRET\n`)).out, 'a\n');
+  assert.equal(
+    (await notify('set a --url-file - --token-file token --cluster-name production', `${receiver.url}/SECRET\n`)).out,
+    'a\n',
+  );
   await notify(`set b --type heartbeat ${receiver.url}/SECRET/500`);
   const tested = await notify('test');
   assert.deepEqual([tested.code, tested.out], [1, 'a: delivered\n']);
@@ -56,7 +59,7 @@ test('targets are set, tested, shown and removed, and their secrets are never pr
       ['GET /SECRET/500', undefined],
     ],
   );
-  assert.match(receiver.received[0]?.body ?? '', /"event":"test".*"name":"shop"/);
+  assert.match(receiver.received[0]?.body ?? '', /"event":"test".*"name":"production"/);
 
   await store.update((tx) => {
     tx.patch('NOTIFY_TARGET', 'a', { error: 'connection refused', dropped: 2 });
@@ -97,6 +100,8 @@ test('bad input is refused with its cause, and without quoting what may be a sec
     [`set a --interval 1m ${url}`, /needs --type heartbeat/],
     [`set a --type heartbeat --interval 9s ${url}`, /between 10s and 24h/],
     [`set a --type heartbeat --interval soon ${url}`, /invalid value 'soon'/],
+    [`set a --type heartbeat --cluster-name x ${url}`, /carries no cluster name/],
+    [`set a --cluster-name ${'x'.repeat(41)} ${url}`, /at most 40/],
     ['remove a', /target a not found/],
     [`test ${url}`, /target not found/],
   ];
