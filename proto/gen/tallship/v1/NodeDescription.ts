@@ -37,6 +37,10 @@ export interface NodeDescriptionInput {
    */
   'diskPressure'?: (string);
   /**
+   * Says that the pool of replicated volumes is almost full and cannot grow.
+   */
+  'poolPressure'?: (string);
+  /**
    * WireGuard public key, in base64.
    */
   'wireguardKey'?: (string);
@@ -77,6 +81,10 @@ export interface NodeDescription {
    * Says which file system is nearly full. While it is set, the node gets no new tasks.
    */
   'diskPressure'?: (string);
+  /**
+   * Says that the pool of replicated volumes is almost full and cannot grow.
+   */
+  'poolPressure'?: (string);
   /**
    * WireGuard public key, in base64.
    */

@@ -17,6 +17,10 @@ export interface NotifyTargetSpecInput {
    * Between heartbeats; 0 for other types.
    */
   'intervalMs'?: (number);
+  /**
+   * What messages call the cluster, if not by its own name.
+   */
+  'clusterName'?: (string);
 }
 
 export interface NotifyTargetSpec {
@@ -34,4 +38,8 @@ export interface NotifyTargetSpec {
    * Between heartbeats; 0 for other types.
    */
   'intervalMs': (number);
+  /**
+   * What messages call the cluster, if not by its own name.
+   */
+  'clusterName': (string);
 }
