@@ -55,3 +55,47 @@ test('a service moves with all its data, including its last writes, and its volu
   await eventually('the volume is removed', () => tsctl(cluster, ['volume', 'rm', volume]).then(() => true));
   for (const host of ['h1', 'h2']) await sh(host, `rm -r ${root}`);
 });
+
+test('volumes and project files go directly between hosts, and through the leader if the port is blocked', async (t) => {
+  const name = `direct${process.pid}`;
+  const sh = (host: string, text: string): Promise<string> =>
+    onHost(cluster, host, ['bash', '--norc', '-eo', 'pipefail', '-c', text]);
+  const chains = ['input', 'output'];
+  const rules = (rule: string): string =>
+    chains.map((chain) => `chain ${chain} { type filter hook ${chain} priority -10; ${rule}; }`).join('\n');
+  const setRules = (rule: string): Promise<string> =>
+    sh('h4', `nft -f - <<<'table inet ${name}; delete table inet ${name}; table inet ${name} {\n${rules(rule)}\n}'`);
+  t.after(() => sh('h4', `nft delete table inet ${name}`));
+  /** The bytes that the rules on h4 have counted during the script. */
+  const counted = async (rule: string, script: string): Promise<number> => {
+    await setRules(rule);
+    await sh('h1', `mkdir -p /run/${name}; cd /run/${name}; ${script}`);
+    const counts = (await sh('h4', `nft list table inet ${name}`)).matchAll(/bytes (\d+)/g);
+    return [...counts].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
+  };
+  const assertDirect = async (script: string): Promise<void> => {
+    const bytes = await counted('tcp dport 2378 counter; tcp sport 2378 counter', script);
+    assert.ok(bytes > 1 << 20, `only ${bytes} bytes went directly during: ${script}`);
+  };
+  const holds = (host: string): string =>
+    `until tsctl volume ls --cluster | grep -E '^${name} +${host} ' >/dev/null; do sleep 0.1; done`;
+  const isIntact = `tsctl volume backup ${name} | tar -xO ./blob | cmp - blob`;
+  const deployment = { placement: { constraints: ['node.hostname == h4'] }, update_config: { monitor: '100ms' } };
+  const app = { image: cluster.image, init: true, volumes: ['./blob:/blob:ro'], deploy: deployment };
+
+  await assertDirect(`head -c 64M /dev/urandom >blob; echo '${JSON.stringify({ services: { app } })}' >compose.yaml
+    tsctl stack deploy -c compose.yaml ${name}`);
+  await assertDirect(`tar -c ./blob | tsctl --node h4 volume restore ${name}; ${holds('h4')}`);
+  await assertDirect(isIntact);
+  await assertDirect(`tsctl volume move ${name} h5`);
+
+  const dropped = await counted(
+    'tcp dport 2378 counter drop',
+    `tsctl --node h4 volume rm ${name}; tsctl volume move ${name} h4; ${isIntact}`,
+  );
+  assert.ok(dropped > 0);
+  await sh(
+    'h1',
+    `tsctl stack rm ${name}; rm -r /run/${name}; for h in h4 h5; do tsctl --node $h volume rm ${name}; done`,
+  );
+});
