@@ -1,0 +1,136 @@
+/** Times the whole of `volume move` and `volume backup` beside rsync over SSH, between the same hosts and over the same link. */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import * as lab from '../../deploy/lab/index.ts';
+import { bundleDirectory, rootOf, usedCpuMs } from './bench-hosts.ts';
+import { countOption, interleaved, Results } from './comparison.ts';
+
+export const parts: readonly string[] = ['large', 'small', '0ms', '20ms'];
+export const options: readonly string[] = ['rounds', 'mib', 'files'];
+
+const own = { name: 'Tallship' };
+const peer = { name: 'rsync' };
+const names = ['h1', 'h2', 'h3'];
+const scratch = '/var/lib/tallship/bench';
+const pathOf = (volume: string): string => `/var/lib/tallship/volumes/${volume}/_data`;
+
+function sh(hosts: lab.Lab, host: string, script: string): Promise<string> {
+  return lab.exec(hosts, host, ['bash', '--norc', '-eo', 'pipefail', '-c', script]);
+}
+
+/** Returns the rsync command, which keeps what a move keeps. */
+async function startSsh(hosts: lab.Lab): Promise<string> {
+  const key = join(hosts.root, 'ssh-key');
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
+  // Without a home, this machine's shell profile cannot slow the login down.
+  const settings = [`AuthorizedKeysFile=${key}.pub`, 'StrictModes=no', 'PidFile=none', 'SetEnv=HOME=/nonexistent'];
+  const sshd = `mkdir -p /run/sshd; /usr/sbin/sshd -f /dev/null -h ${key} -o ${settings.join(' -o ')}`;
+  for (const host of names) await sh(hosts, host, sshd);
+  const ssh = `ssh -F none -i ${key} -o IdentitiesOnly=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -q`;
+  return `rsync -aHAXS --numeric-ids -e '${ssh}'`;
+}
+
+/** Puts 20 ms between any two hosts. The relay ends with the lab. */
+async function delayPackets(hosts: lab.Lab): Promise<void> {
+  const script = `setsid ${process.execPath} ${join(import.meta.dirname, 'delay-relay.ts')} delay 10 >/run/delay.log 2>&1 </dev/null &
+    until ip link set delay txqueuelen 10000 up 2>/dev/null; do kill -0 $! || { cat /run/delay.log >&2; exit 1; }; sleep 0.1; done
+    for device in all delay; do echo 0 >/proc/sys/net/ipv4/conf/$device/rp_filter; done
+    ip route add default dev delay table 100
+    for bridge in net1 net2; do ip rule add iif $bridge table 100; done`;
+  await sh(hosts, lab.routerName, script);
+  // These two share a subnet.
+  const gateway = lab.mainAddress(lab.routerName);
+  await sh(hosts, 'h1', `ip route add ${lab.mainAddress('h3')} via ${gateway}`);
+  await sh(hosts, 'h3', `ip route add ${lab.mainAddress('h1')} via ${gateway}`);
+  for (const [from = '', to = ''] of [
+    ['h2', 'h3'],
+    ['h1', 'h2'],
+    ['h1', 'h3'],
+  ]) {
+    const connect = `start=\${EPOCHREALTIME/.}; : <>/dev/tcp/${lab.mainAddress(to)}/22; echo $((\${EPOCHREALTIME/.} - start))`;
+    const times = await sh(hosts, from, `for i in 1 2 3; do ${connect}; done`);
+    console.log(`TCP handshake, ${from} to ${to}: ${Math.min(...times.trim().split('\n').map(Number)) / 1000} ms`);
+  }
+}
+
+class Contest {
+  readonly results = new Results([own, peer]);
+  readonly #hosts: lab.Lab;
+  readonly #rsync: string;
+  readonly #roots: readonly string[];
+  readonly #holders = new Map<string, string>();
+
+  constructor(hosts: lab.Lab, rsync: string, roots: readonly string[]) {
+    this.#hosts = hosts;
+    this.#rsync = rsync;
+    this.#roots = roots;
+  }
+
+  async run(volume: string, link: string, side: typeof own): Promise<void> {
+    const from = this.#holders.get(volume) ?? 'h2';
+    const to = from === 'h2' ? 'h3' : 'h2';
+    const pull = `${this.#rsync} ${from}:${pathOf(volume)}/ ${scratch}`;
+    const [backup, move] = [`backup, ${volume}, ${link}`, `move, ${volume}, ${link}`];
+    if (side === peer) {
+      await this.#time(peer, backup, 'h1', pull);
+      return this.#time(peer, move, to, pull);
+    }
+    await this.#time(own, backup, 'h1', `tsctl volume backup ${volume} -o ${scratch}`);
+    await this.#time(own, move, 'h1', `tsctl volume move ${volume} ${to}`);
+    await sh(this.#hosts, 'h1', `tsctl --node ${from} volume rm ${volume}; ${listedOnlyOn(volume, to)}`);
+    this.#holders.set(volume, to);
+  }
+
+  /** Tallship's commands return with the data on disk, and rsync does not: the row "+ sync" adds that to both. */
+  async #time(side: typeof own, row: string, host: string, command: string): Promise<void> {
+    const cpuMs = (): number => this.#roots.reduce((sum, root) => sum + usedCpuMs(root), 0);
+    const flush = 'sync -f /var/lib/tallship';
+    await sh(this.#hosts, host, flush);
+    const before = cpuMs();
+    const now = 'echo $EPOCHREALTIME';
+    const stamps = await sh(this.#hosts, host, `${now}; ${command} >&2; ${now}; ${flush}; ${now}`);
+    const [start = NaN, returned = NaN, flushed = NaN] = stamps.split('\n').map(Number);
+    this.results.add(side, `${row}: s`, returned - start);
+    this.results.add(side, `${row}: s, + sync`, flushed - start);
+    this.results.add(side, `${row}: CPU s`, (cpuMs() - before) / 1000);
+    await sh(this.#hosts, host, `rm -rf ${scratch}`);
+  }
+}
+
+function listedOnlyOn(volume: string, host: string): string {
+  return `until [ "$(tsctl volume ls --cluster | awk '$1 == "${volume}" { print $2 }')" = ${host} ]; do sleep 0.2; done`;
+}
+
+export async function run(chosen: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
+  const pick = (all: readonly string[]): readonly string[] =>
+    all.some((part) => chosen.includes(part)) ? all.filter((part) => chosen.includes(part)) : all;
+  const [mebibytes, files] = [countOption(given, 'mib', 1024), countOption(given, 'files', 20_000)];
+  const fill: Readonly<Record<string, string>> = {
+    large: `head -c ${mebibytes}M /dev/urandom >file`,
+    small: `for d in $(seq ${Math.ceil(files / 200)}); do mkdir $d; head -c 800K /dev/urandom | split -b4K - $d/; done`,
+  };
+  const volumes = pick(['large', 'small']);
+  console.log(`large: one file of ${mebibytes} MiB. small: ${files} files of 4 KiB. Target: 1.5 times rsync's time.`);
+  const spec = { name: 'bench-transfer', hostCount: names.length, managerCount: 1, programs: bundleDirectory() };
+  const hosts = lab.describeLab(spec, undefined);
+  await lab.down(hosts);
+  try {
+    await lab.up(hosts, 'agent');
+    await lab.formCluster(hosts);
+    const roots = await Promise.all(names.map((host) => rootOf(hosts, host)));
+    const contest = new Contest(hosts, await startSsh(hosts), roots);
+    for (const volume of volumes) {
+      await sh(hosts, 'h2', `tsctl volume create ${volume}; cd ${pathOf(volume)}; ${fill[volume]}`);
+      await sh(hosts, 'h1', listedOnlyOn(volume, 'h2'));
+    }
+    for (const link of pick(['0ms', '20ms'])) {
+      if (link === '20ms') await delayPackets(hosts);
+      for (const volume of volumes)
+        for (const side of interleaved([own, peer], countOption(given, 'rounds', 2)))
+          await contest.run(volume, link, side);
+    }
+    contest.results.print();
+  } finally {
+    await lab.down(hosts);
+  }
+}
