@@ -6,6 +6,9 @@ const pipe2: (descriptors: number[], flags: number) => number = libc.func('int p
 const socketpair: (domain: number, type: number, protocol: number, descriptors: number[]) => number = libc.func(
   'int socketpair(int domain, int type, int protocol, _Out_ int *fds)',
 );
+const fcntl: (descriptor: number, command: number, argument: number) => number = libc.func(
+  'int fcntl(int fd, int command, int argument)',
+);
 const flock: (descriptor: number, operation: number) => number = libc.func('int flock(int fd, int operation)');
 
 /** Closes a file descriptor at the end of a `using` block. */
@@ -29,6 +32,12 @@ export function createPipe(): { readonly read: number; readonly write: number } 
   const descriptors: [number, number] = [-1, -1];
   checked(pipe2(descriptors, closeOnExec), 'create a pipe');
   return { read: descriptors[0], write: descriptors[1] };
+}
+
+/** The kernel may refuse, which only costs speed. */
+export function growPipe(descriptor: number, bytes: number): void {
+  const setPipeSize = 1031;
+  fcntl(descriptor, setPipeSize, bytes);
 }
 
 /** Two connected Unix stream sockets, closed on exec. */

@@ -9,6 +9,8 @@ export interface ByteStreams {
   readonly signal: AbortSignal;
 }
 
+/** With the default of 64 KiB, the program and the agent mostly wait for each other. */
+const pipeBytes = 1 << 20;
 const stderrCharactersMax = 2000;
 
 /** Like `run`, for input and output of any size. No process of the program's group outlives the call. */
@@ -18,7 +20,10 @@ export async function runStreaming(
   { input, write, signal, ...options }: ByteStreams & Pick<SpawnOptions, 'cwd' | 'env'>,
 ): Promise<{ code: number | null; stderr: string }> {
   signal.throwIfAborted();
-  const { pid, exited, stdin, stdout, stderr } = spawnPiped(command, args, ['stdin', 'stdout', 'stderr'], options);
+  const { pid, exited, stdin, stdout, stderr } = spawnPiped(command, args, ['stdin', 'stdout', 'stderr'], {
+    ...options,
+    pipeBytes,
+  });
   const forward = async (): Promise<void> => {
     for await (const data of stdout as AsyncIterable<Buffer>) await write?.(data);
   };

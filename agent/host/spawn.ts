@@ -1,7 +1,7 @@
 import { closeSync, openSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
-import { createPipe, streamOf } from './descriptors.ts';
+import { createPipe, growPipe, streamOf } from './descriptors.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { hasErrorCode } from './errors.ts';
 import { KernelError, checked, libc } from './libc.ts';
@@ -109,13 +109,14 @@ export function spawnPiped<Name extends keyof typeof stdio>(
   command: string,
   args: readonly string[],
   names: readonly Name[],
-  options: Omit<SpawnOptions, 'descriptors'> = {},
+  { pipeBytes, ...options }: Omit<SpawnOptions, 'descriptors'> & { readonly pipeBytes?: number } = {},
 ): Child & Record<Name, Socket> {
   const descriptors: Record<number, number> = {};
   const streams = {} as Record<Name, Socket>;
   try {
     for (const name of names) {
       const { read, write } = createPipe();
+      if (pipeBytes !== undefined && name !== 'stderr') growPipe(write, pipeBytes);
       descriptors[stdio[name]] = name === 'stdin' ? read : write;
       // A program may exit without reading its input.
       streams[name] = name === 'stdin' ? streamOf(write, 'write').on('error', () => undefined) : streamOf(read, 'read');

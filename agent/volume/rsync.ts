@@ -2,8 +2,10 @@
  * Copies a directory tree in passes, with rsync. Its quick check by size and modification time misses some writes, so
  * before each pass the source lists the files whose inode or ctime changed, and the target invalidates its copies of them.
  */
-import { mkdir, stat, statfs, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { sleep, systemClock } from '../../proto/base/index.ts';
 import type { CopyPass } from '../../proto/model/volume-move.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { runOrThrow, runStreaming, type ByteStreams } from '../host/index.ts';
@@ -12,17 +14,25 @@ import { singleFileName, type Tree } from './driver.ts';
 const tmpfsMagic = 0x01021994;
 /** rsync's exit codes for files that changed or vanished while it read them. */
 const partialTransfer = [23, 24];
+/** In the target's work directory: the last pass copied everything, and no scan has found a change since. */
+const currentMarker = 'current';
+const writeBackPeriodMs = 200;
 const list = String.raw`find "$ROOT" -printf '%i %s %C@ %P\0'`;
 
-/** Scripts are constants; paths reach them through the environment. Returns the standard error. */
-async function shell(script: string, tree: Tree, streams: ByteStreams, tolerated: number[] = []): Promise<string> {
+/** Scripts are constants; paths reach them through the environment. */
+async function shell(
+  script: string,
+  tree: Tree,
+  streams: ByteStreams,
+  tolerated: number[] = [],
+): Promise<{ code: number | null; stderr: string }> {
   const env = { PATH: process.env['PATH'], LC_ALL: 'C', ROOT: tree.root, WORK: tree.work, TMPDIR: tree.work };
   // Node's pipes are sockets. Bash takes that for a remote login and reads ~/.bashrc, whose output would corrupt the stream.
   const { code, stderr } = await runStreaming('bash', ['--norc', '-euo', 'pipefail', '-c', script], {
     ...streams,
     env,
   });
-  if (code === 0 || tolerated.includes(code ?? 0)) return stderr;
+  if (code === 0 || tolerated.includes(code ?? 0)) return { code, stderr };
   throw new AppError('failedPrecondition', stderr || `the copy of ${tree.root} was killed`);
 }
 
@@ -60,6 +70,8 @@ export async function requireUnchanged(tree: Tree, { signal }: ByteStreams): Pro
 export async function invalidate(tree: Tree, streams: ByteStreams): Promise<void> {
   const script = String.raw`cd "$ROOT"
     sort -z >"$WORK/changed"
+    [ -s "$WORK/changed" ] || exit 0
+    rm -f "$WORK/${currentMarker}"
     find . -type f -printf '%P\0' | sort -z | comm -z -12 - "$WORK/changed" | sed -z 's|^|./|' |
       xargs -0r sh -c 'find "$@" -links +1 -delete -o -exec touch -c -d @86401 {} +' sh`;
   await shell(script, tree, streams);
@@ -92,16 +104,43 @@ const flush = String.raw`find "$ROOT" -type f,d -cnewer "$WORK/changed" -print0 
 const passFlags: Partial<Record<CopyPass, string>> = { checksum: '--checksum', verify: '--dry-run --itemize-changes' };
 
 export async function receive(tree: Tree, pass: CopyPass, streams: ByteStreams): Promise<void> {
+  const marker = join(tree.work, currentMarker);
+  // These passes only bring changes over. The other ones also check the copy.
+  if ((pass === 'catchUp' || pass === 'final') && existsSync(marker)) return;
+  await rm(marker, { force: true });
   // The "remote shell" connects rsync to this script's standard input and output, and exits when the sender does.
   const script = `exec rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --inplace --delete \
     ${passFlags[pass] ?? ''} --blocking-io --rsh="sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3 4>&- 2>&-'" \
     source::data/ "$ROOT/" 3<&0 4>&1 >&2 </dev/null`;
-  const output = await shell(script, tree, streams, pass === 'final' || pass === 'verify' ? [] : partialTransfer);
-  if (pass !== 'verify') await shell(flush, tree, { signal: streams.signal });
-  else if (output !== '') throw new AppError('failedPrecondition', `the copy differs from the original: ${output}`);
+  const copying = shell(script, tree, streams, pass === 'final' || pass === 'verify' ? [] : partialTransfer);
+  if (pass === 'first') await writeBackDuring(copying, tree, streams);
+  const { code, stderr } = await copying;
+  if (pass === 'verify') {
+    if (stderr !== '') throw new AppError('failedPrecondition', `the copy differs from the original: ${stderr}`);
+    return;
+  }
+  await shell(flush, tree, { signal: streams.signal });
+  if (code === 0) await writeFile(marker, '');
 }
 
-export function fingerprint(tree: Tree, { signal }: ByteStreams): Promise<string> {
+/** Keeps the disk busy while the network is. Left alone, the kernel would write most of the data only in the final flush. */
+async function writeBackDuring(copying: Promise<unknown>, tree: Tree, { signal }: ByteStreams): Promise<void> {
+  const copied = new AbortController();
+  const writeBack = async (): Promise<void> => {
+    while (
+      await sleep(systemClock, writeBackPeriodMs, copied.signal).then(
+        () => true,
+        () => false,
+      )
+    )
+      await shell('sync -f "$ROOT"', tree, { signal });
+  };
+  // Both must have ended before the step does. The kernel reports a write error only once, so it must not get lost here.
+  for (const result of await Promise.allSettled([copying.finally(() => copied.abort()), writeBack()]))
+    if (result.status === 'rejected') throw result.reason;
+}
+
+export async function fingerprint(tree: Tree, { signal }: ByteStreams): Promise<string> {
   const entries = String.raw`find "$ROOT" -type d -printf '%i %P\0' -o -printf '%i %s %T@ %P\0'`;
-  return shell(`${entries} | sort -z | sha256sum >&2`, tree, { signal });
+  return (await shell(`${entries} | sort -z | sha256sum >&2`, tree, { signal })).stderr;
 }
