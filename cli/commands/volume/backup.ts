@@ -1,13 +1,14 @@
 import { createReadStream, createWriteStream, existsSync, statfsSync, statSync } from 'node:fs';
-import { realpath, rename, rm } from 'node:fs/promises';
+import { open as openFile, realpath, rename, rm, type FileHandle } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { dirname, resolve } from 'node:path';
-import { Duplex, Readable } from 'node:stream';
+import { Duplex, Readable, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { Command } from 'commander';
 import { lackOfSpace } from '../../../proto/base/free-space.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { freezeTimeoutMsMax } from '../../../proto/model/backup-labels.ts';
 import { normalizeSource, sourceOnNode } from '../../../proto/model/index.ts';
 import { decryptBackup, encryptBackup } from '../../../proto/rpc/encrypted-backup.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
@@ -15,63 +16,78 @@ import type { EngineRequest } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
 import { requireVolumeData } from '../../legacy/agents.ts';
+import { take } from '../shared/flags.ts';
+import { parseDuration } from '../../values/quantity.ts';
 import { backupSecret, refuseOverwritingKey, withKeyFlags, type KeyFlags } from '../shared/backup-key.ts';
 import { findNode } from '../shared/nodes.ts';
 import { listVolumeCopies } from './cluster.ts';
 
 const sourceHelp = 'volume name, or absolute path of a bind directory or file';
 
+interface BackupFlags extends KeyFlags {
+  readonly output?: string;
+  readonly force?: boolean;
+  readonly freezeTimeout?: string;
+}
+
 export function backupCommand(context: Context): Command {
   const { io } = context;
   return withKeyFlags(new Command('backup'), 'encrypt')
-    .description("Write a volume's content as a tar archive")
+    .description("Write a volume's content, as of one instant, as a tar archive")
     .argument('<volume>', sourceHelp)
     .option('-o, --output <file>', 'write to a file instead of standard output; *.gz and *.tgz are compressed')
     .option('-f, --force', 'replace the output file even if the volume is empty, and accept a copy that was moved away')
-    .action(
-      async (
-        source: string,
-        { output = '-', force = false, ...flags }: KeyFlags & { output?: string; force?: boolean },
-      ) => {
-        if (output === '-' && isTerminal(io.stdout)) {
-          throw new AppError('invalid', 'refusing to write an archive to a terminal; use -o or redirect the output');
+    .option(
+      '--freeze-timeout <duration>',
+      'how long containers that write to it may be frozen, at most 10m (default: 10s)',
+    )
+    .action(async (source: string, { output = '-', force = false, freezeTimeout, ...flags }: BackupFlags) => {
+      const freezetimeoutms = freezeTimeout === undefined ? undefined : parseFreezeTimeout(freezeTimeout);
+      if (output === '-' && isTerminal(io.stdout)) {
+        throw new AppError('invalid', 'refusing to write an archive to a terminal; use -o or redirect the output');
+      }
+      if (output !== '-') refuseOverwritingKey(io, flags, output);
+      const secret = await backupSecret(io, flags, 'encrypt');
+      const { node, path, copy } = await locate(context, source);
+      if (copy?.status === 'missing' && context.node === undefined) {
+        const advice = 'mount its disk, or restore it from a backup';
+        throw new AppError('failedPrecondition', `${source} is missing on ${copy.hostname}; ${advice}`);
+      }
+      const archive = await request(context, node, 'backup', { query: { source: path, freezetimeoutms } });
+      try {
+        // The node's own record also serves a worker, and a cluster that was restored from an older snapshot.
+        if (copy?.status === 'stale' || archive.headers['tallship-moved-away'] === 'true') {
+          const stale = `this copy of ${source} is stale`;
+          if (context.node === undefined && !force)
+            throw new AppError(
+              'failedPrecondition',
+              `${stale}: it was moved to another node; select a node with --node, or use --force`,
+            );
+          note(io, `warning: ${stale}`);
         }
-        if (output !== '-') refuseOverwritingKey(io, flags, output);
-        const secret = await backupSecret(io, flags, 'encrypt');
-        const { node, path, copy } = await locate(context, source);
-        if (copy?.status === 'missing' && context.node === undefined) {
-          const advice = 'mount its disk, or restore it from a backup';
-          throw new AppError('failedPrecondition', `${source} is missing on ${copy.hostname}; ${advice}`);
-        }
-        const archive = await request(context, node, 'backup', { query: { source: path } });
-        try {
-          // The node's own record also serves a worker, and a cluster that was restored from an older snapshot.
-          if (copy?.status === 'stale' || archive.headers['tallship-moved-away'] === 'true') {
-            const stale = `this copy of ${source} is stale`;
-            if (context.node === undefined && !force)
-              throw new AppError(
-                'failedPrecondition',
-                `${stale}: it was moved to another node; select a node with --node, or use --force`,
-              );
-            note(io, `warning: ${stale}`);
-          }
-          if (output !== '-') requireSafeOutput(archive, resolve(io.cwd, output), force);
-        } catch (error) {
-          archive.destroy();
-          throw error;
-        }
-        if (archive.headers['tallship-in-use'] === 'true') {
-          note(io, `warning: ${source} is in use; files that change during the backup may be inconsistent`);
-        }
-        const writing =
-          output === '-'
-            ? pipeline(secret === undefined ? archive : encryptBackup(archive, secret), io.stdout, { end: false })
-            : save(archive, resolve(io.cwd, output), secret);
-        await writing.catch((error: Error) => {
-          throw new AppError('unavailable', `the backup of ${source} did not complete: ${error.message}`, error);
-        });
-      },
-    );
+        if (output !== '-') requireSafeOutput(archive, resolve(io.cwd, output), force);
+      } catch (error) {
+        archive.destroy();
+        throw error;
+      }
+      // Only older agents read data that is being written.
+      if (archive.headers['tallship-in-use'] === 'true') {
+        note(io, `warning: ${source} is in use; files that change during the backup may be inconsistent`);
+      }
+      const writing =
+        output === '-'
+          ? pipeline(secret === undefined ? archive : encryptBackup(archive, secret), io.stdout, { end: false })
+          : save(archive, resolve(io.cwd, output), secret);
+      await writing.catch((error: Error) => {
+        throw new AppError('unavailable', `the backup of ${source} did not complete: ${error.message}`, error);
+      });
+    });
+}
+
+function parseFreezeTimeout(text: string): number {
+  const timeoutMs = take('--freeze-timeout', parseDuration(text));
+  if (timeoutMs > 0 && timeoutMs <= freezeTimeoutMsMax) return timeoutMs;
+  throw new AppError('invalid', '--freeze-timeout must be above 0 and at most 10m');
 }
 
 export function restoreCommand(context: Context): Command {
@@ -96,7 +112,10 @@ export function restoreCommand(context: Context): Command {
           throw new AppError('conflict', `${source} is being moved`);
         const size = input === '-' ? undefined : statSync(resolve(io.cwd, input), { throwIfNoEntry: false })?.size;
         const stream = Readable.from(
-          decompressed(() => (input === '-' ? io.stdin : createReadStream(resolve(io.cwd, input))), secret),
+          decompressed(
+            () => (input === '-' ? io.stdin : createReadStream(resolve(io.cwd, input), { highWaterMark: batchBytes })),
+            secret,
+          ),
         );
         (
           await request(context, node, 'restore', { query: { source: path, force, size }, stream }).finally(() =>
@@ -163,6 +182,8 @@ async function request(
   });
 }
 
+const batchBytes = 1 << 20;
+const flushBytes = 16 << 20;
 const compressedName = /\.t?gz$/;
 
 /** Version 2 agents do not measure the volume. */
@@ -191,18 +212,37 @@ async function save(archive: Readable, path: string, secret: Buffer | undefined)
     return pipeline([archive, ...filters, createWriteStream(path)]);
   const target = await realpath(path).catch(() => path);
   const partial = `${target}.${process.pid}.partial`;
-  const guard = Duplex.from(async function* (chunks: AsyncIterable<Buffer>) {
-    for await (const chunk of chunks) {
-      requireSpace(dirname(target), chunk.length);
-      yield chunk;
-    }
-  });
   try {
-    await pipeline([archive, ...filters, guard, createWriteStream(partial, { flags: 'wx', mode: 0o600, flush: true })]);
+    await using file = await openFile(partial, 'wx', 0o600);
+    await pipeline([archive, ...filters, durableWriter(file, dirname(target))]);
     await rename(partial, target);
   } finally {
     await rm(partial, { force: true });
   }
+}
+
+/** Writes in large batches, and flushes as it goes, so that little is left to flush at the end. */
+function durableWriter(file: FileHandle, directory: string): Writable {
+  let unflushedBytes = 0;
+  let flushing: Promise<void> | undefined;
+  const write = async (chunks: Buffer[]): Promise<void> => {
+    const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
+    requireSpace(directory, bytes);
+    const { bytesWritten } = await file.writev(chunks);
+    // Writing the rest either succeeds or reports the cause.
+    if (bytesWritten < bytes) await file.writeFile(Buffer.concat(chunks).subarray(bytesWritten));
+    unflushedBytes += bytes;
+    if (unflushedBytes < flushBytes || flushing !== undefined) return;
+    unflushedBytes = 0;
+    // A failed flush stays in `flushing`, because the kernel reports a write error only once.
+    flushing = file.datasync().then(() => (flushing = undefined));
+    flushing.catch(() => undefined);
+  };
+  return new Writable({
+    highWaterMark: batchBytes,
+    writev: (chunks, done) => void write(chunks.map(({ chunk }) => chunk)).then(() => done(), done),
+    final: (done) => void Promise.all([flushing, file.sync()]).then(() => done(), done),
+  });
 }
 
 async function* decompressed(
