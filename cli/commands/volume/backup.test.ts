@@ -50,6 +50,16 @@ test('a backup that does not fit or is cut off leaves the previous one', async (
   assert.deepEqual([saved(), readdirSync(engine.directory).toSorted()], ['good', ['agent.sock', 'db.tar']]);
 });
 
+test('--freeze-timeout reaches the agent, unless it is out of range', async () => {
+  for (const text of ['0', '11m', 'soon'])
+    assert.match((await backUp(`--freeze-timeout ${text}`)).err, /--freeze-timeout/);
+  assert.equal((await backUp('--freeze-timeout 1m30s')).code, 0);
+  assert.deepEqual(
+    engine.requests.map(({ query }) => query.get('freezetimeoutms')),
+    ['90000'],
+  );
+});
+
 const secret = Buffer.from('correct horse battery staple');
 
 function runWithKey(line: string): Promise<Outcome> {
