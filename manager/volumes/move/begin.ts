@@ -1,13 +1,16 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { describeSource, isBindSource, lackingPlacement, type Node } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/format.ts';
+import { isBeingRestored } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { copiesOf } from '../copies.ts';
 import { isMissing, stateOn } from '../inventory.ts';
+import { explainHold, hasCleanupOn, standbyOn } from '../replication/state.ts';
 import { currentTasks, isLive, unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes, newCopy, withCopy } from '../volumes.ts';
 import { moveGroupOf, type MoveGroup } from './group.ts';
+import { replicatedOf } from './replicated.ts';
 import { involves, isActive, isReady } from './state.ts';
 
 export interface MoveOptions {
@@ -39,6 +42,7 @@ export function beginMove(tx: Transaction, options: MoveOptions): void {
     ...move,
     ...group,
     replaceable,
+    replicated: replicatedOf(group.sources, from.id, tx.view),
     toId: to.id,
     phase: 'MOVE_COPYING',
     unclean: [from.id, to.id],
@@ -91,7 +95,12 @@ function nodeObstacle(node: Node, { sources }: MoveGroup, volumes: Volumes): str
   if (old !== undefined) return `${old.description.hostname} is too old to move volumes; upgrade it`;
   const others = volumes.moves.filter((move) => sources.some((source) => involves(move, source)));
   if (others.some(isActive)) return 'it is already being moved';
-  const isUnclean = others.some(({ unclean }) => unclean.includes(node.id));
+  if (sources.some((source) => isBeingRestored(volumes.view.list('RESTORE'), source))) return 'it is being restored';
+  const records = sources.flatMap((source) => volumes.view.get('REPLICATION', source) ?? []);
+  const hold = records.map(({ id }) => explainHold(id, volumes.view)).find(Boolean);
+  if (hold !== undefined) return hold;
+  const isUnclean =
+    others.some(({ unclean }) => unclean.includes(node.id)) || records.some((record) => hasCleanupOn(record, node.id));
   return isUnclean ? `${hostname} is still cleaning up after the previous move; try again shortly` : undefined;
 }
 
@@ -115,11 +124,17 @@ function chooseTarget(
 ): Node {
   const { view } = volumes;
   const loadOf = ({ id }: Node): number => unfinishedTasks(id, view).length;
+  const replicated = replicatedOf(group.sources, from?.id ?? '', view);
+  const standbysOn = ({ id }: Node): number =>
+    replicated.filter((one) => standbyOn(view.get('REPLICATION', one), id)?.snapshot).length;
+  const byFitness = (a: Node, b: Node): number => standbysOn(b) - standbysOn(a) || loadOf(a) - loadOf(b);
+  const isTooOld = (node: Node): boolean => replicated.length > 0 && versionOf(node) < 3;
   const others = volumes.nodes.filter(({ id }) => id !== from?.id);
   const reasons: string[] = [];
-  for (const node of to === undefined ? others.toSorted((a, b) => loadOf(a) - loadOf(b)) : [to]) {
+  for (const node of to === undefined ? others.toSorted(byFitness) : [to]) {
     const reason =
       nodeObstacle(node, group, volumes) ??
+      (isTooOld(node) ? `${node.description.hostname} is too old for replicated volumes; upgrade it` : undefined) ??
       occupied(node, group, volumes) ??
       (force === true ? undefined : placementObstacle(node, group.members, view, tryPlacement));
     if (reason === undefined) return node;

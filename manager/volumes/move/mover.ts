@@ -2,6 +2,7 @@ import { follow, Reconciler, sleep, type Running } from '../../../proto/base/ind
 import type { VolumeMove } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
+import { moveStranded, strandedVolumes } from './drain.ts';
 import { hasMovedOn, isActive, isOriginalLost, isReady } from './state.ts';
 import { callOf, holdsAll, MoveRun, retryDelayMs, type MoverOptions } from './run.ts';
 import { failMove } from './transitions.ts';
@@ -31,15 +32,15 @@ export function startMover(options: MoverOptions): Running {
       reconciler.markDirty();
     }
   };
-  const work = async (): Promise<undefined> =>
-    runOnly(
-      new Map(
-        store
-          .view()
-          .list('VOLUME_MOVE')
-          .flatMap((move) => jobsOf(move, options)),
-      ),
-    );
+  const drainJob = (source: string): [string, Job] => [
+    `drain ${source}`,
+    (signal) => moveStranded(source, options, signal),
+  ];
+  const work = async (): Promise<undefined> => {
+    const view = store.view();
+    const ofMoves = view.list('VOLUME_MOVE').flatMap((move) => jobsOf(move, options));
+    return runOnly(new Map([...ofMoves, ...strandedVolumes(view).map(drainJob)]));
+  };
   const following = follow({ source: store.watch(), clock, onError, follower: { observe: () => undefined, work } });
   return { stop: () => following.stop().then(() => runOnly(new Map())) };
 }

@@ -3,9 +3,10 @@ import { describeSource, type VolumeMove } from '../../../proto/model/index.ts';
 import { phaseNames } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
+import { hasCleanupOn } from '../replication/state.ts';
 import { beginMove, type MoveOptions } from './begin.ts';
 import { cleanUpOf } from './mover.ts';
-import { isActive } from './state.ts';
+import { isActive, isReady } from './state.ts';
 import { failMove } from './transitions.ts';
 
 /** Returns the id of the move concerned. Repeating a request joins the move that is under way. */
@@ -28,7 +29,10 @@ export function moveStatusOf(move: VolumeMove, view: View): VolumeMoveStatus {
   const { id, sources, replicated, error } = move;
   const hostnameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
   const services = [...new Set(move.members.map(({ serviceName }) => serviceName))];
-  const settled = !isActive(move) && move.unclean.every((nodeId) => cleanUpOf(move, nodeId, view) === 'wait');
+  const isDemoting = (nodeId: string): boolean =>
+    isReady(nodeId, view) && replicated.some((source) => hasCleanupOn(view.get('REPLICATION', source), nodeId));
+  const isClean = move.unclean.every((nodeId) => cleanUpOf(move, nodeId, view) === 'wait');
+  const settled = !isActive(move) && isClean && ![move.fromId, move.toId].some(isDemoting);
   const [from, to] = [hostnameOf(move.fromId), hostnameOf(move.toId)];
   return { id, phase: phaseNames[move.phase], error, sources, replicated, services, from, to, settled };
 }

@@ -7,20 +7,24 @@ import {
   type CopyPass,
   type MoveAction,
   type MoveCall,
+  type MovedData,
   type MoveReply,
   type RunMoveSteps,
 } from '../../../proto/model/volume-move.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Store, TryPlacement, View } from '../../store/index.ts';
 import { stateOn } from '../inventory.ts';
-import { involves } from './state.ts';
-import { activeMove, remainingTasks, stopUsers, switchCopies } from './transitions.ts';
+import type { JobContext } from '../replication/context.ts';
+import { catchUp, fetchImages, findPooled, handOver } from './replicated.ts';
+import { activeMove, involves } from './state.ts';
+import { remainingTasks, stopUsers, switchCopies } from './transitions.ts';
 
 export interface MoverOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
   readonly runSteps: RunMoveSteps;
+  readonly replication: Pick<JobContext, 'steps' | 'prefetchSteps'>;
   readonly tryPlacement: TryPlacement;
 }
 
@@ -28,12 +32,14 @@ const attemptsMax = 10;
 export const retryDelayMs = 1000;
 const inventoryTimeoutMs = 30_000;
 
-export function callOf(
-  { id, sources, anonymous, replaceable }: VolumeMove,
-  nodeId: string,
-  action: MoveAction,
-): MoveCall {
-  return { nodeId, step: { id, sources, anonymous: unpackAnonymous(anonymous), replaceable, ...action } };
+export function callOf(move: VolumeMove, nodeId: string, action: MoveAction): MoveCall {
+  return { nodeId, step: { ...plainDataOf(move), ...action } };
+}
+
+/** What is copied file by file. */
+function plainDataOf({ id, sources, replicated, anonymous, replaceable }: VolumeMove): MovedData {
+  const plain = sources.filter((source) => !replicated.includes(source));
+  return { id, sources: plain, anonymous: unpackAnonymous(anonymous), replaceable };
 }
 
 /** Whether the node reports every source as existing. */
@@ -62,18 +68,33 @@ export class MoveRun {
     return activeMove(this.#options.store.view(), this.#id);
   }
 
+  get #context(): JobContext {
+    return { ...this.#options, ...this.#options.replication, signal: this.#signal };
+  }
+
   async run(): Promise<void> {
     const { store, tryPlacement } = this.#options;
     // It is unknown how far the previous leader got, and the services are down.
     if (this.#move.phase === 'MOVE_STOPPED')
       throw new AppError('unavailable', 'the leader changed during the final pass');
-    await this.#retrying(() => this.#copyLive());
+    await this.#retrying(() => this.#copyAllLive());
     await store.update((tx) => stopUsers(tx, this.#id, tryPlacement));
     await this.#until((view) => remainingTasks(this.#move, view).length === 0);
+    await this.#finishPlain();
+    await handOver(this.#context, this.#move);
+    // With an older inventory, the new copy would count as missing or removed.
+    if (!(await this.#until((view) => holdsAll(this.#move, this.#move.toId, view), inventoryTimeoutMs))) {
+      throw new AppError('timeout', 'the target node does not report the copy as local data');
+    }
+    await store.update((tx) => switchCopies(tx, this.#id, tryPlacement));
+  }
+
+  async #finishPlain(): Promise<void> {
     const { anonymous } = await this.#describe(false);
     if (!isEqual(anonymous, this.#move.anonymous)) {
       throw new AppError('failedPrecondition', 'the anonymous volumes of its services changed during the move');
     }
+    if (itemsOf(plainDataOf(this.#move)).length === 0) return;
     await this.#copy('final');
     await this.#copy('verify');
     const { files = [], records = {} } = await this.#call('fromId', {
@@ -81,11 +102,17 @@ export class MoveRun {
       projectPaths: this.#projectPaths(),
     });
     await this.#call('toId', { type: 'install', files, records });
-    // With an older inventory, the new copy would count as missing or removed.
-    if (!(await this.#until((view) => holdsAll(this.#move, this.#move.toId, view), inventoryTimeoutMs))) {
-      throw new AppError('timeout', 'the target node does not report the copy as local data');
-    }
-    await store.update((tx) => switchCopies(tx, this.#id, tryPlacement));
+  }
+
+  async #copyAllLive(): Promise<void> {
+    const replicated = await findPooled(this.#context, this.#move);
+    if (!isEqual(replicated, this.#move.replicated))
+      await this.#options.store.update((tx) => tx.put('VOLUME_MOVE', { ...this.#move, replicated }));
+    await fetchImages(this.#context, this.#move);
+    // The first snapshots may take hours, so they come before the passes, which must be recent at the stop.
+    await catchUp(this.#context, this.#move);
+    await this.#copyLive();
+    if (itemsOf(plainDataOf(this.#move)).length > 0) await catchUp(this.#context, this.#move);
   }
 
   async #copyLive(): Promise<void> {
@@ -99,7 +126,7 @@ export class MoveRun {
     const move = this.#move;
     const connect = (source: MoveAction, target: MoveAction): Promise<MoveReply> =>
       this.#options.runSteps([callOf(move, move.fromId, source), callOf(move, move.toId, target)], this.#signal);
-    for (const item of itemsOf({ ...move, anonymous: unpackAnonymous(move.anonymous) })) {
+    for (const item of itemsOf(plainDataOf(move))) {
       if (pass !== 'verify') await connect({ type: 'scan', item, pass }, { type: 'invalidate', item, pass });
       await connect({ type: 'send', item, pass }, { type: 'receive', item, pass });
     }

@@ -1,10 +1,17 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import type { VolumeMove } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 
 export function isActive({ phase }: VolumeMove): boolean {
   return phase === 'MOVE_COPYING' || phase === 'MOVE_STOPPED';
+}
+
+export function activeMove(view: View, id: string): VolumeMove {
+  const move = view.get('VOLUME_MOVE', id);
+  if (move === undefined || !isActive(move)) throw new AppError('failedPrecondition', 'the move has ended');
+  return move;
 }
 
 export function isReady(nodeId: string, view: View): boolean {

@@ -2,17 +2,13 @@
 import { describeSource, isEqual, type Node, type Task, type VolumeMove } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { noteMoved, noteReplaced } from '../replication/state.ts';
 import { unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes, newCopy, withCopy, withoutCopy } from '../volumes.ts';
 import { placementObstacle } from './begin.ts';
 import { moveGroupOf } from './group.ts';
-import { hasMember, isActive } from './state.ts';
-
-export function activeMove(view: View, id: string): VolumeMove {
-  const move = view.get('VOLUME_MOVE', id);
-  if (move === undefined || !isActive(move)) throw new AppError('failedPrecondition', 'the move has ended');
-  return move;
-}
+import { undoActivation } from './replicated.ts';
+import { activeMove, hasMember, isActive } from './state.ts';
 
 export function remainingTasks(move: VolumeMove, view: View): Task[] {
   return unfinishedTasks(move.fromId, view).filter((task) => hasMember(move, task));
@@ -58,6 +54,8 @@ export function switchCopies(tx: Transaction, id: string, tryPlacement: TryPlace
       isSuperseded: true,
     });
     volumes.write(tx, withCopy(left, { ...newCopy(volumes.view, to, source), state: 'COPY_PRESENT' }));
+    if (move.replicated.includes(source)) noteMoved(tx, source, move);
+    else noteReplaced(tx, source);
   }
   tx.put('VOLUME_MOVE', { ...activeMove(tx.view, id), phase: 'MOVE_DONE' });
 }
@@ -65,5 +63,7 @@ export function switchCopies(tx: Transaction, id: string, tryPlacement: TryPlace
 /** Releases the tasks to start on the source again. Does nothing once the move has ended. */
 export function failMove(tx: Transaction, id: string, error: string): void {
   const move = tx.get('VOLUME_MOVE', id);
-  if (move !== undefined && isActive(move)) tx.put('VOLUME_MOVE', { ...move, phase: 'MOVE_FAILED', error });
+  if (move === undefined || !isActive(move)) return;
+  tx.put('VOLUME_MOVE', { ...move, phase: 'MOVE_FAILED', error });
+  undoActivation(tx, move);
 }

@@ -5,6 +5,7 @@ import type { StandbyStatus } from '../../../proto/gen/tallship/v1/StandbyStatus
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { VolumeProtection } from '../../../proto/gen/tallship/v1/VolumeProtection.ts';
 import type { View } from '../../store/index.ts';
+import { problemsOf } from '../replication/state.ts';
 import { labelsOfVolume, settingsOf } from './labels.ts';
 
 export function withProtection(copies: readonly VolumeCopy[], view: View, nowMs: number): VolumeCopy[] {
@@ -17,20 +18,21 @@ export function withProtection(copies: readonly VolumeCopy[], view: View, nowMs:
 
 function protectionOf(name: string, view: View, nowMs: number): VolumeProtection | undefined {
   const labels = labelsOfVolume(view, name);
-  const { standbys = [], error = '', failoverError = '', lastFailover } = view.get('REPLICATION', name) ?? {};
+  const record = view.get('REPLICATION', name);
+  const { standbys = [], lastFailover } = record ?? {};
   if (Object.keys(labels).length + standbys.length === 0) return undefined;
   return {
     labels,
     standbys: standbys
       .map((one) => statusOf(one, view, nowMs))
       .toSorted((a, b) => a.hostname.localeCompare(b.hostname)),
-    error: [error, failoverError].filter(Boolean).join('; '),
+    error: record === undefined ? '' : problemsOf(record).join('; '),
     ...(lastFailover && { lastFailover }),
   };
 }
 
 function statusOf(
-  { nodeId, hostname, snapshot, error, imageError }: Standby,
+  { nodeId, hostname, snapshot, error, obstacle, imageError }: Standby,
   view: View,
   nowMs: number,
 ): StandbyStatus {
@@ -39,7 +41,7 @@ function statusOf(
     nodeId,
     hostname: node?.description.hostname ?? hostname,
     ...(snapshot && { takenAtMs: snapshot.takenAtMs, ageMs: Math.max(0, nowMs - snapshot.takenAtMs) }),
-    error: node?.status.state === 'READY' ? error || imageError : 'the node is down',
+    error: obstacle || error || imageError,
   };
 }
 

@@ -7,12 +7,14 @@ import { startAllocator } from '../../../manager/allocator/index.ts';
 import { stackWriter, startSweeper } from '../../../manager/api/index.ts';
 import { startDeployer } from '../../../manager/deployments/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
-import { dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
+import { dispatcherService, startDispatcher, StepRelay, type Dispatcher } from '../../../manager/dispatcher/index.ts';
 import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
 import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { startMover, trackVolumes } from '../../../manager/volumes/index.ts';
 import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
+import { prefetchProtocol } from '../../../proto/model/prefetch.ts';
+import { replicationProtocol } from '../../../proto/model/replication-steps.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
 import { SimulatedHost } from '../agent/host.ts';
 import { observeMoveSteps } from '../agent/move-steps.ts';
@@ -124,6 +126,8 @@ export class SimulatedCluster {
       clock,
       (step) => this.onMoveStep?.(step),
     );
+    const relay = new StepRelay({ openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address) });
+    const replication = { steps: relay.steps(replicationProtocol), prefetchSteps: relay.steps(prefetchProtocol) };
     this.#components = [
       dispatcher,
       startOrchestrator({ store, clock, log }),
@@ -132,7 +136,7 @@ export class SimulatedCluster {
       startAllocator({ store, clock, log, random: this.world.random, acknowledged }),
       startScheduler({ store, clock, log, createDataRules: trackVolumes }),
       startSettingsFollower({ store, clock, log }),
-      startMover({ store, clock, log, runSteps, tryPlacement }),
+      startMover({ store, clock, log, runSteps, replication, tryPlacement }),
     ];
   }
 

@@ -1,0 +1,39 @@
+/** Replicated volumes leave a drained node by themselves, whichever client drained it. */
+import { sleep } from '../../../proto/base/index.ts';
+import { newId } from '../../../proto/base/id.ts';
+import type { View } from '../../store/index.ts';
+import { settingsOf } from '../settings/labels.ts';
+import { beginMove } from './begin.ts';
+import type { MoverOptions } from './run.ts';
+import { isActive, isReady } from './state.ts';
+
+/** Another node may become suitable, but a move that keeps failing must not keep the nodes busy. */
+const retryMs = { refused: 10_000, failed: 60_000 };
+
+/** The replicated volumes whose services wait for a drained node that is up, and that no move has taken on. */
+export function strandedVolumes(view: View): string[] {
+  return view.list('REPLICATION').flatMap(({ id }) => {
+    const { ownerNodeId = '', claims = [] } = view.get('VOLUME', id) ?? {};
+    if (view.get('NODE', ownerNodeId)?.spec.availability !== 'DRAIN' || !isReady(ownerNodeId, view)) return [];
+    if (settingsOf(view, id).copies === 1 || !claims.some(({ nodeId }) => nodeId === ownerNodeId)) return [];
+    return view.list('VOLUME_MOVE').some((move) => isActive(move) && move.sources.includes(id)) ? [] : id;
+  });
+}
+
+export async function moveStranded(source: string, options: MoverOptions, signal: AbortSignal): Promise<void> {
+  const { store, clock, log, tryPlacement } = options;
+  const failed = store
+    .view()
+    .list('VOLUME_MOVE')
+    .filter(({ phase, sources }) => phase === 'MOVE_FAILED' && sources.includes(source));
+  const delayMs = Math.max(...failed.map(({ updatedAtMs }) => updatedAtMs + retryMs.failed - clock.now()));
+  if (delayMs > 0) await sleep(clock, delayMs, signal);
+  try {
+    await store.update((tx) => {
+      if (strandedVolumes(tx.view).includes(source)) beginMove(tx, { id: newId(), source, tryPlacement });
+    });
+  } catch (error) {
+    log.warn({ err: error, volume: source }, 'cannot move a replicated volume off a drained node; retrying');
+    await sleep(clock, retryMs.refused, signal);
+  }
+}
