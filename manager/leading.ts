@@ -68,7 +68,7 @@ export function startLeading({ store, raft, bus, reports, runMoveSteps }: Leadin
   const running = [
     backups,
     startReplicator({ ...common('replicator'), ...replication, tryPlacement }),
-    startMover({ ...common('mover'), runSteps, tryPlacement }),
+    startMover({ ...common('mover'), runSteps, replication, tryPlacement }),
     startSettingsFollower(common('volumes')),
     dispatcher,
     allocator,
