@@ -5,6 +5,8 @@ import type { Attributes, Message } from './wire.ts';
 const subsystem = 1 << 8;
 const getEntries = subsystem | 1;
 const deleteEntry = subsystem | 2;
+const getStatistics = subsystem | 5;
+const entryCount = 1;
 const tuple = { original: 1, reply: 2, addresses: 1, protocol: 2 };
 const part = {
   source: { ipv4: 1, ipv6: 3 },
@@ -40,11 +42,19 @@ export async function deleteConntrackEntries(
   netlink: Netlink,
   choose: (conntrackEntry: ConntrackEntry) => boolean,
 ): Promise<void> {
+  if (await isEmpty(netlink)) return;
   const chosen = (await netlink.dump(getEntries, Buffer.alloc(4))).filter((entry) => {
     const conntrackEntry = parseConntrackEntry(entry, udp);
     return conntrackEntry !== undefined && choose(conntrackEntry);
   });
   await netlink.applyAll(chosen.map(removal), ['ENOENT']);
+}
+
+/** A dump walks the hash table that all namespaces share, which takes milliseconds even for a namespace without entries. */
+async function isEmpty(netlink: Netlink): Promise<boolean> {
+  const request = { action: 'count conntrack entries', type: getStatistics, flags: 0, body: Buffer.alloc(4) };
+  const { body } = await netlink.ask(request);
+  return decodeAttributes(body.subarray(4)).get(entryCount)?.readUInt32BE() === 0;
 }
 
 export async function readUdpEntries(netlink: Netlink): Promise<ConntrackEntry[]> {
