@@ -1,10 +1,13 @@
 // The bundle replaces this module: see `parsedProtos` in deploy/bundle-plugins.ts.
-import { createRequire } from 'node:module';
+import { createRequire, getCompileCacheDir } from 'node:module';
 import { dirname } from 'node:path';
 import type * as protoLoader from '@grpc/proto-loader';
-import { readDescriptors } from './parse-protos.ts';
+import { readCachedDescriptors } from './descriptor-cache.ts';
 
-export const descriptors: Readonly<Record<string, string>> = readDescriptors(dirname(import.meta.dirname));
+export const descriptors: Readonly<Record<string, string>> = readCachedDescriptors(
+  dirname(import.meta.dirname),
+  getCompileCacheDir(),
+);
 
 /** Loading takes 20 ms, which a process that calls only hot paths need not pay. */
 export function requireProtoLoader(): typeof protoLoader {
