@@ -4,12 +4,13 @@
  * bundle.ts --dashboard DIR  builds only the dashboard's page, for a tsctl that runs from the sources
  */
 import { execFile } from 'node:child_process';
-import { chmod, copyFile, cp, mkdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, cp, mkdir, readFile, readdir, realpath, rm, writeFile } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { build } from 'esbuild';
 import { sourceCommit } from './bundle-commit.ts';
 import { bundleDashboard } from './bundle-dashboard.ts';
+import { dropRepeatedImports } from './bundle-imports.ts';
 import { dynamicPackages, lazyBuiltins, parsedProtos } from './bundle-plugins.ts';
 
 const { portable, dashboard } = parseArgs({
@@ -63,6 +64,7 @@ await build({
     js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
   },
 });
+await shortenImports();
 
 for (const name of ['cli/tsctl', 'agent/tsagent', 'manager/tsmanager', 'deploy/lab/boot']) {
   await copyFile(join(project, name), join(programs, basename(name)));
@@ -95,6 +97,14 @@ if (portable === undefined) {
   await copy('node_modules/@koromix', 'bin/node_modules/@koromix');
   await copy(`node_modules/node-linux-${process.arch}/LICENSE`, 'LICENSE.node');
   console.log(`built ${target}`);
+}
+
+async function shortenImports(): Promise<void> {
+  const files = new Map<string, string>();
+  for (const name of await readdir(programs)) {
+    if (name.endsWith('.js')) files.set(name, await readFile(join(programs, name), 'utf8'));
+  }
+  await Promise.all([...dropRepeatedImports(files)].map(([name, text]) => writeFile(join(programs, name), text)));
 }
 
 function copy(from: string, to: string, exclude?: RegExp): Promise<void> {
