@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { problemsOfVolumeLabels } from '../../proto/model/replication-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Volume } from '../volume/index.ts';
 import type { ApiContext } from './context.ts';
@@ -64,6 +65,8 @@ async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   const body = await exchange.json(createBody);
   const name = body.Name ?? '';
   const known = context.volumes.list().some((volume) => volume.name === name);
+  const [problem] = known ? [] : problemsOfVolumeLabels(body.Labels ?? {}, { options: body.DriverOpts ?? {} });
+  if (problem !== undefined) throw new AppError('invalid', problem);
   const volume = await context.volumes.ensure({
     name,
     driver: body.Driver || 'local',

@@ -9,7 +9,7 @@ import { fsyncPath, type ByteStreams } from '../host/index.ts';
 import { isMounted } from './device.ts';
 import type { Measurement, StorageDriver } from './driver.ts';
 import { SpaceGuard } from './space.ts';
-import { temporaryPrefix } from './store.ts';
+import { temporaryPrefix } from './staging.ts';
 import type { VolumeStore } from './types.ts';
 
 export interface RestoreRequest {
@@ -47,8 +47,10 @@ export async function restore(volumes: VolumeStore, source: string, request: Res
   await withPath(volumes, source, async (path) => {
     await requireRestorable(driver, source, path, request);
     const isMountPoint = isMounted(path);
-    // The volume store clears its own directory of what a crash leaves behind.
-    const parent = isMountPoint ? path : dirname(isBindSource(source) ? path : dirname(path));
+    // The volume store clears what a crash leaves behind. No rename leads into a subvolume, so there it is staged inside.
+    const isPooled = !isBindSource(source) && volumes.pool?.holds(volumes.directoryOf(source)) === true;
+    const parent = isMountPoint ? path : dirname(isBindSource(source) || isPooled ? path : dirname(path));
+    if (isPooled) await volumes.pool?.reserve(request.sizeBytes ?? 0);
     const staging = join(parent, `${stagingPrefix}${randomUUID()}`);
     const content = join(staging, 'data');
     const guard = new SpaceGuard(driver, parent);

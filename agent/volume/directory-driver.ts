@@ -28,7 +28,7 @@ export const directoryDriver: StorageDriver = {
   create(directory, mode) {
     if (fs.mkdirSync(directory, { recursive: true, mode }) !== undefined) fs.chmodSync(directory, mode);
   },
-  remove: (...paths) => runOrThrow('rm', ['-rf', '--one-file-system', ...paths]),
+  remove,
   rename: fs.renameSync,
   swap(staged, path) {
     if (!isMounted(path)) return (contentOf(path) === 'filled' ? exchangePaths : fs.renameSync)(staged, path);
@@ -38,6 +38,27 @@ export const directoryDriver: StorageDriver = {
     fs.chmodSync(path, mode);
   },
 };
+
+async function remove(...paths: string[]): Promise<void> {
+  const args = ['-rf', '--one-file-system', ...paths];
+  if ((await run('rm', args)).code === 0) return;
+  // rm takes a btrfs subvolume, whose inode is always 256, for another file system. btrfs refuses to delete a mount point.
+  await run('find', [
+    ...paths,
+    '-xdev',
+    '-type',
+    'd',
+    '-inum',
+    '256',
+    '-exec',
+    'btrfs',
+    'subvolume',
+    'delete',
+    '{}',
+    ';',
+  ]);
+  await runOrThrow('rm', args);
+}
 
 /** Hard links count once, and holes not at all. */
 const sum = String.raw`find "$1" -printf '%y %b %s %n %D:%i\n' | awk '

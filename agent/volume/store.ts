@@ -2,21 +2,36 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { problemsOfVolumeAccess } from '../../proto/model/data-access.ts';
+import { isEqual } from '../../proto/model/equal.ts';
+import { obstacleToCopies, pickVolumeLabels, volumeOptionsOf } from '../../proto/model/replication-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { makeDiskFile, readJsonIfValid, writeFileAtomic } from '../host/index.ts';
+import { fsyncPath, makeDiskFile } from '../host/index.ts';
 import { databaseIn } from './databases.ts';
 import { unmountDevice } from './device.ts';
 import { directoryDriver } from './directory-driver.ts';
 import type { StorageDriver } from './driver.ts';
 import { VolumeMounts } from './mounts.ts';
 import { checkName, checkOptions, deviceOf, differs, diskOf, limitOf } from './options.ts';
-import type { Volume, VolumeListener, VolumeRequest, VolumeStore, VolumeStoreOptions } from './types.ts';
-
-/** Docker's clients recognize anonymous volumes by this label. */
-const anonymousLabel = 'com.docker.volume.anonymous';
-
-/** The content of `volume.json`. */
-type VolumeFile = Pick<Volume, 'name' | 'labels' | 'options' | 'createdAt' | 'usedByTask'>;
+import type { Pool } from './pool/port.ts';
+import { Staging } from './staging.ts';
+import type {
+  Volume,
+  VolumeListener,
+  VolumeRequest,
+  VolumeSnapshot,
+  VolumeStore,
+  VolumeStoreOptions,
+} from './types.ts';
+import {
+  anonymousLabel,
+  markKept,
+  readVolume,
+  unreadableVolume,
+  updateVolume,
+  withoutSettings,
+  writeVolume,
+} from './volume-file.ts';
+import type { VolumeFile } from './volume-file.ts';
 
 /** Opens the store and finishes removals that were interrupted. */
 export async function openVolumeStore(options: VolumeStoreOptions): Promise<VolumeStore> {
@@ -25,10 +40,12 @@ export async function openVolumeStore(options: VolumeStoreOptions): Promise<Volu
   return store;
 }
 
-/** A directory per volume: `volume.json` and the content in `_data`, as Docker lays it out. */
+/** A directory per volume: `volume.json` and the content in `_data`, as Docker lays it out. It may be a subvolume of the pool. */
 class LocalVolumes implements VolumeStore {
   readonly driver: StorageDriver;
+  readonly pool: Pool | undefined;
   readonly #options: VolumeStoreOptions;
+  readonly #staging: Staging;
   readonly #volumes = new Map<string, Volume>();
   readonly #mounts = new VolumeMounts();
   readonly #reserved = new Map<string, readonly string[]>();
@@ -38,20 +55,28 @@ class LocalVolumes implements VolumeStore {
   constructor(options: VolumeStoreOptions) {
     this.#options = options;
     this.driver = options.driver ?? directoryDriver;
+    this.pool = options.pool;
+    this.#staging = new Staging({ ...options, driver: this.driver });
   }
 
   async open(): Promise<void> {
     const { root, log } = this.#options;
     this.driver.create(root, 0o701);
-    for (const name of this.driver.list(root)) {
+    await this.pool?.open();
+    await this.#staging.clear();
+    for (const name of this.driver.list(root).filter((one) => !one.startsWith('.'))) {
       const directory = this.#directory(name);
-      const volume = this.#read(name);
+      const volume = readVolume(directory) ?? (this.pool?.holds(directory) ? unreadableVolume(directory) : undefined);
       if (volume !== undefined) {
         this.#volumes.set(name, volume);
         this.#mounts.restore(volume, directory);
-      } else if (name.startsWith(temporaryPrefix)) await this.driver.remove(directory);
-      else if (!name.startsWith('.')) log?.warn({ directory }, 'ignoring a directory without volume.json');
+      } else log?.warn({ directory }, 'ignoring a directory without volume.json');
     }
+  }
+
+  async close(): Promise<void> {
+    await this.#staging.settled();
+    await this.pool?.close();
   }
 
   databaseIn(path: string): ReturnType<typeof databaseIn> {
@@ -71,7 +96,8 @@ class LocalVolumes implements VolumeStore {
     const name = request.name === '' ? randomBytes(32).toString('hex') : request.name;
     checkName(name);
     return await this.#lock.run(name, async () => {
-      const known = this.#volumes.get(name);
+      this.#requireMounted(name);
+      const known = this.find(name);
       // Its files may have been deleted behind the agent's back.
       if (known === undefined || !this.driver.exists(this.#directory(name))) return await this.#create(name, request);
       if (request.content !== undefined) throw new AppError('conflict', `volume ${name} already exists`);
@@ -85,13 +111,26 @@ class LocalVolumes implements VolumeStore {
   }
 
   inspect(name: string): Volume {
-    const volume = this.#volumes.get(name);
+    const volume = this.find(name);
     if (volume === undefined) throw new AppError('notFound', `get ${name}: no such volume`);
     return volume;
   }
 
   find(name: string): Volume | undefined {
-    return this.#volumes.get(name);
+    const known = this.#volumes.get(name);
+    // Its pool may have been mounted since.
+    const volume = known?.createdAt === '' ? (readVolume(this.#directory(name)) ?? known) : known;
+    if (volume !== undefined) this.#volumes.set(name, volume);
+    return volume;
+  }
+
+  isPooled(name: string): boolean {
+    const directory = this.directoryOf(name);
+    return this.pool?.holds(directory) === true && this.pool.inspect(directory) !== undefined;
+  }
+
+  isUnmounted(name: string): boolean {
+    return this.pool?.holds(this.#directory(name)) === true && !this.driver.exists(this.#directory(name));
   }
 
   directoryOf(name: string): string {
@@ -100,7 +139,7 @@ class LocalVolumes implements VolumeStore {
   }
 
   load(name: string): void {
-    const volume = this.#read(name);
+    const volume = readVolume(this.#directory(name));
     if (volume === undefined) throw new AppError('notFound', `volume ${name} has no readable volume.json`);
     this.#volumes.set(name, volume);
     for (const listener of this.#listeners) listener('create', volume);
@@ -112,7 +151,7 @@ class LocalVolumes implements VolumeStore {
   }
 
   list(): readonly Volume[] {
-    return [...this.#volumes.values()].toSorted((left, right) => (left.name < right.name ? -1 : 1));
+    return [...this.#volumes.keys()].toSorted().map((name) => this.inspect(name));
   }
 
   reserve(names: readonly string[], containerId: string): () => void {
@@ -120,10 +159,13 @@ class LocalVolumes implements VolumeStore {
     return () => this.#reserved.delete(containerId);
   }
 
-  async mount(name: string, containerId: string): Promise<string> {
-    const volume = this.inspect(name);
-    await this.#mounts.mount(volume, this.#directory(name), containerId);
-    return volume.path;
+  mount(name: string, containerId: string): Promise<string> {
+    return this.#lock.run(name, async () => {
+      const volume = this.inspect(name);
+      this.#requireMounted(name);
+      await this.#mounts.mount(volume, this.#directory(name), containerId);
+      return volume.path;
+    });
   }
 
   async release(containerId: string): Promise<void> {
@@ -140,26 +182,73 @@ class LocalVolumes implements VolumeStore {
       const users = this.users(name);
       if (users.length > 0) throw new AppError('conflict', `remove ${name}: volume is in use - [${users.join(', ')}]`);
       const volume = this.inspect(name);
-      this.#volumes.delete(name);
-      for (const listener of this.#listeners) listener('remove', volume);
+      this.#forget(volume);
       // If the device is unexpectedly still mounted, its data must not be deleted.
       if (deviceOf(volume) !== undefined) unmountDevice(volume.path);
-      // The rename removes the volume at once. The next start finishes an interrupted deletion.
-      if (!this.driver.exists(this.#directory(name))) return;
-      const trash = this.#directory(`${temporaryPrefix}${randomBytes(8).toString('hex')}`);
-      this.driver.rename(this.#directory(name), trash);
-      await this.driver.remove(trash);
+      await this.#staging.discard(this.#directory(name));
     });
   }
 
   async markUsedByTask(name: string): Promise<void> {
     await this.#lock.run(name, async () => {
-      const volume = this.#volumes.get(name);
+      const volume = this.find(name);
       if (volume === undefined || volume.usedByTask === true) return;
       this.#volumes.set(name, { ...volume, usedByTask: true });
-      const path = join(this.#directory(name), 'volume.json');
-      const file = readJsonIfValid<VolumeFile>(path);
-      if (file !== undefined) await writeFileAtomic(path, JSON.stringify({ ...file, usedByTask: true }));
+      await updateVolume(this.#directory(name), { usedByTask: true });
+    });
+  }
+
+  async setLabels(name: string, settings: Volume['labels']): Promise<void> {
+    await this.#lock.run(name, async () => {
+      const volume = this.inspect(name);
+      this.#requireMounted(name);
+      const labels = { ...withoutSettings(volume.labels), ...pickVolumeLabels(settings) };
+      if (isEqual(labels, volume.labels)) return;
+      await updateVolume(this.#directory(name), { labels });
+      this.#volumes.set(name, { ...volume, labels });
+    });
+  }
+
+  async snapshot(name: string): Promise<VolumeSnapshot | undefined> {
+    return this.isPooled(name) ? this.#staging.snapshot(this.#directory(name)) : undefined;
+  }
+
+  stagingOf(key: string): string {
+    return this.#staging.pathOf(key);
+  }
+
+  discard(staging: string): Promise<void> {
+    return this.#staging.discard(staging);
+  }
+
+  setAside(name: string, keepAs: string): Promise<void> {
+    return this.replace(name, undefined, async () => keepAs);
+  }
+
+  async replace(name: string, staged: string | undefined, decide: () => Promise<string | undefined>): Promise<void> {
+    const directory = this.directoryOf(name);
+    await this.#lock.run(name, async () => {
+      this.#requireMounted(name);
+      const [user] = this.#mounts.usersOf(name);
+      if (user !== undefined) throw new AppError('conflict', `volume ${name} is in use by container ${user}`);
+      const keepAs = await decide();
+      const old = this.find(name);
+      const exists = this.driver.exists(directory);
+      const isKept = exists && keepAs !== undefined;
+      if (isKept) {
+        if (this.driver.exists(this.directoryOf(keepAs)))
+          throw new AppError('conflict', `cannot keep volume ${name} as ${keepAs}, which already exists`);
+        // Before the rename, so that it is never without its protection.
+        await markKept(directory, name);
+        this.driver.rename(directory, this.#directory(keepAs));
+      }
+      // No await until the new one is loaded: an inventory without the volume would read as `volume rm`.
+      if (staged !== undefined) this.driver.swap(staged, directory);
+      if (isKept) this.load(keepAs);
+      if (staged !== undefined) this.load(name);
+      else if (old !== undefined) this.#forget(old);
+      this.#staging.discardLater(staged ?? directory);
+      await fsyncPath(this.#options.root);
     });
   }
 
@@ -175,39 +264,44 @@ class LocalVolumes implements VolumeStore {
 
   /** The directory is renamed into place last, so a crash leaves no partial volume. */
   async #create(name: string, request: VolumeRequest): Promise<Volume> {
-    const staging = this.#directory(`${temporaryPrefix}${randomBytes(8).toString('hex')}`);
+    const staging = this.#staging.pathOf();
     const isAnonymous = request.name === '' || request.anonymous === true;
     const labels = isAnonymous ? { [anonymousLabel]: '', ...request.labels } : request.labels;
     const createdAt = new Date(this.#options.clock.now()).toISOString();
     const file: VolumeFile = { name, labels, options: request.driverOptions, createdAt, usedByTask: false };
     try {
+      const isReplicated = volumeOptionsOf(labels).copies > 1 && obstacleToCopies(labels, file) === undefined;
+      const isPooled = isReplicated && request.content === undefined && (await this.#staging.tryPool(staging));
       this.driver.create(staging, 0o701);
       this.driver.create(join(staging, '_data'), 0o755);
       if (request.content !== undefined) this.driver.rename(request.content, join(staging, '_data'));
       const limitBytes = limitOf(file.options);
       if (limitBytes !== undefined) await makeDiskFile(diskOf(staging), limitBytes);
-      await writeFileAtomic(join(staging, 'volume.json'), JSON.stringify(file));
+      await writeVolume(staging, file);
+      if (isPooled) await this.pool?.sync();
       this.driver.rename(staging, this.#directory(name));
+      // An fsync in the pool does not cover its entry on the host's file system.
+      if (isPooled) await fsyncPath(this.#options.root);
     } catch (error) {
-      await this.driver.remove(staging);
+      await this.#staging.discard(staging);
       throw error;
     }
     this.load(name);
     return this.inspect(name);
   }
 
-  #read(name: string): Volume | undefined {
-    if (name.startsWith(temporaryPrefix)) return undefined;
-    const file = readJsonIfValid<VolumeFile | null>(join(this.#directory(name), 'volume.json'));
-    if (!(file?.labels instanceof Object)) return undefined;
-    const path = join(this.#directory(name), '_data');
-    return { ...file, name, driver: 'local', path, anonymous: anonymousLabel in file.labels };
+  #forget(volume: Volume): void {
+    this.#volumes.delete(volume.name);
+    for (const listener of this.#listeners) listener('remove', volume);
+  }
+
+  #requireMounted(name: string): void {
+    if (!this.isUnmounted(name)) return;
+    const advice = "see the agent's log";
+    throw new AppError('failedPrecondition', `volume ${name} is in a pool that is not mounted, or missing; ${advice}`);
   }
 
   #directory(name: string): string {
     return join(this.#options.root, name);
   }
 }
-
-/** Volumes' names never start with a dot. */
-export const temporaryPrefix = '.new-';

@@ -1,6 +1,7 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
 import type { DatabaseKind } from '../../proto/gen/tallship/v1/DatabaseKind.ts';
 import type { StorageDriver } from './driver.ts';
+import type { Pool } from './pool/port.ts';
 
 export interface Volume {
   readonly name: string;
@@ -38,14 +39,24 @@ export interface VolumeStoreOptions {
   readonly root: string;
   readonly clock: Clock;
   readonly driver?: StorageDriver;
+  /** Without one, no volume can be replicated. */
+  readonly pool?: Pool;
   readonly log?: Pick<Log, 'warn'>;
   /** IDs of the containers that use a volume, including stopped ones. They protect it from removal. */
   readonly usersOf?: (name: string) => readonly string[];
 }
 
+/** A volume's content at one instant. */
+export interface VolumeSnapshot {
+  /** A read-only directory. */
+  readonly path: string;
+  release(): Promise<void>;
+}
+
 /** The volumes of one host. Errors are `AppError`s with Docker's texts. */
 export interface VolumeStore {
   readonly driver: StorageDriver;
+  readonly pool: Pool | undefined;
   /** Creates the volume if it is missing. Throws `conflict` if it has other options; a request without options accepts any. */
   ensure(request: VolumeRequest): Promise<Volume>;
   /** Throws `notFound` for an unknown name. */
@@ -70,6 +81,27 @@ export interface VolumeStore {
   /** Throws `conflict` while a container has it. A volume that is missing is an error only with `mustExist`. */
   remove(name: string, options?: { readonly mustExist?: boolean }): Promise<void>;
   markUsedByTask(name: string): Promise<void>;
+  /** Replaces the labels that `settingLabels` lists. */
+  setLabels(name: string, labels: Readonly<Record<string, string>>): Promise<void>;
+  /** Whether the volume is a subvolume of the pool. */
+  isPooled(name: string): boolean;
+  /** Whether the volume is in a pool that is not mounted. */
+  isUnmounted(name: string): boolean;
+  /** Undefined unless the volume is in the pool. The next start deletes a snapshot that was not released. */
+  snapshot(name: string): Promise<VolumeSnapshot | undefined>;
+  /** A path at which to build a volume for `replace`; the same for the same key. The next start deletes what is there. */
+  stagingOf(key: string): string;
+  /** Deletes what is at such a path. */
+  discard(staging: string): Promise<void>;
+  /**
+   * Puts a staged volume, or none, in the place of the present one, if any. No container can mount it meanwhile. `decide` checks that
+   * none is running on it, and returns the name under which to keep it, or undefined to delete it.
+   */
+  replace(name: string, staged: string | undefined, decide: () => Promise<string | undefined>): Promise<void>;
+  /** Renames a volume on which no container runs, and protects it from prunes. Does nothing if it does not exist. */
+  setAside(name: string, keepAs: string): Promise<void>;
+  /** Waits for deletions, and stops watching the pool. */
+  close(): Promise<void>;
   /** In bytes; -1 for a volume on a device of its own. */
   size(name: string): Promise<number>;
   /** Containers that have the volume, stopped ones too. */

@@ -1,11 +1,13 @@
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
+import type { Pool } from '../../volume/index.ts';
 import type { DiskOptions, ImageCollector } from './collector.ts';
 import { margins, shortageOf } from './space.ts';
 
 export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
   readonly stateDirectory: string;
+  readonly volumes?: { readonly pool: Pick<Pool, 'isFull'> | undefined };
   readonly collector: Pick<ImageCollector, 'collect'>;
   readonly onChange: () => void;
   readonly clock: Clock;
@@ -53,7 +55,10 @@ export class DiskMonitor {
   async #check(): Promise<void> {
     const { log, onChange } = this.#options;
     const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
-    const pressure = (await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)))).find(Boolean);
+    const shortages = await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)));
+    const isPoolFull = this.#options.volumes?.pool?.isFull === true;
+    const pressure =
+      shortages.find(Boolean) ?? (isPoolFull ? 'the pool of replicated volumes is low on space' : undefined);
     if (pressure === this.#pressure) return;
     this.#pressure = pressure;
     if (pressure === undefined) log.info({}, 'disk pressure has ended');

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { keptLabel } from '../../../proto/model/replication-steps.ts';
 import type { Image, ImageStore } from '../../image/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { Volume } from '../../volume/index.ts';
@@ -25,6 +26,17 @@ export class PruneGuard {
   }
 
   async keptVolumes(volumes: readonly Volume[], signal: AbortSignal): Promise<Map<string, string>> {
+    const kept = await this.#neededVolumes(volumes, signal);
+    for (const { name, labels } of volumes) {
+      const origin = labels[keptLabel];
+      if (origin !== undefined) kept.set(name, `it holds data that was set aside from volume ${origin}`);
+      // Its labels cannot be read.
+      else if (this.#options.volumes.isUnmounted(name)) kept.set(name, 'its pool is not mounted');
+    }
+    return kept;
+  }
+
+  async #neededVolumes(volumes: readonly Volume[], signal: AbortSignal): Promise<Map<string, string>> {
     const { isMember, stateDirectory } = this.#options;
     if (volumes.length === 0) return new Map();
     if (!isMember()) {

@@ -143,6 +143,11 @@ export class NodeStorage {
     await this.#state.save();
   }
 
+  /** Reports a change at once, which the next scan would find too. */
+  refresh(sources: readonly string[]): void {
+    this.#refresh(sources);
+  }
+
   handle(request: StorageRequest | undefined): void {
     if (request === undefined || isEqual(request, this.#request)) return;
     this.#request = request;
@@ -361,6 +366,7 @@ export class NodeStorage {
     const { volumes } = this.#options;
     const volume = volumes.find(source);
     if (volume === undefined) return this.#state.removed.has(source) ? 'STORAGE_REMOVED' : 'STORAGE_ABSENT';
+    if (volumes.isUnmounted(source)) return 'STORAGE_UNMOUNTED';
     const isUsed = (): boolean =>
       this.#entries.get(source)?.state === 'STORAGE_USED' || volumes.users(source).length > 0;
     return this.#inspector.volumeState(volume, isUsed);

@@ -72,6 +72,11 @@ export class FakeRuntime implements WorkerRuntime {
     for (const { id } of this.list()) this.#checkHealth(id);
   }
 
+  /** A simulated write is atomic, and no simulated service orders its writes across volumes. */
+  whileFrozen<T>(_ids: readonly string[], _options: unknown, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    return work(new AbortController().signal);
+  }
+
   find(reference: string): Container | undefined {
     return this.#containers.find(reference);
   }

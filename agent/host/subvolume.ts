@@ -1,0 +1,45 @@
+import { constants, fstatSync, openSync, statfsSync } from 'node:fs';
+import { Descriptor } from './descriptors.ts';
+import { hasErrorCode } from './errors.ts';
+import { checked, libc } from './libc.ts';
+
+const ioctl: (descriptor: number, request: number, data: Buffer) => number = libc.func(
+  'int ioctl(int fd, ulong request, void *data)',
+);
+
+const btrfsMagic = 0x9123683e;
+const subvolumeInode = 256;
+/** BTRFS_IOC_GET_SUBVOL_INFO and its structure, from linux/btrfs.h. `btrfs subvolume show` does not print the ctransid. */
+const getInfo = { request: 0x81f8943c, bytes: 504, flags: 288, uuid: 296, receivedUuid: 328, ctransid: 344 } as const;
+
+export interface Subvolume {
+  readonly uuid: string;
+  /** The last committed transaction that changed a file. A snapshot starts with its origin's. */
+  readonly changeId: number;
+  /** `btrfs receive` has finished: it is read-only, and has the sender's UUID. */
+  readonly isReceived: boolean;
+}
+
+export function isBtrfs(path: string): boolean {
+  return statfsSync(path).type >>> 0 === btrfsMagic;
+}
+
+/** Follows symbolic links. Undefined unless the path is the root of a btrfs subvolume. */
+export function subvolumeAt(path: string): Subvolume | undefined {
+  try {
+    using directory = new Descriptor(openSync(path, constants.O_RDONLY | constants.O_DIRECTORY));
+    if (fstatSync(directory.fd).ino !== subvolumeInode || !isBtrfs(path)) return undefined;
+    const info = Buffer.alloc(getInfo.bytes);
+    checked(ioctl(directory.fd, getInfo.request, info), `inspect the subvolume ${path}`);
+    const uuidAt = (offset: number): string => info.toString('hex', offset, offset + 16);
+    const isReadOnly = (info.readBigUInt64LE(getInfo.flags) & 1n) !== 0n;
+    return {
+      uuid: uuidAt(getInfo.uuid),
+      changeId: Number(info.readBigUInt64LE(getInfo.ctransid)),
+      isReceived: isReadOnly && /[^0]/.test(uuidAt(getInfo.receivedUuid)),
+    };
+  } catch (error) {
+    if (hasErrorCode(error, 'ENOENT') || hasErrorCode(error, 'ENOTDIR')) return undefined;
+    throw error;
+  }
+}

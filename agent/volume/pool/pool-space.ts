@@ -1,0 +1,186 @@
+import { existsSync, mkdirSync, readdirSync, realpathSync, statfsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Space } from '../../../proto/base/free-space.ts';
+import { Notifier, Reconciler, SerialQueue, type Clock, type Log } from '../../../proto/base/index.ts';
+import { isWithin } from '../../../proto/model/content.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { isBtrfs, mountInfo, readTextIfReadable, run, runOrThrow } from '../../host/index.ts';
+import { growthOf, poolBytesMin, reserveOf, type Capacity } from './plan.ts';
+import { PoolFile } from './pool-file.ts';
+
+export interface PoolSpaceOptions {
+  /** Where the pool is, or is mounted. */
+  readonly directory: string;
+  /** The user has chosen the directory, which must be on btrfs. */
+  readonly isConfigured: boolean;
+  /** The bytes that the pool's file leaves free on the host. */
+  readonly hostReserve: (space: Space) => number;
+  /** Whether a volume refers to the pool. */
+  readonly isNeeded: () => boolean;
+  readonly clock: Clock;
+  readonly log: Pick<Log, 'warn'>;
+}
+
+const checkPeriodMs = 250;
+/** A pool that has just been reserved is about to be used. */
+const emptyMsMax = 60_000;
+
+/** Provides the pool's file system: creates it, mounts it, grows it, and deletes its file once it is empty. */
+export class PoolSpace {
+  readonly filled = new Notifier();
+  readonly volumeRoot: string;
+  readonly snapshotRoot: string;
+  readonly #options: PoolSpaceOptions;
+  readonly #file: PoolFile;
+  readonly #queue = new SerialQueue();
+  readonly #checks: Reconciler;
+  #usedAtMs: number;
+  #isSetUp = false;
+  #isFull = false;
+
+  constructor(options: PoolSpaceOptions) {
+    const { directory, clock, log } = options;
+    this.#options = options;
+    this.#file = new PoolFile(directory);
+    this.#usedAtMs = clock.now();
+    this.volumeRoot = join(directory, 'volumes');
+    this.snapshotRoot = join(directory, 'snapshots');
+    const onError = (err: unknown): void => log.warn({ err }, 'cannot maintain the pool of replicated volumes');
+    this.#checks = new Reconciler({ reconcile: () => this.#queue.run(() => this.#check()), clock, onError });
+  }
+
+  /** Nothing is ever created below the bare mount point. */
+  get isMounted(): boolean {
+    return existsSync(this.volumeRoot);
+  }
+
+  get isFull(): boolean {
+    return this.#isFull;
+  }
+
+  get hasFile(): boolean {
+    return !this.#options.isConfigured && this.#file.exists;
+  }
+
+  async open(): Promise<void> {
+    if (!this.hasFile && !this.isMounted && !this.#options.isNeeded()) return;
+    // The reconciler logs a failure, and tries again.
+    await this.#checks.run().catch(() => undefined);
+  }
+
+  close(): Promise<void> {
+    return this.#checks.stop();
+  }
+
+  async obstacle(): Promise<string | undefined> {
+    const { directory, isConfigured } = this.#options;
+    if ((await run('btrfs', ['--version']).catch(() => undefined))?.code !== 0)
+      return 'cannot run btrfs; install btrfs-progs on this node';
+    if (isConfigured && !(existsSync(directory) && isBtrfs(directory)))
+      return `the volumePool ${directory} is not a directory on a mounted btrfs file system`;
+    if (hasBtrfs()) return undefined;
+    await run('modprobe', ['btrfs']).catch(() => undefined);
+    return hasBtrfs() ? undefined : 'the kernel of this node has no btrfs, which replicated volumes need';
+  }
+
+  reserve(bytes: number): Promise<void> {
+    return this.#queue.run(async () => {
+      this.#usedAtMs = this.#options.clock.now();
+      if (!this.isMounted) await this.#create(bytes);
+      await this.#grow(bytes);
+      const pool = this.#capacity();
+      if (pool.free - bytes < reserveOf(pool)) throw this.#noSpace(bytes + reserveOf(pool), pool.free);
+    });
+  }
+
+  async #create(bytes: number): Promise<void> {
+    const { directory, isConfigured, isNeeded } = this.#options;
+    const obstacle = await this.obstacle();
+    if (obstacle !== undefined) throw new AppError('failedPrecondition', obstacle);
+    if (!this.hasFile && isNeeded()) {
+      const advice = 'bring it back, or remove the volumes that were in it';
+      throw new AppError('failedPrecondition', `the pool ${directory} is missing; ${advice}`);
+    }
+    if (!this.hasFile && !isConfigured && !isBtrfs(dirname(directory))) {
+      const size = growthOf({ total: 0, free: 0 }, this.#host(), bytes);
+      if (size === 0) throw this.#noSpace(Math.max(bytes + poolBytesMin / 2, poolBytesMin), 0);
+      await this.#file.create(size);
+    }
+    await this.#mount();
+    this.#isSetUp = true;
+    this.#checks.markDirty();
+  }
+
+  async #mount(): Promise<void> {
+    if (this.hasFile) await this.#file.mount();
+    for (const root of [this.snapshotRoot, this.volumeRoot]) mkdirSync(root, { recursive: true, mode: 0o701 });
+    await this.#disableAccessTimes();
+  }
+
+  /** On a file system that someone else has mounted, a read would count as a change. Containers' mounts inherit the flag. */
+  async #disableAccessTimes(): Promise<void> {
+    const root = realpathSync(this.volumeRoot);
+    const mounts = mountInfo().filter(({ mountPoint }) => mountPoint === '/' || isWithin(root, mountPoint));
+    const nearest = mounts.toSorted((a, b) => a.mountPoint.length - b.mountPoint.length).at(-1);
+    if (nearest?.options.includes('noatime') !== true) await runOrThrow('mount', ['-o', 'bind,noatime', root, root]);
+  }
+
+  /** Returns the delay before the next check. */
+  async #check(): Promise<number | undefined> {
+    const { clock, isNeeded, log } = this.#options;
+    if (this.isMounted ? !this.#isSetUp : this.hasFile) await this.#mount();
+    this.#isSetUp = this.isMounted;
+    if (!this.isMounted) return isNeeded() ? checkPeriodMs : undefined;
+    if (clock.now() - this.#usedAtMs > emptyMsMax) {
+      this.#usedAtMs = clock.now();
+      const isEmpty = [this.volumeRoot, this.snapshotRoot].every((root) => readdirSync(root).length === 0);
+      if (isEmpty && this.hasFile) this.#file.remove();
+      if (isEmpty && !this.isMounted) return undefined;
+    }
+    await this.#grow(0);
+    const pool = this.#capacity();
+    const wasFull = this.#isFull;
+    this.#isFull = pool.free < reserveOf(pool) / (wasFull ? 1 : 2);
+    if (this.#isFull && !wasFull) {
+      log.warn({ freeBytes: pool.free }, 'the pool of replicated volumes is almost full, and cannot grow');
+      this.filled.notify();
+    }
+    return checkPeriodMs;
+  }
+
+  async #grow(needed: number): Promise<void> {
+    if (!this.hasFile) return;
+    const host = this.#host();
+    const { holes } = this.#file.measure();
+    const growth = growthOf(capacityOf(this.volumeRoot), { ...host, free: host.free - holes }, needed);
+    if (growth > 0 || (holes > 0 && holes <= host.free)) await this.#file.grow(growth);
+  }
+
+  /** A hole counts as used, because the host may have no block for it. */
+  #capacity(): Capacity {
+    const { total, free } = capacityOf(this.volumeRoot);
+    return { total, free: Math.max(0, free - (this.hasFile ? this.#file.measure().holes : 0)) };
+  }
+
+  #host(): Capacity {
+    const directory = dirname(this.#options.directory);
+    const host = capacityOf(directory);
+    return { ...host, free: host.free - Math.max(reserveOf(host), this.#options.hostReserve(statfsSync(directory))) };
+  }
+
+  #noSpace(needed: number, free: number): AppError {
+    const spare = this.hasFile || !this.isMounted ? Math.max(0, this.#host().free) : 0;
+    const [wanted, found] = [needed, free + spare].map((bytes) => Math.round(bytes / 1024 ** 2));
+    const place = `the pool ${this.#options.directory}`;
+    return new AppError('exhausted', `not enough space for ${place}: ${wanted} MiB needed, ${found} MiB available`);
+  }
+}
+
+function capacityOf(path: string): Capacity {
+  const { bsize, blocks, bavail } = statfsSync(path);
+  return { total: blocks * bsize, free: bavail * bsize };
+}
+
+function hasBtrfs(): boolean {
+  return /\tbtrfs$/m.test(readTextIfReadable('/proc/filesystems') ?? '');
+}

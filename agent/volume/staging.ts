@@ -1,0 +1,103 @@
+import { hash, randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { SerialQueue } from '../../proto/base/index.ts';
+import { fsyncPath } from '../host/index.ts';
+import type { StorageDriver } from './driver.ts';
+import type { VolumeSnapshot, VolumeStoreOptions } from './types.ts';
+
+/** Volumes' names never start with a dot. */
+export const temporaryPrefix = '.new-';
+
+type StagingOptions = Pick<VolumeStoreOptions, 'root' | 'pool' | 'log'> & { readonly driver: StorageDriver };
+
+/** The entries of the store's directory that are not volumes yet, or no longer. None of them outlasts a restart. */
+export class Staging {
+  readonly #options: StagingOptions;
+  readonly #deletions = new SerialQueue();
+
+  constructor(options: StagingOptions) {
+    this.#options = options;
+  }
+
+  pathOf(key?: string): string {
+    const id = key === undefined ? randomBytes(8).toString('hex') : hash('sha256', key).slice(0, 32);
+    return join(this.#options.root, `${temporaryPrefix}${id}`);
+  }
+
+  /** Deletes what a crash has left, also of a restore inside a subvolume. */
+  async clear(): Promise<void> {
+    const { root, driver, pool } = this.#options;
+    const inside = (directory: string): string[] =>
+      driver.list(directory).flatMap((name) => (name.startsWith(temporaryPrefix) ? [join(directory, name)] : []));
+    for (const path of inside(root)) await this.#delete(path).catch((error: unknown) => this.#warn(error));
+    const paths = driver.list(root).flatMap((name) => (name.startsWith('.') ? [] : [join(root, name)]));
+    for (const path of paths.filter((one) => pool?.holds(one) === true && driver.exists(one)).flatMap(inside))
+      await driver.remove(path).catch((error: unknown) => this.#warn(error));
+  }
+
+  /** A volume that starts outside the pool still works, and its conversion tells the user what is wrong. */
+  async tryPool(path: string): Promise<boolean> {
+    const { pool, log } = this.#options;
+    if (pool === undefined) return false;
+    try {
+      await pool.reserve(0);
+    } catch (error) {
+      log?.warn({ err: error }, 'cannot create a volume in the pool');
+      return false;
+    }
+    await pool.create(path);
+    return true;
+  }
+
+  async snapshot(from: string): Promise<VolumeSnapshot> {
+    const path = this.pathOf();
+    await this.#options.pool?.create(path, { from, isReadOnly: true }).catch(async (error: unknown) => {
+      await this.discard(path);
+      throw error;
+    });
+    return { path: join(this.#options.driver.resolve(path), '_data'), release: () => this.discard(path) };
+  }
+
+  /** The entry is gone at once, whatever becomes of the deletion. */
+  async discard(path: string): Promise<void> {
+    const trash = this.#toTrash(path);
+    if (trash !== undefined) await this.#delete(trash);
+  }
+
+  /** For when a service waits. */
+  discardLater(path: string): void {
+    const trash = this.#toTrash(path);
+    if (trash === undefined) return;
+    const remove = async (): Promise<void> => {
+      await fsyncPath(this.#options.root);
+      await this.#delete(trash);
+    };
+    this.#deletions.run(remove).catch((error: unknown) => this.#warn(error));
+  }
+
+  async settled(): Promise<void> {
+    await this.#deletions.settled();
+  }
+
+  #toTrash(path: string): string | undefined {
+    const { driver, pool } = this.#options;
+    if (!driver.exists(path) && pool?.holds(path) !== true) return undefined;
+    const trash = this.pathOf();
+    driver.rename(path, trash);
+    return trash;
+  }
+
+  async #delete(path: string): Promise<void> {
+    const { driver, pool, root } = this.#options;
+    if (pool?.holds(path) !== true) await driver.remove(path);
+    else if (pool.isMounted) {
+      // The pool is another file system: a power failure must not bring back the name of a deleted subvolume.
+      await fsyncPath(root);
+      await pool.remove(path);
+    }
+  }
+
+  #warn(error: unknown): void {
+    this.#options.log?.warn({ err: error }, 'cannot delete the files of a former volume');
+  }
+}

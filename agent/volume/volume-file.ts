@@ -1,0 +1,45 @@
+import { basename, join } from 'node:path';
+import { settingLabels } from '../../proto/model/replication-options.ts';
+import { keptLabel } from '../../proto/model/replication-steps.ts';
+import { readJsonIfValid, writeFileAtomic } from '../host/index.ts';
+import type { Volume } from './types.ts';
+
+/** Docker's clients recognize anonymous volumes by this label. */
+export const anonymousLabel = 'com.docker.volume.anonymous';
+
+/** The content of `volume.json`. */
+export type VolumeFile = Pick<Volume, 'name' | 'labels' | 'options' | 'createdAt' | 'usedByTask'>;
+
+export function readVolume(directory: string): Volume | undefined {
+  const file = readJsonIfValid<VolumeFile | null>(join(directory, 'volume.json'));
+  return file?.labels instanceof Object ? volumeOf(directory, file) : undefined;
+}
+
+/** Stands for a volume whose pool is not mounted, so that its name stays taken. Only such a volume has no `createdAt`. */
+export function unreadableVolume(directory: string): Volume {
+  return volumeOf(directory, { name: '', labels: {}, options: {}, createdAt: '' });
+}
+
+export function writeVolume(directory: string, file: VolumeFile): Promise<void> {
+  return writeFileAtomic(join(directory, 'volume.json'), JSON.stringify(file));
+}
+
+export async function updateVolume(directory: string, changes: Partial<VolumeFile>): Promise<void> {
+  const file = readJsonIfValid<VolumeFile>(join(directory, 'volume.json'));
+  if (file !== undefined) await writeVolume(directory, { ...file, ...changes });
+}
+
+/** The volume is no longer replicated, and no prune deletes it. */
+export function markKept(directory: string, formerName: string): Promise<void> {
+  const labels = { ...withoutSettings(readVolume(directory)?.labels ?? {}), [keptLabel]: formerName };
+  return updateVolume(directory, { labels });
+}
+
+export function withoutSettings(labels: Volume['labels']): Volume['labels'] {
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => !settingLabels.includes(key)));
+}
+
+function volumeOf(directory: string, file: VolumeFile): Volume {
+  const path = join(directory, '_data');
+  return { ...file, name: basename(directory), driver: 'local', path, anonymous: anonymousLabel in file.labels };
+}

@@ -1,0 +1,178 @@
+import { dirname, join } from 'node:path';
+import type { ReplicaState } from '../../../proto/model/replication-steps.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { fsyncPath, readJsonIfValid, writeFileAtomic, type Subvolume } from '../../host/index.ts';
+import type { Container, Runtime } from '../../runtime/index.ts';
+import type { Pool, VolumeStore } from '../../volume/index.ts';
+
+export interface ReplicaOptions {
+  readonly stateDirectory: string;
+  readonly volumes: VolumeStore;
+  readonly runtime: Pick<Runtime, 'list' | 'remove'>;
+}
+
+export interface SnapshotRecord {
+  readonly id: string;
+  /** The writable subvolume that it was taken from or activated as, when both had the same content. */
+  readonly twin?: Pick<Subvolume, 'uuid' | 'changeId'>;
+}
+
+interface ReplicaRecord {
+  readonly generation: number;
+  /** Oldest first. A snapshot is listed once it is complete and on disk; any other in its directory is a leftover. */
+  readonly snapshots: readonly SnapshotRecord[];
+  readonly activated?: { readonly generation: number; readonly uuid: string };
+}
+
+export function recordRootOf({ stateDirectory }: Pick<ReplicaOptions, 'stateDirectory'>): string {
+  return join(stateDirectory, 'replicas');
+}
+
+/** What this node has of one replicated volume: a record, snapshots, and perhaps the writable volume. */
+export class Replica {
+  readonly name: string;
+  /** Of the writable volume. */
+  readonly directory: string;
+  readonly snapshotDirectory: string;
+  readonly pool: Pool;
+  readonly volumes: VolumeStore;
+  readonly #options: ReplicaOptions;
+  readonly #file: string;
+
+  constructor(name: string, pool: Pool, options: ReplicaOptions) {
+    this.name = name;
+    this.pool = pool;
+    this.volumes = options.volumes;
+    this.directory = options.volumes.directoryOf(name);
+    this.snapshotDirectory = join(pool.snapshotRoot, name);
+    this.#options = options;
+    this.#file = join(recordRootOf(options), name, 'replica.json');
+  }
+
+  get record(): ReplicaRecord {
+    return readJsonIfValid<ReplicaRecord>(this.#file) ?? { generation: 0, snapshots: [] };
+  }
+
+  /** The writable volume, if it is in the pool. */
+  get subvolume(): Subvolume | undefined {
+    return this.volumes.isPooled(this.name) ? this.pool.inspect(this.directory) : undefined;
+  }
+
+  get state(): ReplicaState {
+    const { generation, snapshots } = this.record;
+    const isPooled = this.subvolume !== undefined || this.volumes.isUnmounted(this.name);
+    const outside = this.volumes.find(this.name) === undefined ? 'none' : 'plain';
+    return {
+      generation,
+      volume: isPooled ? 'pooled' : outside,
+      snapshots: snapshots.map(({ id }) => id).filter((id) => this.#exists(id)),
+      basis: this.origins.at(-1),
+    };
+  }
+
+  /** The snapshots that the writable volume was taken as or activated from, oldest first. They need not exist. */
+  get origins(): string[] {
+    const uuid = this.subvolume?.uuid;
+    return this.record.snapshots.filter(({ twin }) => twin !== undefined && twin.uuid === uuid).map(({ id }) => id);
+  }
+
+  pathOf(id: string): string {
+    if (!/^\w[\w-]{0,63}$/.test(id)) throw new AppError('invalid', `invalid snapshot id ${JSON.stringify(id)}`);
+    return join(this.snapshotDirectory, id);
+  }
+
+  has(id: string): boolean {
+    return this.record.snapshots.some((snapshot) => snapshot.id === id) && this.#exists(id);
+  }
+
+  requireSnapshot(id: string): string {
+    if (!this.has(id)) throw this.refusal(`has no snapshot ${id} on this node`);
+    return this.pathOf(id);
+  }
+
+  /** The snapshots that have the content of the writable volume, as of the last `sync`, or of a snapshot just taken of it. */
+  twins(changeId = this.subvolume?.changeId): string[] {
+    const uuid = this.subvolume?.uuid;
+    return this.record.snapshots
+      .filter(({ id, twin }) => twin && twin.uuid === uuid && twin.changeId === changeId && this.#exists(id))
+      .map(({ id }) => id);
+  }
+
+  requireGeneration(generation: number): void {
+    const known = this.record.generation;
+    if (generation < known)
+      throw this.refusal(`is at generation ${known} on this node; refusing generation ${generation}`);
+  }
+
+  requireUnused(): void {
+    const user = this.#users().find(({ status }) => ['running', 'paused', 'restarting'].includes(status));
+    if (user !== undefined) throw this.refusal(`is in use by container ${user.name}; stop it first`);
+  }
+
+  runningContainers(): string[] {
+    return this.#users().flatMap(({ id, status }) => (status === 'running' ? [id] : []));
+  }
+
+  /** They would start on whatever has the volume's name later, and block its removal until then. */
+  async removeStoppedTasks(): Promise<void> {
+    const stopped = this.#users().filter(
+      ({ config, status }) => config.taskId && ['created', 'exited'].includes(status),
+    );
+    for (const { id } of stopped) await this.#options.runtime.remove(id);
+  }
+
+  async update(changes: Partial<ReplicaRecord>): Promise<void> {
+    const { driver } = this.volumes;
+    const directory = dirname(this.#file);
+    const isNew = !driver.exists(directory);
+    driver.create(directory, 0o700);
+    await writeFileAtomic(this.#file, JSON.stringify({ ...this.record, ...changes }));
+    if (isNew) for (const path of [dirname(directory), this.#options.stateDirectory]) await fsyncPath(path);
+  }
+
+  add(snapshot: SnapshotRecord): Promise<void> {
+    return this.update({ snapshots: [...this.record.snapshots.filter(({ id }) => id !== snapshot.id), snapshot] });
+  }
+
+  /** Deletes leftovers, and the snapshots that are not to be kept. It needs no free space on the host. */
+  async sweep(keep: readonly string[] = this.record.snapshots.map(({ id }) => id)): Promise<void> {
+    const { driver } = this.volumes;
+    if (!driver.exists(this.snapshotDirectory)) return;
+    for (const id of driver.list(this.snapshotDirectory).filter((one) => !keep.includes(one)))
+      await this.pool.remove(join(this.snapshotDirectory, id));
+  }
+
+  /** Makes way for a new snapshot. A record of its id would vouch for it before it is complete. */
+  async prepare(id: string): Promise<void> {
+    const { snapshots } = this.record;
+    if (snapshots.some((one) => one.id === id))
+      await this.update({ snapshots: snapshots.filter((one) => one.id !== id) });
+    await this.sweep();
+    this.volumes.driver.create(this.snapshotDirectory, 0o700);
+  }
+
+  async prune(keep: readonly string[]): Promise<void> {
+    const { snapshots } = this.record;
+    const kept = snapshots.filter(({ id }) => keep.includes(id));
+    await this.sweep(kept.map(({ id }) => id));
+    if (kept.length < snapshots.length) await this.update({ snapshots: kept });
+  }
+
+  async drop(): Promise<void> {
+    await this.sweep([]);
+    await this.volumes.driver.remove(this.snapshotDirectory, dirname(this.#file));
+  }
+
+  refusal(reason: string): AppError {
+    return new AppError('failedPrecondition', `volume ${this.name} ${reason}`);
+  }
+
+  #exists(id: string): boolean {
+    return this.volumes.driver.exists(this.pathOf(id));
+  }
+
+  #users(): Container[] {
+    const uses = ({ type, name }: Container['mounts'][number]): boolean => type === 'volume' && name === this.name;
+    return this.#options.runtime.list().filter(({ mounts }) => mounts.some(uses));
+  }
+}

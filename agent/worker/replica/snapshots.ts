@@ -1,0 +1,107 @@
+/** Takes, sends and receives snapshots. */
+import { finished } from 'node:stream/promises';
+import type { Clock } from '../../../proto/base/index.ts';
+import type { TransferStep } from '../../../proto/model/replication-steps.ts';
+import type { ByteStreams } from '../../host/index.ts';
+import { SpaceGuard } from '../../volume/index.ts';
+import type { Replica } from './replica.ts';
+
+export type Freeze = (containerIds: readonly string[], work: () => Promise<void>) => Promise<void>;
+
+/** Returns, by volume name, the snapshot with its present content. */
+export async function takeSnapshots(
+  replicas: readonly Replica[],
+  id: string,
+  freeze: Freeze,
+): Promise<Record<string, string>> {
+  const [first] = replicas;
+  if (first === undefined) return {};
+  for (const replica of replicas) requirePooled(replica);
+  if (replicas.every((replica) => replica.has(id))) return Object.fromEntries(replicas.map(({ name }) => [name, id]));
+  const used = replicas.find((replica) => replica.has(id));
+  if (used !== undefined) throw used.refusal(`already has a snapshot ${id}`);
+  // It makes `twins` current, and leaves little to write during the freeze.
+  await first.pool.sync();
+  const unchanged = replicas.flatMap((replica) =>
+    replica
+      .twins()
+      .slice(-1)
+      .map((twin) => [replica.name, twin] as const),
+  );
+  if (unchanged.length === replicas.length) return Object.fromEntries(unchanged);
+  for (const replica of replicas) await replica.prepare(id);
+  const origins = replicas.map((replica) => requirePooled(replica));
+  const take = async (): Promise<void> => {
+    for (const replica of replicas) await replica.pool.snapshot(replica.directory, replica.pathOf(id));
+  };
+  try {
+    // A snapshot is atomic for one subvolume only.
+    if (replicas.length === 1) await take();
+    else await freeze([...new Set(replicas.flatMap((replica) => replica.runningContainers()))], take);
+    const taken = new Map<string, string>();
+    for (const [index, replica] of replicas.entries())
+      taken.set(replica.name, await accept(replica, id, origins[index]));
+    return Object.fromEntries(taken);
+  } finally {
+    for (const replica of replicas) await replica.sweep();
+  }
+}
+
+async function accept(replica: Replica, id: string, uuid: string | undefined): Promise<string> {
+  const changeId = replica.pool.inspect(replica.pathOf(id))?.changeId;
+  if (changeId === undefined || uuid !== requirePooled(replica))
+    throw replica.refusal('was replaced during its snapshot');
+  const twin = replica.twins(changeId).at(-1);
+  if (twin === undefined) await replica.add({ id, twin: { uuid, changeId } });
+  return twin ?? id;
+}
+
+/** Returns the UUID of the writable subvolume. */
+function requirePooled(replica: Replica): string {
+  const { subvolume, volumes, name } = replica;
+  if (subvolume !== undefined) return subvolume.uuid;
+  if (volumes.find(name) === undefined) throw replica.refusal('does not exist on this node');
+  throw replica.refusal(volumes.isUnmounted(name) ? 'is in a pool that is not mounted' : 'is not in the pool');
+}
+
+export async function seal(replica: Replica, id: string): Promise<void> {
+  requirePooled(replica);
+  replica.requireUnused();
+  await replica.pool.sync();
+  if (!replica.twins().includes(id)) throw replica.refusal(`has changed since snapshot ${id}`);
+}
+
+/** Returns the length of the stream. */
+export async function send(replica: Replica, step: TransferStep, { write, signal }: ByteStreams): Promise<number> {
+  const parent = step.parent === undefined ? undefined : replica.requireSnapshot(step.parent);
+  let bytes = 0;
+  const count = async (data: Buffer): Promise<void> => {
+    bytes += data.length;
+    await write?.(data);
+  };
+  await replica.pool.send(replica.requireSnapshot(step.snapshot), parent, { write: count, signal });
+  return bytes;
+}
+
+export async function receive(replica: Replica, step: TransferStep, streams: ByteStreams, clock: Clock): Promise<void> {
+  const { pool, volumes, snapshotDirectory } = replica;
+  const { snapshot: id, parent } = step;
+  const path = replica.pathOf(id);
+  if (replica.has(id))
+    return streams.input && finished(streams.input.resume(), { signal: streams.signal, writable: false });
+  await replica.sweep();
+  await pool.reserve(0);
+  if (parent !== undefined) replica.requireSnapshot(parent);
+  await replica.prepare(id);
+  try {
+    const guard = new SpaceGuard(volumes.driver, snapshotDirectory);
+    await guard.watch(streams, clock, (guarded) => pool.receive(snapshotDirectory, guarded));
+    // A cut stream leaves a writable subvolume that looks complete.
+    if (pool.inspect(path)?.isReceived !== true) throw replica.refusal(`did not receive all of snapshot ${id}`);
+    // btrfs marks it as received before its data is on disk.
+    await pool.sync();
+    await replica.add({ id });
+  } finally {
+    await replica.sweep();
+  }
+}

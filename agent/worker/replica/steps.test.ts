@@ -1,0 +1,152 @@
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { PassThrough, Readable } from 'node:stream';
+import { test, type TestContext } from 'node:test';
+import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
+import { awkwardFiles, data, describeFiles, makeHost, signal, skip, type TestNode } from './testing/test-node.ts';
+
+const at = (generation: number): typeof data => ({ name: 'data', generation });
+const role = (generation: number, snapshot: string) => ({ volume: at(generation), snapshot, keepAs: 'data-kept' });
+
+async function openPair(t: TestContext, type = 'ext4'): Promise<[TestNode, TestNode]> {
+  const [owner, standby] = await Promise.all([makeHost(t).start(), makeHost(t, 1024, type).start()]);
+  await owner.create('data', { 'tallship.copies': '2', team: 'a' });
+  owner.sh(`${awkwardFiles}; head -c 4M /dev/urandom >big`);
+  await owner.snapshot('s1');
+  return [owner, standby];
+}
+
+async function streamOf(node: TestNode, snapshot: string): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  await node.run({ type: 'send', volume: data, snapshot }, { signal, write: async (chunk) => void chunks.push(chunk) });
+  return Buffer.concat(chunks);
+}
+
+if (skip !== false || inOwnMounts(import.meta.filename)) {
+  for (const type of ['ext4', 'btrfs']) {
+    test(
+      `fails over to a standby on ${type}, keeps what diverged, and sends only differences back`,
+      { skip },
+      async (t) => {
+        const [a, b] = await openPair(t, type);
+        await a.send(b, 's1');
+        assert.deepEqual(b.volumes.list(), []);
+        a.sh('echo two >>row');
+        await a.snapshot('s2');
+        assert.ok((await a.send(b, 's2', 's1')) < 20_000);
+        const replicated = a.sh(describeFiles);
+        a.sh('echo diverged >>row');
+
+        assert.deepEqual(await b.run({ type: 'activate', ...role(2, 's2') }), { kept: undefined });
+        assert.equal(b.sh(describeFiles), replicated);
+        assert.deepEqual(b.volumes.inspect('data').labels, { 'tallship.copies': '2', team: 'a' });
+        assert.match(b.sh('echo three >>row; touch new; lsattr new'), /^\S*C/);
+        await b.run({ type: 'activate', ...role(2, 's2') });
+        assert.equal(b.sh('cat row'), 'one\ntwo\nthree\n');
+        await assert.rejects(a.send(b, 's2', 's1'), /at generation 2 on this node; refusing generation 1/);
+
+        a.addContainer('old', 'running');
+        await assert.rejects(a.run({ type: 'demote', ...role(2, 's2') }), /in use by container old/);
+        a.containers.pop();
+        a.addContainer('old', 'exited');
+        for (const _ of [1, 2])
+          assert.deepEqual(await a.run({ type: 'demote', ...role(2, 's2') }), { kept: 'data-kept' });
+        assert.deepEqual(a.containers, []);
+        assert.equal(a.sh('cat row', 'data-kept'), 'one\ntwo\ndiverged\n');
+        assert.deepEqual(a.volumes.inspect('data-kept').labels, { team: 'a', 'tallship.kept-from': 'data' });
+        assert.deepEqual(await a.state(), { generation: 2, volume: 'none', snapshots: ['s1', 's2'], basis: undefined });
+
+        await b.snapshot('s3', at(2));
+        assert.ok((await b.send(a, 's3', 's2', at(2))) < 20_000);
+        await b.run({ type: 'seal', volume: at(2), snapshot: 's3' });
+        await a.run({ type: 'activate', ...role(3, 's3') });
+        assert.deepEqual(await b.run({ type: 'demote', ...role(3, 's3') }), { kept: undefined });
+        assert.deepEqual([a.sh('cat row'), b.volumes.list()], ['one\ntwo\nthree\n', []]);
+      },
+    );
+  }
+
+  test('takes a snapshot only after a change, and freezes only for several volumes', { skip }, async (t) => {
+    const node = await makeHost(t).start();
+    for (const name of ['data', 'logs']) await node.create(name);
+    node.addContainer('db', 'running');
+    node.sh('echo one >row');
+    assert.deepEqual([await node.snapshot('s1'), await node.snapshot('s1')], ['s1', 's1']);
+    node.sh('cat row; ls');
+    assert.equal(await node.snapshot('s2'), 's1');
+    node.sh('printf t | dd of=row conv=notrunc,fsync');
+    await assert.rejects(node.run({ type: 'snapshot', volumes: [data], id: 's3', isFinal: true }), /in use/);
+    assert.equal(await node.snapshot('s3'), 's3');
+    assert.deepEqual(node.freezes, []);
+    const both = await node.run({ type: 'snapshot', volumes: [data, { ...data, name: 'logs' }], id: 's4' });
+    assert.deepEqual([both.snapshots, node.freezes], [{ data: 's3', logs: 's4' }, [['db']]]);
+    node.containers.pop();
+    node.sh('touch row');
+    await assert.rejects(node.run({ type: 'seal', volume: data, snapshot: 's3' }), /has changed since snapshot s3/);
+    await assert.rejects(node.snapshot('../s5'), /invalid snapshot id/);
+
+    await node.run({ type: 'prune', volume: data, keep: ['s3'] });
+    assert.deepEqual(await node.state(), { generation: 1, volume: 'pooled', snapshots: ['s3'], basis: 's3' });
+    await node.volumes.remove('data');
+    await node.create();
+    assert.equal((await node.state())?.basis, undefined);
+    assert.equal(await node.snapshot('s6'), 's6');
+    for (const _ of [1, 2]) await node.run({ type: 'keep', ...role(1, 's3') });
+    assert.deepEqual([node.sh('cat row', 'data-kept'), node.sh('echo new >row; ls')], ['tne\n', 'row\n']);
+
+    await node.run({ type: 'label', volume: data, labels: { 'tallship.backup': 'false' } });
+    await node.run({ type: 'drop', volume: data });
+    assert.deepEqual(node.volumes.inspect('data').labels, { 'tallship.backup': 'false' });
+    assert.deepEqual(readdirSync(join(node.stateDirectory, 'volumes/.pool/snapshots')), ['logs']);
+    assert.deepEqual(Object.keys((await node.run({ type: 'inspect' })).replicas ?? {}), ['logs']);
+    assert.equal(node.sh('cat row'), 'new\n');
+  });
+
+  test('accepts only a complete stream, and a stalled one does not delay a failover', { skip }, async (t) => {
+    const [a, b] = await openPair(t);
+    const stream = await streamOf(a, 's1');
+    const receive = (snapshot: string, input: Readable): Promise<unknown> =>
+      b.run({ type: 'receive', volume: data, snapshot }, { input, signal });
+    // The header has 17 bytes, and each command 10 and its length. btrfs takes an end between two commands for success.
+    const firstCommandEnd = 17 + 10 + stream.readUInt32LE(17);
+    const damaged = Buffer.from(stream).fill(1, 100_000, 100_100);
+    for (const bad of [stream.subarray(0, 0), stream.subarray(0, firstCommandEnd), stream.subarray(0, -5000), damaged])
+      await assert.rejects(receive('s1', Readable.from([bad])), /btrfs receive failed|did not receive all/);
+    await assert.rejects(receive('other', Readable.from([stream])), /did not receive all of snapshot other/);
+    assert.deepEqual(readdirSync(join(b.stateDirectory, 'volumes/.pool/snapshots/data')), []);
+    await assert.rejects(b.run({ type: 'activate', ...role(1, 's1') }), /has no snapshot s1/);
+    await assert.rejects(a.send(b, 's1', 's0'), /has no snapshot s0/);
+    for (const _ of [1, 2]) await a.send(b, 's1');
+
+    a.sh('echo two >>row');
+    await a.snapshot('s2');
+    const input = new PassThrough();
+    const stalled = assert.rejects(receive('s2', input), /needed for another step \(activate\)/);
+    const part = (await streamOf(a, 's2')).subarray(0, -5000);
+    await new Promise((resolve) => input.write(part, resolve));
+    await b.create('data', {});
+    b.sh('echo unrelated >row');
+    assert.deepEqual(await b.run({ type: 'activate', ...role(2, 's1') }), { kept: 'data-kept' });
+    await stalled;
+    assert.deepEqual([b.sh('cat row'), b.sh('cat row', 'data-kept')], ['one\n', 'unrelated\n']);
+    assert.deepEqual((await b.state())?.snapshots, ['s1']);
+  });
+
+  test('a standby without room refuses the snapshot, and keeps the previous one', { skip }, async (t) => {
+    const [a, b] = await Promise.all([makeHost(t).start(), makeHost(t, 400).start()]);
+    await a.create();
+    a.sh('echo one >row');
+    await a.snapshot('s1');
+    await a.send(b, 's1');
+    await b.volumes.pool?.reserve(0);
+    await b.create('other');
+    b.sh('fallocate -l $(( $(df -B1 --output=avail . | tail -1) - 24000000 )) filler; sync -f .', 'other');
+    await assert.rejects(b.volumes.pool?.reserve(200e6) ?? assert.fail(), /not enough space for the pool/);
+    a.sh('head -c 100M /dev/zero >big');
+    await a.snapshot('s2');
+    await assert.rejects(a.send(b, 's2', 's1'), /not enough space/);
+    await b.run({ type: 'activate', ...role(2, 's1') });
+    assert.equal(b.sh('cat row; echo two >row; sync row; ls'), 'one\nrow\n');
+  });
+}

@@ -1,0 +1,161 @@
+import type { Clock, Log } from '../../../proto/base/index.ts';
+import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
+import type { ReplicationReply, ReplicationStep, RoleStep } from '../../../proto/model/replication-steps.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { ByteStreams } from '../../host/index.ts';
+import type { Runtime } from '../../runtime/index.ts';
+import { Marker } from '../move/marker.ts';
+import type { NodeStorage } from '../storage/node-storage.ts';
+import { Conversion } from './convert.ts';
+import { recordRootOf, Replica, type ReplicaOptions } from './replica.ts';
+import { activate, demote, keep } from './roles.ts';
+import { receive, seal, send, takeSnapshots, type Freeze } from './snapshots.ts';
+
+export interface ReplicaStepsOptions extends ReplicaOptions {
+  readonly runtime: ReplicaOptions['runtime'] & Pick<Runtime, 'whileFrozen'>;
+  readonly storage: Pick<NodeStorage, 'receive' | 'refresh'>;
+  readonly clock: Clock;
+  readonly log: Pick<Log, 'warn'>;
+}
+
+type StepOf<Type> = ReplicationStep & { readonly type: Type };
+type VolumeStep = Exclude<ReplicationStep, { type: 'inspect' | 'snapshot' }>;
+
+const freezeMsMax = 5000;
+const noPool = 'this node has no pool for replicated volumes';
+/** These cancel the volume's running steps. A stream from a dead node must not delay a failover. */
+const superseding: readonly ReplicationStep['type'][] = ['convert', 'receive', 'activate', 'demote', 'drop'];
+
+/** This node's part in the replication of volumes. The leader decides. */
+export class ReplicaSteps {
+  readonly #options: ReplicaStepsOptions;
+  readonly #lock = new KeyedLock();
+  readonly #running = new Map<AbortController, string>();
+  readonly #unsubscribe: (() => void) | undefined;
+
+  constructor(options: ReplicaStepsOptions) {
+    this.#options = options;
+    this.#unsubscribe = options.volumes.pool?.onFull(() => {
+      this.#freeSpace().catch((err: unknown) => options.log.warn({ err }, 'cannot delete snapshots'));
+    });
+  }
+
+  stop(): void {
+    this.#unsubscribe?.();
+  }
+
+  async run(step: ReplicationStep, streams: ByteStreams): Promise<ReplicationReply> {
+    if (step.type === 'inspect') return this.#inspect(step);
+    if (step.type === 'snapshot') return this.#snapshot(step, streams.signal);
+    const { name, generation } = step.volume;
+    const replica = this.#replica(name);
+    replica.requireGeneration(generation);
+    if (superseding.includes(step.type))
+      for (const [other, volume] of this.#running)
+        if (volume === name) other.abort(replica.refusal(`is needed for another step (${step.type})`));
+    const superseded = new AbortController();
+    const signal = AbortSignal.any([streams.signal, superseded.signal]);
+    this.#running.set(superseded, name);
+    try {
+      // Several standbys can be served at once.
+      if (step.type === 'send') return { bytes: await send(replica, step, { ...streams, signal }) };
+      return await this.#lock.run(name, async () => {
+        signal.throwIfAborted();
+        // These must work on a full disk, and leave no record behind.
+        if (['prune', 'drop', 'label'].includes(step.type)) replica.requireGeneration(generation);
+        else await advance(replica, generation);
+        return this.#change(replica, step, { ...streams, signal });
+      });
+    } finally {
+      this.#running.delete(superseded);
+    }
+  }
+
+  async #change(replica: Replica, step: VolumeStep, streams: ByteStreams): Promise<ReplicationReply> {
+    const { volumes, storage, clock } = this.#options;
+    const { name } = replica;
+    if (step.type === 'convert') await new Conversion(replica, clock).run(step.isFinal, streams.signal);
+    else if (step.type === 'label') await volumes.setLabels(name, step.labels);
+    else if (step.type === 'seal') await seal(replica, step.snapshot);
+    else if (step.type === 'receive') await receive(replica, step, streams, clock);
+    else if (step.type === 'prune') await replica.prune(step.keep);
+    else if (step.type === 'activate' || step.type === 'demote') return this.#changeRole(replica, step);
+    else if (step.type === 'keep') return { kept: await keep(replica, step) };
+    else if (step.type === 'drop') {
+      await new Conversion(replica, clock).discard();
+      await replica.drop();
+    } else throw new AppError('unsupported', `unknown step ${step.type}; upgrade this node`);
+    if (step.type === 'label') storage.refresh([name]);
+    return {};
+  }
+
+  async #changeRole(replica: Replica, step: RoleStep): Promise<ReplicationReply> {
+    const { volumes, storage } = this.#options;
+    await new Conversion(replica, this.#options.clock).discard();
+    if (step.type === 'demote') await demote(replica, step);
+    else await activate(replica, step);
+    // It describes a copy that is no longer there.
+    await new Marker(replica.name, this.#options).remove();
+    if (step.type === 'activate')
+      await storage.receive({ id: '', sources: [replica.name], anonymous: {}, replaceable: [] });
+    return { kept: volumes.find(step.keepAs)?.name };
+  }
+
+  async #inspect({ names = this.#names() }: StepOf<'inspect'>): Promise<ReplicationReply> {
+    const { pool } = this.#options.volumes;
+    if (pool === undefined) return { replicas: {}, obstacle: noPool };
+    const obstacle = await pool.obstacle();
+    return { replicas: Object.fromEntries(names.map((name) => [name, this.#replica(name).state])), obstacle };
+  }
+
+  #snapshot({ volumes, id, isFinal }: StepOf<'snapshot'>, signal: AbortSignal): Promise<ReplicationReply> {
+    const freeze: Freeze = (ids, work) => this.#options.runtime.whileFrozen(ids, { timeoutMs: freezeMsMax }, work);
+    const names = [...new Set(volumes.map(({ name }) => name))].toSorted();
+    return this.#locked(names, async () => {
+      signal.throwIfAborted();
+      for (const { name, generation } of volumes) await advance(this.#replica(name), generation);
+      const replicas = names.map((name) => this.#replica(name));
+      if (isFinal === true) for (const replica of replicas) replica.requireUnused();
+      return { snapshots: await takeSnapshots(replicas, id, freeze) };
+    });
+  }
+
+  /** The snapshots of this node's own volumes only make the next transfer shorter. Standby copies stay. */
+  async #freeSpace(): Promise<void> {
+    for (const replica of this.#names().map((name) => this.#replica(name))) {
+      if (replica.subvolume === undefined) continue;
+      await this.#lock.run(replica.name, async () => {
+        await replica.pool.sync();
+        const {
+          state: { snapshots },
+          origins,
+        } = replica;
+        const twins = replica.twins();
+        await replica.sweep(snapshots.filter((id) => !origins.includes(id) || twins.includes(id)));
+        await replica.pool.sync();
+      });
+    }
+  }
+
+  #locked<Result>([name, ...others]: readonly string[], work: () => Promise<Result>): Promise<Result> {
+    return name === undefined ? work() : this.#lock.run(name, () => this.#locked(others, work));
+  }
+
+  #names(): string[] {
+    const { driver } = this.#options.volumes;
+    const root = recordRootOf(this.#options);
+    return driver.exists(root) ? driver.list(root) : [];
+  }
+
+  #replica(name: string): Replica {
+    const { pool } = this.#options.volumes;
+    if (pool === undefined) throw new AppError('unsupported', noPool);
+    return new Replica(name, pool, this.#options);
+  }
+}
+
+/** Refuses an older generation, and remembers a newer one before anything is done in its name. */
+async function advance(replica: Replica, generation: number): Promise<void> {
+  replica.requireGeneration(generation);
+  if (generation > replica.record.generation) await replica.update({ generation });
+}
