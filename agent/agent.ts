@@ -21,8 +21,9 @@ import { openNetwork, type HostNetwork } from './network/index.ts';
 import { probeCapabilities } from './node-description.ts';
 import { openRuntime, type Runtime } from './runtime/index.ts';
 import { resolveBindSource } from './socket-mounts.ts';
-import { openVolumeStore, type VolumeStore } from './volume/index.ts';
+import { BtrfsPool, openVolumeStore, type VolumeStore } from './volume/index.ts';
 import { markTaskVolumes, PruneGuard, retainedImages, retainedVolumes, taskDirectories } from './worker/disk/index.ts';
+import { margins, minimumOf } from './worker/disk/space.ts';
 import { StorageState } from './worker/storage/state.ts';
 import { discardAssignments } from './worker/index.ts';
 
@@ -68,7 +69,13 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
     const users = containers?.list().filter(({ status }) => status !== 'removing') ?? [];
     return users.flatMap(({ id, mounts }) => (mounts.some(({ name }) => name === volume) ? [id] : []));
   };
-  const volumes = await openVolumeStore({ root: join(stateDirectory, 'volumes'), ...context, usersOf });
+  const store = { root: join(stateDirectory, 'volumes'), ...context };
+  const pool = new BtrfsPool({
+    ...store,
+    directory: config.volumePool,
+    hostReserve: (space) => minimumOf(space, config.disk.minFree).bytes * margins.collection,
+  });
+  const volumes = await openVolumeStore({ ...store, pool, usersOf });
   const lookups = new LookupCounter();
   const network = await openHostNetwork(config, clock, log, lookups);
   const attachments = new Attachments({ network, ...context });
@@ -127,6 +134,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
       await attachments.stop();
       content.close();
       await runtime.close();
+      await volumes.close();
       network.stop();
       await images.close();
     },

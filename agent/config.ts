@@ -97,6 +97,13 @@ export const schema = z.strictObject({
     })
     .default({ driver: 'local', options: {} })
     .describe('Default logging for containers.'),
+  volumePool: z
+    .string()
+    .startsWith('/', 'expected an absolute path')
+    .optional()
+    .describe(
+      'A directory on btrfs for replicated volumes. If unset, they are in the state directory: directly if that is on btrfs, or else in a file that grows.',
+    ),
   disk: z
     .strictObject({
       minFree: z.coerce

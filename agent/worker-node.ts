@@ -5,18 +5,26 @@ import { contentTunnelPrefix } from '../proto/model/content.ts';
 import { probeTunnelAddress } from '../proto/model/host-probe.ts';
 import { keepaliveTunnelPrefix } from '../proto/model/one-off.ts';
 import { prefetchProtocol } from '../proto/model/prefetch.ts';
+import { replicationProtocol } from '../proto/model/replication-steps.ts';
 import { moveProtocol } from '../proto/model/volume-move.ts';
 import { AppError } from '../proto/rpc/index.ts';
 import type { Content } from './content/index.ts';
 import { probeHost } from './host-probe.ts';
 import { dial, serveContentTunnel, serveProbeTunnel, serveTunnel, Session, StepServer } from './session/index.ts';
 import type { DispatcherClient, SessionPorts, TunnelRequest } from './session/index.ts';
-import { dialTask, MoveSteps, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
-import type { ClusterNetwork, MoveStepsOptions, NodeStorageOptions, WorkerOptions } from './worker/index.ts';
+import { dialTask, MoveSteps, NetworkSync, NodeStorage, ReplicaSteps, Worker } from './worker/index.ts';
+import type {
+  ClusterNetwork,
+  MoveStepsOptions,
+  NodeStorageOptions,
+  ReplicaStepsOptions,
+  WorkerOptions,
+} from './worker/index.ts';
 
 export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
   Omit<WorkerOptions, 'directory' | 'networks' | 'storage' | 'leader' | 'serve' | 'report'> &
   Omit<NodeStorageOptions, 'tasks' | 'onChange'> &
+  Omit<ReplicaStepsOptions, 'storage'> &
   Omit<MoveStepsOptions, 'storage'> & {
     /** The agent's own API, at which tunnels end. */
     readonly socket: string;
@@ -35,6 +43,7 @@ export class WorkerNode {
   readonly steps = new StepServer();
   readonly #options: WorkerNodeOptions;
   readonly #networks: NetworkSync;
+  readonly #replicas: ReplicaSteps;
   #client: DispatcherClient | undefined;
 
   constructor(options: WorkerNodeOptions) {
@@ -63,6 +72,8 @@ export class WorkerNode {
     this.storage = new NodeStorage({ ...options, tasks: () => this.worker.tasks(), onChange });
     const moves = new MoveSteps({ ...options, storage: this.storage });
     this.steps.handle(moveProtocol, (step, streams) => moves.run(step, streams));
+    this.#replicas = new ReplicaSteps({ ...options, storage: this.storage });
+    this.steps.handle(replicationProtocol, (step, streams) => this.#replicas.run(step, streams));
     this.worker = new Worker({
       ...options,
       directory: join(options.stateDirectory, 'agent'),
@@ -85,6 +96,7 @@ export class WorkerNode {
 
   /** Containers and their networks keep running. */
   async stop(): Promise<void> {
+    this.#replicas.stop();
     for (const part of [this.session, this.worker, this.storage, this.#networks]) await part.stop();
   }
 
@@ -93,6 +105,7 @@ export class WorkerNode {
     // A leader that misses this call notices the missing heartbeats.
     if (this.session.connected) await this.#client?.leave({}, { timeoutMs: leaveTimeoutMs }).catch(() => undefined);
     await this.session.stop();
+    this.#replicas.stop();
     await this.worker.clear();
     await this.storage.stop();
     await this.#networks.clear();

@@ -4,3 +4,4 @@ export { NetworkSync, type ClusterNetwork } from './network-sync.ts';
 export { Worker, type WorkerOptions } from './worker.ts';
 export { NodeStorage, type NodeStorageOptions } from './storage/node-storage.ts';
 export { MoveSteps, type MoveStepsOptions } from './move/steps.ts';
+export { ReplicaSteps, type ReplicaStepsOptions } from './replica/steps.ts';
