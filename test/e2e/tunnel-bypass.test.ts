@@ -1,3 +1,4 @@
+/** The leader's relay and two agents' ends, in one process and on loopback. It needs no lab. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -5,6 +6,9 @@ import { connect as connectTcp, createServer, type AddressInfo, type Socket } fr
 import { buffer } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { StepServer, type StepStreams } from '../../agent/session/step-server.ts';
+import { avoidMs, TransferPort } from '../../agent/session/transfer-port.ts';
+import { serveTunnel } from '../../agent/session/tunnel.ts';
 import { StepRelay } from '../../manager/dispatcher/step-relay.ts';
 import { Tunnels, type NodeTunnel } from '../../manager/dispatcher/tunnels.ts';
 import { createLog, newId, systemClock } from '../../proto/base/index.ts';
@@ -12,9 +16,6 @@ import type { StepProtocol, Steps } from '../../proto/model/steps.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import { connect, serve, TlsListener, type Credentials, type Implementation } from '../../proto/rpc/index.ts';
 import { dialBypass, newSecret, sendProbe, confirmProbe } from '../../proto/rpc/tunnel-bypass-socket.ts';
-import { StepServer, type StepStreams } from './step-server.ts';
-import { avoidMs, TransferPort } from './transfer-port.ts';
-import { serveTunnel } from './tunnel.ts';
 
 type Work = (streams: StepStreams) => Promise<unknown>;
 
