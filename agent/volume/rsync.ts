@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { sleep, systemClock } from '../../proto/base/index.ts';
+import { PassThrough } from 'node:stream';
 import type { CopyPass } from '../../proto/model/volume-move.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { runOrThrow, runStreaming, type ByteStreams } from '../host/index.ts';
@@ -16,7 +16,6 @@ const tmpfsMagic = 0x01021994;
 const partialTransfer = [23, 24];
 /** In the target's work directory: the last pass copied everything, and no scan has found a change since. */
 const currentMarker = 'current';
-const writeBackPeriodMs = 200;
 const list = String.raw`find "$ROOT" -printf '%i %s %C@ %P\0'`;
 
 /** Scripts are constants; paths reach them through the environment. */
@@ -125,18 +124,11 @@ export async function receive(tree: Tree, pass: CopyPass, streams: ByteStreams):
 
 /** Keeps the disk busy while the network is. Left alone, the kernel would write most of the data only in the final flush. */
 async function writeBackDuring(copying: Promise<unknown>, tree: Tree, { signal }: ByteStreams): Promise<void> {
-  const copied = new AbortController();
-  const writeBack = async (): Promise<void> => {
-    while (
-      await sleep(systemClock, writeBackPeriodMs, copied.signal).then(
-        () => true,
-        () => false,
-      )
-    )
-      await shell('sync -f "$ROOT"', tree, { signal });
-  };
+  const input = new PassThrough();
+  // An exit code above 128 is a timeout. The loop ends with the input.
+  const writing = shell('while read -rt 0.2 || [ $? -gt 128 ]; do sync -f "$ROOT"; done', tree, { input, signal });
   // Both must have ended before the step does. The kernel reports a write error only once, so it must not get lost here.
-  for (const result of await Promise.allSettled([copying.finally(() => copied.abort()), writeBack()]))
+  for (const result of await Promise.allSettled([copying.finally(() => input.end()), writing]))
     if (result.status === 'rejected') throw result.reason;
 }
 

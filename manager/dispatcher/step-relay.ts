@@ -2,6 +2,7 @@ import { untilAborted } from '../../proto/base/index.ts';
 import type { StepCall, StepProtocol, Steps } from '../../proto/model/steps.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { readSectionFrames, readTextSection, writeTextSection } from '../../proto/rpc/tunnel-sections.ts';
+import { isUnknownAddress } from '../legacy/unknown-tunnel.ts';
 import { grantBypass, type NodeTunnel, type Tunnel } from './tunnels.ts';
 
 export interface StepRelayOptions {
@@ -64,9 +65,4 @@ async function forward(tunnel: Tunnel, peer: Tunnel | undefined): Promise<string
   for await (const { data, end, bypass } of readSectionFrames(frames))
     await peer?.write({ data, end, ...(bypass && { bypass }) });
   return readTextSection(frames);
-}
-
-/** An agent takes an address that it does not know for a task's. */
-function isUnknownAddress(error: unknown, address: string): boolean {
-  return error instanceof AppError && error.message.startsWith(`task ${address} `);
 }
