@@ -145,7 +145,7 @@ export function volumePlace(reference: ItemReference, volumes: VolumeStore): Pla
         const known = volumes.find(name);
         const labels = known?.labels ?? data.labels;
         const inode = requireInode(reference, paths.incoming);
-        const createdAt = known?.createdAt ?? statSync(paths.incoming).mtime.toISOString();
+        const createdAt = known?.createdAt ?? (data.createdAt || statSync(paths.incoming).mtime.toISOString());
         const file = { name, labels: keptLabels(labels), options: {}, createdAt, usedByTask: true };
         if (!isUndo) await writeFileAtomic(join(paths.incoming, 'volume.json'), JSON.stringify(file));
         await journal.write({ inode, labels });

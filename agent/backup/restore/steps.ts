@@ -18,7 +18,6 @@ import { extract, loadDump, readContent, readState, type LoadRuntime } from './r
 
 export interface RestoreStepsOptions {
   readonly stateDirectory: string;
-  /** As in `ResticOptions`. */
   readonly runDirectory: string;
   readonly clock: Clock;
   readonly volumes: VolumeStore;
@@ -61,19 +60,22 @@ export class RestoreSteps {
     const { runDirectory, runtime, volumes } = this.#options;
     const { signal } = streams;
     const link = step.isLinked ? streams : undefined;
-    return withRestic({ repository: step.repository, runDirectory, link, signal }, async (restic) => {
-      if (step.type === 'state') return { state: await readState(restic, step.snapshotId) };
-      if (step.type === 'runs') {
-        // Unlike other commands, this one gives up in time if the server is down.
-        await restic.repositoryId();
-        const snapshots = (await listSnapshots(restic)).filter(({ runId }) => runId.startsWith(step.prefix));
-        return { runs: await listRuns(restic, snapshots) };
-      }
-      if (step.type === 'load') await loadDump(restic, step, { runtime, signal });
-      else if (step.type === 'content') await this.#addContent(restic, step, signal);
-      else await withPlace(step, volumes, (place) => this.#download(restic, step, place, signal));
-      return {};
-    });
+    return withRestic(
+      { repository: step.repository, runDirectory: join(runDirectory, 'backup'), link, signal },
+      async (restic) => {
+        if (step.type === 'state') return { state: await readState(restic, step.snapshotId) };
+        if (step.type === 'runs') {
+          // Unlike other commands, this one gives up in time if the server is down.
+          await restic.repositoryId();
+          const snapshots = (await listSnapshots(restic)).filter(({ runId }) => runId.startsWith(step.prefix));
+          return { runs: await listRuns(restic, snapshots) };
+        }
+        if (step.type === 'load') await loadDump(restic, step, { runtime, signal });
+        else if (step.type === 'content') await this.#addContent(restic, step, signal);
+        else await withPlace(step, volumes, (place) => this.#download(restic, step, place, signal));
+        return {};
+      },
+    );
   }
 
   async #addContent(restic: Restic, step: ReadStep & { type: 'content' }, signal: AbortSignal): Promise<void> {

@@ -1,0 +1,53 @@
+/** What `tsctl backup restore` says before and after. */
+import { describeSource, isBindSource } from '../../../proto/model/index.ts';
+import type { RestoreItem, RestoreStatus } from '../../../proto/model/restore.ts';
+import { printableCell } from '../../output/table.ts';
+import { ago, decimalSize, listSome, shortId } from '../../output/units.ts';
+import { formatTime } from './list.ts';
+
+const namesMax = 20;
+
+function hasLeft({ nodeId, previousNodeId }: RestoreItem): boolean {
+  return previousNodeId !== '' && previousNodeId !== nodeId;
+}
+
+function itemLine(item: RestoreItem): string {
+  const { data, origin, from, bytes, hostname, previousNodeId } = item;
+  const what = {
+    ORIGIN_FILES: `${decimalSize(bytes)} of files`,
+    ORIGIN_DUMP: `a dump of ${decimalSize(bytes)}`,
+    ORIGIN_KEPT: from,
+    ORIGIN_STALE: 'its stale copy',
+  }[origin];
+  const verb = previousNodeId === '' || hasLeft(item) ? 'restore' : 'replace';
+  const place = hasLeft(item) ? `${hostname} instead of ${item.previousHostname}` : hostname;
+  return `${verb} ${describeSource(data.source)} on ${place}, from ${what}`;
+}
+
+export function planLines(status: RestoreStatus, nowMs: number): string[] {
+  const { subject, backupId, backupAtMs, items, stoppedServices, created, warnings } = status;
+  const origin =
+    backupId && ` from backup ${shortId(backupId)} of ${formatTime(backupAtMs)} (${ago(backupAtMs, nowMs)})`;
+  const actions = [
+    ...items.map(itemLine),
+    ...(stoppedServices.length === 0 ? [] : [`restart ${listSome(stoppedServices, namesMax)} for the swap`]),
+    ...(created.length === 0 ? [] : [`create ${listSome(created, namesMax)}`]),
+  ];
+  return [
+    `Restoring ${subject}${origin}:`,
+    ...actions.map((action) => `  ${action}`),
+    ...warnings.map((warning) => `warning: ${warning}`),
+  ].map(printableCell);
+}
+
+export function keptLines({ id, items }: RestoreStatus): string[] {
+  const lines = items.flatMap((item) => {
+    const { kept, hostname, data } = item;
+    const here = `What ${describeSource(data.source)} had on ${hostname} is kept as ${isBindSource(kept) ? kept : `volume ${kept}`}.`;
+    const there = `${item.previousHostname} keeps its copy of ${describeSource(data.source)}, which is now stale.`;
+    return [...(kept === '' ? [] : [here]), ...(hasLeft(item) ? [there] : [])];
+  });
+  return lines.length === 0
+    ? []
+    : [...lines.map(printableCell), `To undo this: tsctl backup restore --undo ${shortId(id)}`];
+}

@@ -1,0 +1,203 @@
+import { Command, Option } from 'commander';
+import { newId, sleep, systemClock } from '../../../proto/base/index.ts';
+import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
+import { isJob } from '../../../proto/model/index.ts';
+import type { RestoreStatus } from '../../../proto/model/restore.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import type { Client } from '../../../proto/rpc/client.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { isTerminal, note, print } from '../../base/io.ts';
+import { askYesNo } from '../../base/prompt.ts';
+import type { Context } from '../../context.ts';
+import { shortId } from '../../output/units.ts';
+import { take } from '../shared/flags.ts';
+import { parseTimestamp } from '../shared/timestamp.ts';
+import { keptLines, planLines } from './restore-text.ts';
+import { readRecoveryKey, readTarget, refuseOtherFlags, withTargetFlags, type TargetFlags } from './target.ts';
+
+interface RestoreFlags extends TargetFlags {
+  readonly stack?: string;
+  readonly cluster?: boolean;
+  readonly undo?: string;
+  readonly wait?: boolean;
+  readonly cancel?: boolean;
+  readonly time?: string;
+  readonly backup?: string;
+  readonly as?: string;
+  readonly to?: string;
+  readonly from?: string;
+  readonly dryRun?: boolean;
+  readonly force?: boolean;
+}
+
+const pollPeriodMs = 200;
+/** The leader goes on cleaning up after the command has returned. */
+const cleanUpPollsMax = 100;
+const firstNodePollsMax = 150;
+
+export function restoreCommand(context: Context): Command {
+  const choosing = ['time', 'backup', 'as', 'to', 'from'];
+  const command = new Command('restore')
+    .description('Restore a volume, a stack or the whole cluster, and keep what that replaces')
+    .argument('[volume]', 'volume name, or absolute path of a bind source')
+    .option('--stack <name>', "restore a stack's data, and the stack itself if it was removed")
+    .option('--cluster', 'restore all data, and every service, network, secret and config that is missing')
+    .option('--time <time>', 'use the newest backup at or before this time, such as 2h or 2026-01-02T10:00:00Z')
+    .addOption(new Option('--backup <id>', 'use this backup').conflicts('time'))
+    .addOption(
+      new Option('--as <name>', 'restore under another name, and leave the original alone').conflicts('cluster'),
+    )
+    .option('--to <node>', 'put the data on this node (default: where it is, or a suitable node if that one is lost)')
+    .option('--from <repository>', "read this repository instead of the cluster's own")
+    .option('--dry-run', 'show what would happen')
+    .option('-f, --force', 'do not ask for confirmation')
+    .addOption(new Option('--undo <id>', 'bring back what a restore has replaced').conflicts(choosing))
+    .addOption(new Option('--wait', 'follow the latest restore').conflicts([...choosing, 'dryRun', 'force']))
+    .addOption(new Option('--cancel', 'cancel the restore in progress').conflicts([...choosing, 'dryRun', 'force']));
+  return withTargetFlags(command).action(async (source: string | undefined, flags: RestoreFlags) => {
+    const subjects = [source, flags.stack, flags.cluster, flags.undo, flags.wait, flags.cancel];
+    if (subjects.filter((one) => one !== undefined).length !== 1)
+      throw new AppError('invalid', 'give one of VOLUME, --stack, --cluster, --undo, --wait and --cancel');
+    // An unset shell variable must not turn a rehearsal into the real thing.
+    const [empty] = Object.entries({ ...flags, source }).find(([, value]) => value === '') ?? [];
+    if (empty !== undefined) throw new AppError('invalid', `${empty === 'source' ? 'VOLUME' : `--${empty}`} is empty`);
+    const repository = await repositoryOf(context, flags);
+    if (flags.cancel) {
+      const { id } = await settle(context, await call(context, (api, options) => api.cancelRestore({}, options)));
+      return print(context.io, shortId(id));
+    }
+    const status = flags.wait
+      ? await call(context, (api, options) => api.getRestore({}, options))
+      : await start(context, { source: source ?? '', ...(repository && { repository }) }, flags);
+    if (status !== undefined) await follow(context, status);
+  });
+}
+
+/** Retries across a change of leader. */
+async function call(
+  context: Context,
+  send: (api: Client<'Restores'>, options: { signal: AbortSignal }) => Promise<RestoreStatus>,
+): Promise<RestoreStatus> {
+  const control = await context.control();
+  return control
+    .call((_, options) => send(control.service('Restores'), options))
+    .catch((error: unknown) => {
+      if (toAppError(error).code !== 'unsupported') throw error;
+      throw new AppError('unsupported', 'the managers are too old to restore backups; upgrade all of them', error);
+    });
+}
+
+async function repositoryOf({ io }: Context, flags: RestoreFlags): Promise<StartRestoreRequestInput['repository']> {
+  if (flags.from === undefined) {
+    refuseOtherFlags({}, flags);
+    if (flags.keyFile !== undefined) throw new AppError('invalid', '--key-file needs --from');
+    return undefined;
+  }
+  const target = await readTarget(io, flags.from, flags);
+  const recoveryKey = await readRecoveryKey(io, flags);
+  if (recoveryKey !== undefined) return { target, recoveryKey };
+  throw new AppError('invalid', '--from needs the recovery key, in --key-file or TALLSHIP_RECOVERY_KEY');
+}
+
+/** Returns undefined after a dry run. */
+async function start(
+  context: Context,
+  given: StartRestoreRequestInput,
+  flags: RestoreFlags,
+): Promise<RestoreStatus | undefined> {
+  const { io } = context;
+  const { stack = '', cluster = false, undo = '', backup = '', as: name = '', to: node = '' } = flags;
+  const request = { ...given, id: newId(), stack, cluster, undo, name, node };
+  const time = flags.time === undefined ? {} : { atMs: take('--time', parseTimestamp(flags.time, Date.now())) };
+  if (flags.from !== undefined && !context.hasManager) await createCluster(context, flags);
+  const plan = await call(context, (api, options) =>
+    api.startRestore({ ...request, ...time, backup, dryRun: true }, options),
+  );
+  for (const line of planLines(plan, Date.now())) (flags.dryRun ? print : note)(io, line);
+  if (flags.dryRun) return undefined;
+  if (!flags.force && isTerminal(io.stdin) && !(await askYesNo(io, 'Continue?')))
+    throw new AppError('cancelled', 'nothing was restored');
+  // A backup that has finished since the question must not take the place of the one that was shown.
+  return call(context, (api, options) => api.startRestore({ ...request, backup: plan.backupId }, options));
+}
+
+/** On a blank host, the restore is the only command. */
+async function createCluster(context: Context, { dryRun }: RestoreFlags): Promise<void> {
+  const { io } = context;
+  const engine = await context.engine();
+  const { Swarm: swarm } = (await engine.json('GET', '/info')) as { Swarm?: { LocalNodeState?: string } };
+  if (swarm?.LocalNodeState !== 'inactive') return;
+  if (dryRun) throw new AppError('failedPrecondition', 'a dry run needs a cluster; run `tsctl cluster init` first');
+  await engine.json('POST', '/swarm/init', { body: {} }).catch((error: unknown) => {
+    throw new AppError('failedPrecondition', `run \`tsctl cluster init\` first: ${toAppError(error).message}`, error);
+  });
+  note(io, 'This host is now the manager of a new cluster. Hosts that join before the restore share the data.');
+  const control = await context.control();
+  for (let polls = 0; polls < firstNodePollsMax; polls += 1) {
+    if ((await control.list('NODE')).some(({ status }) => status.state === 'READY')) return;
+    await sleep(systemClock, pollPeriodMs, io.signal);
+  }
+}
+
+async function follow(context: Context, started: RestoreStatus): Promise<void> {
+  const { io } = context;
+  if (started.phase === 'RESTORE_STAGING')
+    note(io, 'Preparing the data. If you interrupt this, the restore continues; see --wait and --cancel.');
+  const status = await settle(context, started);
+  const { subject, error, isSwitched } = status;
+  if (!isSwitched)
+    throw new AppError('failedPrecondition', `cannot restore ${subject}: ${error}; no data was replaced`);
+  for (const line of keptLines(status)) note(io, line);
+  if (error !== '') throw new AppError('failedPrecondition', `the data is restored, but not every service: ${error}`);
+  await waitUntilRunning(context, status);
+  note(io, `Restored ${subject}.`);
+  print(io, shortId(status.id));
+}
+
+async function settle(context: Context, started: RestoreStatus): Promise<RestoreStatus> {
+  let status = started;
+  for (let cleanUpPolls = 0; !status.isSettled && cleanUpPolls < cleanUpPollsMax;) {
+    await sleep(systemClock, pollPeriodMs, context.io.signal);
+    const { id, phase: before } = status;
+    status = await call(context, (api, options) => api.getRestore({ id }, options));
+    if (status.phase === 'RESTORE_DONE' || status.phase === 'RESTORE_FAILED') cleanUpPolls += 1;
+    else if (before === 'RESTORE_STAGING' && status.phase !== before && status.stoppedServices.length > 0)
+      note(context.io, `Stopping ${status.stoppedServices.join(', ')} for the swap.`);
+  }
+  return status;
+}
+
+async function waitUntilRunning(
+  context: Context,
+  { stacks, created, stoppedServices, items }: RestoreStatus,
+): Promise<void> {
+  const { io } = context;
+  const control = await context.control();
+  for (const stack of stacks) {
+    note(io, `Starting stack ${stack}.`);
+    const failure = await control.call(async (api, options) => {
+      for await (const { state, error } of api.watchDeployment({ stack }, options))
+        if (state !== 'DEPLOYMENT_RUNNING') return error?.message;
+      throw new AppError('unavailable', 'the leader has changed');
+    });
+    if (failure !== undefined)
+      throw new AppError('failedPrecondition', `the data is restored, but stack ${stack} did not start: ${failure}`);
+  }
+  // A service that was waiting for its data had no task to stop.
+  const { copies } = await control.call((api, options) => api.listVolumes({}, options));
+  const users = copies
+    .filter((copy) => items.some(({ data, nodeId }) => data.source === copy.source && nodeId === copy.nodeId))
+    .flatMap(({ services }) => services);
+  const services = (await control.list('SERVICE')).filter(
+    ({ spec: { name, mode, labels }, stopped }) =>
+      (stoppedServices.includes(name) || users.includes(name) || created.includes(`service ${name}`)) &&
+      !(stopped || isJob(mode) || stacks.includes(labels[stackLabel] ?? '')),
+  );
+  if (services.length === 0) return;
+  // Failures from before the restore say nothing about the restored data.
+  const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
+  const latest = tasks.reduce((highest, { version }) => Math.max(highest, version), 0);
+  const { waitForServices } = await import('../../converge/wait.ts');
+  const awaited = services.map((service) => ({ ...service, version: Math.max(service.version, latest) }));
+  await waitForServices(io, control, awaited);
+}

@@ -1,0 +1,124 @@
+/** Finds the backup that a request means, in the cluster's own repository or in the one that it names. */
+import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
+import { problemOfTarget } from '../../../proto/model/backup-target.ts';
+import { backupConfigId, isRestorable, isSaved, newestFirst } from '../../../proto/model/backups.ts';
+import type { BackupItem, BackupRun, Repository } from '../../../proto/model/backups.ts';
+import { versionOf } from '../../../proto/model/format.ts';
+import type { Node } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { View } from '../../store/index.ts';
+import { candidatesOf, describeScope, itemsIn } from './choose.ts';
+import { savedServices } from './objects.ts';
+import { RepositoryReader, SavedState, type RestoreSteps } from './repository.ts';
+import { isUp } from './state.ts';
+
+export interface CatalogOptions {
+  readonly view: View;
+  readonly request: StartRestoreRequest;
+  readonly steps: RestoreSteps;
+  readonly signal: AbortSignal;
+}
+
+export interface Found {
+  readonly repository: Repository;
+  readonly run: BackupRun;
+  readonly state: SavedState;
+  /** Lists every run in the repository. */
+  readonly allRuns: () => Promise<readonly BackupRun[]>;
+  readonly warnings: readonly string[];
+}
+
+export function findNode(view: View, reference: string): Node {
+  const named = [view.get('NODE', reference) ?? view.nodesWithHostname(reference)].flat();
+  const [node, other] = named.some(isUp) ? named.filter(isUp) : named;
+  if (other !== undefined) throw new AppError('invalid', `several nodes are named ${reference}; give its ID`);
+  if (node === undefined) throw new AppError('notFound', `no such node: ${reference}`);
+  return node;
+}
+
+/** Managers come first, because the state holds every secret. */
+export function readersOf(view: View): Node[] {
+  const nodes = view.list('NODE').filter((node) => isUp(node) && versionOf(node) >= 3);
+  if (nodes.length === 0) throw new AppError('unavailable', 'no node is ready to read the backups');
+  return nodes.toSorted((a, b) => Number(b.spec.role === 'MANAGER') - Number(a.spec.role === 'MANAGER'));
+}
+
+export async function findBackup(options: CatalogOptions): Promise<Found> {
+  const { view, request, steps, signal } = options;
+  const { repository, nodeId, runs } = await open(options);
+  const reader = new RepositoryReader(steps, repository, signal);
+  const isListed = request.repository === undefined || request.backup === '';
+  const allRuns = async (): Promise<readonly BackupRun[]> =>
+    isListed ? runs : reader.runs(nodeId, '').catch(() => runs);
+  // A new cluster may have backed up its empty self before anyone restored it.
+  const foreign = runs.filter(({ clusterId }) => clusterId !== view.cluster()?.id);
+  const eligible = request.repository !== undefined && foreign.length > 0 ? foreign : runs;
+  const candidates = candidatesOf(eligible, request);
+  for (const run of candidates.runs) {
+    const state = request.source === '' ? await reader.state(nodeId, run) : new SavedState();
+    const isEmpty = savedServices(state, request.stack).length === 0 && !itemsIn(run, request).some(isSaved);
+    if (isEmpty) continue;
+    const warnings = candidates.incomplete
+      .filter(({ startedAtMs }) => startedAtMs > run.startedAtMs)
+      .slice(0, 1)
+      .map(({ id }) => `backup ${id} is newer, but lacks some of the data; choose it with --backup`);
+    const [other] = newestFirst(eligible).filter(({ clusterId }) => clusterId !== run.clusterId);
+    if (other !== undefined && request.repository !== undefined)
+      warnings.push(`the repository also has backups of another cluster, such as ${other.id}`);
+    return { repository, run, state, allRuns, warnings };
+  }
+  const place = request.backup === '' ? 'no backup has' : `backup ${request.backup} does not have`;
+  throw new AppError('notFound', `${place} any service or data of ${describeScope(request)}`);
+}
+
+async function open({ view, request, steps, signal }: CatalogOptions): Promise<{
+  repository: Repository;
+  nodeId: string;
+  runs: readonly BackupRun[];
+}> {
+  const readers = readersOf(view).map(({ id }) => id);
+  const [first = ''] = readers;
+  if (request.repository === undefined) {
+    const { target, recoveryKey = '' } = { ...view.get('BACKUP_CONFIG', backupConfigId) };
+    if (target === undefined)
+      throw new AppError('failedPrecondition', 'this cluster has no backups; name a repository with --from');
+    return { repository: { target, recoveryKey }, nodeId: first, runs: view.list('BACKUP_RUN') };
+  }
+  const { target, recoveryKey } = request.repository;
+  const problem = problemOfTarget(target);
+  if (problem !== undefined) throw new AppError('invalid', problem);
+  const { directory } = target;
+  // The first node that has a directory serves it to the others.
+  const tried =
+    directory === undefined ? [first] : directory.nodeId === '' ? readers : [findNode(view, directory.nodeId).id];
+  const errors: Error[] = [];
+  for (const nodeId of tried) {
+    const repository = { recoveryKey, target: directory ? { directory: { ...directory, nodeId } } : target };
+    try {
+      return {
+        repository,
+        nodeId,
+        runs: await new RepositoryReader(steps, repository, signal).runs(nodeId, request.backup),
+      };
+    } catch (error) {
+      if (!(error instanceof AppError) || !error.message.includes('there is no repository')) throw error;
+      errors.push(error);
+    }
+  }
+  throw errors[0] ?? new AppError('internal', 'no node was asked');
+}
+
+/** The items that hold the digests, each with only those that it is read for, and the digests that no run has. */
+export function contentItemsOf(
+  runs: readonly BackupRun[],
+  digests: readonly string[],
+): { items: BackupItem[]; missing: string[] } {
+  const left = new Set(digests);
+  const items = runs
+    .filter(isRestorable)
+    .flatMap((run) => run.items)
+    .filter((item) => item.kind === 'BACKUP_CONTENT' && isSaved(item))
+    .map((item) => ({ ...item, digests: item.digests.filter((digest) => left.delete(digest)) }))
+    .filter((item) => item.digests.length > 0);
+  return { items, missing: [...left] };
+}

@@ -1,0 +1,88 @@
+/** Decides which backups can serve a request. */
+import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
+import { isRestorable, isSaved, newestFirst, type BackupItem, type BackupRun } from '../../../proto/model/backups.ts';
+import { isWithin } from '../../../proto/model/content.ts';
+import { describeSource } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+
+export type Scope = Pick<StartRestoreRequest, 'source' | 'stack'>;
+type Choice = Scope & Pick<StartRestoreRequest, 'backup' | 'atMs'>;
+
+export function describeScope({ source, stack }: Scope): string {
+  if (source !== '') return describeSource(source);
+  return stack === '' ? 'the cluster' : `stack ${stack}`;
+}
+
+export function hasData({ kind }: BackupItem): boolean {
+  return kind === 'BACKUP_DATA' || kind === 'BACKUP_DUMP';
+}
+
+/** Includes those that failed or were skipped. */
+export function itemsIn({ items }: BackupRun, { source, stack }: Scope): BackupItem[] {
+  return items.filter(hasData).filter((item) => {
+    if (source !== '') return item.sources.some((one) => one.source === source);
+    return stack === '' || item.stacks.includes(stack);
+  });
+}
+
+/** Nothing that the restore brings back is newer than this. */
+export function timeOf(run: BackupRun, scope: Scope): number {
+  const saved = [
+    ...itemsIn(run, scope),
+    ...run.items.filter(({ kind }) => kind === 'BACKUP_STATE' && scope.source === ''),
+  ].filter(isSaved);
+  return Math.max(run.startedAtMs, ...saved.map(({ capturedAtMs }) => capturedAtMs));
+}
+
+function isWhole(run: BackupRun, scope: Scope): boolean {
+  const isNeeded = ({ kind }: BackupItem): boolean => kind === 'BACKUP_STATE' && scope.source === '';
+  return [...itemsIn(run, scope), ...run.items.filter(isNeeded)].every(({ error }) => error === '');
+}
+
+export interface Candidates {
+  /** Newest first. Never empty. */
+  readonly runs: readonly BackupRun[];
+  /** Those that fit the request too, but lack some of the data. */
+  readonly incomplete: readonly BackupRun[];
+}
+
+export function candidatesOf(all: readonly BackupRun[], choice: Choice): Candidates {
+  const { backup, atMs = Infinity, source } = choice;
+  const named = newestFirst(all.filter((run) => isRestorable(run) && run.id.startsWith(backup)));
+  if (named.length === 0) {
+    throw new AppError('notFound', backup === '' ? 'the repository has no backup yet' : `no such backup: ${backup}`);
+  }
+  if (backup !== '' && named.length > 1) throw new AppError('invalid', `several backups start with ${backup}`);
+  const listing = named.filter((run) => itemsIn(run, choice).some(isSaved));
+  if (source !== '' && listing.length === 0) throw lacking(named, choice);
+  // A stack without data is only in the state, and so may be in any backup.
+  const relevant = source === '' ? named : listing;
+  if (backup !== '') return { runs: relevant, incomplete: [] };
+  const timely = relevant.filter((run) => timeOf(run, choice) <= atMs);
+  const [newest] = timely;
+  const oldest = relevant.at(-1);
+  if (newest === undefined) {
+    const time = new Date(oldest === undefined ? 0 : timeOf(oldest, choice)).toISOString();
+    throw new AppError('notFound', `no backup of ${describeScope(choice)} is that old; the oldest is from ${time}`);
+  }
+  const runs = timely.filter((run) => isWhole(run, choice));
+  if (runs.length > 0) return { runs, incomplete: timely.filter((run) => !runs.includes(run)) };
+  const advice = `restore what the newest one has with --backup ${newest.id}`;
+  throw new AppError('failedPrecondition', `no backup has all of ${describeScope(choice)}; ${advice}`);
+}
+
+function lacking(runs: readonly BackupRun[], choice: Choice): AppError {
+  const { source, backup } = choice;
+  const items = runs.flatMap((run) => run.items);
+  const outer = items
+    .flatMap(({ sources }) => sources)
+    .find((one) => one.source !== source && isWithin(source, one.source));
+  const [unsaved] = runs.flatMap((run) => itemsIn(run, choice));
+  const isStack = items.some(({ stacks }) => stacks.includes(source));
+  const detail =
+    (unsaved && (unsaved.error || unsaved.skipped)) ??
+    (outer && `it is part of ${outer.source}; restore that, perhaps with --as`) ??
+    (isStack ? `to restore the stack, use --stack ${source}` : 'see `tsctl backup ls`');
+  const place = backup === '' ? 'no backup has' : `backup ${backup} does not have`;
+  return new AppError('notFound', `${place} ${describeSource(source)}: ${detail}`);
+}

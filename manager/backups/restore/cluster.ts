@@ -1,0 +1,67 @@
+/** What a restore of the whole cluster takes over besides services and data. The new cluster keeps its own ID, CA and nodes. */
+import { backupConfigId, isRestorable, type BackupRun, type Repository } from '../../../proto/model/backups.ts';
+import { isEqual } from '../../../proto/model/index.ts';
+import { toAppError } from '../../../proto/rpc/index.ts';
+import { previewTransaction, type Transaction, type View } from '../../store/index.ts';
+import { changeOf, type Writer } from './create.ts';
+import type { SavedState } from './repository.ts';
+
+export interface ClusterImport {
+  readonly state: SavedState;
+  readonly repository: Repository;
+  readonly runs: readonly BackupRun[];
+  readonly nodeLabels: ReadonlyMap<string, Readonly<Record<string, string>>>;
+  readonly writer: Writer;
+}
+
+export interface ClusterChanges {
+  /** Each is one transaction. */
+  readonly builds: ((tx: Transaction) => void)[];
+  readonly warnings: string[];
+}
+
+export function clusterChanges(
+  view: View,
+  { state, repository, runs, nodeLabels, writer }: ClusterImport,
+): ClusterChanges {
+  const changes: ClusterChanges = { builds: [], warnings: [] };
+  const { builds, warnings } = changes;
+  const [saved, own] = [state.list('cluster')[0], view.cluster()];
+  if (saved === undefined || own === undefined || saved.id === own.id) return changes;
+  for (const [id, labels] of nodeLabels) {
+    builds.push((tx) => {
+      const spec = tx.get('NODE', id)?.spec;
+      if (spec !== undefined) tx.patch('NODE', id, { spec: { ...spec, labels: { ...labels, ...spec.labels } } });
+    });
+  }
+  // The others depend on the hosts' networks, or on keys that only the old cluster had.
+  const { addressPools: _a, dataPathPort: _p, meshSubnet: _m, ...portable } = saved.spec;
+  const { autolock, forceRotate: _r, dataPathKeyGeneration: _g, ...settings } = portable;
+  const spec = { ...own.spec, ...settings };
+  const update = (tx: Transaction): void =>
+    void writer.change(tx, [
+      changeOf('UPDATE', { cluster: { id: own.id, version: tx.view.cluster()?.version ?? 0, spec } }),
+    ]);
+  if (view.count('SERVICE') === 0 && !isEqual(spec, own.spec)) {
+    try {
+      previewTransaction(view, update);
+      builds.push(update);
+    } catch (error) {
+      warnings.push(`the cluster's settings are not restored: ${toAppError(error).message}`);
+    }
+  }
+  if (autolock === true && own.spec.autolock !== true)
+    warnings.push('autolock was on; turn it on again with `tsctl cluster update --autolock`');
+  if (state.list('credential').length > 0) warnings.push('client credentials are not restored; issue new ones');
+  if (state.list('notifyTarget').length > 0)
+    warnings.push('notifications are not restored; set them up with `tsctl cluster notify`');
+  const [config] = state.list('backupConfig');
+  if (config === undefined || view.get('BACKUP_CONFIG', backupConfigId)?.target !== undefined) return changes;
+  // The original may still be running and writing to the repository.
+  const paused = 'the cluster was restored from a backup';
+  const { verification: _v, ...kept } = config;
+  builds.push((tx) => tx.put('BACKUP_CONFIG', { ...kept, ...repository, paused }));
+  for (const run of runs.filter(isRestorable)) builds.push((tx) => tx.put('BACKUP_RUN', run));
+  warnings.push('backups stay paused until you run `tsctl backup configure --resume`');
+  return changes;
+}

@@ -1,0 +1,72 @@
+/** Writes the objects that a restore brings back, through the control API's own checks. */
+import type { Change, ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
+import type { ObjectInput } from '../../../proto/gen/tallship/v1/Object.ts';
+import type { RestoreWork } from '../../../proto/gen/tallship/v1/RestoreWork.ts';
+import type { ServiceDependency } from '../../../proto/gen/tallship/v1/ServiceDependency.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { StartGroup } from '../../../proto/gen/tallship/v1/StartGroup.ts';
+import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import type { StackWriter } from '../../deployments/index.ts';
+import type { Transaction } from '../../store/index.ts';
+import { stackOf, type Objects } from './objects.ts';
+
+export type Writer = Pick<StackWriter, 'change'>;
+
+export function changeOf(action: NonNullable<ChangeInput['action']>, object: ObjectInput): Change {
+  return decode('Change', encode('Change', { action, object }));
+}
+
+/** What services refer to. Each is a transaction of its own, because a secret can be large. */
+export function prerequisitesOf({ networks, secrets, configs }: Objects): Change[] {
+  return [
+    ...networks.map((spec) => changeOf('CREATE', { network: { spec } })),
+    ...secrets.map((spec) => changeOf('CREATE', { secret: { spec } })),
+    ...configs.map((spec) => changeOf('CREATE', { config: { spec } })),
+  ];
+}
+
+type Services = Pick<Objects, 'services' | 'stoppedServices' | 'dependencies'>;
+
+function isDeployed({ stoppedServices }: Services, spec: ServiceSpec): boolean {
+  return stackOf(spec) !== '' && !stoppedServices.includes(spec.name);
+}
+
+/** Creates the services that no deployment does: those of no stack, and the stopped ones, which stay stopped. */
+export function createServices(tx: Transaction, work: RestoreWork, writer: Writer): void {
+  const specs = work.services.filter((spec) => !isDeployed(work, spec) && !tx.view.byName('SERVICE', spec.name));
+  if (specs.length === 0) return;
+  const changes = specs.map((spec) => changeOf('CREATE', { service: { spec } }));
+  for (const { id, spec } of writer.change(tx, changes))
+    if (work.stoppedServices.includes(spec.name)) tx.patch('SERVICE', id, { stopped: true });
+}
+
+/** One for each stack, in the order of its `depends_on`. */
+export function deploymentsOf(work: Services, restoreId: string, message: string): SubmitDeploymentRequest[] {
+  const deployed = work.services.filter((spec) => isDeployed(work, spec));
+  return [...Map.groupBy(deployed, stackOf)].map(([stack, services]) => {
+    const names = services.map(({ name }) => name);
+    const dependencies = work.dependencies.filter(
+      ({ service, on }) => names.includes(service) && names.includes(on.name),
+    );
+    const desired = { services, dependencies, groups: groupsOf(names, dependencies) };
+    const request = { stack, requestId: `restore-${restoreId}`, options: { message }, desired };
+    return decode('SubmitDeploymentRequest', encode('SubmitDeploymentRequest', request));
+  });
+}
+
+function groupsOf(names: readonly string[], dependencies: readonly ServiceDependency[]): StartGroup[] {
+  const left = new Set(names);
+  const groups: StartGroup[] = [];
+  while (left.size > 0) {
+    const ready = [...left].filter(
+      (name) => !dependencies.some(({ service, on }) => service === name && left.has(on.name)),
+    );
+    // Deploys of single services can leave a cycle behind.
+    const services = ready.length > 0 ? ready : [...left];
+    const met = dependencies.filter(({ service, on }) => services.includes(service) && !left.has(on.name));
+    groups.push({ services, dependencies: met.map(({ on }) => on) });
+    for (const name of services) left.delete(name);
+  }
+  return groups;
+}

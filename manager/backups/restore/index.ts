@@ -1,0 +1,3 @@
+export { RestoreRequests } from './requests.ts';
+export { startRestorer } from './restorer.ts';
+export { isRestoring } from './state.ts';

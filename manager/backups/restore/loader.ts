@@ -1,0 +1,59 @@
+/** A dump is loaded by a temporary copy of its service, which has no network and sees only the staging directories. */
+import type { Mount, MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
+import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts';
+import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { disposableLabel, normalizeSource, type Service } from '../../../proto/model/index.ts';
+import { loaderPrefix } from '../../../proto/model/restore.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import type { View } from '../../store/index.ts';
+
+export interface Staged {
+  readonly path: string;
+  readonly isFile: boolean;
+}
+
+export function loadersOf(view: View, restoreId: string): Service[] {
+  return view.list('SERVICE').filter(({ spec }) => spec.name.startsWith(loaderPrefix(restoreId)));
+}
+
+/** `staged` is by source. */
+export function loaderSpec(
+  restoreId: string,
+  dump: RestoreDump,
+  staged: ReadonlyMap<string, Staged>,
+): ServiceSpecInput {
+  const { task } = dump.spec;
+  const { container } = task;
+  const targets = new Set(dump.mounts.map(({ target }) => normalizeSource(target)));
+  const data = dump.mounts.map(({ source, subpath, target }, at): MountInput => {
+    const { path = '', isFile = false } = { ...staged.get(source) };
+    if (isFile || subpath !== '')
+      return { type: 'BIND', source: normalizeSource(`${path}/${subpath}`), target, createHostPath: true };
+    // Unlike a bind mount, an empty volume gets the owner and the files that the image has there.
+    const volumeOptions = { type: 'none', o: 'bind', device: path };
+    return { type: 'VOLUME', source: `${loaderPrefix(restoreId)}${at}`, target, volumeOptions };
+  });
+  const others = container.mounts.filter(({ target }) => !targets.has(normalizeSource(target))).flatMap(withoutData);
+  const { [stackLabel]: _, ...labels } = container.labels;
+  const joins = { networkMode: 'none', pidMode: '', ipcMode: '', volumesFrom: [] };
+  return {
+    name: `${loaderPrefix(restoreId)}dump`,
+    labels: { [disposableLabel]: 'true' },
+    replicas: 1,
+    task: {
+      limits: task.limits,
+      restart: { condition: 'RESTART_NONE' },
+      placement: { constraints: [`node.id==${dump.nodeId}`] },
+      container: { ...container, ...joins, labels, mounts: [...data, ...others], preStart: [], postStart: [] },
+    },
+  };
+}
+
+/** Files that the service only reads, such as its configuration, stay. */
+function withoutData(mount: Mount): MountInput[] {
+  const { type, target, readOnly, project } = mount;
+  if (type === 'VOLUME') return [{ type, target }];
+  if (type !== 'BIND') return [mount];
+  if (project === undefined) return readOnly ? [mount] : [];
+  return project.dataRoot === '' ? [{ ...mount, readOnly: true }] : [];
+}

@@ -1,0 +1,96 @@
+/** Decides which services, networks, secrets and configs of a backup a restore has to create. */
+import type { DataSpec } from '../../../proto/gen/tallship/v1/DataSpec.ts';
+import type { NetworkSpec } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
+import type { ServiceDependency } from '../../../proto/gen/tallship/v1/ServiceDependency.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isJob, optionsOf, type Secret, type Service } from '../../../proto/model/index.ts';
+import { stackLabel, withNames } from '../../../proto/model/stack.ts';
+import type { View } from '../../store/index.ts';
+import type { SavedState } from './repository.ts';
+
+/** References inside specs are names. */
+export interface Objects {
+  readonly services: readonly ServiceSpec[];
+  readonly networks: readonly NetworkSpec[];
+  readonly secrets: readonly DataSpec[];
+  readonly configs: readonly DataSpec[];
+  readonly stoppedServices: readonly string[];
+  readonly dependencies: readonly ServiceDependency[];
+}
+
+export function stackOf({ labels }: Pick<ServiceSpec, 'labels'>): string {
+  return labels[stackLabel] ?? '';
+}
+
+export function hasStack(view: View, stack: string): boolean {
+  return view.list('SERVICE').some(({ spec, removing }) => !removing && stackOf(spec) === stack);
+}
+
+/** Of one stack, or all if `stack` is empty. */
+export function savedServices(state: SavedState, stack: string): Service[] {
+  return state
+    .list('service')
+    .filter((service) => !service.removing && !optionsOf(service).oneOff)
+    .filter(({ spec }) => stack === '' || stackOf(spec) === stack);
+}
+
+/** Creating it would run it again, and no deploy of a stack asks for that. */
+export function isSingleRun(service: Service): boolean {
+  return isJob(service.spec.mode) && optionsOf(service).schedule === undefined && stackOf(service.spec) === '';
+}
+
+/** The services with all that they refer to. `withUnused` adds every other network, secret and config. */
+export function objectsOf(state: SavedState, saved: readonly Service[], withUnused: boolean): Objects {
+  const networks = state.list('network').filter(({ removing }) => !removing);
+  const [secrets, configs] = [state.list('secret'), state.list('config')];
+  const nameOf = ({ spec, rotation }: Secret): string => rotation?.name ?? spec.name;
+  const names = new Map([
+    ...networks.map(({ id, spec }) => [id, spec.name] as const),
+    ...[...secrets, ...configs].map((data) => [data.id, nameOf(data)] as const),
+  ]);
+  const services = saved.map(({ id, spec }) => withServiceId(withNames(spec, names), id));
+  const used = (kind: 'secrets' | 'configs', all: readonly Secret[]): DataSpec[] => {
+    const wanted = new Set(services.flatMap(({ task }) => task.container[kind].map(({ source }) => source)));
+    const current = all.filter((data) => nameOf(data) === data.spec.name);
+    return current.map(({ spec }) => spec).filter(({ name }) => withUnused || wanted.has(name));
+  };
+  const attached = new Set(services.flatMap(({ task }) => task.networks.map(({ network }) => network)));
+  const created = new Set(services.map(({ name }) => name));
+  const deployments = state.list('deployment').toSorted((a, b) => a.status.number - b.status.number);
+  return {
+    services,
+    networks: networks.map(({ spec }) => spec).filter(({ name }) => withUnused || attached.has(name)),
+    secrets: used('secrets', secrets),
+    configs: used('configs', configs),
+    stoppedServices: saved.filter(({ stopped }) => stopped).map(({ spec }) => spec.name),
+    dependencies: [...new Map(deployments.map((one) => [one.status.stack, one.dependencies])).values()]
+      .flat()
+      .filter(({ service, on }) => created.has(service) && created.has(on.name)),
+  };
+}
+
+/** The new service gets another ID, but its data is named after the old one. */
+function withServiceId(spec: ServiceSpec, id: string): ServiceSpec {
+  const { task } = spec;
+  const mounts = task.container.mounts.map((mount) => ({
+    ...mount,
+    source: mount.source.replaceAll(/\{\{-?\s*\.Service\.ID\s*-?\}\}/g, id),
+  }));
+  return { ...spec, task: { ...task, container: { ...task.container, mounts } } };
+}
+
+/** Networks, secrets and configs that exist are used as they are. */
+export function withoutExisting(objects: Objects, view: View): Objects {
+  return {
+    ...objects,
+    networks: objects.networks.filter(({ name }) => view.byName('NETWORK', name) === undefined),
+    secrets: objects.secrets.filter(({ name }) => view.byName('SECRET', name) === undefined),
+    configs: objects.configs.filter(({ name }) => view.byName('CONFIG', name) === undefined),
+  };
+}
+
+export function namesOf({ services, networks, secrets, configs }: Objects): string[] {
+  return Object.entries({ service: services, network: networks, secret: secrets, config: configs }).flatMap(
+    ([kind, specs]) => specs.map(({ name }) => `${kind} ${name}`),
+  );
+}

@@ -1,0 +1,272 @@
+/** Decides what a restore does, from a backup and the cluster as it is now. */
+import type { DumpMount } from '../../../proto/gen/tallship/v1/DumpMount.ts';
+import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isSaved, type BackupItem, type BackupRun, type BackupSource } from '../../../proto/model/backups.ts';
+import { isWithin } from '../../../proto/model/content.ts';
+import { describeSource, isBindSource, mountsOf, normalizeSource, type Node } from '../../../proto/model/index.ts';
+import type { RestoreItem } from '../../../proto/model/restore.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { View } from '../../store/index.ts';
+import { moveGroupOf } from '../../volumes/move/group.ts';
+import { Users } from '../../volumes/users.ts';
+import { Volumes } from '../../volumes/volumes.ts';
+import { itemsIn, type Scope } from './choose.ts';
+import { currentHolder, requireUsable, Successors } from './hosts.ts';
+import { hasStack, isSingleRun, objectsOf, savedServices, stackOf, withoutExisting, type Objects } from './objects.ts';
+import { asPlainCopy, Rehearsal } from './rehearsal.ts';
+import type { SavedState } from './repository.ts';
+import { isUp } from './state.ts';
+
+export interface PlanInput extends Scope {
+  readonly view: View;
+  readonly run: BackupRun;
+  /** Empty if the scope is one source. */
+  readonly state: SavedState;
+  /** Another name for the source or stack. */
+  readonly name: string;
+  readonly node: Node | undefined;
+}
+
+export interface RestorePlan {
+  readonly items: readonly RestoreItem[];
+  readonly dumps: readonly RestoreDump[];
+  readonly objects: Objects;
+  /** By node ID. */
+  readonly nodeLabels: ReadonlyMap<string, Readonly<Record<string, string>>>;
+  readonly warnings: readonly string[];
+}
+
+/** One backed-up copy on its way to a node. */
+interface Wanted {
+  readonly backup: BackupItem;
+  readonly original: string;
+  readonly data: BackupSource;
+  readonly previousNodeId: string;
+}
+
+export function planRestore(input: PlanInput): RestorePlan {
+  return new Planner(input).plan();
+}
+
+class Planner {
+  readonly #input: PlanInput;
+  readonly #volumes: Volumes;
+  readonly #successors: Successors;
+  readonly #rehearsal: Rehearsal | undefined;
+  readonly #warnings: string[] = [];
+
+  constructor(input: PlanInput) {
+    const { view, run, state, stack, name, source, node } = input;
+    this.#input = input;
+    this.#volumes = new Volumes(view);
+    const [saved, inheritsLabels] = [state.list('node'), stack === '' && source === ''];
+    this.#successors = new Successors({ volumes: this.#volumes, saved, chosen: node, inheritsLabels });
+    const directories = itemsIn(run, input).flatMap(({ sources }) => sources.map((one) => one.source));
+    this.#rehearsal = stack !== '' && name !== '' ? new Rehearsal(input, directories.filter(isBindSource)) : undefined;
+  }
+
+  plan(): RestorePlan {
+    const { view, run, state, name, source, stack } = this.#input;
+    const all = itemsIn(run, this.#input);
+    for (const { name: item, error, skipped } of all.filter((one) => !isSaved(one)))
+      this.#warnings.push(`the backup does not have ${item}: ${error || skipped}`);
+    const objects = this.#objects(all.filter(({ error }) => error !== ''));
+    const own = this.#wanted(all.filter(isSaved));
+    if (name !== '') this.#requireSeparate(own, objects);
+    const placed = this.#place([...own, ...(name === '' ? this.#companions(own) : [])], objects.services);
+    if (stack === '' && source === '')
+      for (const { id, description } of state.list('node').filter(isUp))
+        this.#successors.of({ nodeId: id, hostname: description.hostname });
+    const items = [...placed.values()];
+    const services = objects.services.map((spec) => {
+      const data = items.filter(({ claims }) => claims.some(({ service }) => service === spec.name));
+      const nodes = data.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
+      return this.#successors.adapt(spec, nodes, (text) => this.#warnings.push(text));
+    });
+    const dumps = [...Map.groupBy(placed, ([{ backup }]) => backup)]
+      .filter(([{ kind }]) => kind === 'BACKUP_DUMP')
+      .map(([backup, parts]) => this.#dump(backup, parts, services));
+    return {
+      items,
+      dumps,
+      objects: withoutExisting({ ...objects, services }, view),
+      nodeLabels: this.#successors.labels,
+      warnings: [...this.#warnings, ...(this.#rehearsal?.warnings ?? [])],
+    };
+  }
+
+  #objects(failed: readonly BackupItem[]): Objects {
+    const { view, state, source, stack } = this.#input;
+    const isRecreated = source === '' && (stack === '' || this.#rehearsal !== undefined || !hasStack(view, stack));
+    const missing = (isRecreated ? savedServices(state, stack) : []).filter(
+      ({ spec }) => this.#rehearsal !== undefined || view.byName('SERVICE', spec.name) === undefined,
+    );
+    const services = missing.filter((service) => {
+      const { spec } = service;
+      const lost = failed.find((item) => item.services.includes(spec.name) || item.stacks.includes(stackOf(spec)));
+      const reason = lost ? `the backup lacks ${lost.name}` : isSingleRun(service) && 'the job would run again';
+      if (reason) this.#warnings.push(`service ${spec.name} is not created, because ${reason}`);
+      return !reason;
+    });
+    const objects = objectsOf(state, services, isRecreated && stack === '');
+    return this.#rehearsal?.objectsOf(objects) ?? objects;
+  }
+
+  /** The owner's copy comes first, so that it wins if there are fewer nodes than copies. */
+  #wanted(items: readonly BackupItem[]): Wanted[] {
+    const { source, name } = this.#input;
+    const renamed = (data: BackupSource): BackupSource => {
+      if (this.#rehearsal !== undefined || name === '') return this.#rehearsal?.dataOf(data) ?? data;
+      if (data.source !== source) {
+        const advice = 'rehearse the stack with --stack and --as';
+        throw new AppError('invalid', `the dump of ${source} also fills ${data.source}; ${advice}`);
+      }
+      if (data.isFile && !isBindSource(name))
+        throw new AppError('invalid', `${source} is a single file, so --as needs an absolute path`);
+      return asPlainCopy(data, name);
+    };
+    // A directory brings along those inside it.
+    const isInner = ({ nodeId }: BackupItem, path: string): boolean =>
+      items.some((other) => other.nodeId === nodeId && other.sources.some((one) => path.startsWith(`${one.source}/`)));
+    return items
+      .flatMap((backup) => backup.sources.map((data) => ({ backup, original: data.source, data: renamed(data) })))
+      .filter(({ backup, original }) => !isInner(backup, original))
+      .map((one) => ({ ...one, previousNodeId: currentHolder(this.#volumes, one.data, one.backup.nodeId) }))
+      .toSorted((a, b) => Number(b.data.slot === 0) - Number(a.data.slot === 0));
+  }
+
+  #requireSeparate(wanted: readonly Wanted[], { services, networks }: Objects): void {
+    const { view, name } = this.#input;
+    const refuse = (reason: string): never => {
+      throw new AppError('failedPrecondition', `${reason}; choose another name for --as`);
+    };
+    if (this.#rehearsal !== undefined && hasStack(view, name)) refuse(`stack ${name} exists`);
+    const foreign = networks.flatMap((spec) => view.byName('NETWORK', spec.name) ?? []);
+    for (const { spec } of foreign) if (stackOf(spec) !== name) refuse(`network ${spec.name} exists`);
+    const users = Users.of(view);
+    const mounted = services.flatMap((spec) => mountsOf({ id: '', spec }, 1));
+    for (const { source } of [...wanted.map(({ data }) => data), ...mounted]) {
+      const [user] = users.sharing(source);
+      if (user !== undefined) refuse(`service ${user.spec.name} uses ${describeSource(source)}`);
+      const original = wanted.find((one) => isWithin(source, one.original) || isWithin(one.original, source));
+      if (original !== undefined) refuse(`${source} overlaps ${original.original}`);
+    }
+  }
+
+  /** A task needs all its data on one node. So what it has on a node that the restore leaves comes from the same backup. */
+  #companions(wanted: readonly Wanted[]): Wanted[] {
+    const known = new Set(wanted.map(({ original }) => original));
+    return wanted
+      .filter((one) => one.previousNodeId !== '' && this.#home(one) === undefined)
+      .flatMap(({ original, previousNodeId }) => {
+        const hostname = this.#volumes.hostnameOf(previousNodeId, original);
+        return moveGroupOf([original], previousNodeId, this.#volumes).sources.flatMap((source) => {
+          if ([...known].some((one) => isWithin(source, one))) return [];
+          const saved = itemsIn(this.#input.run, { source, stack: '' }).filter(isSaved);
+          const found = this.#wanted(saved).filter((one) => one.previousNodeId === previousNodeId);
+          for (const one of [source, ...found.map(({ data }) => data.source)]) known.add(one);
+          const fate = found.length > 0 ? 'is restored too' : 'is not in the backup, so its services will wait';
+          this.#warnings.push(`${describeSource(source)} is used with ${original} on ${hostname}, and ${fate}`);
+          return found;
+        });
+      });
+  }
+
+  /** The node that has the current copy, if the restore stays there. */
+  #home({ previousNodeId }: Wanted): Node | undefined {
+    const { view, node: chosen } = this.#input;
+    const node = view.get('NODE', previousNodeId);
+    return isUp(node) && (chosen ?? node).id === node.id ? node : undefined;
+  }
+
+  #place(wanted: readonly Wanted[], created: readonly ServiceSpec[]): Map<Wanted, RestoreItem> {
+    const placed = new Map<Wanted, RestoreItem>();
+    const hostOf = ({ previousNodeId, backup }: Wanted): string => previousNodeId || backup.nodeId;
+    const groups = Map.groupBy(wanted, hostOf);
+    for (const one of wanted) {
+      const { backup, data, previousNodeId } = one;
+      const group = groups.get(hostOf(one)) ?? [];
+      const previousHostname = previousNodeId && this.#volumes.hostnameOf(previousNodeId, data.source);
+      const users = new Set(group.flatMap((other) => other.backup.services).map((name) => this.#serviceName(name)));
+      const node =
+        this.#home(one) ??
+        this.#successors.of(
+          { nodeId: hostOf(one), hostname: previousHostname || backup.hostname },
+          group.map((other) => other.data.source),
+          created.filter(({ name }) => users.has(name)),
+        );
+      requireUsable(node);
+      const { hostname } = node.description;
+      if ([...placed.values()].some((item) => item.nodeId === node.id && item.data.source === data.source)) {
+        const copy = `the copy of ${describeSource(one.original)} from ${backup.hostname}`;
+        this.#warnings.push(`${copy} is left out, because ${hostname} gets another; add a node and restore again`);
+        continue;
+      }
+      const origin = backup.kind === 'BACKUP_DUMP' ? 'ORIGIN_DUMP' : 'ORIGIN_FILES';
+      const content = { data, origin, from: backup.snapshotId, bytes: backup.bytes, kept: '' } as const;
+      const nodes = { nodeId: node.id, hostname, previousNodeId, previousHostname };
+      placed.set(one, { ...content, ...nodes, ...this.#record(one, created) });
+    }
+    return placed;
+  }
+
+  #serviceName(name: string): string {
+    return this.#rehearsal?.nameOf(name) ?? name;
+  }
+
+  /** The claims tie the new services to the data, so that none can start without it. */
+  #record(
+    { original, backup }: Wanted,
+    created: readonly ServiceSpec[],
+  ): Pick<RestoreItem, 'claims' | 'anonymous' | 'projectKey'> {
+    const saved = this.#input.state.list('volume').find(({ id }) => id === original);
+    const claims = (saved?.claims ?? [])
+      .filter(({ nodeId }) => nodeId === backup.nodeId)
+      .map(({ service, slot }) => ({ service: this.#serviceName(service), slot, nodeId: '' }))
+      .filter(({ service }) => created.some(({ name }) => name === service));
+    const { anonymous, projectKey = '' } = { ...saved };
+    return {
+      claims,
+      projectKey: this.#rehearsal?.keyOf(projectKey) ?? projectKey,
+      ...(anonymous && { anonymous: { ...anonymous, service: this.#serviceName(anonymous.service) } }),
+    };
+  }
+
+  #dump(backup: BackupItem, parts: readonly [Wanted, RestoreItem][], created: readonly ServiceSpec[]): RestoreDump {
+    const { view } = this.#input;
+    const name = this.#serviceName(backup.services[0] ?? '');
+    const live = view.byName('SERVICE', name);
+    const spec = created.find((one) => one.name === name) ?? live?.spec;
+    const [nodeId = '', other] = new Set(parts.map(([, item]) => item.nodeId));
+    const refusal = (reason: string): AppError =>
+      new AppError('failedPrecondition', `cannot load the dump of service ${name}: ${reason}`);
+    if (spec === undefined) throw refusal('the service does not exist; restore its stack with --stack');
+    if (other !== undefined) throw refusal('its volumes are on different nodes; name one with --to');
+    const mounts = parts.flatMap(([{ original }, item]): DumpMount[] => {
+      const { source } = item.data;
+      const mounted = this.#rehearsal === undefined ? original : source;
+      const { anonymous = this.#volumes.get(mounted).anonymous } = item;
+      const targets = anonymous
+        ? [{ subpath: '', target: anonymous.target }]
+        : targetsOf(spec, live?.id ?? '', mounted);
+      if (targets.length === 0) throw refusal(`it no longer mounts ${describeSource(original)}`);
+      return targets.map((target) => ({ source, ...target }));
+    });
+    return { snapshotId: backup.snapshotId, command: backup.restoreCommand, nodeId, spec, mounts };
+  }
+}
+
+/** Where any slot of the service mounts the source, or a directory in it. */
+function targetsOf(spec: ServiceSpec, id: string, source: string): Omit<DumpMount, 'source'>[] {
+  const { task } = spec;
+  const slots = [0, 1, ...(source.match(/\d+/g) ?? []).map(Number)];
+  return task.container.mounts.flatMap((mount) => {
+    const user = { id, spec: { ...spec, task: { ...task, container: { ...task.container, mounts: [mount] } } } };
+    const found = slots.flatMap((slot) => mountsOf(user, slot)).find((one) => isWithin(one.source, source));
+    if (found === undefined) return [];
+    const path = mount.project !== undefined && isWithin(mount.source, source) ? mount.source : found.source;
+    const subpath = normalizeSource(`/${path.slice(source.length)}/${mount.subpath}`).slice(1);
+    return [{ subpath, target: mount.target }];
+  });
+}

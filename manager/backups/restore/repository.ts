@@ -1,0 +1,55 @@
+/** The leader reads a repository through agents, which have restic. */
+import type { BackupRun, Repository } from '../../../proto/model/backups.ts';
+import { isSaved } from '../../../proto/model/backups.ts';
+import type { StoredObject } from '../../../proto/model/index.ts';
+import type { ReadAction, RestoreReply, RestoreStep } from '../../../proto/model/restore.ts';
+import type { Steps } from '../../../proto/model/steps.ts';
+import { AppError, decode } from '../../../proto/rpc/index.ts';
+
+export type RestoreSteps = Steps<RestoreStep, RestoreReply>;
+
+/** The objects of the cluster at the time of a backup. */
+export class SavedState {
+  readonly #objects: readonly StoredObject[];
+
+  constructor(objects: readonly StoredObject[] = []) {
+    this.#objects = objects;
+  }
+
+  list<Field extends keyof StoredObject>(field: Field): NonNullable<StoredObject[Field]>[] {
+    return this.#objects.map((object) => object[field]).filter((object) => object !== undefined);
+  }
+}
+
+export class RepositoryReader {
+  readonly #steps: RestoreSteps;
+  readonly #repository: Repository;
+  readonly #signal: AbortSignal;
+
+  constructor(steps: RestoreSteps, repository: Repository, signal: AbortSignal) {
+    this.#steps = steps;
+    this.#repository = repository;
+    this.#signal = signal;
+  }
+
+  async run(nodeId: string, action: ReadAction): Promise<RestoreReply> {
+    const { directory } = this.#repository.target;
+    const isLinked = directory !== undefined && ![nodeId, ''].includes(directory.nodeId);
+    const call = { nodeId, step: { ...action, repository: this.#repository, isLinked } };
+    if (!isLinked) return this.#steps.run(call, this.#signal);
+    const serve = { nodeId: directory.nodeId, step: { type: 'serve', path: directory.path } as const };
+    return (await this.#steps.pair(call, serve, this.#signal))[0];
+  }
+
+  async runs(nodeId: string, prefix: string): Promise<readonly BackupRun[]> {
+    return (await this.run(nodeId, { type: 'runs', prefix })).runs ?? [];
+  }
+
+  async state(nodeId: string, run: BackupRun): Promise<SavedState> {
+    const item = run.items.find(({ kind }) => kind === 'BACKUP_STATE');
+    if (item === undefined || !isSaved(item))
+      throw new AppError('failedPrecondition', `backup ${run.id} lacks the cluster's state; choose another one`);
+    const { state = '' } = await this.run(nodeId, { type: 'state', snapshotId: item.snapshotId });
+    return new SavedState(decode('SnapshotRecord', Buffer.from(state, 'base64')).objects);
+  }
+}

@@ -1,0 +1,207 @@
+/** Answers clients: plans a restore, records it for the restorer, and reports on it. */
+import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
+import { contentOf } from '../../../proto/model/content.ts';
+import { describeSource, isBindSource, isHostPath, normalizeSource } from '../../../proto/model/index.ts';
+import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../../../proto/model/restore.ts';
+import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
+import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
+import { contentItemsOf, findBackup, findNode, readersOf } from './catalog.ts';
+import { describeScope, timeOf } from './choose.ts';
+import { clusterChanges } from './cluster.ts';
+import { changeOf, deploymentsOf, prerequisitesOf } from './create.ts';
+import { namesOf } from './objects.ts';
+import { planRestore } from './plan.ts';
+import type { RestorerOptions } from './run.ts';
+import { isUp, restoresOf, statusOf, usersOf } from './state.ts';
+import { endRestore, makeCurrent, requireAtRest } from './transitions.ts';
+import { undoItems } from './undo.ts';
+
+/** How many can still be undone. */
+const restoresMax = 20;
+
+interface Draft {
+  readonly restore: Restore;
+  /** The transactions that come before it. */
+  readonly builds: readonly ((tx: Transaction) => void)[];
+}
+
+export class RestoreRequests {
+  readonly #options: Pick<RestorerOptions, 'store' | 'steps' | 'writer'>;
+
+  constructor(options: Pick<RestorerOptions, 'store' | 'steps' | 'writer'>) {
+    this.#options = options;
+  }
+
+  async start(given: StartRestoreRequest, actor: string, signal: AbortSignal): Promise<RestoreStatus> {
+    const { store } = this.#options;
+    const request = { ...given, source: normalizeSource(given.source), name: normalizeSource(given.name) };
+    const problem = problemOf(request);
+    if (problem !== undefined) throw new AppError('invalid', problem);
+    if (clusterVersion(store.view()) < 3)
+      throw new AppError('unsupported', 'the managers are too old to restore backups; upgrade all of them');
+    if (store.view().get('RESTORE', request.id) !== undefined) return this.get(request.id);
+    requireNone(store.view());
+    const { restore, builds } = request.undo === '' ? await this.#draft(request, signal) : this.#draftUndo(request);
+    requireFree(restore, store.view());
+    if (request.dryRun) return restore.status;
+    for (const build of builds) await store.update(build, actor);
+    await store.update((tx) => record(tx, restore), actor);
+    return this.get(request.id);
+  }
+
+  get(reference: string): RestoreStatus {
+    const view = this.#options.store.view();
+    return statusOf(findRestore(view, reference), view);
+  }
+
+  async cancel(reference: string, actor: string): Promise<RestoreStatus> {
+    const { id } = this.get(reference);
+    await this.#options.store.update((tx) => {
+      const { status } = findRestore(tx.view, id);
+      if (status.isSwitched)
+        throw new AppError('failedPrecondition', `restore ${id} has replaced the data already; use --undo ${id}`);
+      endRestore(tx, id, 'it was cancelled');
+    }, actor);
+    return this.get(id);
+  }
+
+  async #draft(request: StartRestoreRequest, signal: AbortSignal): Promise<Draft> {
+    const { store, steps, writer } = this.#options;
+    const { repository, run, state, allRuns, ...found } = await findBackup({
+      view: store.view(),
+      request,
+      steps,
+      signal,
+    });
+    const view = store.view();
+    const node = request.node === '' ? undefined : findNode(view, request.node);
+    const { items, dumps, objects, nodeLabels, warnings } = planRestore({ ...request, view, run, state, node });
+    const digests = objects.services.flatMap(({ task }) => contentOf(task.container));
+    const needsAll = request.cluster || contentItemsOf([run], digests).missing.length > 0;
+    const runs = needsAll ? await allRuns() : [];
+    const content = contentItemsOf([run, ...runs], digests);
+    const lacking = objects.services
+      .filter(({ task }) => contentOf(task.container).some((digest) => content.missing.includes(digest)))
+      .map(({ name }) => `no backup has the built image or the project files of service ${name}`);
+    const cluster = request.cluster ? clusterChanges(view, { state, repository, runs, nodeLabels, writer }) : undefined;
+    const builds = [
+      ...(cluster?.builds ?? []),
+      ...prerequisitesOf(objects).map((change) => (tx: Transaction) => void writer.change(tx, [change])),
+    ];
+    // Whatever would refuse the services later does so now, before any data has changed.
+    const creations = objects.services.map((spec) => changeOf('CREATE', { service: { spec } }));
+    const later = [
+      (tx: Transaction) => void makeCurrent(tx, items),
+      (tx: Transaction) => void writer.change(tx, creations),
+    ];
+    [...builds, ...later].reduce(previewTransaction, view);
+    const nodeId = items[0]?.nodeId ?? readersOf(view)[0]?.id ?? '';
+    const work = {
+      content: content.items.map((item) => ({ ...item, nodeId })),
+      dumps: [...dumps],
+      services: [...objects.services],
+      stoppedServices: [...objects.stoppedServices],
+      dependencies: [...objects.dependencies],
+    };
+    const status = {
+      subject: describeScope(request) + (request.name && ` as ${request.name}`),
+      backupId: run.id,
+      backupAtMs: timeOf(run, request),
+      items: [...items],
+      created: namesOf(objects),
+      stacks: deploymentsOf(objects, '', '').map(({ stack }) => stack),
+      warnings: [...found.warnings, ...warnings, ...lacking, ...(cluster?.warnings ?? [])],
+    };
+    return { restore: complete(request.id, { repository, work, status }, view), builds };
+  }
+
+  #draftUndo({ id, undo }: StartRestoreRequest): Draft {
+    const view = this.#options.store.view();
+    const earlier = findRestore(view, undo);
+    const status = { subject: `what restore ${earlier.id} replaced`, items: undoItems(earlier, view) };
+    return { restore: complete(id, { status }, view), builds: [] };
+  }
+}
+
+function problemOf({ id, source, stack, cluster, undo, name, ...request }: StartRestoreRequest): string | undefined {
+  // Agents use the ID in file names.
+  if (!/^[0-9a-z]{1,32}$/.test(id)) return 'a restore needs an ID of 1 to 32 lowercase letters and digits';
+  if ([source, stack, cluster, undo].filter(Boolean).length !== 1)
+    return 'name exactly one of a volume, a stack, the cluster and a restore to undo';
+  const choices = [request.backup, request.node, name, request.repository, request.atMs !== undefined];
+  if (undo !== '' && choices.some(Boolean)) return 'an undo takes no backup, time, name, node or repository';
+  if (request.backup !== '' && request.atMs !== undefined) return 'choose a backup by its ID or by a time, not both';
+  if (name === '') return undefined;
+  if (cluster) return 'the cluster has no other name; rehearse its restore on a second cluster';
+  if (name === source || name === stack) return '--as needs another name than the original';
+  if (stack !== '')
+    return /^[a-z0-9][a-z0-9_-]{0,39}$/.test(name) ? undefined : `invalid stack name ${JSON.stringify(name)}`;
+  if (isBindSource(name))
+    return isHostPath(name) || /\p{Cc}|\{\{/u.test(name) ? `cannot restore into ${JSON.stringify(name)}` : undefined;
+  return /^[a-zA-Z0-9][\w.-]{1,199}$/.test(name) ? undefined : `invalid volume name ${JSON.stringify(name)}`;
+}
+
+function complete(id: string, content: NewObject<'RESTORE'>, view: View): Restore {
+  const restore = decode('Restore', encode('Restore', { ...content, id }));
+  const { status } = restore;
+  const stoppedServices = [...new Set(usersOf(restore, view).map(({ serviceName }) => serviceName))];
+  const warnings = status.items.flatMap(({ data: { source }, previousNodeId, previousHostname }) => {
+    if (previousNodeId === '' || isUp(view.get('NODE', previousNodeId))) return [];
+    const stale = `${previousHostname} is unreachable; what it has in ${describeSource(source)} stays there as a stale copy`;
+    const standbys = view.get('REPLICATION', source)?.standbys ?? [];
+    const isNewer = standbys.some(({ snapshot }) => (snapshot?.takenAtMs ?? 0) > status.backupAtMs);
+    return isNewer
+      ? [stale, `a standby copy is newer than the backup; see \`tsctl volume promote ${source}\``]
+      : [stale];
+  });
+  return { ...restore, status: { ...status, id, stoppedServices, warnings: [...status.warnings, ...warnings] } };
+}
+
+function findRestore(view: View, reference: string): Restore {
+  const all = restoresOf(view);
+  const matching = reference === '' ? all.slice(-1) : all.filter(({ id }) => id.startsWith(reference));
+  const [found, other] = matching.some(({ id }) => id === reference) ? [view.get('RESTORE', reference)] : matching;
+  if (other !== undefined) throw new AppError('invalid', `several restores start with ${reference}`);
+  if (found === undefined)
+    throw new AppError('notFound', reference === '' ? 'there has been no restore' : `no such restore: ${reference}`);
+  return found;
+}
+
+function requireNone(view: View): void {
+  const { subject } = view.list('RESTORE').find(isUnderway)?.status ?? {};
+  if (subject === undefined) return;
+  const advice = 'follow it with `tsctl backup restore --wait`, or end it with --cancel';
+  throw new AppError('failedPrecondition', `${subject} is being restored; ${advice}`);
+}
+
+function requireFree(restore: Restore, view: View): void {
+  requireNone(view);
+  requireAtRest(restore, view);
+  for (const other of view.list('RESTORE')) {
+    const busy = restore.status.items.find(
+      ({ nodeId, data }) => other.unclean.includes(nodeId) && itemsAround(other, data.source).length > 0,
+    );
+    if (busy !== undefined)
+      throw new AppError(
+        'failedPrecondition',
+        `${busy.hostname} is still cleaning up after the previous restore; try again shortly`,
+      );
+  }
+}
+
+function record(tx: Transaction, restore: Restore): void {
+  const { view } = tx;
+  if (tx.get('RESTORE', restore.id) !== undefined) return;
+  requireFree(restore, view);
+  const earlier = restoresOf(view);
+  for (const { id, unclean } of earlier.slice(0, 1 - restoresMax)) if (unclean.length === 0) tx.remove('RESTORE', id);
+  tx.create('RESTORE', {
+    ...restore,
+    status: { ...restore.status, phase: 'RESTORE_STAGING' },
+    unclean: [...new Set(restore.status.items.map(({ nodeId }) => nodeId))],
+    startedAtMs: Math.floor(Math.max(tx.nowMs, (earlier.at(-1)?.startedAtMs ?? 0) + 1000)),
+  });
+  // Two restores that start at the same moment conflict here, and so does a move.
+  tx.touch('CLUSTER', view.cluster()?.id ?? '');
+  for (const { data } of restore.status.items) tx.touch('VOLUME', data.source);
+}

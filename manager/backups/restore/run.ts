@@ -1,0 +1,232 @@
+import { sleep, type Clock, type Log } from '../../../proto/base/index.ts';
+import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts';
+import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { isFinal, sourceOnNode, type Task } from '../../../proto/model/index.ts';
+import type { ItemAction, ItemReference, Restore, RestoreItem, RestoreReply } from '../../../proto/model/restore.ts';
+import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import type { Store, View } from '../../store/index.ts';
+import { stateOn } from '../../volumes/inventory.ts';
+import { changeOf, createServices, deploymentsOf, type Writer } from './create.ts';
+import { loadersOf, loaderSpec, type Staged } from './loader.ts';
+import { RepositoryReader, type RestoreSteps } from './repository.ts';
+import { isUp, suffixOf, usersOf } from './state.ts';
+import { endRestore, stopUsers, switchCopies, underway } from './transitions.ts';
+
+export interface RestorerOptions {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly steps: RestoreSteps;
+  readonly writer: Writer;
+  /** Must be idempotent. */
+  readonly deploy: (request: SubmitDeploymentRequest) => Promise<unknown>;
+}
+
+const attemptsMax = 10;
+export const retryDelayMs = 1000;
+const inventoryTimeoutMs = 30_000;
+/** Beyond the tasks' own grace periods. */
+const stopTimeoutMs = 120_000;
+/** Includes pulling the image. */
+const loaderTimeoutMs = 30 * 60_000;
+
+export function referenceOf(restore: Restore, item: RestoreItem): ItemReference {
+  const { origin, from, bytes } = item;
+  const data = { ...item.data, source: sourceOnNode(item.data.source, item) };
+  return { id: restore.id, suffix: suffixOf(restore), item: { data, origin, from, bytes } };
+}
+
+/** Takes one restore from any phase to its end, or throws. Every phase can be repeated, so a new leader simply continues. */
+export class RestoreRun {
+  readonly #id: string;
+  readonly #options: RestorerOptions;
+  readonly #signal: AbortSignal;
+
+  constructor(id: string, options: RestorerOptions, signal: AbortSignal) {
+    this.#id = id;
+    this.#options = options;
+    this.#signal = signal;
+  }
+
+  get #restore(): Restore {
+    this.#signal.throwIfAborted();
+    return underway(this.#options.store.view(), this.#id);
+  }
+
+  get #reader(): RepositoryReader {
+    const { repository } = this.#restore;
+    if (repository === undefined) throw new AppError('internal', 'the restore has no repository');
+    return new RepositoryReader(this.#options.steps, repository, this.#signal);
+  }
+
+  async run(): Promise<void> {
+    const { store } = this.#options;
+    if (this.#restore.status.phase === 'RESTORE_STAGING') {
+      await this.#stage();
+      await store.update((tx) => stopUsers(tx, this.#id));
+    }
+    if (this.#restore.status.phase === 'RESTORE_STOPPED') await this.#swap();
+    await this.#create();
+  }
+
+  async #stage(): Promise<void> {
+    const { status, work } = this.#restore;
+    const addContent = async (): Promise<void> => {
+      for (const { nodeId, snapshotId, digests } of work?.content ?? [])
+        await this.#retrying(() => this.#reader.run(nodeId, { type: 'content', snapshotId, digests }));
+    };
+    await this.#removeLoaders();
+    await this.#onEachNode(status.items, async (item) => {
+      if (item.origin === 'ORIGIN_KEPT') await this.#call('seal', item);
+      if (item.origin !== 'ORIGIN_FILES') return;
+      await this.#retrying(() =>
+        this.#reader.run(item.nodeId, { type: 'download', ...referenceOf(this.#restore, item) }),
+      );
+    });
+    // The cluster deletes content that no service has used for an hour, so it comes as late as possible.
+    for (const dump of work?.dumps ?? []) {
+      await addContent();
+      await this.#load(dump);
+    }
+    await addContent();
+  }
+
+  async #load(dump: RestoreDump): Promise<void> {
+    const { store, writer } = this.#options;
+    const { snapshotId, command, nodeId } = dump;
+    const items = this.#restore.status.items.filter(({ from }) => from === snapshotId);
+    const staged = new Map<string, Staged>();
+    for (const item of items)
+      staged.set(item.data.source, { path: (await this.#call('clear', item)).path ?? '', isFile: item.data.isFile });
+    const spec = loaderSpec(this.#id, dump, staged);
+    await store.update((tx) => {
+      tx.touch('RESTORE', underway(tx, this.#id).id);
+      writer.change(tx, [changeOf('CREATE', { service: { spec } })]);
+    });
+    const taskOf = (view: View): Task | undefined =>
+      loadersOf(view, this.#id).flatMap(({ id }) => view.tasksOfService(id))[0];
+    const isReady = (task: Task | undefined): boolean => task?.status.state === 'RUNNING' && task.status.healthy;
+    await this.#until((view) => {
+      const task = taskOf(view);
+      return isReady(task) || isFinal(task?.status.state ?? 'NEW');
+    }, loaderTimeoutMs);
+    const task = taskOf(store.view());
+    const detail = task?.status.error || task?.status.message;
+    if (task === undefined || !isReady(task))
+      throw new AppError(
+        'failedPrecondition',
+        `the copy of ${dump.spec.name} that loads the dump did not start: ${detail}`,
+      );
+    // A second attempt would meet half of the dump, so this step is not retried.
+    await this.#reader.run(nodeId, { type: 'load', snapshotId, taskId: task.id, command });
+    await this.#removeLoaders();
+    for (const item of items) await this.#call('seal', item);
+  }
+
+  async #removeLoaders(): Promise<void> {
+    await removeLoaders(this.#id, this.#options);
+    if (!(await this.#until((view) => loadersOf(view, this.#id).length === 0, loaderTimeoutMs)))
+      throw new AppError('timeout', 'the service that loaded the dump does not stop');
+  }
+
+  async #swap(): Promise<void> {
+    const { store } = this.#options;
+    // A task on a node that is down uses a copy that becomes stale.
+    const running = (view: View): Task[] =>
+      usersOf(this.#restore, view).filter(({ nodeId }) => isUp(view.get('NODE', nodeId)));
+    const graceMs = Math.max(0, ...running(store.view()).map(({ spec }) => spec.container.stopGraceMs ?? 0));
+    if (!(await this.#until((view) => running(view).length === 0, graceMs + stopTimeoutMs)))
+      throw new AppError('timeout', `service ${running(store.view())[0]?.serviceName} does not stop`);
+    await store.update((tx) => tx.update('RESTORE', { ...underway(tx, this.#id), mayHaveSwapped: true }));
+    const { items } = this.#restore.status;
+    const kept = new Map<RestoreItem, string>();
+    await this.#onEachNode(items, async (item) => {
+      if (item.origin !== 'ORIGIN_STALE') kept.set(item, (await this.#call('swap', item)).kept ?? '');
+    });
+    // With an older inventory, a new copy would count as missing.
+    if (!(await this.#until((view) => items.every((item) => isReported(item, view)), inventoryTimeoutMs)))
+      throw new AppError('timeout', 'a node does not report the restored data');
+    const swapped = items.map((item) => ({ ...item, kept: kept.get(item) ?? '' }));
+    await store.update((tx) => switchCopies(tx, this.#id, swapped));
+  }
+
+  /** One stack that is refused does not keep the others from starting. */
+  async #create(): Promise<void> {
+    const { store, writer, deploy } = this.#options;
+    const { work, status } = this.#restore;
+    const errors: string[] = [];
+    const note = (error: unknown): void => {
+      const { code, message } = toAppError(error);
+      if (['unavailable', 'notLeader', 'timeout'].includes(code)) throw error;
+      errors.push(message);
+    };
+    if (work !== undefined) {
+      await this.#retrying(() => store.update((tx) => createServices(tx, work, writer)).catch(note));
+      for (const request of deploymentsOf(work, this.#id, `restored from backup ${status.backupId}`))
+        await this.#retrying(() => deploy(request).catch(note));
+    }
+    await store.update((tx) => endRestore(tx, this.#id, errors.join('; ')));
+  }
+
+  /** Nodes work side by side. The first failure ends the restore, which cancels the others. */
+  async #onEachNode(items: readonly RestoreItem[], work: (item: RestoreItem) => Promise<void>): Promise<void> {
+    const byNode = [...Map.groupBy(items, ({ nodeId }) => nodeId).values()];
+    await Promise.all(
+      byNode.map(async (own) => {
+        for (const item of own) await work(item);
+      }),
+    );
+  }
+
+  #call(type: ItemAction, item: RestoreItem): Promise<RestoreReply> {
+    return this.#retrying(() =>
+      this.#options.steps.run(
+        { nodeId: item.nodeId, step: { type, ...referenceOf(this.#restore, item) } },
+        this.#signal,
+      ),
+    );
+  }
+
+  /** Rides out an agent's restart, and its reconnection to a new leader. A refusal by an agent is final. */
+  async #retrying<T>(work: () => Promise<T>): Promise<T> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await work();
+      } catch (error) {
+        if (attempt === attemptsMax || toAppError(error).code === 'failedPrecondition') throw error;
+      }
+      await sleep(this.#options.clock, retryDelayMs, this.#signal);
+    }
+  }
+
+  /** Waits until the store satisfies the condition. Returns false after the timeout. */
+  async #until(holds: (view: View) => boolean, timeoutMs: number): Promise<boolean> {
+    const { store, clock } = this.#options;
+    const watcher = store.watch({ signal: this.#signal });
+    const cancel = clock.after(timeoutMs, () => watcher.close());
+    try {
+      while (!holds(store.view())) {
+        const { done } = await watcher.next();
+        this.#signal.throwIfAborted();
+        if (done === true) return false;
+      }
+      return true;
+    } finally {
+      cancel();
+      watcher.close();
+    }
+  }
+}
+
+function isReported({ nodeId, data }: RestoreItem, view: View): boolean {
+  const node = view.get('NODE', nodeId);
+  const state = (node && stateOn(view, node, data.source)) ?? 'STORAGE_ABSENT';
+  return !['STORAGE_ABSENT', 'STORAGE_REMOVED', 'STORAGE_UNMOUNTED'].includes(state);
+}
+
+export async function removeLoaders(restoreId: string, { store, writer }: RestorerOptions): Promise<void> {
+  await store.update((tx) => {
+    const loaders = loadersOf(tx.view, restoreId).filter(({ removing }) => !removing);
+    for (const { id } of loaders) writer.change(tx, [changeOf('DELETE', { service: { id } })]);
+  });
+}

@@ -1,0 +1,125 @@
+/** The changes of phase. Each is one transaction. */
+import { isWithin } from '../../../proto/model/content.ts';
+import { describeSource, type Copy, type Node, type Volume } from '../../../proto/model/index.ts';
+import { isUnderway, itemsAround } from '../../../proto/model/restore.ts';
+import type { Restore, RestoreItem, RestoreStatus } from '../../../proto/model/restore.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { Transaction, View } from '../../store/index.ts';
+import { isActive } from '../../volumes/move/state.ts';
+import { noteReplaced } from '../../volumes/replication/state.ts';
+import { copyOn, newCopy, Volumes, withCopy, withoutCopy, withoutLineage } from '../../volumes/volumes.ts';
+import { currentHolder } from './hosts.ts';
+import { isUp, usersOf } from './state.ts';
+
+export function underway(source: Pick<View, 'get'>, id: string): Restore {
+  const restore = source.get('RESTORE', id);
+  if (restore === undefined || !isUnderway(restore)) throw new AppError('failedPrecondition', 'the restore has ended');
+  return restore;
+}
+
+export function setStatus(tx: Transaction, id: string, fields: Partial<RestoreStatus>): void {
+  tx.patch('RESTORE', id, { status: { ...underway(tx, id).status, ...fields } });
+}
+
+/** A move or a promotion would change the owner behind the restore's back. */
+export function requireAtRest(restore: Pick<Restore, 'status'>, view: View): void {
+  const moved = view.list('VOLUME_MOVE').flatMap((move) => (isActive(move) ? move.sources : []));
+  const promoted = view.list('REPLICATION').filter(({ promotion }) => promotion?.error === '');
+  const busy = [...moved, ...promoted.map(({ id }) => id)].find((source) => itemsAround(restore, source).length > 0);
+  if (busy !== undefined)
+    throw new AppError(
+      'failedPrecondition',
+      `${describeSource(busy)} is being moved or promoted; try again after that`,
+    );
+}
+
+/** Stops the tasks. The orchestrator replaces them, and the scheduler holds the replacements. */
+export function stopUsers(tx: Transaction, id: string): void {
+  const { view } = tx;
+  const restore = underway(tx, id);
+  requireAtRest(restore, view);
+  const users = usersOf(restore, view);
+  const stoppedServices = [...new Set(users.map(({ serviceName }) => serviceName))];
+  setStatus(tx, id, { phase: 'RESTORE_STOPPED', stoppedServices });
+  // An assignment that was decided before this transaction now conflicts with it.
+  for (const { id: source } of view.list('VOLUME'))
+    if (itemsAround(restore, source).length > 0) tx.touch('VOLUME', source);
+  // Without `evictedAtMs`, the orchestrator cannot adopt a task again that an outage evicted.
+  for (const { evictedAtMs: _evictedAtMs, ...task } of users)
+    if (task.desiredState !== 'REMOVE') tx.update('TASK', { ...task, desiredState: 'SHUTDOWN' });
+}
+
+/** Makes all restored copies current at once, which releases the tasks. */
+export function switchCopies(tx: Transaction, id: string, items: readonly RestoreItem[]): void {
+  setStatus(tx, id, { phase: 'RESTORE_CREATING', isSwitched: true, items: makeCurrent(tx, items) });
+}
+
+/** Returns the items with the copies that they have really replaced. */
+export function makeCurrent(tx: Transaction, planned: readonly RestoreItem[]): RestoreItem[] {
+  const { view } = tx;
+  const volumes = new Volumes(view);
+  const items = planned.map((item) => {
+    const { source } = item.data;
+    const node = view.get('NODE', item.nodeId);
+    if (!isUp(node)) throw new AppError('failedPrecondition', `${item.hostname} went down`);
+    // A failover or a new deploy may have changed it since the plan.
+    const holderId = currentHolder(volumes, item.data, item.previousNodeId);
+    const previousNodeId = copyOn(volumes.get(source), holderId) === undefined ? item.previousNodeId : holderId;
+    const previousHostname = previousNodeId && volumes.hostnameOf(previousNodeId, source);
+    for (const inner of volumes.startingWith(`${source}/`))
+      if (copyOn(inner, previousNodeId) !== undefined) volumes.set(withRestored(inner, previousNodeId, node, view));
+    volumes.set(withRecord(withRestored(volumes.get(source), previousNodeId, node, view), item));
+    return { ...item, previousNodeId, previousHostname };
+  });
+  for (const volume of volumes.changes()) {
+    volumes.write(tx, volume);
+    if (!items.some(({ data }) => isWithin(volume.id, data.source))) continue;
+    // The data has a new history even if its owner stays.
+    tx.patch('VOLUME', volume.id, { generation: (view.get('VOLUME', volume.id)?.generation ?? 0) + 1 });
+    noteReplaced(tx, volume.id);
+  }
+  return items;
+}
+
+/** The new copy has no time yet, so the next scheduling pass marks it as newer than every other. */
+function withRestored(before: Volume, previousNodeId: string, node: Node, view: View): Volume {
+  const { isUnverified: _, ...stored } = before;
+  let volume = withoutLineage(stored);
+  const previous = copyOn(volume, previousNodeId);
+  if (previous !== undefined && previous.nodeId !== node.id)
+    volume = withCopy(withoutCopy(volume, previous, node.id), {
+      ...previous,
+      state: 'COPY_STALE',
+      isSuperseded: false,
+    });
+  const isGlobal = previous?.isGlobal === true;
+  const copy: Copy = { ...newCopy(view, node, volume.id), state: 'COPY_PRESENT', isAdopted: true, isGlobal };
+  return withCopy(volume, copy);
+}
+
+function withRecord(volume: Volume, { data: { slot }, nodeId, claims, anonymous, projectKey }: RestoreItem): Volume {
+  const isNamed = (claim: Volume['claims'][number]): boolean =>
+    claims.some(({ service, slot: own }) => service === claim.service && own === claim.slot);
+  const others = volume.claims
+    .filter((claim) => !isNamed(claim))
+    .map((claim) => (claim.nodeId === '' && (slot === 0 || slot === claim.slot) ? { ...claim, nodeId } : claim));
+  return {
+    ...volume,
+    ...(anonymous && { anonymous }),
+    copies: volume.copies.map((copy) =>
+      copy.nodeId === nodeId && slot === undefined ? { ...copy, isGlobal: true } : copy,
+    ),
+    claims: [...others, ...claims.map((claim) => ({ ...claim, nodeId }))],
+    ownerNodeId: slot === 0 ? nodeId : volume.ownerNodeId,
+    projectKey: volume.projectKey || projectKey,
+  };
+}
+
+/** Drops the credentials and the specs. Does nothing once the restore has ended. */
+export function endRestore(tx: Transaction, id: string, error = ''): void {
+  const stored = tx.get('RESTORE', id);
+  if (stored === undefined || !isUnderway(stored)) return;
+  const { repository: _repository, work: _work, ...restore } = stored;
+  const phase = error === '' ? 'RESTORE_DONE' : 'RESTORE_FAILED';
+  tx.update('RESTORE', { ...restore, status: { ...restore.status, phase, error } });
+}

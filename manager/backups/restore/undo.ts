@@ -1,0 +1,34 @@
+import { describeSource } from '../../../proto/model/index.ts';
+import type { Restore, RestoreItem } from '../../../proto/model/restore.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { View } from '../../store/index.ts';
+import { stateOn } from '../../volumes/inventory.ts';
+import { Volumes } from '../../volumes/volumes.ts';
+import { currentHolder, requireUsable } from './hosts.ts';
+import { isUp } from './state.ts';
+
+/** An undo is a restore from what an earlier one has kept. So it keeps what it replaces, and can be undone too. */
+export function undoItems({ id, status }: Restore, view: View): RestoreItem[] {
+  const refusal = (reason: string): AppError => new AppError('failedPrecondition', `cannot undo ${id}: ${reason}`);
+  if (!status.isSwitched) throw refusal('that restore has changed no data');
+  const volumes = new Volumes(view);
+  const items = status.items.flatMap((item): RestoreItem[] => {
+    const { data, kept } = item;
+    const hasLeft = item.previousNodeId !== '' && item.previousNodeId !== item.nodeId;
+    if (!hasLeft && kept === '') return [];
+    const [nodeId, hostname] = hasLeft ? [item.previousNodeId, item.previousHostname] : [item.nodeId, item.hostname];
+    const node = view.get('NODE', nodeId);
+    const subject = `the previous data of ${describeSource(data.source)}`;
+    if (!isUp(node)) throw refusal(`${subject} is on ${hostname}, which is ${node === undefined ? 'gone' : 'down'}`);
+    requireUsable(node);
+    if (hasLeft && stateOn(view, node, data.source) !== 'STORAGE_USED')
+      throw refusal(`${hostname} no longer has ${subject} under that name; see \`tsctl volume ls --cluster\``);
+    const previousNodeId = currentHolder(volumes, data, item.nodeId);
+    const previousHostname = previousNodeId && volumes.hostnameOf(previousNodeId, data.source);
+    const origin = hasLeft ? 'ORIGIN_STALE' : 'ORIGIN_KEPT';
+    const nodes = { nodeId, hostname, previousNodeId, previousHostname };
+    return [{ ...item, ...nodes, origin, from: hasLeft ? '' : kept, bytes: 0, kept: '' }];
+  });
+  if (items.length === 0) throw refusal('that restore has replaced no data');
+  return items;
+}
