@@ -3,6 +3,7 @@ import { managedPathOf } from '../../proto/model/content.ts';
 import { isWritableProjectFile, writableMountsOf } from '../../proto/model/data-mounts.ts';
 import { dataMountsOf, optionsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { outageTimingsOf } from '../../proto/model/outage.ts';
+import { explainChoices } from '../../proto/model/recovery-advice.ts';
 import { storageOf, type View } from '../store/index.ts';
 
 /** What decides about an evicted task, apart from its own service. */
@@ -22,6 +23,12 @@ export class OutageFacts {
   /** A volume or bind directory that ties the task to its node. */
   pinOf(task: Task): string | undefined {
     return this.#volumesOf(task).find(({ copies }) => copies.some(({ nodeId }) => nodeId === task.nodeId))?.id;
+  }
+
+  /** What a user can do about data on a node that is down. */
+  choicesFor(source: string, { description: { hostname }, updatedAtMs: lostAtMs }: Node): string {
+    const [replication, runs] = [this.#view.get('REPLICATION', source), this.#view.list('BACKUP_RUN')];
+    return explainChoices({ source, hostname, lostAtMs, replication, runs });
   }
 
   /** The task can write to something that outlives it. Only its node knows of the volumes that its image declares. */

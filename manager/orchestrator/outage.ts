@@ -88,10 +88,7 @@ function explainWait(task: Task, node: Node, context: Context): string | undefin
   if (source === undefined) return wait === undefined ? undefined : `node ${hostname} is down; ${wait}`;
   // A replacement would take a fixed address from the task, and could not run anywhere else with it.
   if (wait === undefined && task.spec.networks.every(({ ipv4, ipv6 }) => ipv4 === '' && ipv6 === '')) return undefined;
-  const word = /^[\w./@:=+-]+$/.test(source) ? source : 'SOURCE';
-  const replace = `restore a backup on another node and run \`tsctl volume adopt ${word} NODE\``;
-  const advice = `bring it back, or ${replace}, or give up the data with \`tsctl volume forget ${word} ${hostname}\``;
-  return `${describeSource(source)} is on ${hostname}, which is down; ${advice}`;
+  return `${describeSource(source)} is on ${hostname}, which is down; bring it back, or ${context.outage.choicesFor(source, node)}`;
 }
 
 function explainPolicy(task: Task, node: Node, context: Context): string | undefined {

@@ -1,4 +1,6 @@
 import { describeSource, isBindSource, type Node, type Task } from '../../proto/model/index.ts';
+import { command, explainChoices, recoveriesOf, type Loss } from '../../proto/model/recovery-advice.ts';
+import { holdsCopy } from '../../proto/model/restore.ts';
 import { blocks, hasMember, involves } from './move/state.ts';
 import { rivalsOf } from './discovery.ts';
 import { entryOn, isMissing, localSource, stateOn } from './inventory.ts';
@@ -10,11 +12,7 @@ interface Place {
   readonly nodeIds: readonly string[];
 }
 
-/** A command that a user can paste into a shell. */
-export function command(...words: readonly string[]): string {
-  const quoted = words.map((word) => (/^[\w./@:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`));
-  return `\`tsctl ${quoted.join(' ')}\``;
-}
+export { command };
 
 export function describePin({ source, nodeIds }: Place, volumes: Volumes): string {
   const hostnames = nodeIds.map((nodeId) => volumes.hostnameOf(nodeId, source)).toSorted();
@@ -38,15 +36,18 @@ export function explainConstraint(pin: Place, reason: string, volumes: Volumes):
   return `${describePin(pin, volumes)}, which ${reason}; change the placement, or ${moveAdvice(pin.source)}`;
 }
 
+function lossOf(source: string, lostAtMs: number | undefined, { view }: Volumes): Omit<Loss, 'hostname'> {
+  return { source, lostAtMs, replication: view.get('REPLICATION', source), runs: view.list('BACKUP_RUN') };
+}
+
 /** Why the node that holds the data takes no tasks; undefined when it does. */
 export function explainUnavailable(source: string, nodeId: string, volumes: Volumes): string | undefined {
   const node = volumes.view.get('NODE', nodeId);
   const hostname = volumes.hostnameOf(nodeId, source);
   const place = `${describeSource(source)} is on ${hostname}`;
-  const replace = `restore a backup on another node and run ${command('volume', 'adopt', source, 'NODE')}`;
-  const choices = `${replace}, or give up the data with ${command('volume', 'forget', source, hostname)}`;
-  if (node === undefined) return `${place}, which was removed from the cluster; join it again, or ${choices}`;
-  if (node.status.state !== 'READY') return `${place}, which is down; bring it back, or ${choices}`;
+  const choices = (): string => explainChoices({ ...lossOf(source, node?.updatedAtMs, volumes), hostname });
+  if (node === undefined) return `${place}, which was removed from the cluster; join it again, or ${choices()}`;
+  if (node.status.state !== 'READY') return `${place}, which is down; bring it back, or ${choices()}`;
   if (node.spec.availability === 'ACTIVE') return undefined;
   const state = node.spec.availability === 'DRAIN' ? 'drained' : 'paused';
   const activate = command('node', 'update', '--availability', 'active', hostname);
@@ -101,7 +102,9 @@ export function explainStopped(task: Task, volumes: Volumes): string | undefined
   return move && `waiting for ${move.sources.join(', ')} to move to ${volumes.hostnameOf(move.toId)}`;
 }
 
-export function explainMoving(source: string, nodeId: string, { moves }: Volumes): string | undefined {
+export function explainMoving(source: string, nodeId: string, { moves, view }: Volumes): string | undefined {
+  if (view.list('RESTORE').some((restore) => holdsCopy(restore, source, nodeId)))
+    return `${describeSource(source)} is being restored`;
   const isBlocked = moves.some((move) => blocks(move, nodeId) && involves(move, source));
   return isBlocked ? `${describeSource(source)} is being moved` : undefined;
 }
@@ -115,6 +118,7 @@ export function explainUnusable(source: string, node: Node, volumes: Volumes): s
   if (isStale) return explainStale(source, node);
   if (!isMissing(volumes.view, node, source, copy)) return explainMoving(source, node.id, volumes);
   const { hostname } = node.description;
-  const repair = stateOn(volumes.view, node, source) === 'STORAGE_UNMOUNTED' ? 'mount its file system' : 'restore it';
+  const recoveries = recoveriesOf(lossOf(source, undefined, volumes)).join(', or ') || 'restore it';
+  const repair = stateOn(volumes.view, node, source) === 'STORAGE_UNMOUNTED' ? 'mount its file system' : recoveries;
   return `${describeSource(source)} is missing on ${hostname}; ${repair}, or start empty with ${command('volume', 'forget', source, hostname)}`;
 }

@@ -1,0 +1,60 @@
+/** Tells a user whose task waits for lost data what else has that data. */
+import type { BackupRun } from '../gen/tallship/v1/BackupRun.ts';
+import type { Replication } from '../gen/tallship/v1/Replication.ts';
+import { isRestorable, isSaved } from './backups.ts';
+
+export interface Loss {
+  readonly source: string;
+  readonly hostname: string;
+  /** When the node was found to be lost, if that is known. */
+  readonly lostAtMs: number | undefined;
+  readonly replication: Replication | undefined;
+  readonly runs: readonly BackupRun[];
+}
+
+/** A command that a user can paste into a shell. */
+export function command(...words: readonly string[]): string {
+  const quoted = words.map((word) => (/^[\w./@:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`));
+  return `\`tsctl ${quoted.join(' ')}\``;
+}
+
+/** The ways to get the data back without its node, the least lossy first. Empty if there is no copy and no backup. */
+export function recoveriesOf({ source, lostAtMs, replication, runs }: Omit<Loss, 'hostname'>): string[] {
+  // The message is stored, so an age that counted from now would be wrong a moment later.
+  const age = (atMs: number): string => {
+    const lossMs = replication?.ownerLostAtMs ?? lostAtMs;
+    return lossMs === undefined ? '' : ` (${spanOf(lossMs - atMs)} old at the failure)`;
+  };
+  const copies = (replication?.standbys ?? []).flatMap(({ hostname, snapshot }) => {
+    if (snapshot === undefined) return [];
+    const text = `start on the copy on ${hostname}${age(snapshot.takenAtMs)} with ${command('volume', 'promote', source, hostname)}`;
+    return [{ atMs: snapshot.takenAtMs, text }];
+  });
+  const times = runs.filter(isRestorable).flatMap(({ items }) => {
+    const item = items.find((one) => isSaved(one) && one.sources.some((data) => data.source === source));
+    return item?.capturedAtMs ?? [];
+  });
+  const atMs = Math.max(...times);
+  const which = times.length === 1 ? 'the backup' : `the newest of ${times.length} backups`;
+  const backup = { atMs, text: `restore ${which}${age(atMs)} with ${command('backup', 'restore', source)}` };
+  return [...copies, ...(times.length === 0 ? [] : [backup])]
+    .toSorted((a, b) => b.atMs - a.atMs)
+    .map(({ text }) => text);
+}
+
+/** What a user can do besides bringing the node back. */
+export function explainChoices(loss: Loss): string {
+  const { source, hostname, replication } = loss;
+  const found = recoveriesOf(loss);
+  const manual = `restore a backup on another node and run ${command('volume', 'adopt', source, 'NODE')}`;
+  const forget = `give up the data with ${command('volume', 'forget', source, hostname)}`;
+  const failover = replication?.failoverError ? `; no automatic failover: ${replication.failoverError}` : '';
+  return [...(found.length > 0 ? found : [manual]), forget].join(', or ') + failover;
+}
+
+function spanOf(durationMs: number): string {
+  const seconds = Math.max(0, Math.round(durationMs / 1000));
+  if (seconds < 120) return `${seconds}s`;
+  if (seconds < 7200) return `${Math.round(seconds / 60)}m`;
+  return seconds < 2 * 86_400 ? `${Math.round(seconds / 3600)}h` : `${Math.round(seconds / 86_400)}d`;
+}
