@@ -1,10 +1,12 @@
 import { hostname } from 'node:os';
 import { backupProtocol } from '../proto/model/backup-steps.ts';
+import { restoreProtocol } from '../proto/model/restore.ts';
 import type { Clock, Input, Log } from '../proto/base/index.ts';
 import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { Attachments } from './worker/attachments/index.ts';
 import { sweepStaging } from './backup/index.ts';
+import type { RestoreSteps } from './backup/restore/steps.ts';
 import { snapshotOf } from './backup/state.ts';
 import type { Content } from './content/index.ts';
 import type { ImageStore } from './image/index.ts';
@@ -94,6 +96,12 @@ export class ClusterNode {
       const { runBackupStep } = await import('./backup/steps.ts');
       const state = () => snapshotOf(membership.managerSocket);
       return runBackupStep({ ...options, node: { nodeId, hostname: hostname() }, state }, step, streams);
+    });
+    let restores: RestoreSteps | undefined;
+    this.#workerNode.steps.handle(restoreProtocol, async (step, streams) => {
+      const { RestoreSteps } = await import('./backup/restore/steps.ts');
+      restores ??= new RestoreSteps({ ...options, storage: this.#workerNode.storage });
+      return restores.run(step, streams);
     });
     this.#session = this.#workerNode.session;
     const collector = new ImageCollector({ ...options, retained: retainedImages(managers, credentials) });

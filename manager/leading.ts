@@ -2,11 +2,13 @@ import { createLog, createRandom, systemClock, type Running } from '../proto/bas
 import { backupProtocol } from '../proto/model/backup-steps.ts';
 import { prefetchProtocol } from '../proto/model/prefetch.ts';
 import { replicationProtocol } from '../proto/model/replication-steps.ts';
+import { restoreProtocol } from '../proto/model/restore.ts';
 import { moveProtocol, type RunMoveSteps } from '../proto/model/volume-move.ts';
+import { submitDeployment } from './api/deployments.ts';
 import { startAllocator, type Allocator } from './allocator/index.ts';
 import { stackWriter, startEvents, startOneOffCollector, startSweeper, startVersionCollector } from './api/index.ts';
 import { BackupLeader } from './backups/index.ts';
-import { isRestoring } from './backups/restore/state.ts';
+import { isRestoring, RestoreRequests, startRestorer } from './backups/restore/index.ts';
 import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
 import { startDeployer } from './deployments/index.ts';
@@ -35,6 +37,7 @@ export interface LeadingOptions {
 export function startLeading({ store, raft, bus, reports, runMoveSteps }: LeadingOptions): {
   dispatcher: Dispatcher;
   backups: BackupLeader;
+  restores: RestoreRequests;
   running: Running[];
 } {
   const clock = systemClock;
@@ -65,8 +68,10 @@ export function startLeading({ store, raft, bus, reports, runMoveSteps }: Leadin
   const runSteps = runMoveSteps ?? relayMoveSteps(relay.steps(moveProtocol));
   const backups = new BackupLeader({ ...common('backups'), steps: relay.steps(backupProtocol), isRestoring });
   const replication = { steps: relay.steps(replicationProtocol), prefetchSteps: relay.steps(prefetchProtocol) };
+  const restoring = { ...common('restores'), steps: relay.steps(restoreProtocol), writer: stackWriter(raft) };
   const running = [
     backups,
+    startRestorer({ ...restoring, deploy: (request) => submitDeployment(store, raft, request, 'backup restore') }),
     startReplicator({ ...common('replicator'), ...replication, tryPlacement }),
     startMover({ ...common('mover'), runSteps, replication, tryPlacement }),
     startSettingsFollower(common('volumes')),
@@ -84,5 +89,5 @@ export function startLeading({ store, raft, bus, reports, runMoveSteps }: Leadin
     startNotifier({ ...common('notifications'), reports, confirmTerm, send: sendWebhook }),
     startEvents({ ...common('events'), raft, publish }),
   ];
-  return { dispatcher, backups, running };
+  return { dispatcher, backups, restores: new RestoreRequests(restoring), running };
 }

@@ -62,6 +62,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     leader,
     dispatcher: () => (raft.status().leading ? term?.dispatcher : undefined),
     backups: () => (raft.status().leading ? term?.backups : undefined),
+    restores: () => (raft.status().leading ? term?.restores : undefined),
   });
   const servers: RpcServer[] = [];
   const announcing = startAnnouncing({ config, raft, credentials: () => credentials, log });
@@ -96,6 +97,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
           telemetry: services.Telemetry,
           notifications: services.Notifications,
           backups: services.Backups,
+          restores: services.Restores,
           replication: services.VolumeReplication,
           store,
           raft,

@@ -10,6 +10,7 @@ import {
   type LeaderClient,
 } from './api/index.ts';
 import { backupsService, type BackupsServiceOptions } from './api/backups.ts';
+import { restoresService, type RestoresServiceOptions } from './api/restores.ts';
 import { stateEncryption } from './api/state-encryption.ts';
 import { volumeReplication } from './api/volume-replication.ts';
 import type { Bus } from './bus/index.ts';
@@ -31,6 +32,7 @@ export interface ServicesOptions {
   readonly leader: LeaderClient;
   readonly dispatcher: () => Dispatcher | undefined;
   readonly backups: BackupsServiceOptions['backups'];
+  readonly restores: RestoresServiceOptions['restores'];
 }
 
 /** The services of every manager, leader or follower. */
@@ -42,8 +44,11 @@ export function createServices({
   leader,
   dispatcher,
   backups,
+  restores,
 }: ServicesOptions): Implementations &
-  Required<Pick<Implementations, 'Control' | 'Telemetry' | 'Notifications' | 'Backups' | 'VolumeReplication'>> {
+  Required<
+    Pick<Implementations, 'Control' | 'Telemetry' | 'Notifications' | 'Backups' | 'Restores' | 'VolumeReplication'>
+  > {
   const clusterMetrics = new ClusterMetrics(store, raft);
   const control = createControl({
     store,
@@ -62,6 +67,7 @@ export function createServices({
     Notifications: notificationsService(store, raft, leader),
     Backups: backupsService({ store, raft, leader, backups }),
     VolumeReplication: volumeReplication(store, leader),
+    Restores: restoresService({ store, raft, leader, restores }),
     Dispatcher: dispatcherService({ dispatcher, leader: () => raft.status().leader?.address }),
     CertificateAuthority: createAuthority({
       store,

@@ -14,6 +14,7 @@ export interface ClientAccessOptions {
   readonly telemetry: Implementation<'Telemetry'>;
   readonly notifications: Implementation<'Notifications'>;
   readonly backups: Implementation<'Backups'>;
+  readonly restores: Implementation<'Restores'>;
   readonly replication: Implementation<'VolumeReplication'>;
   readonly store: Store;
   readonly raft: Pick<RaftNode, 'linearizableRead'>;
@@ -28,6 +29,7 @@ export function admitClients({
   telemetry,
   notifications,
   backups,
+  restores,
   replication,
   store,
   raft,
@@ -57,6 +59,7 @@ export function admitClients({
       Telemetry: guard('Telemetry', telemetry),
       Notifications: guard('Notifications', isAdmin ? notifications : readOnlyNotifications(notifications)),
       Backups: guard('Backups', isAdmin ? backups : { GetBackups: backups.GetBackups }),
+      Restores: guard('Restores', isAdmin ? restores : { GetRestore: restores.GetRestore }),
       VolumeReplication: guard('VolumeReplication', isAdmin ? replication : {}),
     };
     return { isValid, services };

@@ -11,6 +11,7 @@ import { forEachArgument } from '../shared/for-each.ts';
 import { callBackups } from './call.ts';
 import { configureCommand, keyCommand } from './configure.ts';
 import { findRun, formatTime, itemListing, listCommand, statusOf, totalOf } from './list.ts';
+import { restoreCommand } from './restore.ts';
 
 const pollPeriodMs = 500;
 
@@ -20,6 +21,7 @@ export function backupCommand(context: Context): Command {
     .addCommand(configureCommand(context))
     .addCommand(runCommand(context))
     .addCommand(listCommand(context))
+    .addCommand(restoreCommand(context))
     .addCommand(verifyCommand(context))
     .addCommand(removeCommand(context))
     .addCommand(keyCommand(context));
