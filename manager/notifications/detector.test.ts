@@ -153,7 +153,7 @@ test('a missing copy is late, but a first transfer has an hour', async (t) => {
   await notified.expect(1000, ['started copy-late data']);
   await replicate(notified, {}, '1');
   await notified.expect(0, ['ended copy-late data']);
-  await replicate(notified, { error: 'no other node has btrfs' });
+  await replicate(notified, { shortage: 'no other node has btrfs' });
   await notified.expect(90_000, ['started copy-late data']);
   assert.equal(notified.last.cause, 'the volume has 1 of 2 copies: no other node has btrfs');
 });

@@ -27,12 +27,13 @@ export function setTarget(tx: Transaction, spec: NotifyTargetSpec): void {
   const present = view.get('NOTIFY_TARGET', spec.name);
   if (present === undefined && view.count('NOTIFY_TARGET') >= targetsMax)
     throw new AppError('failedPrecondition', `a cluster can have at most ${targetsMax} notification targets`);
-  touchTargets(tx);
   const isHeartbeat = spec.type === 'heartbeat';
   if (present !== undefined && (present.spec.type === 'heartbeat') === isHeartbeat) {
     tx.patch('NOTIFY_TARGET', spec.name, { spec, error: '', dropped: 0, deliveredAtMs: 0 });
     return;
   }
+  // Whoever writes problems also writes the targets, so this conflicts with a problem that the new one would miss.
+  for (const { id } of listeners(view)) tx.touch('NOTIFY_TARGET', id);
   const queue = enqueue({ queue: [], dropped: 0 }, isHeartbeat ? [] : openProblems(view));
   tx.put('NOTIFY_TARGET', { id: spec.name, spec, ...queue });
   if (isHeartbeat) forgetProblemsWithout(tx, spec.name);
@@ -40,17 +41,12 @@ export function setTarget(tx: Transaction, spec: NotifyTargetSpec): void {
 
 export function removeTarget(tx: Transaction, name: string): void {
   tx.remove('NOTIFY_TARGET', findTarget(tx.view, name).id);
-  touchTargets(tx);
   forgetProblemsWithout(tx, name);
 }
 
-/** Whoever writes problems also writes the targets, so this makes the two transactions conflict. */
-function touchTargets(tx: Transaction): void {
-  for (const { id } of listeners(tx.view)) tx.touch('NOTIFY_TARGET', id);
-}
-
 function forgetProblemsWithout(tx: Transaction, name: string): void {
-  if (listeners(tx.view).some(({ id }) => id !== name)) return;
+  const other = listeners(tx.view).find(({ id }) => id !== name);
+  if (other !== undefined) return tx.expect('NOTIFY_TARGET', other.id);
   for (const { id } of tx.view.list('PROBLEM')) tx.remove('PROBLEM', id);
 }
 

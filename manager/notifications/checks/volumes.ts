@@ -39,18 +39,18 @@ export const copyLate: Check = {
   kind: 'copy-late',
   delayMs: (_, state) => (state === 'ok' ? flapMs : recoveryMs),
   judge: (view, name, { nowMs }) =>
-    ifReplicated(view, name, ({ standbys, error, ownerLostAtMs }, { copies, intervalMs }) => {
+    ifReplicated(view, name, ({ standbys, error, shortage, ownerLostAtMs }, { copies, intervalMs }) => {
       // That is reported as `volume-unavailable`.
       if (ownerLostAtMs !== undefined) return unknown;
       const newestFirst = standbys.toSorted((a, b) => (b.snapshot?.takenAtMs ?? 0) - (a.snapshot?.takenAtMs ?? 0));
-      const { snapshot, hostname = '', error: ownError = '' } = newestFirst[copies - 2] ?? {};
+      const { snapshot, hostname = '', error: ownError = '', obstacle = '' } = newestFirst[copies - 2] ?? {};
       const lateAtMs = snapshot === undefined ? 0 : snapshot.takenAtMs + 2 * intervalMs + copySlackMs;
       if (nowMs < lateAtMs) return { state: 'ok', cause: 'all copies are up to date', expiresAtMs: lateAtMs };
       const what =
         snapshot === undefined
           ? `the volume has ${1 + standbys.filter((one) => one.snapshot !== undefined).length} of ${copies} copies`
           : `the copy on ${hostname} is from ${timeText(snapshot.takenAtMs)}`;
-      const reason = ownError || error;
+      const reason = ownError || error || obstacle || shortage;
       const cause = reason === '' ? what : `${what}: ${reason}`;
       const description = { object: name, title: `a copy of volume ${name} is late`, cause, command: listCommand };
       const isFirstTransfer = snapshot === undefined && hostname !== '' && reason === '';
