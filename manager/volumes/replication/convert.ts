@@ -3,19 +3,19 @@ import { pastTime, sleep } from '../../../proto/base/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { generationOf, inspect, runStep, update, type StepContext } from './context.ts';
-import { explainBusy, groupOf, stopTasks, tasksOf, type Group } from './group.ts';
+import { explainBusy, groupOf, isMeantToRun, stopTasks, type Group } from './group.ts';
 import { edit, explainHold } from './state.ts';
 
 /** Each attempt stops the services. */
-const retryMs = 3_600_000;
+const retryMs = { running: 3_600_000, stopped: 10_000 };
 const copyMsMax = 48 * 3_600_000;
 const finalPassMsMax = 10 * 60_000;
 const attemptsMax = 10;
 
 export function mayConvert(group: Group, nowMs: number): boolean {
   const isDue = ({ conversionFailedAtMs: atMs }: Group['records'][number]): boolean =>
-    atMs === undefined || pastTime(atMs, nowMs) + retryMs <= nowMs;
-  return group.records.every(isDue) || tasksOf(group).length === 0;
+    atMs === undefined || pastTime(atMs, nowMs) + retryMs[isMeantToRun(group) ? 'running' : 'stopped'] <= nowMs;
+  return group.records.every(isDue);
 }
 
 export async function beginConversion(
@@ -67,7 +67,7 @@ async function convertFinally(context: StepContext, { ownerId, sources }: Group)
 }
 
 export function endConversion(tx: Transaction, source: string, error?: string): void {
-  edit(tx, source, ({ conversionFailedAtMs: _, ...record }) => ({
+  edit(tx, source, ({ conversionFailedAtMs: _failedAtMs, ...record }) => ({
     ...record,
     convertingNodeId: '',
     error: error === undefined ? '' : `${error}; the next attempt is in an hour, or when its services are stopped`,

@@ -10,7 +10,7 @@ import { isReady } from '../move/state.ts';
 import { settingsOf } from '../settings/labels.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutCopy, withoutLineage } from '../volumes.ts';
 import { denyLeases, hasEnoughManagers, hasNoWriter, isBehindFence, managersMin, wantsFailover } from './fence.ts';
-import { explainBusy, groupOf, obstacleOn, stopTasks, type Group } from './group.ts';
+import { explainBusy, groupOf, isMeantToRun, obstacleOn, stopTasks, type Group } from './group.ts';
 import { standbysOf } from './standbys.ts';
 import {
   activePromotion,
@@ -39,7 +39,7 @@ export function chooseTarget(
   group: Group,
   nowMs: number,
   tryPlacement: TryPlacement,
-  onlyId?: string,
+  { onlyId, needsImages = false }: { readonly onlyId?: string | undefined; readonly needsImages?: boolean },
 ): Target | string {
   const { view, records } = group;
   // A node on which the last promotion failed comes last.
@@ -51,11 +51,12 @@ export function chooseTarget(
         Number(a.nodeId === failedId) - Number(b.nodeId === failedId) || (b.takenAtMs ?? 0) - (a.takenAtMs ?? 0),
     );
   const reasons: string[] = [];
-  for (const { nodeId, takenAtMs, obstacle } of standbys) {
+  for (const { nodeId, takenAtMs, obstacle, imageError } of standbys) {
     const node = view.get('NODE', nodeId);
     const hostname = hostnameOf(view, nodeId);
     const reason = node === undefined ? obstacle || `${nodeId} was removed` : obstacleOn(group, node, tryPlacement);
     if (reason !== undefined) reasons.push(reason);
+    else if (needsImages && imageError !== '') reasons.push(imageError);
     else if (takenAtMs === undefined)
       reasons.push(`${hostname} has no copies of ${group.sources.join(', ')} from the same instant`);
     else if (records.some((record) => hasCleanupOn(record, nodeId))) reasons.push(`${hostname} is still cleaning up`);
@@ -102,9 +103,9 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   if (problem === undefined || explainBusy(group) !== undefined) return { type: 'wait' };
   if (problem === 'missing' || problem === 'behind') return refuse('its node is up, but lacks the newest data');
   // Nothing is gained by losing the last writes of a service that is not meant to run.
-  if (!group.members.some(({ serviceId }) => isMeantToRun(serviceId, view))) return { type: 'wait' };
+  if (!isMeantToRun(group)) return { type: 'wait' };
   if (!isBehindFence(group)) return refuse('a task without a fence may still be writing to it');
-  const target = chooseTarget(group, nowMs, tryPlacement);
+  const target = chooseTarget(group, nowMs, tryPlacement, { needsImages: true });
   if (typeof target === 'string') return refuse(target);
   const lostMs = lostMsOf(group, target.takenAtMs, nowMs);
   const maxAgeMs = Math.min(...sources.map((source) => settingsOf(view, source).maxAgeMs));
@@ -122,11 +123,6 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   );
   if (untilMs > nowMs) return { type: 'wait', untilMs };
   return hasNoWriter(group, false) ? { type: 'promote', target } : { type: 'wait' };
-}
-
-function isMeantToRun(serviceId: string, view: View): boolean {
-  const service = view.get('SERVICE', serviceId);
-  return service !== undefined && !service.removing && !service.stopped && service.spec.replicas > 0;
 }
 
 export function beginPromotion(

@@ -79,6 +79,11 @@ export function explainBusy({ view, sources }: Group): string | undefined {
   return undefined;
 }
 
+export function isMeantToRun({ view, members }: Group): boolean {
+  const services = members.flatMap(({ serviceId }) => view.get('SERVICE', serviceId) ?? []);
+  return services.some(({ removing, stopped, spec }) => !removing && !stopped && spec.replicas > 0);
+}
+
 /** The tasks of the group that the owner may be running. */
 export function tasksOf(group: Group): Task[] {
   return unfinishedTasks(group.ownerId, group.view).filter((task) => hasMember({ members: [...group.members] }, task));

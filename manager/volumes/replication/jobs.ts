@@ -28,7 +28,9 @@ export interface Job {
 
 const inventoryMsMax = 30_000;
 const inventoryPollMs = 50;
+const reconnectMsMax = 15_000;
 const prefetchPeriodMs = 3_600_000;
+const prefetchRetryMs = 60_000;
 
 export function cleanupJobsOf(source: string, view: View): Job[] {
   const record = view.get('REPLICATION', source);
@@ -62,18 +64,16 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
   if (explainBusy(group) !== undefined) return [];
   const isClean = (nodeId: string): boolean => !records.some((record) => hasCleanupOn(record, nodeId));
   const nodeIds = standbyNodesOf(group).filter((nodeId) => isReady(nodeId, view) && isClean(nodeId));
-  if (problem !== undefined && problem !== 'behind')
-    return nodeIds.map((nodeId) => ({
-      key: `verify ${name} ${nodeId}`,
-      run: (context) => verify(context, group, nodeId),
-    }));
   const specs = group.members.map(({ serviceId }) => view.get('SERVICE', serviceId)?.specVersion).join();
-  const jobs = (isClean(ownerId) ? nodeIds : []).flatMap((nodeId): Job[] => [
-    {
-      key: `sync ${name} ${nodeId}`,
-      run: (context) => sync(context, source, nodeId, transfers),
-      input: String(group.intervalMs),
-    },
+  const canSync = (problem === undefined || problem === 'behind') && isClean(ownerId);
+  const jobs = nodeIds.flatMap((nodeId): Job[] => [
+    canSync
+      ? {
+          key: `sync ${name} ${nodeId}`,
+          run: (context) => sync(context, source, nodeId, transfers),
+          input: String(group.intervalMs),
+        }
+      : { key: `verify ${name} ${nodeId}`, run: (context) => verify(context, group, nodeId) },
     { key: `prefetch ${name} ${nodeId}`, run: (context) => keepImages(context, group, nodeId), input: specs },
   ]);
   if (problem !== undefined || shortageOf(group, nowMs) === 0) return jobs;
@@ -109,7 +109,9 @@ async function sync(
         });
     });
   } catch (cause) {
-    const error = toAppError(cause).message;
+    const { code, message: error } = toAppError(cause);
+    // Agents reconnect after every election, which is not worth a report while the copy is recent.
+    if (code === 'unavailable' && ageMs < intervalMs + reconnectMsMax) throw cause;
     await update(context, (tx) => {
       for (const one of sources) {
         edit(tx, one, (record) => {
@@ -126,6 +128,7 @@ async function sync(
 
 async function keepImages(context: JobContext, { sources }: Group, nodeId: string): Promise<number> {
   const failure = await prefetch(context, sources[0] ?? '', nodeId).then(() => undefined, toAppError);
+  if (failure?.code === 'unavailable') throw failure;
   await update(context, (tx) => {
     for (const source of sources) {
       edit(tx, source, (record) => {
@@ -134,8 +137,7 @@ async function keepImages(context: JobContext, { sources }: Group, nodeId: strin
       });
     }
   });
-  if (failure !== undefined) throw failure;
-  return prefetchPeriodMs;
+  return failure === undefined ? prefetchPeriodMs : prefetchRetryMs;
 }
 
 /** Checks the copies that a promotion would use, which no round does while the owner is lost. */

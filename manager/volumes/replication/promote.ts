@@ -38,7 +38,7 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
   const from =
     new Map(view.get('VOLUME', source)?.copies.map((copy) => [copy.nodeId, copy.hostname])).get(group.ownerId) ?? '';
   if (toId === group.ownerId) throw refusal(`${from} is its owner`);
-  const target = chooseTarget(group, tx.nowMs, tryPlacement, toId);
+  const target = chooseTarget(group, tx.nowMs, tryPlacement, { onlyId: toId });
   if (typeof target === 'string') throw refusal(target);
   const status = { id, ...describe(group), from, to: hostnameOf(view, target.nodeId) };
   if (group.problem === undefined) {

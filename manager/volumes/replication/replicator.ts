@@ -64,8 +64,7 @@ class Replicator {
   async work(): Promise<number | undefined> {
     const { store, clock } = this.#options;
     for (const [source, { dueAtMs }] of this.#tracked) if (dueAtMs <= clock.now()) this.#dirty.add(source);
-    for (const source of [...this.#dirty]) {
-      if (!this.#dirty.has(source)) continue;
+    for (const source of this.#dirty) {
       const view = store.view();
       if (this.#tracked.has(source) || view.get('REPLICATION', source) || wantsCopies(source, view))
         await this.#review(source);

@@ -21,6 +21,7 @@ export interface StandbyNode {
   /** From then on it needs a replacement. */
   readonly unfitAtMs: number;
   readonly obstacle: string;
+  readonly imageError: string;
 }
 
 export function standbysOf(group: Group, nowMs: number): StandbyNode[] {
@@ -38,6 +39,7 @@ export function standbysOf(group: Group, nowMs: number): StandbyNode[] {
       reason: failing?.obstacle || failing?.error || '',
       unfitAtMs: isGone ? 0 : sinceMs + (isEmpty ? firstCopyGraceMs : graceMs),
       obstacle: failing?.obstacle ?? '',
+      imageError: all[0]?.imageError ?? '',
     };
   });
 }

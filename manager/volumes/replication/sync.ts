@@ -52,6 +52,8 @@ export class OwnerError extends AppError {
 export class Transfers {
   readonly lock = new KeyedLock();
   readonly inFlight = new Set<CopyResult['snapshots']>();
+  /** Transfers that a node has refused in a row, by volume and receiver. */
+  readonly refusals = new Map<string, number>();
 }
 
 /** Whether the owner's volume descends from every snapshot that a standby has, and so may overwrite it. */
@@ -201,7 +203,11 @@ class Round {
   async #send(source: string, snapshot: string, owner: Inspection, target: Inspection): Promise<number> {
     if (target.of(source).snapshots.includes(snapshot)) return 0;
     const { toId } = this.#request;
-    const parent = commonSnapshot(owner.of(source), target.of(source));
+    const { refusals } = this.#transfers;
+    const key = `${source} ${toId}`;
+    const refused = refusals.get(key) ?? 0;
+    // The parent may be damaged. A full transfer is costly, and does not help against other causes, so it is seldom tried.
+    const parent = refused % 20 === 2 ? undefined : commonSnapshot(owner.of(source), target.of(source));
     const transfer = { volume: generationOf(this.#context, source), snapshot, parent };
     const what = `the transfer of volume ${source} to ${hostnameOf(this.#start, toId)}`;
     const durationMs = transferMsMax[parent === undefined ? 'full' : 'incremental'];
@@ -211,7 +217,11 @@ class Round {
         { nodeId: toId, step: { type: 'receive', ...transfer } },
         signal,
       ),
-    );
+    ).catch((error: unknown) => {
+      if (toAppError(error).code === 'failedPrecondition') refusals.set(key, refused + 1);
+      throw error;
+    });
+    refusals.delete(key);
     return bytes;
   }
 
