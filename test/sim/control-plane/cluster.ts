@@ -7,17 +7,16 @@ import { startAllocator } from '../../../manager/allocator/index.ts';
 import { stackWriter, startSweeper } from '../../../manager/api/index.ts';
 import { startDeployer } from '../../../manager/deployments/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
-import { dispatcherService, startDispatcher, StepRelay, type Dispatcher } from '../../../manager/dispatcher/index.ts';
+import { dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
 import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
 import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
-import { startMover, trackVolumes } from '../../../manager/volumes/index.ts';
+import { startMover, startReplicator, trackVolumes } from '../../../manager/volumes/index.ts';
 import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
-import { prefetchProtocol } from '../../../proto/model/prefetch.ts';
-import { replicationProtocol } from '../../../proto/model/replication-steps.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
 import { SimulatedHost } from '../agent/host.ts';
 import { observeMoveSteps } from '../agent/move-steps.ts';
+import { FakeReplicas } from '../agent/replicas.ts';
 import { Machine } from '../machine/machine.ts';
 import { Network } from '../machine/network.ts';
 import { SimProcess } from '../machine/process.ts';
@@ -46,6 +45,7 @@ export class SimulatedCluster {
   readonly world: World;
   readonly clock: Clock & { advance(durationMs: number): Promise<void> };
   readonly agents: readonly SimulatedHost[];
+  readonly replicas: FakeReplicas;
   readonly store: Store;
   /** Decides what becomes of containers; they run on unless a test says otherwise. */
   fate: (task: Task) => TaskState = () => 'RUNNING';
@@ -86,6 +86,7 @@ export class SimulatedCluster {
         report: ({ checker, message }) => this.#checker.report(`${checker}: ${message}`, checker),
       });
     });
+    this.replicas = new FakeReplicas(this.agents, this.clock);
     this.#checker = new Checker(this.store, this.agents, this.clock);
   }
 
@@ -126,10 +127,10 @@ export class SimulatedCluster {
       clock,
       (step) => this.onMoveStep?.(step),
     );
-    const relay = new StepRelay({ openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address) });
-    const replication = { steps: relay.steps(replicationProtocol), prefetchSteps: relay.steps(prefetchProtocol) };
+    const replication = { steps: this.replicas.steps, prefetchSteps: this.replicas.prefetchSteps };
     this.#components = [
       dispatcher,
+      startReplicator({ store, clock, log, ...replication, tryPlacement }),
       startOrchestrator({ store, clock, log }),
       startSweeper({ store, clock, log }),
       startDeployer({ store, clock, log, writer: stackWriter({ status: () => ({}) as RaftStatus }) }),

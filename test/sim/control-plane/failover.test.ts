@@ -1,0 +1,213 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { adoptCopy, eventsOf, forgetCopy } from '../../../manager/volumes/index.ts';
+import { needsLease } from '../../../proto/model/outage.ts';
+import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+
+/** Waits until the service runs on the node, and checks all the while that it runs nowhere else at the same time. */
+async function untilOn(cluster: ReplicatedCluster, node: number, secondsMax: number): Promise<void> {
+  for (let seconds = 0; !cluster.nodesOf('db').includes(node); seconds += 0.1) {
+    assert.ok(seconds < secondsMax, `db does not run on node${node}: ${JSON.stringify(cluster.record())}`);
+    await cluster.wait(0.1);
+  }
+  assert.deepEqual(cluster.nodesOf('db'), [node]);
+}
+
+test('a power failure that also takes the leader is over within a minute, and the old host returns as a standby', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  await cluster.setAvailability(3, 'PAUSE');
+  const before = cluster.record();
+  cluster.write(1, 'late');
+  cluster.agent(1).powerOff();
+  await cluster.sim.abdicate();
+  await cluster.wait(5);
+  cluster.sim.lead();
+  await untilOn(cluster, 2, 40);
+  const { lostMs = 0, divergedVolume, generation, snapshotAtMs } = cluster.record().lastFailover ?? {};
+  assert.deepEqual([cluster.rows(2), generation, snapshotAtMs], [['a'], 2, before.standbys[0]?.snapshot?.takenAtMs]);
+  assert.ok(lostMs > 10_000 && lostMs < 25_000, String(lostMs));
+  assert.match(
+    eventsOf(before, cluster.record())[0]?.message ?? '',
+    /^from node1 to node2; up to \d+s of writes after/,
+  );
+  cluster.write(2, 'b');
+  await cluster.power(1, 'on');
+  assert.deepEqual([cluster.rows(1, divergedVolume), cluster.record().kept[0]?.name], [['a', 'late'], divergedVolume]);
+  assert.deepEqual(cluster.copies(), ['data node2 active', `${divergedVolume} node1 unassigned`]);
+  assert.deepEqual([cluster.standbys(), cluster.pool(1).snapshotsOf('data')], [['node1'], [['a', 'b']]]);
+  cluster.agent(2).cut(true);
+  await untilOn(cluster, 1, 40);
+  assert.deepEqual([cluster.rows(1), cluster.record().lastFailover?.generation], [['a', 'b'], 3]);
+});
+
+test('the fence holds for an owner that is cut off and removed, while its service is removed and created again', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  cluster.agent(1).cut(true);
+  await cluster.settle();
+  await cluster.sim.store.update((tx) => tx.remove('NODE', 'node1'));
+  await cluster.remove('db');
+  await cluster.deploy('db', ['data']);
+  assert.equal((await cluster.promote({ isConfirmed: true })).phase, 'PROMOTION_FENCING');
+  await cluster.settle();
+  assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[1], undefined]);
+  await assert.rejects(
+    cluster.sim.store.update((tx) => forgetCopy(tx, 'data', 'node1')),
+    /is being promoted on node2/,
+  );
+  await untilOn(cluster, 2, 20);
+});
+
+test('an owner that returns in time keeps the volume, and so does one whose service is not meant to run', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  cluster.write(1, 'late');
+  await cluster.power(1, 'off');
+  const { id = '' } = await cluster.promote();
+  await cluster.power(1, 'on');
+  assert.match((await cluster.promote({ id })).error ?? '', /node1 is back/);
+  await untilOn(cluster, 1, 10);
+  await cluster.remove('db');
+  await cluster.power(1, 'off');
+  await cluster.wait(40);
+  assert.deepEqual([cluster.copies(), cluster.rows(1)], [['data node1 unavailable'], ['a', 'late']]);
+  await cluster.deploy('db', ['data']);
+  await untilOn(cluster, 2, 5);
+});
+
+test('there is no automatic failover with fewer than three managers, to an old copy, or without a fence', async (t) => {
+  const few = await ReplicatedCluster.create(t, { labels: auto, managers: 2 });
+  assert.deepEqual(
+    [few.record().failoverError, few.agent(1).running().map(needsLease)],
+    ['no automatic failover: it needs 3 managers', [false]],
+  );
+  const old = await ReplicatedCluster.create(t, {
+    labels: { ...auto, 'tallship.copies.interval': '2s', 'tallship.failover.max-age': '10s' },
+  });
+  old.sim.replicas.beforeStep = ({ type }) => assert.notEqual(type, 'snapshot');
+  await old.wait(10);
+  await old.power(1, 'off');
+  const unfenced = await ReplicatedCluster.create(t);
+  unfenced.agent(1).cut(true);
+  await unfenced.settle();
+  await unfenced.label({ ...auto, 'tallship.copies': '2' });
+  for (const cluster of [old, unfenced]) await cluster.wait(40);
+  assert.match(
+    old.record().failoverError,
+    /the copy on node2 was 1\ds old at the time of the failure, and tallship.failover.max-age is 10s/,
+  );
+  assert.match(unfenced.record().failoverError, /a task without a fence may still be writing/);
+  assert.deepEqual([old.nodesOf('db'), unfenced.nodesOf('db')], [[], [1]]);
+  await old.promote();
+  await untilOn(old, 2, 5);
+});
+
+test('there is no automatic failover to a node that cannot get the image, until it can', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, {
+    labels: auto,
+    prepare: (one) => void (one.pool(2).imageError = 'no such image'),
+  });
+  await cluster.power(1, 'off');
+  await cluster.wait(35);
+  assert.deepEqual(
+    [cluster.nodesOf('db'), cluster.record().failoverError],
+    [[], 'no automatic failover: node2: no such image'],
+  );
+  cluster.pool(2).imageError = undefined;
+  await untilOn(cluster, 2, 20);
+});
+
+test('turning failover on and off replaces the task with one that has a fence, or none', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  for (const labels of [auto, {}]) {
+    await cluster.label({ ...labels, 'tallship.copies': '2' });
+    assert.deepEqual(
+      [cluster.agent(1).running().map(needsLease), cluster.record().isFenced],
+      [[labels === auto], labels === auto],
+    );
+  }
+});
+
+test('without a fence a promotion needs confirmation, and a returning host stops its task and keeps its data', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  assert.equal((await cluster.promote({ dryRun: true })).phase, 'PROMOTION_MOVE');
+  await assert.rejects(cluster.promote({ node: 'node3' }), /node3 has no complete standby copy/);
+  cluster.agent(1).cut(true);
+  await cluster.settle();
+  assert.equal((await cluster.promote()).phase, 'PROMOTION_UNCONFIRMED');
+  assert.equal(cluster.record().promotion, undefined);
+  const { id = '' } = await cluster.promote({ isConfirmed: true });
+  await cluster.settle();
+  cluster.write(1, 'late');
+  const { phase, to, divergedVolumes } = await cluster.promote({ id });
+  assert.deepEqual([phase, to], ['PROMOTION_DONE', 'node2']);
+  cluster.agent(1).cut(false);
+  await cluster.wait(15);
+  assert.deepEqual([cluster.nodesOf('db'), cluster.rows(1, divergedVolumes?.['data'])], [[2], ['a', 'late']]);
+});
+
+test('volumes that are used together start from the same instant, and never without the rest of their data', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto, volumes: ['data', 'wal'] });
+  await cluster.deploy('db', ['data', 'wal', 'other']);
+  assert.match(cluster.record().failoverError, /it is used together with volume other, which no other node has/);
+  for (const source of ['data', 'wal']) cluster.write(1, 'b', source);
+  cluster.afterFirst('receive', () => cluster.agent(1).powerOff());
+  await cluster.wait(65);
+  assert.deepEqual([cluster.nodesOf('db'), cluster.pool(2).snapshotsOf('data').length], [[], 2]);
+  await assert.rejects(cluster.promote(), /first run `tsctl volume forget other node1`/);
+  await cluster.sim.store.update((tx) => forgetCopy(tx, 'other', 'node1'));
+  await untilOn(cluster, 2, 5);
+  assert.deepEqual([cluster.rows(2, 'data'), cluster.rows(2, 'wal')], [['a'], ['a']]);
+});
+
+const faults: Record<string, [(cluster: ReplicatedCluster) => unknown, number]> = {
+  'the leader changes': [(cluster) => cluster.changeLeader(), 3],
+  'the target loses power': [(cluster) => cluster.agent(3).powerOff(12_000), 2],
+  'the owner returns': [(cluster) => cluster.agent(1).cut(false), 1],
+};
+
+for (const [name, [fault, node]] of Object.entries(faults)) {
+  test(`one copy stays in use if ${name} during the activation`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t, {
+      labels: { ...auto, 'tallship.copies': '3' },
+      volumes: ['data', 'wal'],
+    });
+    // The second volume takes long enough for the leader to notice the fault.
+    cluster.afterFirst('activate', () => {
+      cluster.sim.replicas.beforeStep = ({ type }) =>
+        type === 'activate' && new Promise<void>((resolve) => cluster.sim.clock.after(8000, resolve));
+      return fault(cluster);
+    });
+    await cluster.wait(1);
+    cluster.agent(1).cut(true);
+    await cluster.wait(36);
+    assert.equal(cluster.record().promotion?.toId, 'node3');
+    await untilOn(cluster, node, 50);
+    cluster.agent(1).cut(false);
+    cluster.write(node, 'b');
+    await cluster.wait(35);
+    assert.deepEqual(cluster.copies(), [`data node${node} active`, `wal node${node} active`]);
+    for (const one of [1, 2, 3]) assert.deepEqual(cluster.pool(one).snapshotsOf('data'), [['a', 'b']]);
+  });
+}
+
+test('a newer copy that was not promoted is kept, and an old owner that is adopted keeps its volume', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, {
+    labels: { 'tallship.copies': '3', 'tallship.copies.interval': '2s' },
+  });
+  await cluster.power(3, 'off');
+  cluster.write(1, 'b');
+  await cluster.settle();
+  await cluster.power(1, 'off');
+  await cluster.power(3, 'on');
+  assert.equal((await cluster.promote()).to, 'node2');
+  await cluster.promote({ node: 'node3', isConfirmed: true });
+  await cluster.wait(10);
+  assert.deepEqual([cluster.rows(3), cluster.rows(2, cluster.record().kept[0]?.name)], [['a'], ['a', 'b']]);
+  await cluster.remove('db');
+  await cluster.sim.store.update((tx) => adoptCopy(tx, 'data', tx.get('NODE', 'node1') ?? assert.fail()));
+  await cluster.power(1, 'on');
+  await cluster.deploy('db', ['data']);
+  assert.deepEqual(
+    [cluster.nodesOf('db'), cluster.rows(1), cluster.pool(2).snapshotsOf('data')],
+    [[1], ['a', 'b'], [['a', 'b']]],
+  );
+});

@@ -1,0 +1,200 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { adoptCopy, forgetCopy, markRestored } from '../../../manager/volumes/index.ts';
+import { ReplicatedCluster } from './replicated-cluster.ts';
+import { stateDirectory } from './disk.ts';
+
+const never = new Promise(() => undefined);
+const often = { 'tallship.copies.interval': '2s' };
+
+function startsOf({ sim }: ReplicatedCluster): number {
+  return sim.tasks(sim.store.view().byName('SERVICE', 'db')?.id ?? '').length;
+}
+
+test('an existing volume is converted with one stop, copied at each interval, and cleaned up when turned off', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  assert.deepEqual([cluster.nodesOf('db'), startsOf(cluster), cluster.standbys()], [[1], 2, ['node2']]);
+  assert.deepEqual([cluster.copies(), [...cluster.pool(2).images]], [['data node1 active'], ['app']]);
+  cluster.write(1, 'b');
+  await cluster.changeLeader();
+  await cluster.wait(20);
+  assert.deepEqual(cluster.pool(2).snapshotsOf('data'), [['a']]);
+  await cluster.wait(10);
+  for (const node of [1, 2]) assert.deepEqual(cluster.pool(node).snapshotsOf('data'), [['a', 'b']]);
+  await cluster.label({});
+  assert.deepEqual([cluster.sim.store.view().count('REPLICATION'), startsOf(cluster)], [0, 2]);
+  assert.deepEqual([cluster.pool(1).replicas.size, cluster.pool(2).replicas.size, cluster.rows(1)], [0, 0, ['a', 'b']]);
+});
+
+test('a conversion survives a new leader, and one that fails does not stop the service again', async (t) => {
+  const resumed = await ReplicatedCluster.create(t, {
+    prepare(cluster) {
+      cluster.sim.replicas.beforeStep = (step) => {
+        if (step.type !== 'convert' || !step.isFinal) return;
+        cluster.sim.replicas.beforeStep = undefined;
+        void cluster.changeLeader();
+      };
+    },
+  });
+  await resumed.settle();
+  assert.deepEqual([resumed.nodesOf('db'), resumed.standbys()], [[1], ['node2']]);
+  const failed = await ReplicatedCluster.create(t, {
+    prepare({ sim }) {
+      sim.replicas.beforeStep = (step) => assert.ok(step.type !== 'convert' || !step.isFinal, 'the disk is full');
+    },
+  });
+  await failed.wait(65);
+  assert.deepEqual([failed.nodesOf('db'), startsOf(failed)], [[1], 2]);
+  assert.match(failed.record().error, /node1: the disk is full; the next attempt is in an hour/);
+});
+
+test('a standby is a node on which the service could run, and the record says why there is none', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, {
+    spec: { task: { placement: { constraints: ['node.hostname!=node2'] } } },
+    prepare: (one) => void (one.pool(3).obstacle = 'the kernel has no btrfs'),
+  });
+  assert.match(
+    cluster.record().shortage,
+    /db cannot run on node2, which does not match.*; node3: the kernel has no btrfs/,
+  );
+  assert.equal(startsOf(cluster), 1);
+  cluster.pool(3).obstacle = undefined;
+  await cluster.wait(32);
+  assert.deepEqual([cluster.standbys(), cluster.record().shortage], [['node3'], '']);
+});
+
+test('a reboot replaces no copy, a long outage does, and the returning node deletes its own', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  await cluster.power(2, 'off');
+  await cluster.wait(280);
+  assert.deepEqual([cluster.standbys(), cluster.pool(3).replicas.size], [['node2'], 0]);
+  await cluster.wait(25);
+  assert.deepEqual(cluster.standbys(), ['node3']);
+  await cluster.power(2, 'on');
+  assert.deepEqual([cluster.pool(2).replicas.size, cluster.record().cleanups], [0, []]);
+});
+
+test('the copy on a drained or removed node stays until its replacement is complete', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  const { replicas, store } = cluster.sim;
+  const transfer = Promise.withResolvers<void>();
+  replicas.beforeStep = ({ type }) => type === 'receive' && transfer.promise;
+  await cluster.setAvailability(2, 'DRAIN');
+  assert.deepEqual([cluster.standbys(), cluster.pool(2).snapshotsOf('data')], [['node2'], [['a']]]);
+  transfer.resolve();
+  await cluster.settle();
+  assert.deepEqual([cluster.standbys(), cluster.pool(2).replicas.size], [['node3'], 0]);
+  await cluster.setAvailability(2, 'ACTIVE');
+  await cluster.power(3, 'off');
+  await store.update((tx) => tx.remove('NODE', 'node3'));
+  await cluster.settle();
+  assert.deepEqual([cluster.standbys(), cluster.record().cleanups], [['node2'], []]);
+});
+
+test('a failed transfer records nothing, backs off and leaves no snapshots, and a stuck node delays no other', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: { ...often, 'tallship.copies': '3' } });
+  const before = cluster.record().standbys[0]?.snapshot;
+  const isFull: boolean[] = [];
+  cluster.sim.replicas.beforeStep = (step, host) => {
+    if (step.type !== 'receive' || host !== cluster.agent(2)) return;
+    isFull.push(step.parent === undefined);
+    cluster.write(1, 'b');
+    throw new Error('the pool is full');
+  };
+  cluster.write(1, 'b');
+  await cluster.wait(30);
+  assert.deepEqual(cluster.record().standbys[0]?.snapshot?.id, before?.id);
+  assert.equal(cluster.record().standbys[0]?.error, 'node2: the pool is full');
+  assert.deepEqual(isFull, [false, false, true, false, false]);
+  assert.equal(cluster.pool(1).snapshotsOf('data').length, 2);
+  cluster.sim.replicas.beforeStep = ({ type }, host) => type === 'receive' && host === cluster.agent(2) && never;
+  await cluster.settle();
+  cluster.write(1, 'last');
+  await cluster.settle();
+  assert.equal(cluster.pool(3).snapshotsOf('data').at(-1)?.at(-1), 'last');
+});
+
+test('an owner that was rolled back overwrites no copy, which can be promoted or is kept by adopt', async (t) => {
+  for (const choice of ['promote', 'adopt']) {
+    const cluster = await ReplicatedCluster.create(t, { labels: often });
+    const { disk } = cluster.agent(1).machine;
+    const path = `${stateDirectory}/volumes/data/basis`;
+    const [pool, basis = ''] = [structuredClone(cluster.pool(1).replicas), disk.read(path)];
+    cluster.write(1, 'b');
+    await cluster.settle();
+    cluster.pool(1).replicas = pool;
+    disk.put(path, basis);
+    cluster.agent(1).disk.rows.set('data', ['a', 'other']);
+    await cluster.settle();
+    assert.match(cluster.record().error, /volume data on node1 is older than its standby copy/);
+    assert.deepEqual(cluster.pool(2).snapshotsOf('data'), [['a', 'b']]);
+    if (choice === 'promote') await cluster.promote();
+    else await cluster.sim.store.update((tx) => adoptCopy(tx, 'data', tx.get('NODE', 'node1') ?? assert.fail()));
+    await cluster.wait(10);
+    const [owner, other] = choice === 'promote' ? [2, 1] : [1, 2];
+    const [current, kept] = choice === 'promote' ? ['a,b', 'a,other'] : ['a,other', 'a,b'];
+    assert.deepEqual(
+      [cluster.nodesOf('db'), cluster.rows(owner)?.join(), cluster.record().error],
+      [[owner], current, ''],
+    );
+    assert.equal(cluster.rows(other, cluster.record().kept[0]?.name)?.join(), kept);
+    assert.equal(cluster.standbys().length, 1);
+  }
+});
+
+test('the copy of a missing volume stays, even without the label, and becomes a volume when the user starts empty', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: often });
+  await cluster.power(1, 'off');
+  cluster.agent(1).disk.states.delete('data');
+  await cluster.power(1, 'on');
+  await cluster.label({});
+  assert.deepEqual(cluster.pool(2).snapshotsOf('data'), [['a']]);
+  assert.equal((await cluster.promote({ dryRun: true })).phase, 'PROMOTION_FENCING');
+  await cluster.sim.store.update((tx) => forgetCopy(tx, 'data', 'node1'));
+  await cluster.wait(10);
+  const kept = /^data-diverged-node2-\S+/m.exec(cluster.copies().join('\n'))?.[0];
+  assert.deepEqual([cluster.rows(2, kept), cluster.pool(2).replicas.size], [['a'], 0]);
+});
+
+test('removing a volume removes its copies, and a new one of that name inherits none', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: often });
+  await cluster.remove('db');
+  assert.deepEqual(cluster.standbys(), ['node2']);
+  await cluster.power(2, 'off');
+  await cluster.setAvailability(3, 'DRAIN');
+  await cluster.setDisk(1, 'data', 'STORAGE_REMOVED');
+  await cluster.deploy('db', ['data']);
+  await cluster.label({ 'tallship.copies': '2' });
+  await cluster.power(1, 'off');
+  await cluster.power(2, 'on');
+  await assert.rejects(cluster.promote({ isConfirmed: true }), /no node has a complete standby copy/);
+  assert.equal(cluster.pool(2).replicas.size, 0);
+  await cluster.power(1, 'on');
+  await cluster.wait(10);
+  assert.deepEqual([cluster.standbys(), cluster.pool(2).snapshotsOf('data')], [['node2'], [[]]]);
+});
+
+test('after a restore of the cluster, replication goes on from what the disks hold', async (t) => {
+  for (const isOwnerLost of [false, true]) {
+    const cluster = await ReplicatedCluster.create(t, { labels: often });
+    const { sim } = cluster;
+    const saved = cluster.record();
+    cluster.write(1, 'b');
+    await cluster.settle();
+    await sim.abdicate();
+    if (isOwnerLost) cluster.agent(1).powerOff();
+    await sim.store.update((tx) => tx.put('REPLICATION', saved));
+    await sim.store.update(markRestored);
+    sim.lead();
+    await cluster.wait(10);
+    if (isOwnerLost) {
+      await assert.rejects(cluster.promote({ isConfirmed: true }), /not known which copy of volume data is the newest/);
+      await sim.store.update((tx) => tx.remove('NODE', 'node1'));
+      await cluster.settle();
+      await cluster.promote({ isConfirmed: true });
+    } else cluster.write(1, 'c');
+    await cluster.settle();
+    if (isOwnerLost) assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a', 'b']]);
+    else assert.deepEqual(cluster.pool(2).snapshotsOf('data'), [['a', 'b', 'c']]);
+  }
+});
