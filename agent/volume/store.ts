@@ -2,8 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { problemsOfVolumeAccess } from '../../proto/model/data-access.ts';
-import { isEqual } from '../../proto/model/equal.ts';
-import { obstacleToCopies, pickVolumeLabels, volumeOptionsOf } from '../../proto/model/replication-options.ts';
+import { obstacleToCopies, volumeOptionsOf } from '../../proto/model/replication-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { fsyncPath, makeDiskFile } from '../host/index.ts';
 import { databaseIn } from './databases.ts';
@@ -22,15 +21,7 @@ import type {
   VolumeStore,
   VolumeStoreOptions,
 } from './types.ts';
-import {
-  anonymousLabel,
-  markKept,
-  readVolume,
-  unreadableVolume,
-  updateVolume,
-  withoutSettings,
-  writeVolume,
-} from './volume-file.ts';
+import { anonymousLabel, markKept, readVolume, unreadableVolume, updateVolume, writeVolume } from './volume-file.ts';
 import type { VolumeFile } from './volume-file.ts';
 
 /** Opens the store and finishes removals that were interrupted. */
@@ -195,17 +186,6 @@ class LocalVolumes implements VolumeStore {
       if (volume === undefined || volume.usedByTask === true) return;
       this.#volumes.set(name, { ...volume, usedByTask: true });
       await updateVolume(this.#directory(name), { usedByTask: true });
-    });
-  }
-
-  async setLabels(name: string, settings: Volume['labels']): Promise<void> {
-    await this.#lock.run(name, async () => {
-      const volume = this.inspect(name);
-      this.#requireMounted(name);
-      const labels = { ...withoutSettings(volume.labels), ...pickVolumeLabels(settings) };
-      if (isEqual(labels, volume.labels)) return;
-      await updateVolume(this.#directory(name), { labels });
-      this.#volumes.set(name, { ...volume, labels });
     });
   }
 

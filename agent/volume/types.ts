@@ -81,8 +81,6 @@ export interface VolumeStore {
   /** Throws `conflict` while a container has it. A volume that is missing is an error only with `mustExist`. */
   remove(name: string, options?: { readonly mustExist?: boolean }): Promise<void>;
   markUsedByTask(name: string): Promise<void>;
-  /** Replaces the labels that `settingLabels` lists. */
-  setLabels(name: string, labels: Readonly<Record<string, string>>): Promise<void>;
   /** Whether the volume is a subvolume of the pool. */
   isPooled(name: string): boolean;
   /** Whether the volume is in a pool that is not mounted. */

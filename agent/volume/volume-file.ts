@@ -35,7 +35,7 @@ export function markKept(directory: string, formerName: string): Promise<void> {
   return updateVolume(directory, { labels });
 }
 
-export function withoutSettings(labels: Volume['labels']): Volume['labels'] {
+function withoutSettings(labels: Volume['labels']): Volume['labels'] {
   return Object.fromEntries(Object.entries(labels).filter(([key]) => !settingLabels.includes(key)));
 }
 

@@ -26,8 +26,6 @@ interface Inspect {
 type OwnerStep =
   /** Copies a volume into the pool. Without `isFinal` it may be in use and stays as it is; with it, it must be unused, and is switched. */
   | { readonly type: 'convert'; readonly volume: VolumeGeneration; readonly isFinal: boolean }
-  /** Replaces the labels that `settingLabels` lists. The volume need not be in the pool. */
-  | { readonly type: 'label'; readonly volume: VolumeGeneration; readonly labels: Readonly<Record<string, string>> }
   /**
    * Takes a snapshot of each volume; of several, while their containers are frozen. A volume that has not changed keeps its newest
    * snapshot instead. `id` is never used twice, and has at most 64 letters, digits, `-` and `_`. With `isFinal`, the volumes must be unused.

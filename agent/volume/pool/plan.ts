@@ -3,7 +3,7 @@
 const mebibyte = 1024 ** 2;
 /** mkfs.btrfs refuses much less. */
 export const poolBytesMin = 256 * mebibyte;
-const stepBytes = 16 * mebibyte;
+export const stepBytes = 16 * mebibyte;
 /** A writer must not be able to use up half of the headroom between two checks. */
 const headroom = { share: 0.25, min: 1024 * mebibyte, max: 16_384 * mebibyte, hostShare: 0.1 } as const;
 const reserve = { share: 0.05, min: 32 * mebibyte, max: 256 * mebibyte } as const;

@@ -55,7 +55,7 @@ export class PoolFile {
     // Without direct I/O, which some file systems lack, the data is only cached twice.
     await run('losetup', ['--direct-io=on', this.#device() ?? '']);
     // A crash may have interrupted `grow`. Failing that, the pool still works at its old size.
-    await this.#resize().catch(() => undefined);
+    await this.resize().catch(() => undefined);
   }
 
   /** Also fills the holes. */
@@ -68,7 +68,7 @@ export class PoolFile {
     if (bytes === 0) return;
     // btrfs does not mount a device that is shorter than it has recorded.
     await fsyncPath(this.path);
-    await this.#resize();
+    await this.resize();
   }
 
   /** Throws while anything has the pool open. */
@@ -77,7 +77,8 @@ export class PoolFile {
     rmSync(this.path);
   }
 
-  async #resize(): Promise<void> {
+  /** Makes the file system fill the file. */
+  async resize(): Promise<void> {
     await runOrThrow('losetup', ['--set-capacity', this.#device() ?? '']);
     await runOrThrow('btrfs', ['filesystem', 'resize', 'max', this.#mountPoint]);
   }

@@ -5,7 +5,7 @@ import { Notifier, Reconciler, SerialQueue, type Clock, type Log } from '../../.
 import { isWithin } from '../../../proto/model/content.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { isBtrfs, mountInfo, readTextIfReadable, run, runOrThrow } from '../../host/index.ts';
-import { growthOf, poolBytesMin, reserveOf, type Capacity } from './plan.ts';
+import { growthOf, poolBytesMin, reserveOf, stepBytes, type Capacity } from './plan.ts';
 import { PoolFile } from './pool-file.ts';
 
 export interface PoolSpaceOptions {
@@ -85,9 +85,9 @@ export class PoolSpace {
 
   reserve(bytes: number): Promise<void> {
     return this.#queue.run(async () => {
-      this.#usedAtMs = this.#options.clock.now();
       if (!this.isMounted) await this.#create(bytes);
       await this.#grow(bytes);
+      this.#usedAtMs = this.#options.clock.now();
       const pool = this.#capacity();
       if (pool.free - bytes < reserveOf(pool)) throw this.#noSpace(bytes + reserveOf(pool), pool.free);
     });
@@ -127,7 +127,7 @@ export class PoolSpace {
 
   /** Returns the delay before the next check. */
   async #check(): Promise<number | undefined> {
-    const { clock, isNeeded, log } = this.#options;
+    const { clock, isNeeded } = this.#options;
     if (this.isMounted ? !this.#isSetUp : this.hasFile) await this.#mount();
     this.#isSetUp = this.isMounted;
     if (!this.isMounted) return isNeeded() ? checkPeriodMs : undefined;
@@ -137,21 +137,29 @@ export class PoolSpace {
       if (isEmpty && this.hasFile) this.#file.remove();
       if (isEmpty && !this.isMounted) return undefined;
     }
-    await this.#grow(0);
+    await this.#grow(0).finally(() => this.#noteFull());
+    return checkPeriodMs;
+  }
+
+  #noteFull(): void {
     const pool = this.#capacity();
     const wasFull = this.#isFull;
     this.#isFull = pool.free < reserveOf(pool) / (wasFull ? 1 : 2);
     if (this.#isFull && !wasFull) {
-      log.warn({ freeBytes: pool.free }, 'the pool of replicated volumes is almost full, and cannot grow');
+      this.#options.log.warn(
+        { freeBytes: pool.free },
+        'the pool of replicated volumes is almost full, and cannot grow',
+      );
       this.filled.notify();
     }
-    return checkPeriodMs;
   }
 
   async #grow(needed: number): Promise<void> {
     if (!this.hasFile) return;
     const host = this.#host();
-    const { holes } = this.#file.measure();
+    const { size, holes } = this.#file.measure();
+    // An earlier attempt has only extended the file. Extending it again would fill the host for nothing.
+    if (size - capacityOf(this.volumeRoot).total >= stepBytes) await this.#file.resize();
     const growth = growthOf(capacityOf(this.volumeRoot), { ...host, free: host.free - holes }, needed);
     if (growth > 0 || (holes > 0 && holes <= host.free)) await this.#file.grow(growth);
   }

@@ -25,6 +25,7 @@ export class DiskMonitor {
   readonly #checks: Reconciler;
   readonly #collections: Reconciler;
   #pressure: string | undefined;
+  #isPoolFull = false;
   #collectedMs: number;
 
   constructor(options: DiskMonitorOptions) {
@@ -48,17 +49,20 @@ export class DiskMonitor {
   }
 
   /** For the node's description. It has no figures, because every change is a Raft write. */
-  describe(): { diskPressure?: string } {
-    return this.#pressure === undefined ? {} : { diskPressure: this.#pressure };
+  describe(): { diskPressure?: string; poolPressure?: string } {
+    return {
+      ...(this.#pressure !== undefined && { diskPressure: this.#pressure }),
+      ...(this.#isPoolFull && { poolPressure: 'the pool of replicated volumes is almost full, and cannot grow' }),
+    };
   }
 
   async #check(): Promise<void> {
     const { log, onChange } = this.#options;
     const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
-    const shortages = await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)));
-    const isPoolFull = this.#options.volumes?.pool?.isFull === true;
-    const pressure =
-      shortages.find(Boolean) ?? (isPoolFull ? 'the pool of replicated volumes is low on space' : undefined);
+    const pressure = (await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)))).find(Boolean);
+    const wasPoolFull = this.#isPoolFull;
+    this.#isPoolFull = this.#options.volumes?.pool?.isFull === true;
+    if (this.#isPoolFull !== wasPoolFull) onChange();
     if (pressure === this.#pressure) return;
     this.#pressure = pressure;
     if (pressure === undefined) log.info({}, 'disk pressure has ended');

@@ -73,3 +73,9 @@ test('a copy that was moved away is released only if the node knows that, and it
   writeFileSync(join(host.volumes.inspect('named').path, 'row'), 'new');
   assert.deepEqual(await host.kept(options), ['named']);
 });
+
+test('a volume that was set aside is kept, although no service needs it', async (t) => {
+  const { volumes, kept } = await openHost(t);
+  await volumes.setAside('named', 'named-diverged');
+  assert.deepEqual(await kept({ retainedVolumes: async () => [] }), ['named-diverged']);
+});

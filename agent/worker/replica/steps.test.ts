@@ -95,9 +95,7 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
     for (const _ of [1, 2]) await node.run({ type: 'keep', ...role(1, 's3') });
     assert.deepEqual([node.sh('cat row', 'data-kept'), node.sh('echo new >row; ls')], ['tne\n', 'row\n']);
 
-    await node.run({ type: 'label', volume: data, labels: { 'tallship.backup': 'false' } });
     await node.run({ type: 'drop', volume: data });
-    assert.deepEqual(node.volumes.inspect('data').labels, { 'tallship.backup': 'false' });
     assert.deepEqual(readdirSync(join(node.stateDirectory, 'volumes/.pool/snapshots')), ['logs']);
     assert.deepEqual(Object.keys((await node.run({ type: 'inspect' })).replicas ?? {}), ['logs']);
     assert.equal(node.sh('cat row'), 'new\n');

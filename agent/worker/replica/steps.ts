@@ -13,7 +13,7 @@ import { receive, seal, send, takeSnapshots, type Freeze } from './snapshots.ts'
 
 export interface ReplicaStepsOptions extends ReplicaOptions {
   readonly runtime: ReplicaOptions['runtime'] & Pick<Runtime, 'whileFrozen'>;
-  readonly storage: Pick<NodeStorage, 'receive' | 'refresh'>;
+  readonly storage: Pick<NodeStorage, 'receive'>;
   readonly clock: Clock;
   readonly log: Pick<Log, 'warn'>;
 }
@@ -62,7 +62,7 @@ export class ReplicaSteps {
       return await this.#lock.run(name, async () => {
         signal.throwIfAborted();
         // These must work on a full disk, and leave no record behind.
-        if (['prune', 'drop', 'label'].includes(step.type)) replica.requireGeneration(generation);
+        if (['prune', 'drop'].includes(step.type)) replica.requireGeneration(generation);
         else await advance(replica, generation);
         return this.#change(replica, step, { ...streams, signal });
       });
@@ -72,10 +72,8 @@ export class ReplicaSteps {
   }
 
   async #change(replica: Replica, step: VolumeStep, streams: ByteStreams): Promise<ReplicationReply> {
-    const { volumes, storage, clock } = this.#options;
-    const { name } = replica;
+    const { clock } = this.#options;
     if (step.type === 'convert') await new Conversion(replica, clock).run(step.isFinal, streams.signal);
-    else if (step.type === 'label') await volumes.setLabels(name, step.labels);
     else if (step.type === 'seal') await seal(replica, step.snapshot);
     else if (step.type === 'receive') await receive(replica, step, streams, clock);
     else if (step.type === 'prune') await replica.prune(step.keep);
@@ -85,7 +83,6 @@ export class ReplicaSteps {
       await new Conversion(replica, clock).discard();
       await replica.drop();
     } else throw new AppError('unsupported', `unknown step ${step.type}; upgrade this node`);
-    if (step.type === 'label') storage.refresh([name]);
     return {};
   }
 
@@ -142,9 +139,9 @@ export class ReplicaSteps {
   }
 
   #names(): string[] {
-    const { driver } = this.#options.volumes;
-    const root = recordRootOf(this.#options);
-    return driver.exists(root) ? driver.list(root) : [];
+    const { driver, pool } = this.#options.volumes;
+    const roots = [recordRootOf(this.#options), ...(pool === undefined ? [] : [pool.snapshotRoot])];
+    return [...new Set(roots.flatMap((root) => (driver.exists(root) ? driver.list(root) : [])))];
   }
 
   #replica(name: string): Replica {

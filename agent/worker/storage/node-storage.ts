@@ -143,11 +143,6 @@ export class NodeStorage {
     await this.#state.save();
   }
 
-  /** Reports a change at once, which the next scan would find too. */
-  refresh(sources: readonly string[]): void {
-    this.#refresh(sources);
-  }
-
   handle(request: StorageRequest | undefined): void {
     if (request === undefined || isEqual(request, this.#request)) return;
     this.#request = request;

@@ -41,7 +41,7 @@ export class TestNode {
       volumes,
       clock: systemClock,
       log: { warn: () => undefined },
-      storage: { receive: async () => undefined, refresh: () => undefined },
+      storage: { receive: async () => undefined },
       runtime: {
         list: () => this.containers,
         remove: async (id) =>

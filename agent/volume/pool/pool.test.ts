@@ -1,0 +1,133 @@
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statfsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import { systemClock } from '../../../proto/base/index.ts';
+import { VirtualClock } from '../../../proto/base/virtual-clock.ts';
+import { pollUntil, unmount } from '../../host/index.ts';
+import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
+import { makeHost, mebibyte, signal, skip } from '../../worker/replica/testing/test-node.ts';
+import { backUp, restore } from '../index.ts';
+
+const freeOf = (path: string): number => statfsSync(path).bavail * statfsSync(path).bsize;
+const loopsOf = (file: string): string =>
+  execFileSync('losetup', ['-nO', 'DIO,AUTOCLEAR', '-j', file], { encoding: 'utf8' });
+
+async function until(condition: () => boolean): Promise<void> {
+  assert.ok(await pollUntil(systemClock, { periodMs: 20, timeoutMs: 20_000 }, condition), String(condition));
+}
+
+if (skip !== false || inOwnMounts(import.meta.filename)) {
+  test('the pool is created on first use, and no volume is usable without it', { skip }, async (t) => {
+    const host = makeHost(t);
+    const [pool, file] = [join(host.path, 'volumes/.pool'), join(host.path, 'volumes/.pool.img')];
+    let node = await host.start();
+    await node.create('plain', {});
+    assert.deepEqual(readdirSync(join(host.path, 'volumes')), ['plain']);
+    await node.create();
+    node.sh('echo one >row');
+    assert.match(loopsOf(file), /^ *1 +1\n$/);
+
+    await node.volumes.close();
+    unmount(pool);
+    await until(() => loopsOf(file) === '');
+    renameSync(file, `${file}.away`);
+    node = await host.start();
+    assert.equal(node.volumes.isUnmounted('data'), true);
+    await assert.rejects(node.volumes.mount('data', 'c1'), /in a pool that is not mounted, or missing/);
+    await assert.rejects(node.create(), /in a pool that is not mounted, or missing/);
+    await assert.rejects(node.volumes.pool?.reserve(0) ?? assert.fail(), /the pool .* is missing/);
+    assert.deepEqual(readdirSync(pool), []);
+    renameSync(`${file}.away`, file);
+    await until(() => !node.volumes.isUnmounted('data'));
+    assert.deepEqual(node.volumes.inspect('data').labels, { 'tallship.copies': '2' });
+
+    await node.volumes.close();
+    // The script also removes a link of this machine.
+    execFileSync('mount', ['-t', 'tmpfs', 'hidden', '/usr/local/bin']);
+    const uninstall = join(import.meta.dirname, '../../../deploy/configure-host');
+    assert.match(execFileSync('sh', [uninstall, '--remove'], { encoding: 'utf8' }), /run: mount -o loop .*pool\.img/);
+    unmount('/usr/local/bin');
+    await until(() => loopsOf(file) === '');
+    const clock = new VirtualClock();
+    node = await host.start({ clock });
+    assert.equal(readFileSync(join(await node.volumes.mount('data', 'c1'), 'row'), 'utf8'), 'one\n');
+    await node.volumes.release('c1');
+    await node.volumes.remove('data');
+    await clock.advance(61_000);
+    await until(() => !existsSync(file));
+  });
+
+  test(
+    "the pool grows up to the host's reserve, outlasts fstrim, and gives up its own snapshots when full",
+    { skip },
+    async (t) => {
+      const host = makeHost(t, 480);
+      const file = join(host.path, 'volumes/.pool.img');
+      const isAllocated = (): boolean => statSync(file).blocks * 512 >= statSync(file).size;
+      const node = await host.start();
+      await node.create();
+      const { path } = node.volumes.inspect('data');
+      assert.match(node.sh('sync -f .; fstrim -v .'), /MiB .* trimmed/);
+      await until(isAllocated);
+
+      node.sh('fallocate -l 150M old');
+      await until(() => statSync(file).size > 256 * mebibyte);
+      await node.snapshot('s1');
+      node.sh('rm old');
+      await until(() => {
+        spawnSync('sh', ['-c', 'fallocate -l 8M "$(mktemp -p .)"'], { cwd: path });
+        return node.volumes.pool?.isFull === true;
+      });
+      assert.ok(freeOf(host.path) >= 64 * mebibyte && freeOf(host.path) < 80 * mebibyte && isAllocated());
+      await until(() => readdirSync(join(host.path, 'volumes/.pool/snapshots/data')).length === 0);
+      assert.deepEqual(await node.state(), { generation: 1, volume: 'pooled', snapshots: [], basis: 's1' });
+
+      // The host fills up, which must not turn the pool read-only.
+      spawnSync('fallocate', ['-l', '1G', join(host.path, 'filler')]);
+      node.sh('rm tmp.*; sync -f .; head -c 1M /dev/urandom >row; sync row');
+    },
+  );
+
+  test(
+    'a volume in the pool is backed up, restored, measured, set aside and removed like any other',
+    { skip },
+    async (t) => {
+      const [host, disk] = [makeHost(t, 64), makeHost(t, 300, 'btrfs')];
+      const directory = join(disk.path, 'pool');
+      let node = await host.start({ directory });
+      assert.match((await node.volumes.pool?.obstacle()) ?? '', /is not a directory on a mounted btrfs/);
+      mkdirSync(directory);
+      await node.create();
+      node.sh('echo 16 >PG_VERSION; mkdir global base; touch global/pg_control');
+      const { volumes } = node;
+      assert.ok(volumes.isPooled('data') && (await volumes.size('data')) > 0);
+      assert.equal(volumes.databaseIn(volumes.inspect('data').path), 'DATABASE_SERVER');
+      const chunks: Buffer[] = [];
+      await backUp(volumes, 'data', { signal, write: async (chunk) => void chunks.push(chunk) });
+      const [released, leaked] = [await volumes.snapshot('data'), await volumes.snapshot('data')];
+      node.sh('echo 17 >PG_VERSION; btrfs subvolume create nested');
+      assert.equal(readFileSync(join(released?.path ?? '', 'PG_VERSION'), 'utf8'), '16\n');
+      await released?.release();
+      const request = { signal, clock: systemClock, force: true, requireUnused: () => undefined };
+      await restore(volumes, 'data', { ...request, input: Readable.from(chunks) });
+      assert.equal(node.sh('cat PG_VERSION; ls -A ..'), '16\n_data\nvolume.json\n');
+
+      await volumes.mount('data', 'c1');
+      await assert.rejects(volumes.setAside('data', 'old'), /in use by container c1/);
+      await volumes.release('c1');
+      await node.create('taken', {});
+      await assert.rejects(volumes.setAside('data', 'taken'), /already exists/);
+      for (const _ of [1, 2]) await volumes.setAside('data', 'old');
+      node = await host.start({ directory });
+      assert.deepEqual([node.sh('cat PG_VERSION', 'old'), existsSync(leaked?.path ?? '.')], ['16\n', false]);
+      await node.volumes.remove('old');
+      assert.deepEqual(
+        [readdirSync(join(directory, 'volumes')), readdirSync(join(host.path, 'volumes'))],
+        [[], ['taken']],
+      );
+    },
+  );
+}
