@@ -25,6 +25,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   encryption: () => import('./encryption.ts'),
   runtime: () => import('./runtime.ts'),
   'volume-move': () => import('./volume-move.ts'),
+  'replicated-volume': () => import('./replicated-volume.ts'),
   transfer: () => import('./transfer.ts'),
 };
 
