@@ -5,18 +5,19 @@ import type { SftpTarget } from '../../proto/gen/tallship/v1/SftpTarget.ts';
 import { problemOfTarget } from '../../proto/model/backup-target.ts';
 import type { BackupTarget } from '../../proto/model/backups.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import type { ByteStreams } from '../host/index.ts';
+import { readTextIfReadable, type ByteStreams } from '../host/index.ts';
 import { connectDirectory } from './directory-client.ts';
 
 /** How restic reaches a target. Secrets are in the environment or in files, never in the arguments. */
 export interface Backend {
   readonly env: Readonly<Record<string, string>>;
   readonly args: readonly string[];
-  redact(text: string): string;
+  /** Completes restic's error output, and takes secrets out of it. */
+  explain(stderr: string): string;
   close(): Promise<void>;
 }
 
-const plain = { args: [], redact: (text: string): string => text, close: async (): Promise<void> => undefined };
+const plain = { args: [], explain: (text: string): string => text, close: async (): Promise<void> => undefined };
 
 /** `keys` is a private directory for files that hold secrets. */
 export async function openBackend(target: BackupTarget, keys: string, link?: ByteStreams): Promise<Backend> {
@@ -27,8 +28,8 @@ export async function openBackend(target: BackupTarget, keys: string, link?: Byt
   if (target.sftp !== undefined) return sftpBackend(target.sftp, keys);
   if (link === undefined) return { ...plain, env: { RESTIC_REPOSITORY: `local:${target.directory?.path}` } };
   const { url, password, close } = await connectDirectory(link);
-  const redact = (text: string): string => text.replaceAll(password, '***');
-  return { ...plain, env: { RESTIC_REPOSITORY: `rest:${url}` }, redact, close };
+  const explain = (text: string): string => text.replaceAll(password, '***');
+  return { ...plain, env: { RESTIC_REPOSITORY: `rest:${url}` }, explain, close };
 }
 
 async function s3Backend(s3: S3Target, keys: string): Promise<Backend> {
@@ -71,7 +72,9 @@ async function sftpBackend(sftp: SftpTarget, keys: string): Promise<Backend> {
   await writeFile(join(keys, 'known_hosts'), sftp.hostKeys.map((key) => `backups ${key}\n`).join(''));
   return {
     ...plain,
-    args: ['--option', `sftp.command=ssh -F '${keys}/config' backups -s sftp`],
+    args: ['--option', `sftp.command=ssh -F '${keys}/config' -E '${keys}/log' backups -s sftp`],
+    // restic may exit before it has passed on what ssh says.
+    explain: (stderr) => `${readTextIfReadable(join(keys, 'log')) ?? ''}${stderr}`,
     env: { RESTIC_REPOSITORY: `sftp:backups:${sftp.path}` },
   };
 }

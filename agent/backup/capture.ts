@@ -207,12 +207,13 @@ class Capture {
   async #take(signal: AbortSignal): Promise<string[] | undefined> {
     const paths: string[] = [];
     for (const copy of this.#copies.values()) await copy.scan('final', signal);
-    const isUnchanged = (): Promise<boolean> => this.#all((copy) => copy.isUnchanged(signal));
+    const isUnchanged = (): Promise<boolean> => this.#all(async (copy) => copy.isCurrent || copy.isUnchanged(signal));
     for (const source of this.#options.sources) {
       const copy = this.#copies.get(source);
-      await copy?.copy('final', signal).catch(async (error: unknown) => {
-        if (await isUnchanged()) throw error;
-      });
+      if (copy?.isCurrent === false)
+        await copy.copy('final', signal).catch(async (error: unknown) => {
+          if (await isUnchanged()) throw error;
+        });
       paths.push(copy?.path ?? (await this.#snapshot(source)));
     }
     return (await isUnchanged()) ? paths : undefined;

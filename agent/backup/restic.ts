@@ -57,7 +57,7 @@ export class Restic {
       env,
       signal: AbortSignal.any([this.#options.signal, ...(signal === undefined ? [] : [signal])]),
     });
-    if (code !== 0) throw resticError(code, this.#backend.redact(stderr), describeTarget(repository.target));
+    if (code !== 0) throw resticError(code, this.#backend.explain(stderr), describeTarget(repository.target));
   }
 
   async text(args: readonly string[], call: ResticCall = {}): Promise<string> {

@@ -23,6 +23,8 @@ export class TreeCopy {
   readonly #clock: Clock;
   #changed: Buffer[] = [];
   #isFile = false;
+  /** The last pass read every file. */
+  #isComplete = false;
 
   /** `work` is a directory of its own. */
   constructor(root: string, work: string, driver: StorageDriver, clock: Clock) {
@@ -58,6 +60,11 @@ export class TreeCopy {
     await runOrThrow('sync', ['-f', this.original], { signal });
   }
 
+  /** Whether the last scan found that the copy needs no further pass. A deletion shows as a change of its directory. */
+  get isCurrent(): boolean {
+    return this.#isComplete && this.#changed.length === 0;
+  }
+
   /** Copies what the last scan found changed. Only the final pass requires that the files hold still. */
   async copy(pass: CopyPass, signal: AbortSignal): Promise<void> {
     if (this.#isFile) {
@@ -72,6 +79,7 @@ export class TreeCopy {
     const flags = ['--archive', '--hard-links', '--acls', '--xattrs', '--sparse', '--numeric-ids', '--inplace'];
     const args = [...flags, '--whole-file', '--delete', `${this.original}/`, `${this.path}/`];
     const { code, stderr } = await run('rsync', args, { signal });
+    this.#isComplete = code === 0;
     if (code === 0 || (pass !== 'final' && partialTransfer.includes(code ?? 0))) return;
     throw new AppError('failedPrecondition', `cannot copy ${this.original}: ${stderr.trim().slice(0, 500)}`);
   }

@@ -1,0 +1,217 @@
+/** Uses the restic on PATH. The servers and their clients run in a network namespace without a route out. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { after, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { backupItem, type BackupRun, type BackupTarget } from '../../proto/model/backups.ts';
+import { decode } from '../../proto/rpc/index.ts';
+import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
+import { killGroup, run, runOrThrow, spawnProcess, type Child } from '../host/index.ts';
+import { inOwnMounts } from '../runtime/testing/own-mounts.ts';
+import { serveDirectory } from './directory-server.ts';
+import { forget, verify } from './maintenance.ts';
+import { requireMounted } from './probe.ts';
+import { listRuns, listSnapshots, saveManifest, saveStream, saveTree } from './repository.ts';
+import { withRestic, type Restic, type ResticOptions } from './restic.ts';
+
+const [program, weed, sshd] = ['restic', 'weed', 'sshd'].map(findProgram);
+const signal = new AbortController().signal;
+const name = { clusterId: 'c', runId: 'run1', name: '/srv/a,b' };
+const skip = skipUnless(program, 'needs restic');
+
+if (inOwnMounts(import.meta.filename))
+  describe('a repository', { skip, concurrency: true, timeout: 300_000 }, () => {
+    const root = fs.mkdtempSync(join(tmpdir(), 'ts-restic-'));
+    const servers: Child[] = [];
+
+    after(async () => {
+      for (const { pid } of servers) killGroup(pid, 'SIGKILL');
+      await Promise.all(servers.map(({ exited }) => exited));
+      fs.rmSync(root, { recursive: true });
+    });
+
+    function directory(path: string): string {
+      fs.mkdirSync(join(root, path), { recursive: true });
+      return join(root, path);
+    }
+
+    function open<T>(
+      target: BackupTarget,
+      work: (restic: Restic) => Promise<T>,
+      more: Partial<ResticOptions> = {},
+    ): Promise<T> {
+      return withRestic(
+        { repository: { target, recoveryKey: 'key' }, runDirectory: directory('run'), signal, ...more },
+        work,
+      );
+    }
+
+    async function serve(port: number, command: string, args: string[], env = process.env): Promise<void> {
+      servers.push(spawnProcess(command, args, { env }));
+      while ((await run('bash', ['-c', `: </dev/tcp/127.0.0.1/${port}`])).code !== 0) await sleep(100);
+    }
+
+    async function roundTrip(restic: Restic): Promise<void> {
+      await assert.rejects(restic.repositoryId(), { code: 'notFound' });
+      await restic.init();
+      const { snapshotId } = await saveStream(restic, name, [Buffer.from('rows')]);
+      assert.equal(await restic.text(['dump', snapshotId, '/data']), 'rows');
+    }
+
+    it("on another node's disk holds whole runs, of which only the named ones are forgotten", async () => {
+      const path = directory('usb');
+      const target = { directory: { path, nodeId: 'other' } };
+      await open(target, (restic) => restic.init());
+      const [up, down] = [new PassThrough(), new PassThrough()];
+      const streams = (input: PassThrough, output: PassThrough) => ({
+        input,
+        signal,
+        write: (data: Buffer) => new Promise<void>((resolve) => output.write(data, () => resolve())),
+      });
+      const served = serveDirectory(path, streams(up, down));
+      const content = randomBytes(3_000_000);
+      fs.writeFileSync(join(directory('source'), 'file'), content);
+      fs.chmodSync(directory('source'), 0o750);
+      const linked = async (restic: Restic): Promise<void> => {
+        const saved = await saveTree(restic, name, directory('source'), []);
+        const items = [backupItem({ kind: 'BACKUP_DATA', name: name.name, ...saved })];
+        const blank: BackupRun = decode('BackupRun', Buffer.alloc(0));
+        const [latest] = await Promise.all([
+          saveManifest(restic, { ...blank, id: 'run1', clusterId: 'c', items }),
+          saveStream(restic, { ...name, runId: 'unfinished' }, [Buffer.from('a')]),
+          saveStream(restic, { ...name, clusterId: 'other', runId: 'theirs' }, [Buffer.from('b')]),
+        ]);
+        await forget(
+          restic,
+          { action: 'forget', clusterId: 'c', runIds: [], latest, prune: true },
+          Date.now() + 3 * 86_400_000,
+        );
+        const snapshots = await listSnapshots(restic);
+        assert.deepEqual(snapshots.map(({ runId }) => runId).toSorted(), ['run1', 'run1', 'theirs']);
+        assert.deepEqual(await listRuns(restic, snapshots), [latest]);
+        await restic.run(['restore', saved.snapshotId, '--target', directory('restored')]);
+      };
+      await open(target, linked, { link: streams(down, up) }).finally(() => up.end());
+      await served;
+      assert.ok(content.equals(fs.readFileSync(join(root, 'restored/data/file'))));
+      assert.equal(fs.statSync(join(root, 'restored/data')).mode & 0o777, 0o750);
+      const pack = fs.globSync(`${path}/data/*/*`).find((file) => fs.statSync(file).size > 400_000) ?? '';
+      fs.writeFileSync(pack, 'rot', { flag: 'r+' });
+      assert.match(
+        (await open(target, (restic) => verify(restic, 'c', 100))).join(),
+        /Pack ID does not match|pack .* contains|verification failed/i,
+      );
+    });
+
+    it('gets no snapshot from a stream that fails, and no success for files that cannot be read', async () => {
+      const target = { directory: { path: directory('local'), nodeId: '' } };
+      await open(target, async (restic) => {
+        await restic.init();
+        async function* truncated(): AsyncGenerator<Buffer> {
+          yield Buffer.alloc(2 ** 20);
+          while (fs.readdirSync(directory('local/locks')).length === 0) await sleep(20);
+          throw new Error('the dump failed');
+        }
+        await assert.rejects(saveStream(restic, name, truncated()), /the dump failed/);
+        assert.deepEqual(await listSnapshots(restic), []);
+        await restic.run(['unlock']);
+        assert.deepEqual(
+          fs.readdirSync(directory('local/locks')).filter((file) => !file.includes('tmp')),
+          [],
+        );
+        fs.writeFileSync(join(directory('unreadable'), 'file'), 'x', { mode: 0 });
+        const wrapper = ['setpriv', '--bounding-set', '-dac_override,-dac_read_search'];
+        await assert.rejects(
+          restic.run(['backup', '--json', directory('unreadable')], { wrapper }),
+          /some files could not be read/,
+        );
+      });
+      const repository = { target, recoveryKey: 'wrong' };
+      await assert.rejects(
+        open(target, (restic) => restic.repositoryId(), { repository }),
+        { code: 'forbidden' },
+      );
+    });
+
+    it('works on S3, with explicit credentials only', { skip: skipUnless(weed, 'needs weed') }, async () => {
+      const args = [
+        'mini',
+        `-dir=${directory('s3')}`,
+        '-ip=127.0.0.1',
+        '-ip.bind=127.0.0.1',
+        '-master.telemetry=false',
+      ];
+      const sockets = [`-s3.localSocket=${root}/s3.sock`, '-webdav=false', '-admin.ui=false'];
+      await serve(8333, weed ?? '', [...args, ...sockets], {
+        AWS_ACCESS_KEY_ID: 'id',
+        AWS_SECRET_ACCESS_KEY: 'secret',
+      });
+      const s3 = {
+        url: 'http://127.0.0.1:8333/bucket/a',
+        region: '',
+        accessKeyId: 'id',
+        secretAccessKey: 'secret',
+        caCertificate: '',
+      };
+      await open({ s3 }, roundTrip);
+      await assert.rejects(open({ s3: { ...s3, secretAccessKey: '' } }, roundTrip), /needs AWS_ACCESS_KEY_ID/);
+      await assert.rejects(
+        open({ s3: { ...s3, secretAccessKey: 'wrong' } }, (restic) => restic.repositoryId()),
+        /signature/,
+      );
+    });
+
+    it('works on SFTP, with the pinned host key only', { skip: skipUnless(sshd, 'needs sshd') }, async () => {
+      const key = async (file: string): Promise<string> => {
+        await runOrThrow('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', join(root, file)]);
+        return fs.readFileSync(join(root, `${file}.pub`), 'utf8').trim();
+      };
+      const [hostKey, userKey] = [await key('host'), await key('user')];
+      fs.mkdirSync('/run/sshd', { recursive: true });
+      const options = [
+        `AuthorizedKeysFile=${root}/user.pub`,
+        'StrictModes=no',
+        'PidFile=none',
+        'UsePAM=yes',
+        'Subsystem=sftp internal-sftp',
+      ];
+      await serve(2222, sshd ?? '', [
+        '-D',
+        '-f',
+        '/dev/null',
+        '-p',
+        '2222',
+        '-h',
+        `${root}/host`,
+        ...options.map((one) => `-o${one}`),
+      ]);
+      const privateKey = fs.readFileSync(join(root, 'user'), 'utf8');
+      const sftp = {
+        user: 'root',
+        host: '127.0.0.1',
+        port: 2222,
+        path: `${root}/my nas`,
+        privateKey,
+        hostKeys: [hostKey],
+      };
+      await open({ sftp }, roundTrip);
+      await assert.rejects(
+        open({ sftp: { ...sftp, hostKeys: [userKey] } }, (restic) => restic.repositoryId()),
+        /pinned host key/,
+      );
+    });
+
+    it('is not created below a mount point that is not mounted', () => {
+      const fstab = '# /dev/sdc /srv ext4\nUUID=1 / ext4 defaults\nLABEL=usb /mnt/my\\040usb/ ext4 nofail\n';
+      const mounted = (...points: string[]) => ({
+        mounts: () => points.map((mountPoint) => ({ mountPoint, type: 'ext4' })),
+      });
+      assert.throws(() => requireMounted('/mnt/my usb/backups', fstab, mounted('/')), /is not mounted/);
+      requireMounted('/mnt/my usb/backups', fstab, mounted('/', '/mnt/my usb'));
+      requireMounted('/srv', fstab, mounted('/'));
+    });
+  });
