@@ -29,6 +29,7 @@ export class BackupLeader implements Running {
   readonly #following: ReturnType<typeof follow>;
   /** Cancels the run that this leader has queued or is executing. */
   #active: AbortController | undefined;
+  #checkedAtMs = 0;
 
   constructor(options: BackupLeaderOptions) {
     const { store, clock, log } = options;
@@ -158,14 +159,17 @@ export class BackupLeader implements Running {
     if (isRestoring(view)) return nowMs + recheckPeriodMs;
     if (next !== undefined) return void this.#start(next.id);
     const { nextRunAtMs } = config;
-    if (nextRunAtMs > nowMs) return Math.min(nextRunAtMs, nowMs + recheckPeriodMs);
-    // However many times were missed, one run makes up for them.
+    const isDue = nextRunAtMs > 0 && nextRunAtMs <= nowMs;
+    const wakeAtMs = Math.min(nextRunAtMs || Infinity, nowMs + recheckPeriodMs);
+    if (!isDue && Math.abs(nowMs - this.#checkedAtMs) < recheckPeriodMs) return wakeAtMs;
+    this.#checkedAtMs = nowMs;
+    // One run makes up for all missed times. A time that was set while the date was wrong is corrected.
     const followingMs = nextRunAfter(config.schedule, nowMs);
-    if (followingMs === nextRunAtMs) return undefined;
+    if (followingMs === nextRunAtMs) return wakeAtMs;
     await store.update((tx) => {
       if (tx.get('BACKUP_CONFIG', backupConfigId)?.version !== config.version) return;
       tx.patch('BACKUP_CONFIG', backupConfigId, { nextRunAtMs: followingMs });
-      if (nextRunAtMs > 0) tx.create('BACKUP_RUN', { isScheduled: true });
+      if (isDue) tx.create('BACKUP_RUN', { isScheduled: true });
     });
     return undefined;
   }

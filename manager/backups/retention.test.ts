@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { BackupItemInput } from '../../proto/gen/tallship/v1/BackupItem.ts';
+import type { BackupRetention, BackupRun } from '../../proto/model/backups.ts';
+import { decode, encode } from '../../proto/rpc/index.ts';
+import { expiredRuns } from './retention.ts';
+
+const none = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+const state: BackupItemInput = { kind: 'BACKUP_STATE', name: 'state', snapshotId: 's' };
+const failed = { snapshotId: '', error: 'broken' };
+
+function volume(createdAt = 'first'): BackupItemInput {
+  return { name: 'db', snapshotId: 's', sources: [{ source: 'db', slot: 0, createdAt }] };
+}
+
+function runAt(time: string, ...items: BackupItemInput[]): BackupRun {
+  const run = { id: time, clusterId: 'c', manifestId: time, startedAtMs: Date.parse(`${time}Z`) };
+  return decode('BackupRun', encode('BackupRun', { ...run, items: [state, ...items] }));
+}
+
+/** One run a day in January; returns the days that are kept. */
+function keptDays(retention: Partial<BackupRetention>, ...days: BackupItemInput[][]): number[] {
+  const runs = days.map((items, at) => runAt(`2026-01-0${at + 1}T03:00`, ...items));
+  const expired = expiredRuns(runs, 'c', { ...none, ...retention });
+  return runs.flatMap((run, at) => (expired.includes(run) ? [] : [at + 1]));
+}
+
+test('each period keeps its newest run, and weeks begin on Monday', () => {
+  const times = [
+    '2025-12-31T03:00',
+    '2026-01-31T03:00',
+    '2026-02-01T03:00',
+    '2026-02-02T03:00',
+    '2026-02-02T04:00',
+    '2026-02-02T04:30',
+  ];
+  const runs = times.map((time) => runAt(time));
+  const kept = (retention: Partial<BackupRetention>): number[] => {
+    const expired = expiredRuns(runs, 'c', { ...none, ...retention });
+    return runs.flatMap((run, at) => (expired.includes(run) ? [] : [at]));
+  };
+  assert.deepEqual(kept({ last: 2 }), [4, 5]);
+  assert.deepEqual(kept({ hourly: 2 }), [3, 5]);
+  assert.deepEqual(kept({ daily: 3 }), [1, 2, 5]);
+  assert.deepEqual(kept({ weekly: 3 }), [0, 2, 5]);
+  assert.deepEqual(kept({ monthly: 2 }), [1, 5]);
+  assert.deepEqual(kept({ yearly: 5 }), [0, 5]);
+  assert.deepEqual(expiredRuns(runs, 'another cluster', none), []);
+});
+
+test('runs in which an item fails do not use up its history', () => {
+  const [good, bad] = [[volume()], [{ ...volume(''), ...failed }]];
+  assert.deepEqual(keptDays({ daily: 2 }, good, good, good, bad, bad, bad), [2, 3, 5, 6]);
+});
+
+test('the last backup of a deleted volume stays, also if an empty one takes its name', () => {
+  assert.deepEqual(keptDays({ daily: 2 }, [volume()], [volume()], [], [], []), [2, 4, 5]);
+  assert.deepEqual(keptDays({ last: 1 }, [volume()], [volume()], [volume('second')], [volume('second')]), [2, 4]);
+});
+
+test('a dump succeeds the files of its volume, and a move changes nothing', () => {
+  const dump: BackupItemInput = { ...volume(), kind: 'BACKUP_DUMP', name: 'dump of db', nodeId: 'other' };
+  assert.deepEqual(keptDays({ last: 1 }, [volume()], [dump]), [2]);
+});
+
+test('a kept run that lacks an image keeps a run that has it', () => {
+  const image: BackupItemInput = { kind: 'BACKUP_CONTENT', name: 'images', snapshotId: 's', digests: ['a'] };
+  assert.deepEqual(
+    keptDays({ last: 1 }, [image], [image], [{ ...image, ...failed }], [{ ...image, ...failed }]),
+    [2, 4],
+  );
+  assert.deepEqual(keptDays({ last: 1 }, [image], [{ ...image, digests: ['b'] }]), [2]);
+});

@@ -1,0 +1,158 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { runTsctl, type Outcome, type TsctlOptions } from '../../../cli/testing/run-tsctl.ts';
+import { backupsService } from '../../../manager/api/backups.ts';
+import { BackupLeader } from '../../../manager/backups/index.ts';
+import { createLog, newId, sleep, VirtualClock } from '../../../proto/base/index.ts';
+import type { BackupReply, BackupStep } from '../../../proto/model/backup-steps.ts';
+import { newestFirst, type BackupRun } from '../../../proto/model/backups.ts';
+import { AppError, serve } from '../../../proto/rpc/index.ts';
+import { DataCluster } from './data-cluster.ts';
+
+/** The leader's backups on a simulated cluster, with a repository in memory. Their clock is their own, so that days pass at once. */
+export class BackupCluster {
+  readonly data: DataCluster;
+  readonly clock: VirtualClock;
+  /** The runs that have a manifest, by ID. */
+  readonly manifests = new Map<string, BackupRun>();
+  /** `node1 save`, with ` via node2` for a paired step. */
+  readonly steps: string[] = [];
+  /** What each node has at the directory's path: equal names are one file system. */
+  readonly disks = new Map([['node1', 'usb']]);
+  /** May throw, to fail a step. */
+  onStep: (node: string, step: BackupStep) => void = () => undefined;
+  key: string | undefined;
+  failingItem = '';
+  isRestoring = false;
+  saveMs = 0;
+  leader: BackupLeader;
+  directory = '';
+  #marked: string | undefined;
+
+  constructor(data: DataCluster) {
+    this.data = data;
+    this.clock = new VirtualClock(data.sim.clock.now());
+    this.leader = this.#lead();
+  }
+
+  static async start(t: TestContext, managers: 'current' | 'mixed' = 'current'): Promise<BackupCluster> {
+    const cluster = new BackupCluster(await DataCluster.start(t, managers));
+    const { store } = cluster.data.sim;
+    const manager = { raftId: 1, address: '', leader: true, reachability: 'REACHABLE' } as const;
+    await store.update((tx) => tx.patch('NODE', cluster.data.agent(1).nodeId, { manager }));
+    cluster.directory = await mkdtemp(join(tmpdir(), 'tallship-backups-'));
+    const leader = { isLeading: true, to: (): never => assertLeading() };
+    const raft = { linearizableRead: async () => undefined };
+    const services = { Backups: backupsService({ store, raft, leader, backups: () => cluster.leader }) };
+    const server = await serve({ address: `unix:${cluster.directory}/m.sock`, services, onError: () => undefined });
+    t.after(async () => {
+      await cluster.leader.stop();
+      await server.stop(100);
+      await rm(cluster.directory, { recursive: true });
+    });
+    return cluster;
+  }
+
+  async tsctl(line: string, { env, stdin = '' }: TsctlOptions = {}): Promise<Outcome> {
+    const own = { HOME: this.directory, TALLSHIP_MANAGER_SOCKET: `${this.directory}/m.sock` };
+    return runTsctl(`backup ${line}`, { env: { ...own, ...env }, stdin, cwd: this.directory });
+  }
+
+  /** Runs a backup to its end. */
+  async run(): Promise<BackupRun> {
+    const { id } = await this.leader.run(newId(), 'test');
+    await this.clock.advance(1000);
+    return this.runs().find((run) => run.id === id) ?? assertLeading();
+  }
+
+  runs(): BackupRun[] {
+    return newestFirst(this.data.sim.store.view().list('BACKUP_RUN'));
+  }
+
+  /** `downMs` pass without a leader. */
+  async elect(downMs = 0): Promise<void> {
+    await this.leader.stop();
+    await this.clock.advance(downMs);
+    this.leader = this.#lead();
+  }
+
+  #lead(): BackupLeader {
+    const { store } = this.data.sim;
+    const nameOf = (id: string): string => store.view().get('NODE', id)?.description.hostname ?? id;
+    const run = async (nodeId: string, step: BackupStep, signal: AbortSignal, via = ''): Promise<BackupReply> => {
+      this.steps.push(`${nameOf(nodeId)} ${step.action}${via}`);
+      await (step.action === 'save' && this.saveMs > 0 ? sleep(this.clock, this.saveMs, signal) : undefined);
+      const reply = this.#reply(nameOf(nodeId), step);
+      this.onStep(nameOf(nodeId), step);
+      if (signal.aborted) await turn().then(() => signal.throwIfAborted());
+      return JSON.parse(JSON.stringify(reply)) as BackupReply;
+    };
+    return new BackupLeader({
+      store,
+      clock: this.clock,
+      log: createLog({ component: 'backups', level: 'fatal' }),
+      isRestoring: () => this.isRestoring,
+      steps: {
+        run: ({ nodeId, step }, signal) => run(nodeId, step, signal),
+        pair: async ({ nodeId, step }, server, signal) => [
+          await run(nodeId, step, signal, ` via ${nameOf(server.nodeId)}`),
+          {},
+        ],
+      },
+    });
+  }
+
+  #reply(node: string, step: BackupStep): BackupReply {
+    const runs = [...this.manifests.values()];
+    switch (step.action) {
+      case 'probe': {
+        const disk = this.disks.get(node);
+        if (step.mode !== 'read') this.#marked = step.mode === 'write' ? disk : undefined;
+        return { directory: disk === undefined ? 'missing' : disk === this.#marked ? 'marked' : 'separate' };
+      }
+      case 'init': {
+        if (this.key === undefined && !step.mayCreate) return { found: 'missing' };
+        const found = this.key === undefined ? 'created' : 'opened';
+        this.key ??= step.repository.recoveryKey;
+        return this.key === step.repository.recoveryKey ? { found, repositoryId: 'repository' } : { found: 'foreign' };
+      }
+      case 'prepare':
+        return { digests: node === 'node2' ? step.digests : [] };
+      case 'save': {
+        const saved = { snapshotId: newId(), bytes: 1000, addedBytes: 10, capturedAtMs: this.clock.now() };
+        return {
+          items: step.requests.map(({ item }) => ({
+            ...item,
+            ...(item.name === this.failingItem ? { error: 'broken' } : saved),
+          })),
+        };
+      }
+      case 'commit': {
+        const run = { ...step.run, manifestId: newId() };
+        this.manifests.set(run.id, run);
+        return { runs: [run] };
+      }
+      case 'list':
+        return {
+          manifestIds: runs.map(({ manifestId }) => manifestId),
+          runs: runs.filter(
+            (run) => run.clusterId === step.clusterId && !step.knownManifestIds.includes(run.manifestId),
+          ),
+        };
+      case 'forget':
+        for (const id of step.runIds) this.manifests.delete(id);
+        return {};
+      case 'check':
+      case 'serve':
+      case 'verify':
+        return {};
+    }
+  }
+}
+
+function assertLeading(): never {
+  throw new AppError('internal', 'the simulated leader has lost a call or a run');
+}

@@ -1,0 +1,283 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { describe, it, type TestContext } from 'node:test';
+import { addBackupMetrics } from '../../../manager/backups/index.ts';
+import { newId } from '../../../proto/base/index.ts';
+import { Scrape } from '../../../proto/base/scrape.ts';
+import { backupConfigId, backupProblem, type BackupRun } from '../../../proto/model/backups.ts';
+import { BackupCluster } from './backup-cluster.ts';
+
+const hourMs = 3_600_000;
+const aws = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'hidden' };
+
+async function ok(cluster: BackupCluster, ...command: Parameters<BackupCluster['tsctl']>): Promise<string> {
+  const { code, out, err } = await cluster.tsctl(...command);
+  assert.equal(code, 0, err);
+  return out + err;
+}
+
+async function fails(cluster: BackupCluster, line: string, reason: RegExp, stdin = ''): Promise<void> {
+  const { code, err } = await cluster.tsctl(line, { stdin });
+  assert.notEqual(code, 0, line);
+  assert.match(err, reason);
+}
+
+/** With a database on node 2. */
+async function configured(t: TestContext, flags = ''): Promise<BackupCluster> {
+  const cluster = await BackupCluster.start(t);
+  await cluster.data.deploy('db', ['pgdata'], { on: 2 });
+  await ok(cluster, `configure /mnt/usb ${flags}`.trim());
+  return cluster;
+}
+
+function outcomes({ items }: BackupRun): Record<string, string> {
+  return Object.fromEntries(items.map(({ name, error, skipped, hostname }) => [name, error || skipped || hostname]));
+}
+
+function problem({ data, clock }: BackupCluster): string {
+  const view = data.sim.store.view();
+  return backupProblem(view.get('BACKUP_CONFIG', backupConfigId), view.list('BACKUP_RUN'), clock.now()) ?? '';
+}
+
+const onlyLast = '--keep-last 1 --keep-daily 0 --keep-weekly 0 --keep-monthly 0';
+
+describe('backup configure', () => {
+  it('prints the key once, keeps other settings, and shows no credential', async (t) => {
+    const cluster = await BackupCluster.start(t);
+    assert.match(await ok(cluster, 'configure'), /not configured/);
+    await fails(cluster, 'run', /not configured/);
+    const first = await ok(cluster, 'configure s3:s3.example.com/bucket', { env: aws });
+    assert.match(first, new RegExp(`Recovery key: ${cluster.key}\n.*checked it from node1, node2, node3`, 's'));
+    assert.equal(await ok(cluster, 'key'), `${cluster.key}\n`);
+    const stdin = '[default]\naws_access_key_id = id\naws_secret_access_key = "hidden"\n';
+    const later = [
+      await ok(cluster, "configure --schedule '0 * * * *' --keep-hourly 24"),
+      await ok(cluster, 'configure s3:s3.example.com/bucket --credentials-file -', { stdin }),
+      await ok(cluster, 'configure -o json'),
+    ];
+    assert.match(later[1] ?? '', /0 \* \* \* \* .*3 last, 24 hourly, 7 daily.*Opened/s);
+    assert.doesNotMatch(later.join(), /TSKEY|hidden/);
+  });
+
+  it('refuses bad input before it touches a repository', async (t) => {
+    const cluster = await BackupCluster.start(t);
+    await writeFile(`${cluster.directory}/key`, '-----BEGIN RSA PRIVATE KEY-----\n');
+    for (const [line, reason] of Object.entries({
+      backups: /must be s3:HOST/,
+      's3://bucket/path': /must be s3:HOST/,
+      's3:host/bucket': /needs AWS_ACCESS_KEY_ID/,
+      's3:https://id:secret@host/bucket': /without credentials in the address\n$/,
+      'sftp:me@nas:backups': /needs a private key/,
+      'sftp:me@nas:backups --ssh-key key': /--host-key/,
+      'sftp:me@-oProxyCommand=x:backups --ssh-key key': /not a host name/,
+      '/mnt/usb --region eu': /--region needs the address of an S3/,
+      '--on node1': /--on needs the address of a directory/,
+      '/mnt/usb --on nowhere': /no ready node is named nowhere/,
+      '/mnt/usb --schedule nightly': /not a cron expression/,
+      "/mnt/usb --schedule '0 0 30 2 *'": /not a cron expression/,
+      '/mnt/usb --keep-daily=-1': /from 0 to 999/,
+      [`/mnt/usb ${onlyLast.replace('1', '0')}`]: /would keep no backup/,
+      '/mnt/usb --key-file TSKEY-1-abc': /takes a file/,
+      '--off': /not configured/,
+    }))
+      await fails(cluster, `configure ${line}`, reason);
+    assert.equal(cluster.key, undefined);
+    await fails(await BackupCluster.start(t, 'mixed'), 'configure /mnt/usb', /too old/);
+  });
+
+  it('tells a shared directory from one on a single node, and from several with one path', async (t) => {
+    const cluster = await BackupCluster.start(t);
+    cluster.disks.set('node2', 'other');
+    await fails(cluster, 'configure /mnt/usb', /not the same directory on node1, node2/);
+    assert.equal(cluster.key, undefined);
+    assert.match(await ok(cluster, 'configure /mnt/usb --on node2'), /\/mnt\/usb on node2/);
+    assert.ok(cluster.steps.includes('node1 check via node2'));
+    cluster.disks.set('node2', 'usb').set('node3', 'usb');
+    assert.match(await ok(cluster, 'configure /mnt/usb'), /\/mnt\/usb\n/);
+  });
+
+  it('changes nothing if a node has no access, and can still open the repository that it created', async (t) => {
+    const cluster = await BackupCluster.start(t);
+    cluster.onStep = (node, { action }) => assert.ok(node !== 'node3' || action !== 'check', 'node3: no route');
+    await fails(cluster, 'configure /mnt/usb', /not every node can use the repository: node3: no route/);
+    assert.match(await ok(cluster, 'configure'), /not configured/);
+    cluster.onStep = () => undefined;
+    assert.ok((await ok(cluster, 'configure /mnt/usb')).includes(`Recovery key: ${cluster.key}`));
+  });
+
+  it('does not create a repository where the configured one is missing, unless backups are off', async (t) => {
+    const cluster = await configured(t);
+    cluster.key = undefined;
+    await fails(cluster, 'configure /mnt/usb', /mount its disk/);
+    await ok(cluster, 'configure --off');
+    assert.match(await ok(cluster, 'configure /mnt/usb'), /Created/);
+  });
+
+  it("needs the key of an existing repository, and leaves another cluster's runs alone", async (t) => {
+    const theirs = { ...(await (await configured(t)).run()), clusterId: 'other' };
+    const cluster = await BackupCluster.start(t);
+    cluster.key = 'theirs';
+    cluster.manifests.set(theirs.id, theirs);
+    await fails(cluster, 'configure /mnt/usb', /another key; give that with --key-file/);
+    await fails(cluster, 'configure /mnt/usb --key-file -', /does not open/, 'wrong');
+    await ok(cluster, `configure /mnt/usb ${onlyLast}`, { env: { TALLSHIP_RECOVERY_KEY: 'theirs' } });
+    await cluster.run();
+    const own = await cluster.run();
+    assert.deepEqual([...cluster.manifests.keys()], [theirs.id, own.id]);
+  });
+});
+
+describe('a backup', () => {
+  it('covers each copy of data, images and the state, and says what it leaves out', async (t) => {
+    const cluster = await configured(t);
+    const { data } = cluster;
+    const image = { image: 'app', imageContent: `app@sha256:${'a'.repeat(64)}` };
+    await data.deploy('web', ['/srv/uploads', '/srv/media', '/var/run/docker.sock'], {
+      on: 3,
+      labels: { 'tallship.backup.exclude': '/mount1' },
+      container: image,
+    });
+    await data.deploy('cache', ['cache'], { on: 1, labels: { 'tallship.disposable': 'true' } });
+    await data.deploy('quiet', ['quiet'], { on: 1, labels: { 'tallship.backup': 'false' } });
+    await data.deploy('logs', ['logs'], { mode: 'GLOBAL' });
+    await data.deploy('sql', ['sql'], {
+      on: 3,
+      labels: { 'tallship.backup.dump': 'dump', 'tallship.backup.restore': '["load"]' },
+    });
+    await data.setDisk(1, 'loose', 'STORAGE_USED');
+    await data.setDisk(1, 'temporary', 'STORAGE_USED');
+    await data.sim.store.update((tx) =>
+      tx.put('VOLUME_SETTINGS', { id: 'temporary', labels: { 'tallship.backup': 'false' } }),
+    );
+    const run = await cluster.run();
+    assert.equal(run.state, 'BACKUP_COMPLETE');
+    assert.deepEqual(outcomes(run), {
+      'cluster state': 'node1',
+      'images and files': 'node2',
+      '/srv/uploads': 'node3',
+      '/srv/media': 'service web excludes it',
+      cache: 'it is disposable',
+      quiet: 'service quiet excludes it',
+      temporary: 'the volume has the label tallship.backup=false',
+      'dump of sql': 'node3',
+      'logs@node1': 'node1',
+      'logs@node2': 'node2',
+      'logs@node3': 'node3',
+      loose: 'node1',
+      pgdata: 'node2',
+    });
+    const dump = run.items.find(({ kind }) => kind === 'BACKUP_DUMP');
+    assert.deepEqual([dump?.sources[0]?.source, dump?.restoreCommand], ['sql', ['load']]);
+    await data.remove('sql');
+    assert.equal(outcomes(await cluster.run())['sql'], 'node3');
+  });
+
+  it('goes on when a node is down, and is partial', async (t) => {
+    const cluster = await configured(t);
+    await cluster.data.deploy('web', ['uploads'], { on: 3 });
+    assert.match(await ok(cluster, 'run'), /pgdata +node2 +1kB +10B +saved.*is complete: 3kB/s);
+    await cluster.data.power(2, 'off');
+    await cluster.data.sim.clock.advance(30_000);
+    await cluster.clock.advance(1000);
+    await fails(cluster, 'run', /is partial: pgdata: node node2 is down/);
+    assert.match(await ok(cluster, 'ls'), /partial +2\/3 +2kB .*node2 is down\n.*complete +3\/3/);
+    assert.match(await ok(cluster, 'ls latest'), /uploads +node3 .*saved/);
+    assert.equal((JSON.parse(await ok(cluster, 'ls -o json')) as BackupRun[])[0]?.state, 'BACKUP_PARTIAL');
+    assert.match(problem(cluster), /incomplete: pgdata/);
+    const scrape = new Scrape();
+    addBackupMetrics(scrape, cluster.data.sim.store.view());
+    assert.match(await scrape.text(), /tallship_backup_last_run_success 0\n.*item_size_bytes\{item="pgdata"\} 1000/s);
+  });
+
+  it('fails without a manifest, and only the last few failures are kept', async (t) => {
+    const cluster = await configured(t, onlyLast);
+    const good = await cluster.run();
+    cluster.onStep = (_, { action }) => assert.notEqual(action, 'prepare', 'no repository');
+    for (let count = 0; count < 7; count += 1) assert.equal((await cluster.run()).error, 'no repository');
+    assert.equal(cluster.runs().length, 6);
+    assert.deepEqual([...cluster.manifests.keys()], [good.id]);
+  });
+
+  it('runs on schedule, once for all missed times, and not while off or restoring', async (t) => {
+    const cluster = await configured(t, "--schedule '0 * * * *' --keep-last 99");
+    const countAfter = (hours: number): Promise<number> =>
+      cluster.clock.advance(hours * hourMs).then(() => cluster.manifests.size);
+    assert.equal(await countAfter(2), 2);
+    await cluster.elect(5 * hourMs);
+    assert.equal(await countAfter(0), 3);
+    cluster.isRestoring = true;
+    assert.equal(await countAfter(2), 3);
+    assert.match(problem(cluster), /late/);
+    cluster.isRestoring = false;
+    assert.equal(await countAfter(0.1), 4);
+    await ok(cluster, 'configure --off');
+    await fails(cluster, 'run', /backups are off/);
+    assert.equal(await countAfter(3), 4);
+    await ok(cluster, 'configure --resume');
+    assert.ok((await countAfter(1)) > 4);
+  });
+
+  it('is finished by the next leader, also if the last one had saved the manifest', async (t) => {
+    const cluster = await configured(t);
+    cluster.saveMs = 60_000;
+    const { id } = await cluster.run();
+    await cluster.elect();
+    cluster.saveMs = 0;
+    cluster.onStep = (_, { action }) => void (action === 'commit' && cluster.leader.stop());
+    await cluster.clock.advance(1000);
+    assert.equal(cluster.runs()[0]?.manifestId, '');
+    await cluster.elect();
+    await cluster.clock.advance(1000);
+    assert.deepEqual(
+      cluster.runs().map((run) => [run.id, run.state, run.attempts]),
+      [[id, 'BACKUP_COMPLETE', 2]],
+    );
+    assert.equal(cluster.steps.filter((step) => step.endsWith('commit')).length, 1);
+  });
+
+  it('has the repository to itself, and is cancelled by --off', async (t) => {
+    const cluster = await configured(t);
+    cluster.saveMs = 60_000;
+    await cluster.run();
+    const queued = await cluster.leader.run(newId(), '');
+    assert.equal((await cluster.leader.run(newId(), '')).id, queued.id);
+    await fails(cluster, 'configure /mnt/usb', /a backup is running/);
+    const verified = cluster.leader.verify(100, new AbortController().signal);
+    await cluster.clock.advance(1000);
+    assert.ok(!cluster.steps.includes('node1 verify'));
+    await ok(cluster, 'configure --off');
+    await verified;
+    await cluster.clock.advance(1000);
+    assert.deepEqual(
+      cluster.runs().map(({ state }) => state),
+      ['BACKUP_FAILED', 'BACKUP_FAILED'],
+    );
+  });
+});
+
+describe('retention', () => {
+  it('keeps the last good backup of a failing item until a user removes it', async (t) => {
+    const cluster = await configured(t, onlyLast);
+    await cluster.run();
+    const good = await cluster.run();
+    cluster.failingItem = 'pgdata';
+    await cluster.run();
+    const last = await cluster.run();
+    assert.deepEqual([...cluster.manifests.keys()], [good.id, last.id]);
+    await fails(cluster, `rm ${good.id}`, /--force/);
+    await ok(cluster, `rm --force ${good.id.slice(0, 12)}`);
+    assert.deepEqual([...cluster.manifests.keys()], [last.id]);
+  });
+
+  it('does not count a run that has vanished from the repository', async (t) => {
+    const cluster = await configured(t, onlyLast.replace('1', '2'));
+    const older = await cluster.run();
+    cluster.manifests.delete((await cluster.run()).id);
+    await cluster.run();
+    assert.ok(cluster.manifests.has(older.id));
+    assert.match(await ok(cluster, 'verify --read-data 10%'), /No errors in 2 backups; read 10%/);
+    cluster.manifests.delete(older.id);
+    await fails(cluster, 'verify', /has disappeared/);
+    assert.match(problem(cluster), /failed verification/);
+  });
+});
