@@ -14,10 +14,7 @@ import { writersOf } from './writers.ts';
 
 export interface CaptureParts {
   readonly stateDirectory: string;
-  readonly volumes: VolumeStore & {
-    isPooled?(name: string): boolean;
-    snapshot?(name: string): Promise<{ readonly path: string; release(): Promise<void> } | undefined>;
-  };
+  readonly volumes: VolumeStore;
   readonly runtime: Pick<Runtime, 'list' | 'whileFrozen'>;
   readonly clock: Clock;
   /** A copy must not bring the node under disk pressure. */
@@ -121,7 +118,7 @@ class Capture {
       volumes.inspect(source);
       this.#releases.push(() => volumes.release(user));
       path = await volumes.mount(source, user);
-      if (volumes.isPooled?.(source)) return;
+      if (volumes.isPooled(source)) return;
     }
     if (!volumes.driver.exists(path)) throw new AppError('notFound', `${describeSource(source)} does not exist`);
     const work = join(this.#staging, String(this.#copies.size));
@@ -220,7 +217,7 @@ class Capture {
   }
 
   async #snapshot(source: string): Promise<string> {
-    const snapshot = await this.#parts.volumes.snapshot?.(source);
+    const snapshot = await this.#parts.volumes.snapshot(source);
     if (snapshot === undefined) throw new AppError('conflict', `volume ${source} has left the pool; try again`);
     this.#releases.push(() => snapshot.release());
     return snapshot.path;

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { connect, type ClientHttp2Session } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import type { ByteStreams } from '../host/index.ts';
-import { duplexOf, windowBytes } from './link.ts';
+import { duplexOf, sessionOptions, windowBytes } from './link.ts';
 
 export interface DirectoryConnection {
   /** For restic's REST backend. It includes the password. */
@@ -15,8 +15,7 @@ export interface DirectoryConnection {
 
 /** Offers restic a loopback port, and passes its requests over the link to `serveDirectory` on another node. */
 export async function connectDirectory(link: ByteStreams): Promise<DirectoryConnection> {
-  const settings = { initialWindowSize: windowBytes };
-  const session = connect('http://repository', { createConnection: () => duplexOf(link), settings });
+  const session = connect('http://repository', { createConnection: () => duplexOf(link), ...sessionOptions });
   // A broken link fails each request, and cancels the step.
   session.on('error', () => undefined).on('connect', () => session.setLocalWindowSize(windowBytes));
   const password = randomBytes(24).toString('hex');

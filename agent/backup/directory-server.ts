@@ -7,14 +7,13 @@ import { dirname, join } from 'node:path';
 import { finished, pipeline } from 'node:stream/promises';
 import { untilAborted } from '../../proto/base/index.ts';
 import { errorCodeOf, fsyncPath, type ByteStreams } from '../host/index.ts';
-import { duplexOf, windowBytes } from './link.ts';
+import { duplexOf, sessionOptions, windowBytes } from './link.ts';
 
 const route = /^\/(?:config|(data|index|keys|locks|snapshots)\/([\da-f]{64})?)$/;
 
 /** Serves until the peer's step has ended. It never creates the repository, which may be on a disk that is not mounted. */
 export async function serveDirectory(root: string, link: ByteStreams): Promise<void> {
-  const options = { settings: { initialWindowSize: windowBytes }, maxSessionMemory: 100 };
-  const server = createServer(options, (request, response) => {
+  const server = createServer(sessionOptions, (request, response) => {
     respond(root, request, response).catch((error: unknown) => {
       const code = errorCodeOf(error) ?? 'EIO';
       if (response.headersSent) response.destroy();

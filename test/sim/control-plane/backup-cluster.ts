@@ -41,7 +41,7 @@ export class BackupCluster {
   static async start(t: TestContext, managers: 'current' | 'mixed' = 'current'): Promise<BackupCluster> {
     const cluster = new BackupCluster(await DataCluster.start(t, managers));
     const { store } = cluster.data.sim;
-    const manager = { raftId: 1, address: '', leader: true, reachability: 'REACHABLE' } as const;
+    const manager = { raftId: 1, address: '', leader: true, voter: true, reachability: 'REACHABLE' } as const;
     await store.update((tx) => tx.patch('NODE', cluster.data.agent(1).nodeId, { manager }));
     cluster.directory = await mkdtemp(join(tmpdir(), 'tallship-backups-'));
     const leader = { isLeading: true, to: (): never => assertLeading() };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
-import { addBackupMetrics } from '../../../manager/backups/index.ts';
+import { addBackupMetrics, watchRuns } from '../../../manager/backups/index.ts';
 import { newId } from '../../../proto/base/index.ts';
 import { Scrape } from '../../../proto/base/scrape.ts';
 import { backupConfigId, backupProblem, type BackupRun } from '../../../proto/model/backups.ts';
@@ -187,6 +187,20 @@ describe('a backup', () => {
     const scrape = new Scrape();
     addBackupMetrics(scrape, cluster.data.sim.store.view());
     assert.match(await scrape.text(), /tallship_backup_last_run_success 0\n.*item_size_bytes\{item="pgdata"\} 1000/s);
+  });
+
+  it('has an event for its start and one for its end', async (t) => {
+    const cluster = await configured(t);
+    cluster.failingItem = 'pgdata';
+    const events = watchRuns(cluster.data.sim.store, t.signal);
+    await events.next();
+    const first = events.next();
+    await cluster.run();
+    const seen = [(await first).value, (await events.next()).value] as BackupRun[];
+    assert.deepEqual(
+      seen.map(({ state, error }) => `${state} ${error}`),
+      ['BACKUP_RUNNING ', 'BACKUP_PARTIAL pgdata: broken'],
+    );
   });
 
   it('fails without a manifest, and only the last few failures are kept', async (t) => {
