@@ -1,11 +1,13 @@
 import { Command } from 'commander';
+import type { BackupRun } from '../../proto/model/backups.ts';
 import { unwrap, type ObjectOfKind, type KnownKind } from '../../proto/model/index.ts';
 import type { Context } from '../context.ts';
 import { print } from '../base/io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
 import type { Listing } from '../output/list.ts';
 import { matcherOf } from '../output/match.ts';
-import { pairLines } from '../output/units.ts';
+import { pairLines, shortId } from '../output/units.ts';
+import { statusOf } from './backup/list.ts';
 import { filtersOf, withFilters, type FilterFlags } from './shared/filters.ts';
 import { taskName } from './service/show.ts';
 
@@ -70,7 +72,7 @@ interface ClusterEvent {
   readonly type: string;
   readonly action: string;
   readonly actor: string;
-  readonly object: ObjectOfKind[KnownKind];
+  readonly object: ObjectOfKind[KnownKind] | BackupRun;
 }
 
 const eventFilters: Listing<ClusterEvent> = {
@@ -98,8 +100,13 @@ const hostFilter = /^((type=)?(container|image|volume|daemon)\b|scope=local)/;
 async function clusterEvents(context: Context, flags: EventsFlags): Promise<void> {
   const control = await context.control();
   const matches = matcherOf(eventFilters, flags.filter ?? []);
+  const ended = new AbortController();
+  const signal = AbortSignal.any([context.io.signal, ended.signal]);
+  // Older managers have no backups, and any other failure also ends the stream below.
+  backupEvents(context, flags, signal).catch(() => undefined);
+  using _ = { [Symbol.dispose]: () => ended.abort() };
   let isNew = false;
-  for await (const { action, object, version, actor } of control.api.watch({}, { signal: context.io.signal })) {
+  for await (const { action, object, version, actor } of control.api.watch({}, { signal })) {
     isNew ||= action === 'CAUGHT_UP';
     const found = object === undefined ? undefined : unwrap(object);
     if (!isNew || found === undefined) continue;
@@ -116,7 +123,18 @@ async function clusterEvents(context: Context, flags: EventsFlags): Promise<void
   }
 }
 
-function describe(object: ObjectOfKind[KnownKind]): string {
+async function backupEvents(context: Context, flags: EventsFlags, signal: AbortSignal): Promise<void> {
+  const matches = matcherOf(eventFilters, flags.filter ?? []);
+  for await (const object of (await context.control()).service('Backups').watchBackups({}, { signal })) {
+    if (object.id === '') continue;
+    const time = new Date(object.updatedAtMs).toISOString();
+    const event = { time, type: 'backup', action: statusOf(object), version: object.version, actor: '', object };
+    if (matches(event)) await printEvent(context, event, `${time} backup ${event.action} ${describe(object)}`, flags);
+  }
+}
+
+function describe(object: ClusterEvent['object']): string {
+  if ('manifestId' in object) return `${shortId(object.id)}${object.error && `: ${object.error}`}`;
   if ('desiredState' in object) {
     const { status } = object;
     const why = status.error === '' ? status.message : status.error;

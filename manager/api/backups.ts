@@ -1,5 +1,5 @@
 import { NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
-import { overviewOf, requireConfig, type BackupLeader } from '../backups/index.ts';
+import { overviewOf, requireConfig, watchRuns, type BackupLeader } from '../backups/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
@@ -28,10 +28,12 @@ export function backupsService({ store, raft, leader, backups }: BackupsServiceO
     GetRecoveryKey: async () => ({ key: requireConfig(store.view()).recoveryKey }),
     RunBackup: ({ id }, context) => current().run(id, actorOf(context)),
     RemoveBackup: ({ id }, context) => current().remove(id, actorOf(context), context.signal),
+    WatchBackups: (_, { signal }) => watchRuns(store, signal),
     VerifyBackups: ({ readPercent }, { signal }) => current().verify(readPercent, signal),
   };
   return intercept('Backups', own, async ({ name, input, context }, next) => {
     requireOperator(context, store.view());
+    if (name === 'WatchBackups') return next(input, context);
     if (!leader.isLeading)
       return Reflect.get(leader.to('Backups', context), name.charAt(0).toLowerCase() + name.slice(1))(input);
     await raft.linearizableRead(context.signal);

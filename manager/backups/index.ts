@@ -1,3 +1,4 @@
 export { BackupLeader } from './leader.ts';
 export { addBackupMetrics } from './metrics.ts';
 export { overviewOf, requireConfig } from './settings.ts';
+export { watchRuns } from './watch.ts';
