@@ -61,6 +61,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Telemetry.GetTopology': readers,
   'Telemetry.ListOutages': readers,
   'Backups.GetBackups': readers,
+  'Backups.WatchBackups': readers,
   'Backups.ConfigureBackups': admins,
   'Backups.GetRecoveryKey': admins,
   'Backups.RunBackup': admins,

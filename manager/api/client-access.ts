@@ -58,7 +58,10 @@ export function admitClients({
       Control: guard('Control', isAdmin ? control : readOnlyControl(control, findNode)),
       Telemetry: guard('Telemetry', telemetry),
       Notifications: guard('Notifications', isAdmin ? notifications : readOnlyNotifications(notifications)),
-      Backups: guard('Backups', isAdmin ? backups : { GetBackups: backups.GetBackups }),
+      Backups: guard(
+        'Backups',
+        isAdmin ? backups : { GetBackups: backups.GetBackups, WatchBackups: backups.WatchBackups },
+      ),
       Restores: guard('Restores', isAdmin ? restores : { GetRestore: restores.GetRestore }),
       VolumeReplication: guard('VolumeReplication', isAdmin ? replication : {}),
     };

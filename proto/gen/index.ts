@@ -565,6 +565,7 @@ export interface ServiceTypes {
     GetRecoveryKey: { kind: 'unary'; request: 'GetRecoveryKeyRequest'; response: 'RecoveryKey' };
     RunBackup: { kind: 'unary'; request: 'BackupRunRequest'; response: 'BackupRun' };
     RemoveBackup: { kind: 'unary'; request: 'BackupRunRequest'; response: 'BackupRun' };
+    WatchBackups: { kind: 'serverStream'; request: 'GetBackupsRequest'; response: 'BackupRun' };
     VerifyBackups: { kind: 'unary'; request: 'VerifyBackupsRequest'; response: 'BackupVerification' };
   };
   CertificateAuthority: {
