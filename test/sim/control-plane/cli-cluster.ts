@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
 import { createControl } from '../../../manager/api/index.ts';
+import { promoteVolume } from '../../../manager/api/volume-replication.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
-import { serve } from '../../../proto/rpc/index.ts';
+import { serve, type Implementations } from '../../../proto/rpc/index.ts';
 import { SimulatedCluster } from './cluster.ts';
 
 /** A simulated cluster of two nodes that the real `tsctl` talks to. */
@@ -20,12 +21,18 @@ export interface CliCluster {
 }
 
 export async function startCliCluster(formatVersion: number): Promise<CliCluster> {
-  const stopped = new AbortController();
   const cluster = await SimulatedCluster.start({ seed: 1, nodes: 2 });
   await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  const cli = await attachCli(cluster);
+  return { ...cli, stop: () => cli.stop().then(() => cluster.stop()) };
+}
+
+/** Serves a cluster that the caller stops. */
+export async function attachCli(cluster: SimulatedCluster): Promise<CliCluster> {
+  const stopped = new AbortController();
   const directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
   const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');
-  const raft = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
+  const raft = { status: () => ({ members: [] }) as unknown as RaftStatus, linearizableRead: async () => undefined };
   const control = createControl({
     store: cluster.store,
     raft,
@@ -34,7 +41,11 @@ export async function startCliCluster(formatVersion: number): Promise<CliCluster
     readMetrics: unused,
   });
   const socket = `${directory}/manager.sock`;
-  const server = await serve({ address: `unix:${socket}`, services: { Control: control }, onError: () => undefined });
+  const services: Implementations = {
+    Control: control,
+    VolumeReplication: { Promote: (request) => promoteVolume(cluster.store, request) },
+  };
+  const server = await serve({ address: `unix:${socket}`, services, onError: () => undefined });
   // tsctl waits in real time, so the cluster's clock runs beside it.
   const ticking = (async () => {
     while (!stopped.signal.aborted) await Promise.all([cluster.clock.advance(500), sleep(10)]);
@@ -50,7 +61,6 @@ export async function startCliCluster(formatVersion: number): Promise<CliCluster
       await ticking;
       await server.stop(100);
       await rm(directory, { recursive: true });
-      await cluster.stop();
     },
   };
 }
