@@ -159,7 +159,9 @@ export class Rehearsal {
     if (mount.type !== 'BIND') return [mount];
     const path = normalizeSource(template);
     // A read-only mount does not keep a container from using a socket.
-    if (isDockerSocket(path) || (!isData(path) && (!mount.readOnly || /\.sock(et)?$|^(\/var)?\/run\b/.test(path)))) {
+    const hasSockets =
+      /\.sock(et)?$|^(\/var)?\/run(\/|$)/.test(path) && !this.#directories.some((one) => isWithin(path, one));
+    if (isDockerSocket(path) || (mount.readOnly ? hasSockets : !isData(path))) {
       lacks(`the host's ${path}`);
       return [];
     }

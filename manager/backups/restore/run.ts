@@ -9,7 +9,7 @@ import { stateOn } from '../../volumes/inventory.ts';
 import { changeOf, createServices, deploymentsOf, type Writer } from './create.ts';
 import { loadersOf, loaderSpec, type Staged } from './loader.ts';
 import { RepositoryReader, type RestoreSteps } from './repository.ts';
-import { isUp, suffixOf, usersOf } from './state.ts';
+import { suffixOf, usersOf } from './state.ts';
 import { endRestore, stopUsers, switchCopies, underway } from './transitions.ts';
 
 export interface RestorerOptions {
@@ -133,7 +133,9 @@ export class RestoreRun {
     const { store } = this.#options;
     // A task on a node that is down uses a copy that becomes stale.
     const running = (view: View): Task[] =>
-      usersOf(this.#restore, view).filter(({ nodeId }) => isUp(view.get('NODE', nodeId)));
+      usersOf(this.#restore, view).filter(
+        ({ nodeId }) => (view.get('NODE', nodeId)?.status.state ?? 'DOWN') !== 'DOWN',
+      );
     const graceMs = Math.max(0, ...running(store.view()).map(({ spec }) => spec.container.stopGraceMs ?? 0));
     if (!(await this.#until((view) => running(view).length === 0, graceMs + stopTimeoutMs)))
       throw new AppError('timeout', `service ${running(store.view())[0]?.serviceName} does not stop`);

@@ -1,0 +1,213 @@
+/** Uses the restic on PATH, with a repository in a directory. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { systemClock } from '../../../proto/base/index.ts';
+import type { Repository } from '../../../proto/model/backups.ts';
+import { keptLabel } from '../../../proto/model/replication-steps.ts';
+import type { ItemAction, ItemReference, RestoreReply } from '../../../proto/model/restore.ts';
+import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts';
+import { ContentStore } from '../../content/store.ts';
+import type { Container } from '../../runtime/index.ts';
+import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
+import { directoryDriver } from '../../volume/directory-driver.ts';
+import { openVolumeStore, type VolumeStore } from '../../volume/index.ts';
+import { saveTree } from '../repository.ts';
+import { withRestic } from '../restic.ts';
+import { RestoreSteps } from './steps.ts';
+
+const { signal } = new AbortController();
+const inventory = { entries: [], anonymousSlots: [], formerNodeIds: [], canMove: true, projectsDirectory: '' };
+const sh = (cwd: string, script: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
+const listing = (path: string): string =>
+  sh(
+    path,
+    String.raw`find . -name '.before-*' -prune -o -name lost+found -o -printf '%p %y %m %U %l\n' | sort; cat row`,
+  );
+
+/** One node. Each step runs in a new agent, as after a restart. */
+class Host {
+  readonly root: string;
+  containers: Container[] = [];
+  /** The agent dies right after this many more renames. */
+  renamesLeft = Infinity;
+
+  constructor(root: string) {
+    this.root = root;
+  }
+
+  volumes(): Promise<VolumeStore> {
+    const rename = (from: string, to: string): void => {
+      fs.renameSync(from, to);
+      if ((this.renamesLeft -= 1) === 0) throw new Error('crashed');
+    };
+    return openVolumeStore({
+      clock: systemClock,
+      root: join(this.root, 'volumes'),
+      driver: { ...directoryDriver, rename },
+    });
+  }
+
+  async run(step: Parameters<RestoreSteps['run']>[0]): Promise<RestoreReply> {
+    const unused = (): never => assert.fail();
+    const steps = new RestoreSteps({
+      stateDirectory: join(this.root, 'state'),
+      runDirectory: join(this.root, 'run'),
+      clock: systemClock,
+      volumes: await this.volumes(),
+      runtime: { list: () => this.containers, createExec: unused, startExec: unused, waitExec: unused },
+      content: { store: await ContentStore.open(join(this.root, 'state/content')) },
+      storage: { inventory: () => inventory, receive: async () => undefined },
+    });
+    return steps.run(step, { signal });
+  }
+
+  async each(reference: ItemReference, ...types: ItemAction[]): Promise<string> {
+    let kept = '';
+    for (const type of types) kept = (await this.run({ type, ...reference })).kept ?? kept;
+    return kept;
+  }
+}
+
+function referenceOf(source: string, item: Partial<ItemReference['item']> = {}, id = 'r1'): ItemReference {
+  const data = { source, isFile: false, isAnonymous: false, labels: {}, options: {}, createdAt: '' };
+  return { id, suffix: `before-restore-${id}`, item: { data, origin: 'ORIGIN_FILES', from: '', bytes: 0, ...item } };
+}
+
+if (inOwnMounts(import.meta.filename))
+  describe('restore steps', { skip: skipUnless(findProgram('restic'), 'needs restic'), concurrency: true }, () => {
+    const root = fs.mkdtempSync(join(tmpdir(), 'ts-restore-'));
+    const original = join(root, 'original');
+    const repositoryAt = (path: string): Repository => ({
+      target: { directory: { path, nodeId: '' } },
+      recoveryKey: 'key',
+    });
+    const repository = repositoryAt(join(root, 'repository'));
+    const mounts: string[] = [];
+    let from = '';
+
+    function directory(tmpfs = ''): string {
+      const path = join(fs.mkdtempSync(join(root, 'a b-')), 'own');
+      fs.mkdirSync(path);
+      if (tmpfs !== '') execFileSync('mount', ['-t', 'tmpfs', '-o', tmpfs, 'disk', path]);
+      if (tmpfs !== '') mounts.push(path);
+      return path;
+    }
+
+    /** Each gives a source, and the directory with its data. */
+    const places: Record<string, (host: Host) => Promise<[string, string]>> = {
+      'a volume': async (host) => {
+        const labels = { 'tallship.copies': '2', own: 'label' };
+        return [
+          'data',
+          (await (await host.volumes()).ensure({ name: 'data', driver: '', driverOptions: {}, labels })).path,
+        ];
+      },
+      'a directory': async () => ((path) => [path, path])(directory()),
+      'a mount point': async () => ((path) => [path, path])(directory('size=16m')),
+      'a volume that binds a directory': async (host) => {
+        const driverOptions = { type: 'none', o: 'bind', device: directory() };
+        await (await host.volumes()).ensure({ name: 'data', driver: '', driverOptions, labels: {} });
+        return ['data', driverOptions.device];
+      },
+    };
+
+    before(async () => {
+      fs.mkdirSync(original);
+      sh(
+        original,
+        'echo old >row; mkdir sub; head -c 3M /dev/urandom >sub/big; ln -s /etc link; chown 9:9 . row; chmod 750 .',
+      );
+      await withRestic({ repository, runDirectory: join(root, 'run'), signal }, async (restic) => {
+        await restic.init();
+        from = (await saveTree(restic, { clusterId: 'c', runId: 'run', name: 'data' }, original, [])).snapshotId;
+      });
+    });
+
+    after(() => {
+      for (const path of mounts) execFileSync('umount', [path]);
+      fs.rmSync(root, { recursive: true });
+    });
+
+    for (const [name, create] of Object.entries(places)) {
+      it(`restores ${name} with its metadata, keeps what it had, and undoes that`, async () => {
+        const host = new Host(directory());
+        const [source, path] = await create(host);
+        sh(path, 'echo new >row; touch extra');
+        const [previous, labels] = [listing(path), (await host.volumes()).find(source)?.labels];
+        const reference = referenceOf(source, { from });
+        await assert.rejects(host.each(reference, 'swap'), /no complete download|is gone/);
+        await host.run({ type: 'download', repository, isLinked: false, ...reference });
+        const kept = await host.each(reference, 'swap', 'swap', 'finish', 'revert');
+        assert.equal(listing(path), listing(original));
+        const volume = (await host.volumes()).find(kept);
+        assert.equal(listing(volume?.path ?? kept), previous);
+        if (volume !== undefined) assert.deepEqual(volume.labels, { own: 'label', [keptLabel]: 'data' });
+        const undo = referenceOf(source, { origin: 'ORIGIN_KEPT', from: kept }, 'r2');
+        await host.each(undo, 'seal', 'swap', 'revert');
+        assert.equal(listing(path), listing(original));
+        const restored = await host.each(undo, 'seal', 'swap', 'finish');
+        const volumes = await host.volumes();
+        assert.deepEqual([listing(path), volumes.find(source)?.labels], [previous, labels]);
+        assert.equal(listing(volumes.find(restored)?.path ?? restored), listing(original));
+      });
+
+      it(`can finish or revert the swap of ${name} after a crash at any rename`, async () => {
+        for (const [renames, next] of [1, 2, 3, 4, 5].flatMap((at) => [
+          [at, 'swap'] as const,
+          [at, 'revert'] as const,
+        ])) {
+          const host = new Host(directory());
+          const [source, path] = await create(host);
+          sh(path, 'echo new >row; touch extra');
+          const [previous, reference] = [listing(path), referenceOf(source)];
+          const { path: staged = '' } = await host.run({ type: 'clear', ...reference });
+          sh(staged, `cp -a '${original}/.' .`);
+          await host.each(reference, 'seal');
+          host.renamesLeft = renames;
+          // Whichever step the crash hits is repeated.
+          await host.each(reference, 'swap', next).catch(() => host.each(reference, next));
+          host.renamesLeft = Infinity;
+          await host.each(reference, next === 'swap' ? 'finish' : 'revert');
+          assert.equal(listing(path), next === 'swap' ? listing(original) : previous, `${next} after ${renames}`);
+        }
+      });
+    }
+
+    it('creates a volume that is missing, and removes it again on a revert', async () => {
+      const host = new Host(directory());
+      const reference = referenceOf('data', { from });
+      await host.run({ type: 'download', repository, isLinked: false, ...reference });
+      assert.deepEqual((await host.volumes()).list(), []);
+      assert.equal(await host.each(reference, 'swap'), '');
+      assert.equal(listing((await host.volumes()).inspect('data').path), listing(original));
+      await host.each(reference, 'revert');
+      assert.deepEqual(fs.readdirSync(join(host.root, 'volumes')), []);
+    });
+
+    it('changes nothing on a full disk, from a damaged repository, or under a running container', async () => {
+      const small = join(directory('size=2m'), 'data');
+      const damaged = join(directory(), 'repository');
+      sh(root, `mkdir '${small}'; echo new >'${small}/row'; cp -a repository '${damaged}'`);
+      sh(
+        damaged,
+        'find data -size +1M -exec dd if=/dev/zero of={} bs=1k seek=900 count=1 conv=notrunc status=none ";"',
+      );
+      const [host, previous] = [new Host(directory()), listing(small)];
+      const download = (source: string, bytes: number, at = repository): Promise<unknown> =>
+        host.run({ type: 'download', repository: at, isLinked: false, ...referenceOf(source, { from, bytes }) });
+      await assert.rejects(download(small, 3 << 20), /not enough space.* needed/);
+      await assert.rejects(download(small, 0), /space/);
+      await assert.rejects(host.each(referenceOf(small), 'swap'), /no complete download/);
+      await host.each(referenceOf(small), 'revert');
+      assert.deepEqual([listing(small), fs.readdirSync(join(small, '..'))], [previous, ['data']]);
+      await assert.rejects(download('data', 0, repositoryAt(damaged)), /restic failed/);
+      await assert.rejects(host.each(referenceOf('data'), 'swap'), /no complete download/);
+      await download('data', 0);
+      host.containers = [{ name: 'tool', status: 'running', mounts: [{ type: 'volume', name: 'data' }] } as never];
+      await assert.rejects(host.each(referenceOf('data'), 'swap'), /in use by container tool/);
+    });
+  });

@@ -1,0 +1,202 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { runTsctl, type Outcome, type TsctlOptions } from '../../../cli/testing/run-tsctl.ts';
+import { submitDeployment } from '../../../manager/api/deployments.ts';
+import { createControl, stackWriter } from '../../../manager/api/index.ts';
+import { restoresService } from '../../../manager/api/restores.ts';
+import { planData } from '../../../manager/backups/plan.ts';
+import { RestoreRequests, startRestorer } from '../../../manager/backups/restore/index.ts';
+import type { RaftStatus } from '../../../manager/raft/index.ts';
+import { createLog, newId, sleep, type Running } from '../../../proto/base/index.ts';
+import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
+import { backupConfigId, backupItem, type BackupItem, type BackupRun } from '../../../proto/model/backups.ts';
+import { fieldOfStoredKind, type StoredKind } from '../../../proto/model/index.ts';
+import type { RestoreReply, RestoreStatus, RestoreStep } from '../../../proto/model/restore.ts';
+import { AppError, decode, encode, serve } from '../../../proto/rpc/index.ts';
+import type { SimulatedHost } from '../agent/host.ts';
+import { DataCluster } from './data-cluster.ts';
+
+type Rows = readonly string[] | undefined;
+
+/** What outlives a cluster. */
+export class FakeRepository {
+  readonly runs: BackupRun[] = [];
+  readonly rows = new Map<string, Rows>();
+  readonly states = new Map<string, string>();
+}
+
+export const repository = { target: { directory: { path: '/backups', nodeId: '' } }, recoveryKey: 'key' };
+const raft = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
+const stepMs = 50;
+
+/** The leader's restores on a simulated cluster. The steps act on the simulated disks; `agent/backup/restore` tests the real ones. */
+export class RestoreCluster {
+  readonly data: DataCluster;
+  readonly bucket: FakeRepository;
+  /** What swaps have replaced, by its name. */
+  readonly kept = new Map<string, Rows>();
+  /** Runs after each step has taken effect. It may throw, or inject a fault that loses the reply. */
+  onStep: (step: RestoreStep) => void = () => undefined;
+  readonly requests: RestoreRequests;
+  readonly #t: TestContext;
+  readonly #options: Parameters<typeof startRestorer>[0];
+  readonly #staged = new Map<string, Rows>();
+  readonly #swapped = new Map<string, string>();
+  #restorer: Running;
+
+  constructor(t: TestContext, data: DataCluster, bucket: FakeRepository) {
+    const { store, clock } = data.sim;
+    this.#t = t;
+    this.data = data;
+    this.bucket = bucket;
+    const run = async (call: { nodeId: string; step: RestoreStep }, signal: AbortSignal): Promise<RestoreReply> => {
+      const host = data.sim.agents.find(({ nodeId }) => nodeId === call.nodeId) ?? assert.fail(call.nodeId);
+      const requireReachable = (): void => {
+        if (!host.isReachable) throw new AppError('unavailable', 'the connection to a node was lost');
+      };
+      requireReachable();
+      const reply = this.#step(host, call.step);
+      this.onStep(call.step);
+      if ('item' in call.step) await sleep(clock, stepMs, signal);
+      requireReachable();
+      return reply;
+    };
+    this.#options = {
+      store,
+      clock,
+      log: createLog({ component: 'restores', level: 'fatal' }),
+      steps: { run, pair: async (call, _server, signal) => [await run(call, signal), {}] },
+      writer: stackWriter(raft),
+      deploy: (request) => submitDeployment(store, raft, request, 'test'),
+    };
+    this.requests = new RestoreRequests(this.#options);
+    this.#restorer = startRestorer(this.#options);
+    t.after(() => this.#restorer.stop());
+  }
+
+  static async start(t: TestContext, bucket = new FakeRepository()): Promise<RestoreCluster> {
+    return new RestoreCluster(t, await DataCluster.start(t), bucket);
+  }
+
+  /** Saves what the leader's plan for a run lists. */
+  async backUp(failing = ''): Promise<BackupRun> {
+    const { store, clock, agents } = this.data.sim;
+    await store.update((tx) => tx.put('BACKUP_CONFIG', { id: backupConfigId, ...repository }));
+    const view = store.view();
+    const [id, capturedAtMs] = [newId(), clock.now()];
+    const items = planData(view).map(({ item }): BackupItem => {
+      if (item.name === failing) return { ...item, error: 'the disk is broken' };
+      const snapshotId = `${id}/${item.name}`;
+      const { disk } = agents.find(({ nodeId }) => nodeId === item.nodeId) ?? assert.fail();
+      this.bucket.rows.set(snapshotId, disk.rows.get(item.sources[0]?.source ?? ''));
+      return item.skipped === '' ? { ...item, snapshotId, capturedAtMs } : item;
+    });
+    const objects = Object.entries(fieldOfStoredKind).flatMap(([kind, field]) =>
+      view
+        .list(kind as StoredKind)
+        .map((object) => ({ [field]: kind === 'CLUSTER' ? { ...object, id: 'old' } : object })),
+    );
+    this.bucket.states.set(id, encode('SnapshotRecord', { objects }).toString('base64'));
+    items.push(backupItem({ kind: 'BACKUP_STATE', name: 'cluster state', snapshotId: id, capturedAtMs }));
+    const run = { id, items, clusterId: 'old', startedAtMs: capturedAtMs, manifestId: id };
+    await store.update(
+      (tx) => void this.bucket.runs.push(tx.create('BACKUP_RUN', { ...run, state: 'BACKUP_COMPLETE' })),
+    );
+    await clock.advance(1000);
+    return this.bucket.runs.at(-1) ?? assert.fail();
+  }
+
+  begin(request: StartRestoreRequestInput): Promise<RestoreStatus> {
+    const whole = decode('StartRestoreRequest', encode('StartRestoreRequest', { id: newId(), ...request }));
+    return this.requests.start(whole, 'test', new AbortController().signal);
+  }
+
+  async restore(request: StartRestoreRequestInput, durationMs = 8000): Promise<RestoreStatus> {
+    const { id } = await this.begin(request);
+    await this.data.sim.clock.advance(durationMs);
+    return this.requests.get(id);
+  }
+
+  async elect(): Promise<void> {
+    await Promise.all([this.#restorer.stop(), this.data.sim.abdicate()]);
+    this.data.sim.lead();
+    this.#restorer = startRestorer(this.#options);
+  }
+
+  /** `node2: a,b` for each running task of the service. */
+  seenBy(service: string, source: string): string[] {
+    return this.data
+      .nodesOf(service)
+      .map((node) => `node${node}: ${this.data.agent(node).disk.rows.get(source)?.join()}`);
+  }
+
+  /** The real command. It waits in real time, so the cluster's clock runs beside it. */
+  async tsctl(line: string, options: TsctlOptions = {}): Promise<Outcome> {
+    const { store, clock } = this.data.sim;
+    const directory = await mkdtemp(join(tmpdir(), 'tallship-restores-'));
+    const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs, metrics or other managers');
+    const services = {
+      Control: createControl({ store, raft, openTunnel: unused, readLogs: unused, readMetrics: unused }),
+      Restores: restoresService({
+        store,
+        raft,
+        leader: { isLeading: true, to: unused },
+        restores: () => this.requests,
+      }),
+    };
+    const server = await serve({ address: `unix:${directory}/m.sock`, services, onError: () => undefined });
+    this.#t.after(() => server.stop(100).then(() => rm(directory, { recursive: true })));
+    const env = { HOME: directory, TALLSHIP_MANAGER_SOCKET: `${directory}/m.sock`, ...options.env };
+    let outcome: Outcome | undefined;
+    const running = runTsctl(`backup restore ${line}`, { ...options, env }).then((result) => (outcome = result));
+    for (let ticks = 0; ticks < 6000; ticks += 1) {
+      if (outcome !== undefined) break;
+      await Promise.all([clock.advance(200), pause(20)]);
+    }
+    return running;
+  }
+
+  #step(host: SimulatedHost, step: RestoreStep): RestoreReply {
+    if ('repository' in step && step.repository.recoveryKey !== repository.recoveryKey)
+      throw new AppError('failedPrecondition', 'the recovery key does not open the repository');
+    if (step.type === 'runs') return { runs: this.bucket.runs.filter(({ id }) => id.startsWith(step.prefix)) };
+    if (step.type === 'state') return { state: this.bucket.states.get(step.snapshotId) ?? '' };
+    if (!('item' in step)) return {};
+    const { data, from, origin } = step.item;
+    const key = `${host.nodeId} ${step.id} ${data.source}`;
+    if (step.type === 'clear') return { path: `/staging/${data.source}` };
+    if (step.type === 'download' || step.type === 'seal')
+      this.#staged.set(key, (origin === 'ORIGIN_KEPT' ? this.kept : this.bucket.rows).get(from));
+    else if (step.type === 'swap') {
+      assert.ok(this.#staged.has(key), 'only complete data is swapped in');
+      if (!this.#swapped.has(key)) {
+        const old = host.disk.rows.get(data.source);
+        const name = old === undefined ? '' : `${data.source}-${step.suffix}`;
+        this.kept.set(name, old);
+        this.#swapped.set(key, name);
+      }
+      this.#put(host, data.source, this.#staged.get(key));
+      return { kept: this.#swapped.get(key) ?? '' };
+    } else {
+      const name = step.type === 'revert' ? this.#swapped.get(key) : undefined;
+      if (name !== undefined) this.#put(host, data.source, this.kept.get(name));
+      for (const map of [this.#staged, this.#swapped]) map.delete(key);
+    }
+    return {};
+  }
+
+  #put(host: SimulatedHost, source: string, rows: Rows): void {
+    const users = host.running().filter(({ spec }) => spec.container.mounts.some((mount) => mount.source === source));
+    assert.deepEqual(users, [], `no task runs on ${source} while it is exchanged`);
+    if (rows === undefined) return host.disk.remove([source]);
+    host.inAgent(async ({ volumes, node }) => {
+      if (!source.startsWith('/')) await volumes.ensure({ name: source, driver: '', driverOptions: {}, labels: {} });
+      host.disk.rows.set(source, rows);
+      await node.storage.receive({ id: '', sources: [source], anonymous: {}, replaceable: [] });
+    });
+  }
+}

@@ -1,0 +1,265 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { moveVolume } from '../../../manager/api/volumes.ts';
+import { isRestoring } from '../../../manager/backups/restore/index.ts';
+import type { RestoreStep } from '../../../proto/model/restore.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import { repository, RestoreCluster } from './restore-cluster.ts';
+
+const labels = { [stackLabel]: 'shop' };
+
+/** Stack shop with a database on node 1 and files on node 2, backed up with the row `old` and now holding `new`. */
+async function start(t: TestContext): Promise<RestoreCluster> {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  const write = (row: string): void => {
+    data.agent(1).disk.rows.set('shop_data', [row]);
+    data.agent(2).disk.rows.set('/srv/files', [row]);
+  };
+  await data.setDisk(1, 'shop_data', 'STORAGE_USED');
+  await data.deploy('shop_db', ['shop_data'], { labels });
+  await data.deploy('shop_web', ['/srv/files'], { labels, on: 2, ports: [{ targetPort: 80, publishedPort: 80 }] });
+  write('old');
+  await cluster.backUp();
+  write('new');
+  return cluster;
+}
+
+function seen(cluster: RestoreCluster, stack = 'shop', suffix = ''): string[] {
+  return [...cluster.seenBy(`${stack}_db`, `${stack}_data`), ...cluster.seenBy(`${stack}_web`, `/srv/files${suffix}`)];
+}
+
+function onFirst(cluster: RestoreCluster, type: RestoreStep['type'], action: () => unknown): void {
+  cluster.onStep = (step) => {
+    if (step.type !== type) return;
+    cluster.onStep = () => undefined;
+    action();
+  };
+}
+
+test('the command shows its plan, restores a volume, and prints an undo that works', async (t) => {
+  const cluster = await start(t);
+  const { out } = await cluster.tsctl('shop_data --dry-run');
+  assert.match(out, /^Restoring volume shop_data from backup \w{12} of 1970-\S+Z \(.* ago\):\n/);
+  assert.match(out, /replace volume shop_data on node1, from 0B of files\n {2}restart shop_db for the swap\n$/);
+  assert.deepEqual(seen(cluster), ['node1: new', 'node2: new']);
+  const generation = cluster.data.sim.store.view().get('VOLUME', 'shop_data')?.generation ?? 0;
+  cluster.onStep = ({ type }) => type === 'download' && assert.deepEqual(cluster.data.nodesOf('shop_db'), [1]);
+  const { code, err } = await cluster.tsctl('shop_data');
+  assert.equal(code, 0, err);
+  assert.deepEqual(seen(cluster), ['node1: old', 'node2: new']);
+  assert.equal(cluster.data.sim.store.view().get('VOLUME', 'shop_data')?.generation, generation + 1);
+  assert.deepEqual(cluster.kept.get(/is kept as volume (\S+)\.$/m.exec(err)?.[1] ?? ''), ['new']);
+  const undone = await cluster.restore({ undo: /backup restore --undo (\w+)$/m.exec(err)?.[1] ?? '' });
+  assert.deepEqual(
+    [seen(cluster), cluster.kept.get(undone.items[0]?.kept ?? '')],
+    [['node1: new', 'node2: new'], ['old']],
+  );
+  for (const [line, error] of [
+    ['', /give one of VOLUME/],
+    ['shop_data --as=', /--as is empty/],
+    ['shop_data --time yesterday', /invalid time/],
+    ['shop', /to restore the stack, use --stack shop/],
+    ['--cluster --from /backups', /needs the recovery key/],
+    ['--cancel', /has replaced the data already/],
+  ] as const)
+    assert.match((await cluster.tsctl(line)).err, error);
+});
+
+test('a time chooses the newest whole backup before it, and an ID chooses exactly', async (t) => {
+  const cluster = await start(t);
+  const [first = assert.fail()] = cluster.bucket.runs;
+  const [second, partial] = [await cluster.backUp(), await cluster.backUp('/srv/files')];
+  const plan = (request: object): Promise<{ backupId: string; warnings: string[] }> =>
+    cluster.begin({ dryRun: true, stack: 'shop', ...request });
+  assert.equal((await plan({ atMs: second.startedAtMs })).backupId, second.id);
+  assert.equal((await plan({ atMs: second.startedAtMs - 1 })).backupId, first.id);
+  assert.equal((await plan({ stack: '', source: 'shop_data' })).backupId, partial.id);
+  const { backupId, warnings } = await plan({});
+  assert.deepEqual([backupId, warnings.join().includes(`${partial.id} is newer`)], [second.id, true]);
+  assert.match(
+    (await plan({ backup: partial.id.slice(0, 12) })).warnings.join(),
+    /does not have \/srv\/files: the disk/,
+  );
+  await assert.rejects(
+    plan({ atMs: first.startedAtMs - 1 }),
+    /no backup of stack shop is that old; the oldest is from/,
+  );
+  await assert.rejects(plan({ backup: 'none' }), /no such backup/);
+  await assert.rejects(plan({ stack: 'other' }), /no backup has any service or data of stack other/);
+});
+
+const faults: Record<string, (cluster: RestoreCluster) => unknown> = {
+  'a node loses power': ({ data }) => data.agent(2).powerOff(),
+  'the leader changes': (cluster) => cluster.elect(),
+  'a user cancels': ({ requests }) => requests.cancel('', 'test').catch(() => undefined),
+  'an agent refuses': () => {
+    throw new AppError('failedPrecondition', 'not enough space');
+  },
+};
+
+for (const [name, fault] of Object.entries(faults)) {
+  test(`a stack has all of the backup or none of it if ${name} after any step`, async (t) => {
+    for (const type of ['download', 'swap', 'finish'] as const) {
+      const cluster = await start(t);
+      onFirst(cluster, type, () => fault(cluster));
+      const { id } = await cluster.restore({ stack: 'shop' }, 15_000);
+      const row = type === 'finish' || name.includes('leader') ? 'old' : 'new';
+      assert.deepEqual(cluster.seenBy('shop_db', 'shop_data'), [`node1: ${row}`], type);
+      if (!cluster.data.agent(2).isOn) await cluster.data.power(2, 'on');
+      assert.deepEqual(seen(cluster), [`node1: ${row}`, `node2: ${row}`], type);
+      const view = cluster.data.sim.store.view();
+      const { unclean, repository: credentials } = view.get('RESTORE', id) ?? assert.fail();
+      assert.deepEqual([unclean, credentials, isRestoring(view)], [[], undefined, false]);
+    }
+  });
+}
+
+test('a second restore and a move are refused while one is under way', async (t) => {
+  const cluster = await start(t);
+  await cluster.begin({ source: 'shop_data' });
+  await assert.rejects(cluster.begin({ stack: 'shop' }), /volume shop_data is being restored; follow it/);
+  const move = { id: 'm1', source: 'shop_data', node: 'node3', from: '', force: false, cancel: false };
+  await assert.rejects(moveVolume(cluster.data.sim.store, move), /being restored/);
+  await cluster.data.settle();
+  await moveVolume(cluster.data.sim.store, move);
+  await assert.rejects(cluster.begin({ source: 'shop_data' }), /is being moved/);
+});
+
+test('the data of a lost node is restored together elsewhere, and the node keeps a stale copy', async (t) => {
+  const cluster = await start(t);
+  const { data } = cluster;
+  await data.deploy('shop_db', ['shop_data', 'shop_log'], { labels });
+  data.agent(1).disk.rows.set('shop_log', ['log']);
+  await cluster.backUp();
+  data.agent(1).disk.rows.set('shop_data', ['newest']);
+  await data.power(1, 'off');
+  data.assertWaits(
+    'shop_db',
+    /or restore the newest of 2 backups \(\d+s old at the failure\) with `tsctl backup restore shop_data`/,
+  );
+  const { id, warnings } = await cluster.restore({ source: 'shop_data' });
+  assert.match(warnings.join(), /volume shop_log is used with shop_data on node1, and is restored too/);
+  await assert.rejects(cluster.begin({ undo: id }), /is on node1, which is down/);
+  await data.power(1, 'on');
+  assert.deepEqual(
+    [...cluster.seenBy('shop_db', 'shop_data'), ...cluster.seenBy('shop_db', 'shop_log')],
+    ['node3: new', 'node3: log'],
+  );
+  assert.deepEqual(
+    data.copies().filter((copy) => copy.startsWith('shop_data')),
+    ['shop_data node1 stale', 'shop_data node3 active'],
+  );
+  await cluster.restore({ undo: id });
+  assert.deepEqual(cluster.seenBy('shop_db', 'shop_data'), ['node1: newest']);
+});
+
+test('a service that is tied to a lost node needs --to', async (t) => {
+  const cluster = await start(t);
+  await cluster.data.power(2, 'off');
+  await assert.rejects(cluster.begin({ source: '/srv/files' }), /node1 does not match node.hostname==node2.* --to/);
+  await cluster.restore({ source: '/srv/files', node: 'node3' });
+  await cluster.data.deploy('shop_web', ['/srv/files'], { labels });
+  assert.deepEqual(cluster.seenBy('shop_web', '/srv/files'), ['node3: old']);
+});
+
+test('a rehearsal runs beside the original, and a removed stack comes back', async (t) => {
+  const cluster = await start(t);
+  const { data } = cluster;
+  await assert.rejects(cluster.begin({ source: 'shop_data', name: '/srv/files/x' }), /service shop_web uses/);
+  const tasks = data.agent(1).running();
+  await cluster.restore({ stack: 'shop', name: 'trial' });
+  assert.deepEqual(seen(cluster, 'trial', '-trial'), ['node1: old', 'node2: old']);
+  assert.deepEqual(seen(cluster), ['node1: new', 'node2: new']);
+  assert.equal(data.agent(1).running()[0]?.id, tasks[0]?.id);
+  await assert.rejects(cluster.begin({ stack: 'shop', name: 'trial' }), /stack trial exists/);
+  for (const name of ['shop_db', 'shop_web']) await data.remove(name);
+  await cluster.backUp();
+  await data.deploy('squatter', [], { ports: [{ targetPort: 80, publishedPort: 80 }] });
+  await assert.rejects(cluster.begin({ stack: 'shop' }), /port 80/);
+  await data.remove('squatter');
+  const { created } = await cluster.restore({ stack: 'shop' });
+  assert.deepEqual(
+    [created, seen(cluster)],
+    [
+      ['service shop_db', 'service shop_web'],
+      ['node1: old', 'node2: old'],
+    ],
+  );
+});
+
+test('a dump is loaded by a copy without a network, and a failed load changes nothing', async (t) => {
+  const cluster = await start(t);
+  const dumps = { 'tallship.backup.dump': '["dump"]', 'tallship.backup.restore': '["load"]' };
+  await cluster.data.deploy('shop_db', ['shop_data'], {
+    labels: { ...labels, ...dumps },
+    task: { networks: [{ network: 'net' }] },
+  });
+  await cluster.backUp();
+  cluster.data.agent(1).disk.rows.set('shop_data', ['newest']);
+  onFirst(cluster, 'load', () => faults['an agent refuses']?.(cluster));
+  assert.match((await cluster.restore({ source: 'shop_data' })).error, /not enough space/);
+  assert.deepEqual(cluster.seenBy('shop_db', 'shop_data'), ['node1: newest']);
+  let running: unknown[] = [];
+  onFirst(cluster, 'load', () => {
+    running = cluster.data
+      .agent(1)
+      .running()
+      .map(({ spec }) => [spec.networks.length, spec.container.mounts[0]?.volumeOptions['device']]);
+  });
+  await cluster.restore({ source: 'shop_data' });
+  assert.deepEqual(running, [
+    [1, undefined],
+    [0, '/staging/shop_data'],
+  ]);
+  assert.deepEqual(cluster.seenBy('shop_db', 'shop_data'), ['node1: new']);
+  assert.equal(cluster.data.sim.store.view().count('SERVICE'), 2);
+});
+
+test('a cluster comes back on fewer hosts, no service starts before its data, and backups stay paused', async (t) => {
+  const old = await start(t);
+  await old.data.sim.store.update((tx) => {
+    tx.patch('NODE', 'node2', { spec: { role: 'WORKER', availability: 'ACTIVE', labels: { disk: 'ssd' } } });
+    tx.patch('CLUSTER', 'c', { spec: { ...(tx.view.cluster() ?? assert.fail()).spec, taskHistory: 2 } });
+    tx.create('SECRET', { spec: { name: 'unused', data: Buffer.from('text') } });
+  });
+  await old.data.deploy('cache', ['cache'], { task: { placement: { constraints: ['node.labels.disk==ssd'] } } });
+  await old.data.deploy('migration', [], { mode: 'REPLICATED_JOB' });
+  await old.data.deploy('shop_idle', [], { labels });
+  await old.data.sim.store.update((tx) =>
+    tx.patch('SERVICE', tx.view.byName('SERVICE', 'shop_idle')?.id ?? '', { stopped: true }),
+  );
+  old.data.agent(2).disk.rows.set('cache', ['cached']);
+  await old.backUp();
+
+  const cluster = await RestoreCluster.start(t, old.bucket);
+  const { store } = cluster.data.sim;
+  for (const node of [1, 2]) await cluster.data.power(node, 'off');
+  await store.update((tx) => ['node1', 'node2'].map((id) => tx.remove('NODE', id)));
+  await assert.rejects(cluster.begin({ cluster: true }), /this cluster has no backups; name a repository with --from/);
+  await assert.rejects(
+    cluster.begin({ cluster: true, repository: { ...repository, recoveryKey: 'x' } }),
+    /key does not open/,
+  );
+  const services: number[] = [];
+  cluster.onStep = ({ type }) => type !== 'finish' && services.push(store.view().count('SERVICE'));
+  const { error, warnings } = await cluster.restore({ cluster: true, repository });
+  assert.deepEqual([error, Math.max(...services)], ['', 0]);
+  assert.deepEqual(
+    [...seen(cluster), ...cluster.seenBy('cache', 'cache')],
+    ['node3: new', 'node3: new', 'node3: cached'],
+  );
+  assert.match(
+    warnings.join(),
+    /migration is not created.*shop_web gets the constraint node.hostname==node3.*stay paused/,
+  );
+  const view = store.view();
+  assert.deepEqual(view.get('NODE', 'node3')?.spec.labels, { disk: 'ssd' });
+  assert.deepEqual([view.cluster()?.spec.taskHistory, view.byName('SERVICE', 'shop_idle')?.stopped], [2, true]);
+  assert.equal(Buffer.from(view.byName('SECRET', 'unused')?.spec.data ?? []).toString(), 'text');
+  assert.deepEqual(
+    [view.list('BACKUP_CONFIG')[0]?.paused, view.count('BACKUP_RUN')],
+    ['the cluster was restored from a backup', 2],
+  );
+});
