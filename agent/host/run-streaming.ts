@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream';
 import { untilAborted } from '../../proto/base/index.ts';
+import { readBatches } from '../../proto/base/read-batches.ts';
 import { killGroup, spawnPiped, type SpawnOptions } from './spawn.ts';
 
 export interface ByteStreams {
@@ -25,7 +26,7 @@ export async function runStreaming(
     pipeBytes,
   });
   const forward = async (): Promise<void> => {
-    for await (const data of stdout as AsyncIterable<Buffer>) await write?.(data);
+    for await (const data of readBatches(stdout)) await write?.(data);
   };
   try {
     if (input === undefined) stdin.end();

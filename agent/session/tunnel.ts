@@ -1,5 +1,6 @@
 import { connect as connectSocket, type Socket } from 'node:net';
 import { once } from 'node:events';
+import { readBatches } from '../../proto/base/read-batches.ts';
 import type { TunnelFrame, TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
 import type { ClientDuplex } from '../../proto/rpc/index.ts';
 import type { DispatcherClient } from './session.ts';
@@ -42,7 +43,7 @@ async function pumpIn(stream: AsyncIterable<TunnelFrame>, socket: Socket): Promi
 }
 
 async function pumpOut(socket: Socket, stream: ClientDuplex<TunnelFrameInput, TunnelFrame>): Promise<void> {
-  for await (const data of socket as AsyncIterable<Buffer>) await stream.write({ data });
+  for await (const data of readBatches(socket)) await stream.write({ data });
   await stream.write({ end: true });
   stream.end();
 }

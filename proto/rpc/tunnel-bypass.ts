@@ -6,6 +6,7 @@
  */
 import type { TLSSocket } from 'node:tls';
 import { backoffMs, sleep, type Clock } from '../base/index.ts';
+import { readBatches } from '../base/read-batches.ts';
 import type { BypassGrant } from '../gen/tallship/v1/BypassGrant.ts';
 import type { TunnelFrame, TunnelFrameInput } from '../gen/tallship/v1/TunnelFrame.ts';
 import type { ClientDuplex } from './client.ts';
@@ -141,7 +142,7 @@ class Bypass {
     let bytes = 0;
     let failure: unknown;
     try {
-      for await (const data of socket as AsyncIterable<Buffer>) {
+      for await (const data of readBatches(socket)) {
         bytes += data.length;
         noteStreamed(data.length);
         yield { data, end: false, error: '' };
