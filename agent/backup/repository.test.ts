@@ -205,6 +205,17 @@ if (inOwnMounts(import.meta.filename))
       );
     });
 
+    it('says that restic is missing', async () => {
+      const bin = directory('bin');
+      fs.symlinkSync('/bin/sh', join(bin, 'sh'));
+      const call = { wrapper: ['env', `PATH=${bin}`, 'sh', '-c', 'exec "$@"', 'sh'] };
+      const target = { directory: { path: bin, nodeId: '' } };
+      await assert.rejects(
+        open(target, (restic) => restic.run(['version'], call)),
+        /install the package restic/,
+      );
+    });
+
     it('is not created below a mount point that is not mounted', () => {
       const fstab = '# /dev/sdc /srv ext4\nUUID=1 / ext4 defaults\nLABEL=usb /mnt/my\\040usb/ ext4 nofail\n';
       const mounted = (...points: string[]) => ({

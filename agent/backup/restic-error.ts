@@ -5,7 +5,7 @@ const messageCharactersMax = 500;
 /** Before 0.17, only restic's text tells its failures apart. */
 export function resticError(code: number | null, stderr: string, target: string): AppError {
   const detail = detailOf(stderr) || `restic ${code === null ? 'was killed' : `exited with ${code}`}`;
-  if (/(failed to execute|exec:) restic/.test(stderr))
+  if (/(failed to execute|exec:) restic\b/.test(stderr))
     return new AppError('failedPrecondition', 'restic is not installed; install the package restic');
   if (code === 3) return new AppError('failedPrecondition', `some files could not be read: ${detail}`);
   if (/wrong password or no key found/.test(stderr))

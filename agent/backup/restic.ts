@@ -29,8 +29,8 @@ export interface ResticCall {
   readonly signal?: AbortSignal;
 }
 
-/** Newer versions retry a server that is down for a quarter of an hour. */
 const openTimeoutMs = 60_000;
+const openRetriesMax = 2;
 
 /** Every failure is an `AppError`: `notFound` if there is no repository, `forbidden` for a wrong key, `conflict` for a lock. */
 export class Restic {
@@ -45,19 +45,27 @@ export class Restic {
   }
 
   /** Any exit code but 0 throws, including the 3 of an incomplete snapshot. */
-  async run(args: readonly string[], { wrapper = [], signal, ...call }: ResticCall = {}): Promise<void> {
+  async run(args: readonly string[], call: ResticCall = {}): Promise<void> {
+    const { code, stderr } = await this.#execute(args, call);
+    if (code !== 0) throw this.#failure(code, stderr);
+  }
+
+  #failure(code: number | null, stderr: string): AppError {
+    return resticError(code, this.#backend.explain(stderr), describeTarget(this.#options.repository.target));
+  }
+
+  #execute(args: readonly string[], { wrapper = [], signal, ...call }: ResticCall): ReturnType<typeof runStreaming> {
     const { repository, cacheDirectory } = this.#options;
     // The agent's own environment could name other credentials, another repository or a password command.
     const env = { PATH: process.env['PATH'], RESTIC_PASSWORD: repository.recoveryKey, ...this.#backend.env };
     const cache = cacheDirectory === undefined ? ['--no-cache'] : ['--cache-dir', cacheDirectory, '--cleanup-cache'];
     // A restic that outlived its agent would keep its lock fresh. On SIGINT it removes the lock.
     const command = ['--pdeathsig', 'INT', ...wrapper, 'restic', ...cache, ...this.#backend.args, ...args];
-    const { code, stderr } = await runStreaming('setpriv', command, {
+    return runStreaming('setpriv', command, {
       ...call,
       env,
       signal: AbortSignal.any([this.#options.signal, ...(signal === undefined ? [] : [signal])]),
     });
-    if (code !== 0) throw resticError(code, this.#backend.explain(stderr), describeTarget(repository.target));
   }
 
   async text(args: readonly string[], call: ResticCall = {}): Promise<string> {
@@ -68,13 +76,23 @@ export class Restic {
 
   /** Opens the repository without writing to it. */
   async repositoryId(): Promise<string> {
-    const signal = AbortSignal.timeout(openTimeoutMs);
-    const text = await this.text(['cat', 'config', '--no-lock'], { signal }).catch((error: unknown) => {
+    // From 0.17 on, restic retries even a missing bucket or a wrong signature for a quarter of an hour.
+    const retrying = new AbortController();
+    const signal = AbortSignal.any([retrying.signal, AbortSignal.timeout(openTimeoutMs)]);
+    let output = '';
+    const write = async (data: Buffer): Promise<void> => {
+      output += data.toString();
+      if ((output.match(/retrying after.*\n/g) ?? []).length >= openRetriesMax) retrying.abort();
+    };
+    const call = { wrapper: ['sh', '-c', 'exec "$@" 2>&1', 'sh'], write, signal };
+    const { code, stderr } = await this.#execute(['cat', 'config', '--no-lock'], call).catch((error: unknown) => {
       if (!signal.aborted) throw error;
-      const target = describeTarget(this.#options.repository.target);
-      throw new AppError('unavailable', `cannot open ${target} within ${openTimeoutMs / 1000} s`);
+      output = `unable to open config file: ${/retrying after \S+ (.*)/.exec(output)?.[1] ?? 'the server does not answer'}`;
+      return { code: 1, stderr: '' };
     });
-    return (JSON.parse(text) as { id: string }).id;
+    const id = /"id": *"(\w+)"/.exec(output)?.[1];
+    if (code !== 0 || id === undefined) throw this.#failure(code, output + stderr);
+    return id;
   }
 
   /** Creates format 1, so that a host with restic 0.12 can restore it. restic refuses to replace a repository. */

@@ -88,11 +88,12 @@ async function init(restic: Restic, mayCreate: boolean): Promise<BackupReply> {
 
 async function requireRepository(
   restic: Restic,
-  { repository: { target }, repositoryId }: RepositoryAccess,
+  { repository: { target }, repositoryId, isLinked }: RepositoryAccess,
 ): Promise<void> {
   const id = await restic.repositoryId().catch((error: unknown) => {
     if (target.directory === undefined || toAppError(error).code !== 'notFound') throw error;
-    throw new AppError('notFound', `${toAppError(error).message}; check that its disk is mounted`);
+    const place = isLinked ? ' on the node that serves it' : '';
+    throw new AppError('notFound', `${toAppError(error).message}${place}; check that its disk is mounted`);
   });
   if (id !== repositoryId)
     throw new AppError(
