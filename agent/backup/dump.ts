@@ -1,4 +1,4 @@
-import { untilAborted } from '../../proto/base/index.ts';
+import { untilAborted, type Clock } from '../../proto/base/index.ts';
 import type { CaptureRequest } from '../../proto/model/backup-steps.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { signalProcess } from '../host/index.ts';
@@ -10,17 +10,18 @@ const stderrCharactersMax = 400;
 
 /** The standard output of a command in a task's container. It ends without an error only if the command has succeeded. */
 export async function* dumpOf(
-  runtime: DumpRuntime,
+  { runtime, clock }: { readonly runtime: DumpRuntime; readonly clock: Clock },
   { taskId, command, timeoutMs }: NonNullable<CaptureRequest['dump']>,
   cancelled: AbortSignal,
 ): AsyncGenerator<Buffer> {
   const container = runtime.list().find(({ config, status }) => config.taskId === taskId && status === 'running');
   if (container === undefined) throw failure('cannot run, because the container has stopped');
-  const late = AbortSignal.timeout(timeoutMs);
-  const signal = AbortSignal.any([cancelled, late]);
+  const late = new AbortController();
+  const signal = AbortSignal.any([cancelled, late.signal]);
   const { id } = runtime.createExec(container.id, { command });
   const streams = await runtime.startExec(id);
   const chunks = streams.output[Symbol.asyncIterator]();
+  const cancelTimer = clock.after(timeoutMs, () => late.abort());
   let stderr = '';
   let bytes = 0;
   try {
@@ -40,8 +41,9 @@ export async function* dumpOf(
     const { pid } = runtime.getExec(id);
     // The command leads a process group, which includes the rest of a pipeline.
     if (pid > 0) for (const target of [-pid, pid]) signalProcess(target, 'SIGKILL');
-    throw late.aborted ? failure(`did not end within ${timeoutMs / 1000} s`) : error;
+    throw late.signal.aborted ? failure(`did not end within ${timeoutMs / 1000} s`) : error;
   } finally {
+    cancelTimer();
     streams.close();
   }
 }

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { describeTarget, type Repository } from '../../proto/model/backups.ts';
-import { AppError } from '../../proto/rpc/error.ts';
+import type { AppError } from '../../proto/rpc/error.ts';
 import { runStreaming, type ByteStreams } from '../host/index.ts';
 import { openBackend, type Backend } from './backend.ts';
 import { resticError } from './restic-error.ts';
@@ -29,7 +29,7 @@ export interface ResticCall {
   readonly signal?: AbortSignal;
 }
 
-const openTimeoutMs = 60_000;
+const openTimeout = { limit: '60s', exitCode: 124 };
 const openRetriesMax = 2;
 
 /** Every failure is an `AppError`: `notFound` if there is no repository, `forbidden` for a wrong key, `conflict` for a lock. */
@@ -78,18 +78,19 @@ export class Restic {
   async repositoryId(): Promise<string> {
     // From 0.17 on, restic retries even a missing bucket or a wrong signature for a quarter of an hour.
     const retrying = new AbortController();
-    const signal = AbortSignal.any([retrying.signal, AbortSignal.timeout(openTimeoutMs)]);
     let output = '';
     const write = async (data: Buffer): Promise<void> => {
       output += data.toString();
       if ((output.match(/retrying after.*\n/g) ?? []).length >= openRetriesMax) retrying.abort();
     };
-    const call = { wrapper: ['sh', '-c', 'exec "$@" 2>&1', 'sh'], write, signal };
+    const wrapper = ['timeout', '--foreground', openTimeout.limit, 'sh', '-c', 'exec "$@" 2>&1', 'sh'];
+    const call = { wrapper, write, signal: retrying.signal };
     const { code, stderr } = await this.#execute(['cat', 'config', '--no-lock'], call).catch((error: unknown) => {
-      if (!signal.aborted) throw error;
-      output = `unable to open config file: ${/retrying after \S+ (.*)/.exec(output)?.[1] ?? 'the server does not answer'}`;
-      return { code: 1, stderr: '' };
+      if (!retrying.signal.aborted) throw error;
+      return { code: openTimeout.exitCode, stderr: '' };
     });
+    if (code === openTimeout.exitCode)
+      output = `unable to open config file: ${/retrying after \S+ (.*)/.exec(output)?.[1] ?? 'the server does not answer'}`;
     const id = /"id": *"(\w+)"/.exec(output)?.[1];
     if (code !== 0 || id === undefined) throw this.#failure(code, output + stderr);
     return id;

@@ -126,7 +126,7 @@ async function saveOther(parts: SaveParts, job: SaveJob, { item, dump }: Capture
   if (item.kind === 'BACKUP_STATE') return { ...item, ...(await saveStream(job.restic, name, parts.state())) };
   if (dump !== undefined) {
     const ended = new AbortController();
-    const output = dumpOf(parts.runtime, dump, AbortSignal.any([job.signal, ended.signal]));
+    const output = dumpOf(parts, dump, AbortSignal.any([job.signal, ended.signal]));
     return { ...item, method: 'dump', ...(await saveStream(job.restic, name, output).finally(() => ended.abort())) };
   }
   return withStaging(parts.stateDirectory, parts.volumes.driver, async (staging) => {
