@@ -144,7 +144,11 @@ for line in sys.stdin: m[0] = ord(line[0]); print(flush=True)`;
       await start('sleep 600', [], { taskId: 'task' });
       const dump = async (script: string, timeoutMs = 60_000): Promise<string> => {
         const digest = createHash('md5');
-        for await (const data of dumpOf(parts, { taskId: 'task', command: ['sh', '-c', script], timeoutMs }, signal)) {
+        for await (const data of dumpOf(
+          { ...parts, runtime },
+          { taskId: 'task', command: ['sh', '-c', script], timeoutMs },
+          signal,
+        )) {
           digest.update(data);
           await sleep(1);
         }

@@ -33,7 +33,12 @@ export async function locateDirectory(
       `there is no directory ${path} on ${namesOf(candidates)}; create it first`,
     );
   const { isOnStateDisk } = await probe(first, 'write');
-  const sharing = await having(holders, 'marked').finally(() => probe(first, 'remove'));
+  let sharing: Node[];
+  try {
+    sharing = await having(holders, 'marked');
+  } finally {
+    await probe(first, 'remove');
+  }
   if (sharing.length < holders.length) {
     const advice = 'mount one file system there, or choose the node that has the backups with --on';
     throw new AppError('failedPrecondition', `${path} is not the same directory on ${namesOf(holders)}; ${advice}`);

@@ -157,7 +157,10 @@ export class BackupLeader implements Running {
     if (this.#active !== undefined) return undefined;
     const nowMs = clock.now();
     if (isRestoring(view)) return nowMs + recheckPeriodMs;
-    if (next !== undefined) return void this.#start(next.id);
+    if (next !== undefined) {
+      this.#start(next.id);
+      return undefined;
+    }
     const { nextRunAtMs } = config;
     const isDue = nextRunAtMs > 0 && nextRunAtMs <= nowMs;
     const wakeAtMs = Math.min(nextRunAtMs || Infinity, nowMs + recheckPeriodMs);

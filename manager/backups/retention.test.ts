@@ -58,6 +58,14 @@ test('the last backup of a deleted volume stays, also if an empty one takes its 
   assert.deepEqual(keptDays({ last: 1 }, [volume()], [volume()], [volume('second')], [volume('second')]), [2, 4]);
 });
 
+test('the newest complete run stays, even if later ones have all its items between them', () => {
+  const other = { ...volume(), name: 'other', sources: [] };
+  assert.deepEqual(
+    keptDays({ last: 1 }, [volume(), other], [volume(), { ...other, ...failed }], [{ ...volume(), ...failed }, other]),
+    [1, 2, 3],
+  );
+});
+
 test('a dump succeeds the files of its volume, and a move changes nothing', () => {
   const dump: BackupItemInput = { ...volume(), kind: 'BACKUP_DUMP', name: 'dump of db', nodeId: 'other' };
   assert.deepEqual(keptDays({ last: 1 }, [volume()], [dump]), [2]);

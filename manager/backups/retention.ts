@@ -20,7 +20,13 @@ const periods: Readonly<Record<keyof BackupRetention, (run: BackupRun) => string
 /** The runs of other clusters are never among them. */
 export function expiredRuns(all: readonly BackupRun[], clusterId: string, retention: BackupRetention): BackupRun[] {
   const runs = newestFirst(all.filter((run) => isRestorable(run) && run.clusterId === clusterId));
-  const kept = new Set([...runs.slice(0, 1), ...applyPolicy(runs, retention), ...lastGoodRuns(runs)]);
+  const complete = runs.filter(({ items }) => items.every(({ error }) => error === ''));
+  const kept = new Set([
+    ...runs.slice(0, 1),
+    ...complete.slice(0, 1),
+    ...applyPolicy(runs, retention),
+    ...lastGoodRuns(runs),
+  ]);
   // The policy also applies to each item by itself, so that runs in which it fails do not use up its history.
   const history = runsByKey(runs, copiesOf);
   for (const key of runs[0]?.items.filter(({ skipped }) => skipped === '').flatMap(copiesOf) ?? [])
@@ -37,7 +43,7 @@ export function expiredRuns(all: readonly BackupRun[], clusterId: string, retent
 }
 
 /** The last run with each item, for ever. A volume that was deleted and created again counts as a new item. */
-export function lastGoodRuns(newest: readonly BackupRun[]): BackupRun[] {
+function lastGoodRuns(newest: readonly BackupRun[]): BackupRun[] {
   const incarnationsOf = (item: BackupItem): string[] =>
     copiesOf(item).map((key, at) => `${key} ${item.sources[at]?.createdAt ?? ''}`);
   return [...runsByKey(newest, incarnationsOf).values()].flatMap((runs) => runs.slice(0, 1));
