@@ -43,6 +43,7 @@ export type RestoreStep =
   | ({ readonly type: ItemAction } & ItemReference);
 
 export interface RestoreReply {
+  /** Of `runs`; absent if there is no repository. */
   readonly runs?: readonly BackupRun[];
   /** Of `state`: a `SnapshotRecord` in base64, without tasks. */
   readonly state?: string;

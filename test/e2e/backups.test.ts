@@ -128,7 +128,9 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
     await writeFile(`${folder}/key`, await tsctl(cluster, ['backup', 'key']));
     transactions = Number(await asClient('shop', 'psql -qAt -c "select count(*) from pgbench_history"'));
     assert.ok(transactions > 0);
-    await tsctl(cluster, ['backup', 'run']);
+    const [running] = await converged(cluster, 'shop_db', 1);
+    assert.match(await tsctl(cluster, ['backup', 'run']), /^shop_data +h2 +freeze .* saved$/m);
+    assert.equal((await converged(cluster, 'shop_db', 1))[0]?.task.id, running?.task.id);
     backedUpAt = new Date().toISOString();
   });
 
@@ -172,5 +174,9 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
     const { stdout, stderr } = await tryTsctl(cluster, ['backup', 'ls']);
     assert.equal(stdout.match(/complete/g)?.length, 3);
     assert.match(stderr, /the cluster was restored from a backup/);
+    assert.notEqual((await tryTsctl(cluster, ['backup', 'run'])).code, 0);
+    await tsctl(cluster, ['backup', 'configure', '--resume']);
+    await tsctl(cluster, ['backup', 'run']);
+    assert.equal((await tsctl(cluster, ['backup', 'ls'])).match(/complete/g)?.length, 4);
   });
 });

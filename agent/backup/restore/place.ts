@@ -8,8 +8,9 @@ import { keptLabel } from '../../../proto/model/replication-steps.ts';
 import { settingLabels, type Labels } from '../../../proto/model/replication-options.ts';
 import type { ItemReference } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { exchangePaths, fsyncPath, readJsonIfValid, writeFileAtomic } from '../../host/index.ts';
+import { exchangePaths, fsyncPath } from '../../host/index.ts';
 import type { StorageDriver, VolumeStore } from '../../volume/index.ts';
+import { anonymousLabel, updateVolume, writeVolume } from '../../volume/volume-file.ts';
 
 /** What a node notes on its disk before it moves anything. The file exists from `seal` until the clean-up. */
 export interface Journal {
@@ -124,15 +125,13 @@ export function volumePlace(reference: ItemReference, volumes: VolumeStore): Pla
   /** Makes the store see what is now at each name. */
   const register = async (labelsByName: Readonly<Record<string, Labels>>): Promise<void> => {
     for (const [one, labels] of Object.entries(labelsByName)) {
-      const path = join(volumes.directoryOf(one), 'volume.json');
-      const file = readJsonIfValid<object>(path);
-      if (inodeOf(dirname(path)) === undefined) await volumes.remove(one);
-      if (file === undefined) continue;
-      await writeFileAtomic(path, JSON.stringify({ ...file, name: one, labels }));
-      volumes.load(one);
+      const directory = volumes.directoryOf(one);
+      if (inodeOf(directory) === undefined) await volumes.remove(one);
+      else await updateVolume(directory, { name: one, labels }).then(() => volumes.load(one));
     }
   };
-  const keptLabels = (labels: Labels): Labels => ({
+  // No slot uses the kept copy of an anonymous volume, so it is listed like a named one.
+  const keptLabels = ({ [anonymousLabel]: _anonymous, ...labels }: Labels): Labels => ({
     ...Object.fromEntries(Object.entries(labels).filter(([key]) => !settingLabels.includes(key))),
     [keptLabel]: name,
   });
@@ -147,7 +146,7 @@ export function volumePlace(reference: ItemReference, volumes: VolumeStore): Pla
         const inode = requireInode(reference, paths.incoming);
         const createdAt = known?.createdAt ?? (data.createdAt || statSync(paths.incoming).mtime.toISOString());
         const file = { name, labels: keptLabels(labels), options: {}, createdAt, usedByTask: true };
-        if (!isUndo) await writeFileAtomic(join(paths.incoming, 'volume.json'), JSON.stringify(file));
+        if (!isUndo) await writeVolume(paths.incoming, file);
         await journal.write({ inode, labels });
       }
       const { inode, labels = {} } = journal.read();

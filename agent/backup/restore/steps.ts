@@ -6,6 +6,7 @@ import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import { loaderPrefix } from '../../../proto/model/restore.ts';
 import type { ItemAction, ItemReference, RestoreReply, RestoreStep } from '../../../proto/model/restore.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Content } from '../../content/index.ts';
 import { fsyncPath, runOrThrow, writeFileAtomic, type ByteStreams } from '../../host/index.ts';
 import { SpaceGuard, type StorageDriver, type VolumeStore } from '../../volume/index.ts';
@@ -66,7 +67,10 @@ export class RestoreSteps {
         if (step.type === 'state') return { state: await readState(restic, step.snapshotId) };
         if (step.type === 'runs') {
           // Unlike other commands, this one gives up in time if the server is down.
-          await restic.repositoryId();
+          const id = await restic.repositoryId().catch((error: unknown) => {
+            if (toAppError(error).code !== 'notFound') throw error;
+          });
+          if (id === undefined) return {};
           const snapshots = (await listSnapshots(restic)).filter(({ runId }) => runId.startsWith(step.prefix));
           return { runs: await listRuns(restic, snapshots) };
         }

@@ -7,6 +7,10 @@ import { formatTime } from './list.ts';
 
 const namesMax = 20;
 
+function describeData({ source, isFile }: RestoreItem['data']): string {
+  return isFile ? `file ${source}` : describeSource(source);
+}
+
 function hasLeft({ nodeId, previousNodeId }: RestoreItem): boolean {
   return previousNodeId !== '' && previousNodeId !== nodeId;
 }
@@ -21,7 +25,7 @@ function itemLine(item: RestoreItem): string {
   }[origin];
   const verb = previousNodeId === '' || hasLeft(item) ? 'restore' : 'replace';
   const place = hasLeft(item) ? `${hostname} instead of ${item.previousHostname}` : hostname;
-  return `${verb} ${describeSource(data.source)} on ${place}, from ${what}`;
+  return `${verb} ${describeData(data)} on ${place}, from ${what}`;
 }
 
 export function planLines(status: RestoreStatus, nowMs: number): string[] {
@@ -43,8 +47,8 @@ export function planLines(status: RestoreStatus, nowMs: number): string[] {
 export function keptLines({ id, items }: RestoreStatus): string[] {
   const lines = items.flatMap((item) => {
     const { kept, hostname, data } = item;
-    const here = `What ${describeSource(data.source)} had on ${hostname} is kept as ${isBindSource(kept) ? kept : `volume ${kept}`}.`;
-    const there = `${item.previousHostname} keeps its copy of ${describeSource(data.source)}, which is now stale.`;
+    const here = `What ${describeData(data)} had on ${hostname} is kept as ${isBindSource(kept) ? kept : `volume ${kept}`}.`;
+    const there = `${item.previousHostname} keeps its copy of ${describeData(data)}, which is now stale.`;
     return [...(kept === '' ? [] : [here]), ...(hasLeft(item) ? [there] : [])];
   });
   return lines.length === 0

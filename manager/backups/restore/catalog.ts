@@ -101,7 +101,7 @@ async function open({ view, request, steps, signal }: CatalogOptions): Promise<{
         runs: await new RepositoryReader(steps, repository, signal).runs(nodeId, request.backup),
       };
     } catch (error) {
-      if (!(error instanceof AppError) || !error.message.includes('there is no repository')) throw error;
+      if (!(error instanceof AppError) || error.code !== 'notFound') throw error;
       errors.push(error);
     }
   }

@@ -10,7 +10,7 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import { Users } from '../../volumes/users.ts';
-import { Volumes } from '../../volumes/volumes.ts';
+import { copyOn, Volumes } from '../../volumes/volumes.ts';
 import { itemsIn, type Scope } from './choose.ts';
 import { currentHolder, requireUsable, Successors } from './hosts.ts';
 import { hasStack, isSingleRun, objectsOf, savedServices, stackOf, withoutExisting, type Objects } from './objects.ts';
@@ -79,6 +79,7 @@ class Planner {
       for (const { id, description } of state.list('node').filter(isUp))
         this.#successors.of({ nodeId: id, hostname: description.hostname });
     const items = [...placed.values()];
+    if (source !== '' && items.length === 0) throw new AppError('failedPrecondition', this.#warnings.join('; '));
     const services = objects.services.map((spec) => {
       const data = items.filter(({ claims }) => claims.some(({ service }) => service === spec.name));
       const nodes = data.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
@@ -184,7 +185,9 @@ class Planner {
     const placed = new Map<Wanted, RestoreItem>();
     const hostOf = ({ previousNodeId, backup }: Wanted): string => previousNodeId || backup.nodeId;
     const groups = Map.groupBy(wanted, hostOf);
-    for (const one of wanted) {
+    // A copy whose node is still there must not lose its place to one that looks for a node.
+    const stays = (one: Wanted): number => Number(this.#home(one) !== undefined);
+    for (const one of wanted.toSorted((a, b) => stays(b) - stays(a))) {
       const { backup, data, previousNodeId } = one;
       const group = groups.get(hostOf(one)) ?? [];
       const previousHostname = previousNodeId && this.#volumes.hostnameOf(previousNodeId, data.source);
@@ -198,9 +201,11 @@ class Planner {
         );
       requireUsable(node);
       const { hostname } = node.description;
-      if ([...placed.values()].some((item) => item.nodeId === node.id && item.data.source === data.source)) {
+      const { state = 'COPY_STALE' } = { ...copyOn(this.#volumes.get(data.source), node.id) };
+      const isTaken = [...placed.values()].some((item) => item.nodeId === node.id && item.data.source === data.source);
+      if (isTaken || (node.id !== previousNodeId && state !== 'COPY_STALE')) {
         const copy = `the copy of ${describeSource(one.original)} from ${backup.hostname}`;
-        this.#warnings.push(`${copy} is left out, because ${hostname} gets another; add a node and restore again`);
+        this.#warnings.push(`${copy} is left out, because ${hostname} has another; add a node and restore again`);
         continue;
       }
       const origin = backup.kind === 'BACKUP_DUMP' ? 'ORIGIN_DUMP' : 'ORIGIN_FILES';

@@ -1,6 +1,6 @@
 /** The leader reads a repository through agents, which have restic. */
 import type { BackupRun, Repository } from '../../../proto/model/backups.ts';
-import { isSaved } from '../../../proto/model/backups.ts';
+import { describeTarget, isSaved } from '../../../proto/model/backups.ts';
 import type { StoredObject } from '../../../proto/model/index.ts';
 import type { ReadAction, RestoreReply, RestoreStep } from '../../../proto/model/restore.ts';
 import type { Steps } from '../../../proto/model/steps.ts';
@@ -42,7 +42,9 @@ export class RepositoryReader {
   }
 
   async runs(nodeId: string, prefix: string): Promise<readonly BackupRun[]> {
-    return (await this.run(nodeId, { type: 'runs', prefix })).runs ?? [];
+    const { runs } = await this.run(nodeId, { type: 'runs', prefix });
+    if (runs !== undefined) return runs;
+    throw new AppError('notFound', `there is no repository at ${describeTarget(this.#repository.target)}`);
   }
 
   async state(nodeId: string, run: BackupRun): Promise<SavedState> {

@@ -263,3 +263,19 @@ test('a cluster comes back on fewer hosts, no service starts before its data, an
     ['the cluster was restored from a backup', 2],
   );
 });
+
+test("a lost node's copy never takes the place of another replica's", async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('agent', ['state'], { mode: 'GLOBAL', replicas: 0 });
+  const write = (row: string): void =>
+    [1, 2, 3].forEach((node) => data.agent(node).disk.rows.set('state', [row + node]));
+  write('old');
+  await cluster.backUp();
+  write('new');
+  await data.power(1, 'off');
+  const { warnings } = await cluster.restore({ source: 'state' });
+  assert.match(warnings.join(), /the copy of volume state from node1 is left out/);
+  await data.power(1, 'on');
+  assert.deepEqual(cluster.seenBy('agent', 'state'), ['node1: new1', 'node2: old2', 'node3: old3']);
+});
