@@ -1,44 +1,19 @@
-import { follow, Reconciler, type Running } from '../../../proto/base/index.ts';
+import type { Running } from '../../../proto/base/index.ts';
 import { isUnderway, type Restore } from '../../../proto/model/restore.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
+import type { View } from '../../store/index.ts';
+import { startJobs, type Job } from '../../store/jobs.ts';
 import { loadersOf } from './loader.ts';
-import { referenceOf, removeLoaders, RestoreRun, retryDelayMs, type RestorerOptions } from './run.ts';
+import { referenceOf, removeLoaders, RestoreRun, type RestorerOptions } from './run.ts';
 import { isUp } from './state.ts';
 import { endRestore } from './transitions.ts';
 
-type Job = (signal: AbortSignal) => Promise<unknown>;
-
-/** Carries out the recorded restores. A job runs for as long as the store calls for it, and is retried if it fails. */
+/** Carries out the recorded restores. */
 export function startRestorer(options: RestorerOptions): Running {
   const { store, clock, log } = options;
-  const running = new Map<string, Reconciler>();
   const onError = (error: unknown): void => log.warn({ err: error }, 'a step of a restore failed; retrying');
-  const runOnly = (jobs: ReadonlyMap<string, Job>): undefined => {
-    for (const [key, reconciler] of running) if (!jobs.has(key) && running.delete(key)) void reconciler.stop();
-    for (const [key, job] of jobs) {
-      if (running.has(key)) continue;
-      const reconcile = (signal: AbortSignal): Promise<number> => job(signal).then(() => retryDelayMs);
-      const reconciler = new Reconciler({
-        reconcile,
-        clock,
-        onError,
-        backoff: { firstMs: retryDelayMs, maxMs: 10_000 },
-      });
-      running.set(key, reconciler);
-      reconciler.markDirty();
-    }
-  };
-  const work = async (): Promise<undefined> =>
-    runOnly(
-      new Map(
-        store
-          .view()
-          .list('RESTORE')
-          .flatMap((restore) => jobsOf(restore, options)),
-      ),
-    );
-  const following = follow({ source: store.watch(), clock, onError, follower: { observe: () => undefined, work } });
-  return { stop: () => following.stop().then(() => runOnly(new Map())) };
+  const allJobs = (view: View): [string, Job][] => view.list('RESTORE').flatMap((restore) => jobsOf(restore, options));
+  return startJobs({ store, clock, onError, jobsOf: allJobs });
 }
 
 function jobsOf(restore: Restore, options: RestorerOptions): [string, Job][] {

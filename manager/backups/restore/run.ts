@@ -1,10 +1,11 @@
-import { sleep, type Clock, type Log } from '../../../proto/base/index.ts';
+import type { Clock, Log } from '../../../proto/base/index.ts';
 import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { isFinal, sourceOnNode, type Task } from '../../../proto/model/index.ts';
 import type { ItemAction, ItemReference, Restore, RestoreItem, RestoreReply } from '../../../proto/model/restore.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Store, View } from '../../store/index.ts';
+import { retrySteps, untilStored } from '../../store/jobs.ts';
 import { stateOn } from '../../volumes/inventory.ts';
 import { changeOf, createServices, deploymentsOf, type Writer } from './create.ts';
 import { loadersOf, loaderSpec, type Staged } from './loader.ts';
@@ -22,8 +23,6 @@ export interface RestorerOptions {
   readonly deploy: (request: SubmitDeploymentRequest) => Promise<unknown>;
 }
 
-const attemptsMax = 10;
-export const retryDelayMs = 1000;
 const inventoryTimeoutMs = 30_000;
 /** Beyond the tasks' own grace periods. */
 const stopTimeoutMs = 120_000;
@@ -189,34 +188,12 @@ export class RestoreRun {
     );
   }
 
-  /** Rides out an agent's restart, and its reconnection to a new leader. A refusal by an agent is final. */
-  async #retrying<T>(work: () => Promise<T>): Promise<T> {
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        return await work();
-      } catch (error) {
-        if (attempt === attemptsMax || toAppError(error).code === 'failedPrecondition') throw error;
-      }
-      await sleep(this.#options.clock, retryDelayMs, this.#signal);
-    }
+  #retrying<T>(work: () => Promise<T>): Promise<T> {
+    return retrySteps(work, this.#options.clock, this.#signal);
   }
 
-  /** Waits until the store satisfies the condition. Returns false after the timeout. */
-  async #until(holds: (view: View) => boolean, timeoutMs: number): Promise<boolean> {
-    const { store, clock } = this.#options;
-    const watcher = store.watch({ signal: this.#signal });
-    const cancel = clock.after(timeoutMs, () => watcher.close());
-    try {
-      while (!holds(store.view())) {
-        const { done } = await watcher.next();
-        this.#signal.throwIfAborted();
-        if (done === true) return false;
-      }
-      return true;
-    } finally {
-      cancel();
-      watcher.close();
-    }
+  #until(holds: (view: View) => boolean, timeoutMs: number): Promise<boolean> {
+    return untilStored(holds, { ...this.#options, signal: this.#signal, timeoutMs });
   }
 }
 

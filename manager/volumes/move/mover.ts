@@ -1,48 +1,29 @@
-import { follow, Reconciler, sleep, type Running } from '../../../proto/base/index.ts';
+import { sleep, type Running } from '../../../proto/base/index.ts';
 import type { VolumeMove } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
+import { startJobs, type Job } from '../../store/jobs.ts';
 import { moveStranded, strandedVolumes } from './drain.ts';
 import { hasMovedOn, isActive, isOriginalLost, isReady } from './state.ts';
-import { callOf, holdsAll, MoveRun, retryDelayMs, type MoverOptions } from './run.ts';
+import { callOf, holdsAll, MoveRun, type MoverOptions } from './run.ts';
 import { failMove } from './transitions.ts';
-
-type Job = (signal: AbortSignal) => Promise<unknown>;
 
 /** How long a client can still read the outcome of a move. */
 const retentionMs = 10 * 60_000;
 
-/** Carries out the recorded volume moves. A job runs for as long as the store calls for it, and is retried if it fails. */
+/** Carries out the recorded volume moves. */
 export function startMover(options: MoverOptions): Running {
   const { store, clock, log } = options;
-  const running = new Map<string, Reconciler>();
   const onError = (error: unknown): void => log.warn({ err: error }, 'a step of a volume move failed; retrying');
-  const runOnly = (jobs: ReadonlyMap<string, Job>): undefined => {
-    for (const [key, reconciler] of running) if (!jobs.has(key) && running.delete(key)) void reconciler.stop();
-    for (const [key, job] of jobs) {
-      if (running.has(key)) continue;
-      const reconcile = (signal: AbortSignal): Promise<number> => job(signal).then(() => retryDelayMs);
-      const reconciler = new Reconciler({
-        reconcile,
-        clock,
-        onError,
-        backoff: { firstMs: retryDelayMs, maxMs: retryDelayMs },
-      });
-      running.set(key, reconciler);
-      reconciler.markDirty();
-    }
-  };
   const drainJob = (source: string): [string, Job] => [
     `drain ${source}`,
     (signal) => moveStranded(source, options, signal),
   ];
-  const work = async (): Promise<undefined> => {
-    const view = store.view();
-    const ofMoves = view.list('VOLUME_MOVE').flatMap((move) => jobsOf(move, options));
-    return runOnly(new Map([...ofMoves, ...strandedVolumes(view).map(drainJob)]));
-  };
-  const following = follow({ source: store.watch(), clock, onError, follower: { observe: () => undefined, work } });
-  return { stop: () => following.stop().then(() => runOnly(new Map())) };
+  const allJobs = (view: View): [string, Job][] => [
+    ...view.list('VOLUME_MOVE').flatMap((move) => jobsOf(move, options)),
+    ...strandedVolumes(view).map(drainJob),
+  ];
+  return startJobs({ store, clock, onError, jobsOf: allJobs });
 }
 
 function jobsOf(move: VolumeMove, options: MoverOptions): [string, Job][] {

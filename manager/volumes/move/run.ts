@@ -1,4 +1,4 @@
-import { sleep, type Clock, type Log } from '../../../proto/base/index.ts';
+import type { Clock, Log } from '../../../proto/base/index.ts';
 import { isBindSource, isEqual, type VolumeMove } from '../../../proto/model/index.ts';
 import {
   itemsOf,
@@ -11,8 +11,9 @@ import {
   type MoveReply,
   type RunMoveSteps,
 } from '../../../proto/model/volume-move.ts';
-import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
 import type { Store, TryPlacement, View } from '../../store/index.ts';
+import { retrySteps, untilStored } from '../../store/jobs.ts';
 import { stateOn } from '../inventory.ts';
 import type { JobContext } from '../replication/context.ts';
 import { catchUp, fetchImages, findPooled, handOver } from './replicated.ts';
@@ -28,8 +29,6 @@ export interface MoverOptions {
   readonly tryPlacement: TryPlacement;
 }
 
-const attemptsMax = 10;
-export const retryDelayMs = 1000;
 const inventoryTimeoutMs = 30_000;
 
 export function callOf(move: VolumeMove, nodeId: string, action: MoveAction): MoveCall {
@@ -152,33 +151,11 @@ export class MoveRun {
     return this.#options.runSteps([callOf(this.#move, this.#move[side], action)], this.#signal);
   }
 
-  /** Rides out an agent's restart, and its reconnection to a new leader. A refusal by an agent is final. */
-  async #retrying(work: () => Promise<void>): Promise<void> {
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        return await work();
-      } catch (error) {
-        if (attempt === attemptsMax || toAppError(error).code === 'failedPrecondition') throw error;
-      }
-      await sleep(this.#options.clock, retryDelayMs, this.#signal);
-    }
+  #retrying<T>(work: () => Promise<T>): Promise<T> {
+    return retrySteps(work, this.#options.clock, this.#signal);
   }
 
-  /** Waits until the store satisfies the condition. Returns false after the timeout. */
-  async #until(holds: (view: View) => boolean, timeoutMs?: number): Promise<boolean> {
-    const { store, clock } = this.#options;
-    const watcher = store.watch({ signal: this.#signal });
-    const cancel = timeoutMs === undefined ? undefined : clock.after(timeoutMs, () => watcher.close());
-    try {
-      while (!holds(store.view())) {
-        const { done } = await watcher.next();
-        this.#signal.throwIfAborted();
-        if (done === true) return false;
-      }
-      return true;
-    } finally {
-      cancel?.();
-      watcher.close();
-    }
+  #until(holds: (view: View) => boolean, timeoutMs?: number): Promise<boolean> {
+    return untilStored(holds, { ...this.#options, signal: this.#signal, timeoutMs });
   }
 }
