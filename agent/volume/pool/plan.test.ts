@@ -6,12 +6,12 @@ const mebibyte = 1024 ** 2;
 const capacity = (total: number, free: number) => ({ total: total * mebibyte, free: free * mebibyte });
 
 for (const [name, pool, host, needed, expected] of [
-  ['starts with 1 GiB', [0, 0], [100_000, 50_000], 0, 1024],
+  ['starts with 3 GiB', [0, 0], [100_000, 50_000], 0, 3072],
   ['starts small on a small disk', [0, 0], [1000, 900], 0, 256],
   ['is not created in less than the minimum', [0, 0], [1000, 250], 0, 0],
-  ['stays while half of the headroom is free', [2048, 512], [100_000, 50_000], 0, 0],
-  ['regains its headroom', [2048, 496], [100_000, 50_000], 0, 528],
-  ['keeps a quarter of its content free', [8192, 0], [100_000, 50_000], 0, 2048],
+  ['stays while three quarters of the headroom are free', [4096, 2304], [100_000, 50_000], 0, 0],
+  ['regains its headroom', [4096, 2288], [100_000, 50_000], 0, 784],
+  ['keeps a quarter of its content free', [16_384, 0], [100_000, 50_000], 0, 4096],
   ['keeps at most 16 GiB free', [500_000, 0], [2_000_000, 1_000_000], 0, 16_384],
   ['takes only what the host can spare', [2048, 0], [100_000, 100], 0, 96],
   ['takes nothing from a host below its reserve', [2048, 0], [100_000, -100], 0, 0],

@@ -4,8 +4,8 @@ const mebibyte = 1024 ** 2;
 /** mkfs.btrfs refuses much less. */
 export const poolBytesMin = 256 * mebibyte;
 export const stepBytes = 16 * mebibyte;
-/** A writer must not be able to use up half of the headroom between two checks. */
-const headroom = { share: 0.25, min: 1024 * mebibyte, max: 16_384 * mebibyte, hostShare: 0.1 } as const;
+/** A burst of writes fills the page cache at once, and growing the pool waits for the disk behind it. */
+const headroom = { share: 0.25, min: 3072 * mebibyte, max: 16_384 * mebibyte, hostShare: 0.1 } as const;
 const reserve = { share: 0.05, min: 32 * mebibyte, max: 256 * mebibyte } as const;
 
 export interface Capacity {
@@ -23,7 +23,7 @@ export function growthOf(pool: Capacity, host: Capacity, needed: number): number
   const usual = clamp((pool.total - pool.free + needed) * headroom.share, headroom);
   const wanted = Math.max(Math.min(usual, host.total * headroom.hostShare), poolBytesMin / 2);
   const left = pool.free - needed;
-  if (left >= wanted / 2) return 0;
+  if (left >= wanted * 0.75) return 0;
   const spare = Math.max(0, Math.floor(host.free / stepBytes) * stepBytes);
   // The file never shrinks, so it does not grow for a copy that cannot fit anyway.
   if (needed > 0 && left + spare < reserveOf(pool)) return 0;
