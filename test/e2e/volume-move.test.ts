@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { closeCluster, converged, deploy, eventually, onHost, openCluster, tsctl, type Cluster } from './cluster.ts';
 
@@ -94,6 +96,7 @@ test('volumes and project files go directly between hosts, and through the leade
     `tsctl --node h4 volume rm ${name}; tsctl volume move ${name} h4; ${isIntact}`,
   );
   assert.ok(dropped > 0);
+  assert.match(readFileSync(join(cluster.lab.root, 'h4/log/agent.log'), 'utf8'), /received data through the leader/);
   await sh(
     'h1',
     `tsctl stack rm ${name}; rm -r /run/${name}; for h in h4 h5; do tsctl --node $h volume rm ${name}; done`,
