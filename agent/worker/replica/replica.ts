@@ -118,7 +118,11 @@ export class Replica {
     const stopped = this.#users().filter(
       ({ config, status }) => config.taskId && ['created', 'exited'].includes(status),
     );
-    for (const { id } of stopped) await this.#options.runtime.remove(id);
+    for (const { id } of stopped)
+      await this.#options.runtime.remove(id).catch((error: unknown) => {
+        // The worker may be removing it too.
+        if (this.#users().some((user) => user.id === id && user.status !== 'removing')) throw error;
+      });
   }
 
   async update(changes: Partial<ReplicaRecord>): Promise<void> {
