@@ -48,8 +48,9 @@ async function promote(context: Context, request: PromoteVolumeRequestInput): Pr
   }
 }
 
-function describeLoss({ snapshotAtMs, lostMs }: PromotionStatus): string {
-  return `the writes after ${timestamp(snapshotAtMs)} (at most ${Math.ceil(lostMs / 1000)}s)`;
+/** The duration is no upper limit: a host that is only cut off goes on writing. */
+function describeLoss({ from, snapshotAtMs, lostMs }: PromotionStatus): string {
+  return `the writes after ${timestamp(snapshotAtMs)}, ${Math.ceil(lostMs / 1000)}s before ${from} failed`;
 }
 
 function describePlan(status: PromotionStatus): string {

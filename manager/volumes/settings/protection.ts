@@ -21,12 +21,13 @@ function protectionOf(name: string, view: View, nowMs: number): VolumeProtection
   const record = view.get('REPLICATION', name);
   const { standbys = [], lastFailover } = record ?? {};
   if (Object.keys(labels).length + standbys.length === 0) return undefined;
+  const unused = settingsOf(view, name).copies > 1 ? 'not replicated until a service uses it' : '';
   return {
     labels,
     standbys: standbys
       .map((one) => statusOf(one, view, nowMs))
       .toSorted((a, b) => a.hostname.localeCompare(b.hostname)),
-    error: record === undefined ? '' : problemsOf(record).join('; '),
+    error: record === undefined ? unused : problemsOf(record).join('; '),
     ...(lastFailover && { lastFailover }),
   };
 }

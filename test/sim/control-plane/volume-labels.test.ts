@@ -93,6 +93,7 @@ describe('volume labels', { concurrency: true }, () => {
     const entry = { source: 'made', state: 'STORAGE_EMPTY', labels: { byKey: two } } as const;
     await report(entry);
     assert.deepEqual(shop.labels('made'), two);
+    assert.match(await shop.run('volume ls --cluster'), /^made .* not replicated until a service uses it$/m);
     await shop.run('volume update --label-rm tallship.copies made');
     await report({ ...entry, state: 'STORAGE_USED' });
     assert.deepEqual(shop.labels('made'), {});
