@@ -308,6 +308,62 @@ step_cloud_init() {
   eventually has_rows vm4
 }
 
+bank_sql() { tsctl task exec bank_db psql -qAt -h /tmp -U postgres -c "$1"; }
+bank_copy() { tsctl volume ls --cluster -o json | node -p "JSON.parse(fs.readFileSync(0)).find((copy) => copy.source === 'bank_data' && copy.protection).$1"; }
+has_standby_after() { prints '^true$' bank_copy "protection.standbys.some((standby) => standby.takenAtMs > $1 && !standby.error)"; }
+vm_time_ms() { on "$1" date +%s%3N; }
+
+# Killing QEMU loses whatever the guest has not written to its disk.
+cut_power() {
+  local pids=()
+  for vm; do pids+=("$(pgrep -u "$(id -u)" -f "^[^ ]*qemu-system.*tallship/vms/$vm/")"); done
+  kill -9 "${pids[@]}"
+}
+
+# Needs only the steps up to `add`. It leaves every node a manager, so it comes last.
+step_failover() {
+  local owner standby cut
+  [[ $(tsctl stack ls) != *shop* ]] || tsctl stack rm shop
+  tsctl node ls --filter role=worker --format '{{.Hostname}}' | xargs -r tsctl node promote
+  [ "$VM_ACCEL" != tcg ] || tsctl cluster update --fence-lease 3m
+  tsctl load -i "$VM_DIR/postgres.tar"
+  tsctl stack deploy -c - bank <<'END'
+services:
+  db:
+    build: { context: ., target: db }
+    restart: unless-stopped
+    environment: { POSTGRES_PASSWORD: example }
+    volumes: ["data:/var/lib/postgresql/data"]
+    deploy: { placement: { constraints: [node.hostname != vm1] } }
+volumes:
+  data:
+    labels: { tallship.copies: "2", tallship.failover: auto, tallship.failover.max-age: 1h }
+END
+  eventually tsctl task exec bank_db pgbench -iq -h /tmp -U postgres
+  bank_sql "CREATE TABLE marks AS SELECT 'replicated' AS mark"
+  owner=$(nodes_of bank_db)
+  tsctl exec -d --node "$owner" "$(tsctl ps --node "$owner" -q --filter name=bank_db)" pgbench -n -R 5 -T 9999 -h /tmp -U postgres
+  eventually prints '^t$' bank_sql 'SELECT count(*) > 0 FROM pgbench_history'
+  eventually has_standby_after "$(vm_time_ms vm1)"
+  standby=$(bank_copy 'protection.standbys[0].hostname')
+
+  # The standby loses power too, so the failover has only what that node has really synced.
+  cut=$SECONDS
+  cut_power "$owner" "$standby"
+  eventually tsctl machine start --timeout 20m "$standby"
+  eventually prints '^replicated$' bank_sql 'SELECT mark FROM marks'
+  echo "the database answers again $((SECONDS - cut)) s after the power cut, which includes a boot"
+  prints "^$standby$" nodes_of bank_db
+  prints '^true$' bank_copy protection.lastFailover.isAutomatic
+  tsctl task exec bank_db pg_amcheck --install-missing --heapallindexed -h /tmp -U postgres postgres
+  prints '^t$' bank_sql 'SELECT (SELECT sum(abalance) FROM pgbench_accounts) = (SELECT sum(delta) FROM pgbench_history)'
+
+  tsctl machine start --timeout 20m "$owner"
+  eventually has_standby_after "$(vm_time_ms vm1)"
+  eventually prints "$(bank_copy protection.lastFailover.divergedVolume) +$owner" tsctl volume ls --cluster
+  prints "^$standby$" nodes_of bank_db
+}
+
 # Runs only on request: installs the rebuilt package on the VMs of a kept run.
 step_refresh() {
   local names
@@ -325,7 +381,7 @@ prints '^v20\.' node --version
 prints /lib/node_modules/tallship/ readlink -f "$(command -v tsctl)"
 echo "client: $(tsctl --version) on Node.js $(node --version)"
 mkdir -p ~/attempted
-for step in ${*:-create init add deploy scale limits topology encryption reboot privileges upgrade deb autolock faults remove cloud_init}; do
+for step in ${*:-create init add deploy scale limits topology encryption reboot privileges upgrade deb autolock faults remove cloud_init failover}; do
   [ $# != 0 ] || [ ! -e ~/passed/"$step" ] || continue
   echo "=== $step"
   start=$SECONDS
