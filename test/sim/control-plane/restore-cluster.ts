@@ -31,7 +31,6 @@ export class FakeRepository {
 
 export const repository = { target: { directory: { path: '/backups', nodeId: '' } }, recoveryKey: 'key' };
 const raft = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
-const stepMs = 50;
 
 /** The leader's restores on a simulated cluster. The steps act on the simulated disks; `agent/backup/restore` tests the real ones. */
 export class RestoreCluster {
@@ -41,6 +40,8 @@ export class RestoreCluster {
   readonly kept = new Map<string, Rows>();
   /** Runs after each step has taken effect. It may throw, or inject a fault that loses the reply. */
   onStep: (step: RestoreStep) => void = () => undefined;
+  /** How long the reply about an item takes. */
+  stepMs = 50;
   readonly requests: RestoreRequests;
   readonly #t: TestContext;
   readonly #options: Parameters<typeof startRestorer>[0];
@@ -61,7 +62,7 @@ export class RestoreCluster {
       requireReachable();
       const reply = this.#step(host, call.step);
       this.onStep(call.step);
-      if ('item' in call.step) await sleep(clock, stepMs, signal);
+      if ('item' in call.step) await sleep(clock, this.stepMs, signal);
       requireReachable();
       return reply;
     };

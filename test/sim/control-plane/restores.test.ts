@@ -279,3 +279,30 @@ test("a lost node's copy never takes the place of another replica's", async (t) 
   await data.power(1, 'on');
   assert.deepEqual(cluster.seenBy('agent', 'state'), ['node1: new1', 'node2: old2', 'node3: old3']);
 });
+
+test('the command asks on a terminal, and can cancel and follow a restore', async (t) => {
+  const cluster = await start(t);
+  const refused = await cluster.tsctl('shop_data', { interactive: true, stdin: 'n\n' });
+  assert.match(refused.err, /Continue\?.*nothing was restored/s);
+  assert.equal(cluster.data.sim.store.view().count('RESTORE'), 0);
+  cluster.stepMs = 3_600_000;
+  await cluster.begin({ source: 'shop_data' });
+  await cluster.data.settle();
+  cluster.stepMs = 0;
+  assert.equal((await cluster.tsctl('--cancel')).code, 0);
+  assert.match((await cluster.tsctl('--wait')).err, /volume shop_data: it was cancelled; no data was replaced/);
+  assert.deepEqual(seen(cluster), ['node1: new', 'node2: new']);
+});
+
+test('a removed stack is not created without all its data, and loses a constraint that no node meets', async (t) => {
+  const cluster = await start(t);
+  await cluster.data.deploy('shop_gpu', [], { labels, task: { placement: { constraints: ['node.labels.gpu==yes'] } } });
+  const [whole, partial] = [await cluster.backUp(), await cluster.backUp('shop_data')];
+  for (const name of ['shop_db', 'shop_web', 'shop_gpu']) await cluster.data.remove(name);
+  const { created, warnings } = await cluster.begin({ stack: 'shop', backup: partial.id, dryRun: true });
+  assert.deepEqual(created, []);
+  assert.match(warnings.join(), /service shop_web is not created, because the backup lacks shop_data/);
+  const restored = await cluster.restore({ stack: 'shop', backup: whole.id });
+  assert.match(restored.warnings.join(), /shop_gpu loses the constraint node.labels.gpu==yes/);
+  assert.equal(cluster.data.nodesOf('shop_gpu').length, 1);
+});
