@@ -26,7 +26,7 @@ export function itemsIn({ items }: BackupRun, { source, stack }: Scope): BackupI
 }
 
 /** Nothing that the restore brings back is newer than this. */
-export function timeOf(run: BackupRun, scope: Scope): number {
+function timeOf(run: BackupRun, scope: Scope): number {
   const saved = [
     ...itemsIn(run, scope),
     ...run.items.filter(({ kind }) => kind === 'BACKUP_STATE' && scope.source === ''),

@@ -210,7 +210,7 @@ class Planner {
       }
       const origin = backup.kind === 'BACKUP_DUMP' ? 'ORIGIN_DUMP' : 'ORIGIN_FILES';
       const content = { data, origin, from: backup.snapshotId, bytes: backup.bytes, kept: '' } as const;
-      const nodes = { nodeId: node.id, hostname, previousNodeId, previousHostname };
+      const nodes = { nodeId: node.id, hostname, previousNodeId, previousHostname, previousSinceMs: 0 };
       placed.set(one, { ...content, ...nodes, ...this.#record(one, created) });
     }
     return placed;

@@ -6,7 +6,7 @@ import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../..
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
 import { contentItemsOf, findBackup, findNode, readersOf } from './catalog.ts';
-import { describeScope, timeOf } from './choose.ts';
+import { describeScope } from './choose.ts';
 import { clusterChanges } from './cluster.ts';
 import { changeOf, deploymentsOf, prerequisitesOf } from './create.ts';
 import { namesOf } from './objects.ts';
@@ -106,7 +106,7 @@ export class RestoreRequests {
     const status = {
       subject: describeScope(request) + (request.name && ` as ${request.name}`),
       backupId: run.id,
-      backupAtMs: timeOf(run, request),
+      backupAtMs: run.startedAtMs,
       items: [...items],
       created: namesOf(objects),
       stacks: deploymentsOf(objects, '', '').map(({ stack }) => stack),

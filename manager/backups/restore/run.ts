@@ -74,7 +74,6 @@ export class RestoreRun {
       for (const { nodeId, snapshotId, digests } of work?.content ?? [])
         await this.#retrying(() => this.#reader.run(nodeId, { type: 'content', snapshotId, digests }));
     };
-    await this.#removeLoaders();
     await this.#onEachNode(status.items, async (item) => {
       if (item.origin === 'ORIGIN_KEPT') await this.#call('seal', item);
       if (item.origin !== 'ORIGIN_FILES') return;
@@ -85,12 +84,14 @@ export class RestoreRun {
     // The cluster deletes content that no service has used for an hour, so it comes as late as possible.
     for (const dump of work?.dumps ?? []) {
       await addContent();
-      await this.#load(dump);
+      await this.#retrying(() => this.#load(dump));
     }
     await addContent();
   }
 
+  /** Each attempt starts on empty directories, because a second load would meet half of the first. */
   async #load(dump: RestoreDump): Promise<void> {
+    await this.#removeLoaders();
     const { store, writer } = this.#options;
     const { snapshotId, command, nodeId } = dump;
     const items = this.#restore.status.items.filter(({ from }) => from === snapshotId);
@@ -116,7 +117,6 @@ export class RestoreRun {
         'failedPrecondition',
         `the copy of ${dump.spec.name} that loads the dump did not start: ${detail}`,
       );
-    // A second attempt would meet half of the dump, so this step is not retried.
     await this.#reader.run(nodeId, { type: 'load', snapshotId, taskId: task.id, command });
     await this.#removeLoaders();
     for (const item of items) await this.#call('seal', item);

@@ -66,10 +66,11 @@ export function makeCurrent(tx: Transaction, planned: readonly RestoreItem[]): R
     const holderId = currentHolder(volumes, item.data, item.previousNodeId);
     const previousNodeId = copyOn(volumes.get(source), holderId) === undefined ? item.previousNodeId : holderId;
     const previousHostname = previousNodeId && volumes.hostnameOf(previousNodeId, source);
+    const previousSinceMs = copyOn(volumes.get(source), previousNodeId)?.sinceMs ?? Math.floor(tx.nowMs);
     for (const inner of volumes.startingWith(`${source}/`))
       if (copyOn(inner, previousNodeId) !== undefined) volumes.set(withRestored(inner, previousNodeId, node, view));
     volumes.set(withRecord(withRestored(volumes.get(source), previousNodeId, node, view), item));
-    return { ...item, previousNodeId, previousHostname };
+    return { ...item, previousNodeId, previousHostname, previousSinceMs };
   });
   for (const volume of volumes.changes()) {
     volumes.write(tx, volume);

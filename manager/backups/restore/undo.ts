@@ -3,7 +3,7 @@ import type { Restore, RestoreItem } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { stateOn } from '../../volumes/inventory.ts';
-import { Volumes } from '../../volumes/volumes.ts';
+import { copyOn, Volumes } from '../../volumes/volumes.ts';
 import { currentHolder, requireUsable } from './hosts.ts';
 import { isUp } from './state.ts';
 
@@ -21,7 +21,9 @@ export function undoItems({ id, status }: Restore, view: View): RestoreItem[] {
     const subject = `the previous data of ${describeSource(data.source)}`;
     if (!isUp(node)) throw refusal(`${subject} is on ${hostname}, which is ${node === undefined ? 'gone' : 'down'}`);
     requireUsable(node);
-    if (hasLeft && stateOn(view, node, data.source) !== 'STORAGE_USED')
+    const { state = 'COPY_STALE', sinceMs = 0 } = { ...copyOn(volumes.get(data.source), nodeId) };
+    const isUntouched = state === 'COPY_STALE' && sinceMs <= item.previousSinceMs;
+    if (hasLeft && (!isUntouched || stateOn(view, node, data.source) !== 'STORAGE_USED'))
       throw refusal(`${hostname} no longer has ${subject} under that name; see \`tsctl volume ls --cluster\``);
     const previousNodeId = currentHolder(volumes, data, item.nodeId);
     const previousHostname = previousNodeId && volumes.hostnameOf(previousNodeId, data.source);
