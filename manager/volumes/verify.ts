@@ -21,6 +21,8 @@ export function markRestored(tx: Transaction): void {
   for (const { id } of view.list('VOLUME')) tx.patch('VOLUME', id, { isUnverified: true });
   // The move has ended long ago. Its clean-up could delete the copy that has been in use since.
   for (const { id } of view.list('VOLUME_MOVE')) tx.remove('VOLUME_MOVE', id);
+  // So has a restore, which would replace the data a second time.
+  for (const { id } of view.list('RESTORE')) tx.remove('RESTORE', id);
   noteClusterRestored(tx);
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { moveVolume } from '../../../manager/api/volumes.ts';
 import { isRestoring } from '../../../manager/backups/restore/index.ts';
+import { adoptCopy, markRestored } from '../../../manager/volumes/index.ts';
 import type { RestoreStep } from '../../../proto/model/restore.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
@@ -305,4 +306,32 @@ test('a removed stack is not created without all its data, and loses a constrain
   const restored = await cluster.restore({ stack: 'shop', backup: whole.id });
   assert.match(restored.warnings.join(), /shop_gpu loses the constraint node.labels.gpu==yes/);
   assert.equal(cluster.data.nodesOf('shop_gpu').length, 1);
+});
+
+test('a load that is cut off starts again on empty directories', async (t) => {
+  const cluster = await start(t);
+  const dumps = { 'tallship.backup.dump': '["dump"]', 'tallship.backup.restore': '["load"]' };
+  await cluster.data.deploy('shop_db', ['shop_data'], { labels: { ...labels, ...dumps } });
+  await cluster.backUp();
+  const steps: string[] = [];
+  cluster.onStep = ({ type }) => {
+    if (steps.push(type) === 2) throw new AppError('unavailable', 'the agent has restarted');
+  };
+  await cluster.restore({ source: 'shop_data' });
+  assert.deepEqual(steps, ['clear', 'load', 'clear', 'load', 'seal', 'swap', 'finish']);
+});
+
+test('an undo refuses a stale copy that has been in use since, and a restored snapshot repeats no restore', async (t) => {
+  const cluster = await start(t);
+  const { data } = cluster;
+  const { id } = await cluster.restore({ source: 'shop_data', node: 'node3' });
+  await data.remove('shop_db');
+  await data.sim.store.update((tx) => adoptCopy(tx, 'shop_data', tx.get('NODE', 'node1') ?? assert.fail()));
+  await data.settle();
+  await cluster.restore({ source: 'shop_data', node: 'node3' });
+  await assert.rejects(cluster.begin({ undo: id }), /node1 no longer has the previous data/);
+  await cluster.begin({ source: '/srv/files' });
+  await data.sim.store.update(markRestored);
+  await data.settle();
+  assert.deepEqual(data.agent(2).disk.rows.get('/srv/files'), ['new']);
 });

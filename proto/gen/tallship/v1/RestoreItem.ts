@@ -38,6 +38,10 @@ export interface RestoreItemInput {
   'claims'?: (_tallship_v1_ClaimInput)[];
   'anonymous'?: (_tallship_v1_AnonymousMountInput);
   'projectKey'?: (string);
+  /**
+   * Copy.since_ms of the previous copy. A later time means that its node has had other data since.
+   */
+  'previousSinceMs'?: (number | string | Long);
 }
 
 /**
@@ -71,4 +75,8 @@ export interface RestoreItem {
   'claims': (_tallship_v1_Claim)[];
   'anonymous'?: (_tallship_v1_AnonymousMount);
   'projectKey': (string);
+  /**
+   * Copy.since_ms of the previous copy. A later time means that its node has had other data since.
+   */
+  'previousSinceMs': (number);
 }
