@@ -5,9 +5,7 @@ import type { ReplicationStep } from '../../../proto/model/replication-steps.ts'
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { generationOf, inspect, runStep, update, type StepContext } from './context.ts';
-import { edit, hasCleanupOn, newStandby, standbyOn, withCleanup, withStandby } from './state.ts';
-
-const keptMax = 10;
+import { edit, hasCleanupOn, newStandby, standbyOn, withCleanup, withKept, withStandby } from './state.ts';
 
 /** Renaming a volume that the node is meant to use would take it from its tasks. */
 export function isObsolete({ action, nodeId }: ReplicaCleanup, source: string, view: View): boolean {
@@ -62,8 +60,7 @@ function afterCleanup(
   name: string | undefined,
 ): Replication {
   const { nodeId, hostname, action } = cleanup;
-  const kept = name === undefined ? stored.kept : [...stored.kept, { name, hostname, atMs: tx.nowMs }].slice(-keptMax);
-  const record = { ...stored, kept };
+  const record = withKept(stored, name, hostname, tx.nowMs);
   const ownerId = tx.get('VOLUME', record.id)?.ownerNodeId ?? '';
   const isSettled = nodeId === ownerId || standbyOn(record, nodeId) !== undefined || hasCleanupOn(record, nodeId);
   if (action === 'CLEANUP_DELETE_SNAPSHOTS' || isSettled) return record;

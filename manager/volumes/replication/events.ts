@@ -1,16 +1,15 @@
+import type { ReplicationEvent } from '../../../proto/gen/tallship/v1/ReplicationEvent.ts';
 import type { Replication } from '../../../proto/model/index.ts';
 import { problemsOf, standbyOn } from './state.ts';
 
-export interface ReplicationEvent {
-  readonly action: 'failover' | 'promote' | 'diverge' | 'add-copy' | 'remove-copy' | 'error';
-  readonly message: string;
-}
+type Action = 'failover' | 'promote' | 'diverge' | 'add-copy' | 'remove-copy' | 'error';
 
 /** What a change of a record means to a user. An ordinary update of a copy is no event. */
 export function eventsOf(previous: Replication | undefined, record: Replication): ReplicationEvent[] {
   if (previous === undefined) return [];
   const events: ReplicationEvent[] = [];
-  const add = (action: ReplicationEvent['action'], message: string): void => void events.push({ action, message });
+  const add = (action: Action, message: string): void =>
+    void events.push({ source: record.id, atMs: record.updatedAtMs, action, message });
   const { lastFailover: failover, promotion } = record;
   if (failover !== undefined && failover.id !== previous.lastFailover?.id) {
     const { from, to, snapshotAtMs, lostMs, divergedVolume, isAutomatic } = failover;

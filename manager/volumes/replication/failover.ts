@@ -42,8 +42,9 @@ export function chooseTarget(
   { onlyId, needsImages = false }: { readonly onlyId?: string | undefined; readonly needsImages?: boolean },
 ): Target | string {
   const { view, records } = group;
-  // A node on which the last promotion failed comes last.
-  const failedId = records[0]?.promotion?.toId;
+  // A node on which a promotion has failed during this outage comes last.
+  const { promotion, ownerLostAtMs = Infinity } = records[0] ?? {};
+  const failedId = promotion !== undefined && promotion.startedAtMs >= ownerLostAtMs ? promotion.toId : undefined;
   const standbys = standbysOf(group, nowMs)
     .filter(({ nodeId, isEmpty }) => !isEmpty && nodeId === (onlyId ?? nodeId))
     .toSorted(

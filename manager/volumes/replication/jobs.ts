@@ -14,7 +14,16 @@ import { explainBusy, groupOf, standbyNodesOf, tasksOf, type Group } from './gro
 import { prefetch } from './prefetch.ts';
 import { recruit } from './recruit.ts';
 import { shortageOf, standbysOf, withHealth } from './standbys.ts';
-import { activePromotion, edit, hasCleanupOn, hostnameOf, keptName, standbyOn, withStandby } from './state.ts';
+import {
+  activePromotion,
+  edit,
+  hasCleanupOn,
+  hostnameOf,
+  keptName,
+  standbyOn,
+  withKept,
+  withStandby,
+} from './state.ts';
 import { copySnapshot, followDisk, OwnerError, type Transfers } from './sync.ts';
 
 export interface Job {
@@ -156,8 +165,15 @@ async function promote(context: JobContext, source: string, promotion: Promotion
     await update(context, (tx) => beginActivation(tx, source, id, (one) => disk.of(one).generation));
     for (const name of sources) {
       const { generation = 0, snapshotId: snapshot = '' } = store.view().get('REPLICATION', name)?.promotion ?? {};
-      const keepAs = keptName(name, hostnameOf(store.view(), toId), promotion.startedAtMs);
-      await runStep(context, toId, { type: 'activate', volume: { name, generation }, snapshot, keepAs });
+      const hostname = hostnameOf(store.view(), toId);
+      const keepAs = keptName(name, hostname, promotion.startedAtMs);
+      const { kept } = await runStep(context, toId, {
+        type: 'activate',
+        volume: { name, generation },
+        snapshot,
+        keepAs,
+      });
+      await update(context, (tx) => edit(tx, name, (record) => withKept(record, kept, hostname, tx.nowMs)));
     }
     await awaitInventory(context, promotion);
     await update(context, (tx) => completePromotion(tx, source, id));

@@ -8,6 +8,8 @@ import { isMissing } from '../inventory.ts';
 
 export type OwnerProblem = 'down' | 'removed' | 'missing' | 'behind';
 
+const keptMax = 10;
+
 export function hostnameOf(view: View, nodeId: string): string {
   return view.get('NODE', nodeId)?.description.hostname ?? nodeId;
 }
@@ -87,6 +89,12 @@ export function withCleanup(
 ): Replication {
   const cleanup = { nodeId, hostname, keepAs: '', snapshotId: '', error: '', ...what };
   return { ...record, cleanups: [...record.cleanups, cleanup] };
+}
+
+/** Notes the volume in which a node has kept diverged data, if it had any. */
+export function withKept(record: Replication, name: string | undefined, hostname: string, atMs: number): Replication {
+  if (name === undefined || record.kept.some((kept) => kept.name === name)) return record;
+  return { ...record, kept: [...record.kept, { name, hostname, atMs }].slice(-keptMax) };
 }
 
 /** The copy is not promotable from now on, and its node will delete it. */
