@@ -13,11 +13,10 @@ export function eventsOf(previous: Replication | undefined, record: Replication)
   const { lastFailover: failover, promotion } = record;
   if (failover !== undefined && failover.id !== previous.lastFailover?.id) {
     const { from, to, snapshotAtMs, lostMs, divergedVolume, isAutomatic } = failover;
-    const loss = `${Math.ceil(lostMs / 1000)}s of writes after ${new Date(snapshotAtMs).toISOString()} are lost`;
-    add(
-      isAutomatic ? 'failover' : 'promote',
-      `from ${from} to ${to}; up to ${loss}; if ${from} returns with them, it keeps them in volume ${divergedVolume}`,
-    );
+    // A host that is only cut off goes on writing until its fence, so this is no bound on what is missing.
+    const copy = `the copy is from ${new Date(snapshotAtMs).toISOString()}, ${Math.ceil(lostMs / 1000)}s before ${from} was lost`;
+    const rest = `later writes are missing, and ${from} keeps them in volume ${divergedVolume} if it returns`;
+    add(isAutomatic ? 'failover' : 'promote', `from ${from} to ${to}; ${copy}; ${rest}`);
   }
   if (promotion?.error && previous.promotion?.error === '') add('error', `the promotion failed: ${promotion.error}`);
   for (const { name, hostname } of record.kept)
