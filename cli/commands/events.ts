@@ -72,7 +72,7 @@ interface ClusterEvent {
   readonly type: string;
   readonly action: string;
   readonly actor: string;
-  readonly object: ObjectOfKind[KnownKind] | BackupRun;
+  readonly object: ObjectOfKind[KnownKind] | BackupRun | { readonly id: string; readonly message: string };
 }
 
 const eventFilters: Listing<ClusterEvent> = {
@@ -106,8 +106,16 @@ async function clusterEvents(context: Context, flags: EventsFlags): Promise<void
   backupEvents(context, flags, signal).catch(() => undefined);
   using _ = { [Symbol.dispose]: () => ended.abort() };
   let isNew = false;
-  for await (const { action, object, version, actor } of control.api.watch({}, { signal })) {
+  const changes = control.api.watch({ withReplication: true }, { signal });
+  for await (const { action, object, replication, version, actor } of changes) {
     isNew ||= action === 'CAUGHT_UP';
+    if (replication !== undefined) {
+      const { source: id, atMs, message } = replication;
+      const time = new Date(atMs).toISOString();
+      const event = { time, type: 'replication', action: replication.action, version, actor, object: { id, message } };
+      if (matches(event))
+        await printEvent(context, event, `${time} replication ${event.action} ${describe(event.object)}`, flags);
+    }
     const found = object === undefined ? undefined : unwrap(object);
     if (!isNew || found === undefined) continue;
     const kind = found.kind.toLowerCase();
@@ -134,6 +142,7 @@ async function backupEvents(context: Context, flags: EventsFlags, signal: AbortS
 }
 
 function describe(object: ClusterEvent['object']): string {
+  if ('message' in object) return `${object.id}: ${object.message}`;
   if ('manifestId' in object) return `${shortId(object.id)}${object.error && `: ${object.error}`}`;
   if ('desiredState' in object) {
     const { status } = object;

@@ -5,6 +5,7 @@ import { fieldOfKind, isEqual, type KnownKind } from '../../proto/model/index.ts
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { ChangeEvent, Store } from '../store/index.ts';
+import { eventsOf } from '../volumes/index.ts';
 import { present, withoutStorage } from './present.ts';
 import { scopeTest, select } from './select.ts';
 
@@ -36,6 +37,11 @@ export async function* watchObjects(
     for await (const batch of watch) {
       if (batch.overflow) throw new AppError('unavailable', 'the watch fell too far behind; restart it');
       for (const event of batch.events) {
+        if (request.withReplication && event.kind === 'REPLICATION' && event.action === 'updated') {
+          const { version, actor = '' } = event;
+          for (const replication of eventsOf(event.previous, event.object))
+            yield { action: 'UPDATED', replication, version, actor };
+        }
         if (isVisible(event) && kinds.includes(event.kind) && isInScope(event.kind, event.object))
           yield toWatchEvent(event, raft());
       }

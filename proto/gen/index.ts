@@ -180,6 +180,7 @@ import type * as ReplicaCleanup_ from './tallship/v1/ReplicaCleanup.ts';
 import type * as ReplicaSnapshot_ from './tallship/v1/ReplicaSnapshot.ts';
 import type * as ReplicateContentRequest_ from './tallship/v1/ReplicateContentRequest.ts';
 import type * as Replication_ from './tallship/v1/Replication.ts';
+import type * as ReplicationEvent_ from './tallship/v1/ReplicationEvent.ts';
 import type * as ReplicationStatus_ from './tallship/v1/ReplicationStatus.ts';
 import type * as ReportBatch_ from './tallship/v1/ReportBatch.ts';
 import type * as ResendRequest_ from './tallship/v1/ResendRequest.ts';
@@ -460,6 +461,7 @@ export interface MessageTypes {
   ReplicaSnapshot: { input: ReplicaSnapshot_.ReplicaSnapshotInput; output: ReplicaSnapshot_.ReplicaSnapshot };
   ReplicateContentRequest: { input: ReplicateContentRequest_.ReplicateContentRequestInput; output: ReplicateContentRequest_.ReplicateContentRequest };
   Replication: { input: Replication_.ReplicationInput; output: Replication_.Replication };
+  ReplicationEvent: { input: ReplicationEvent_.ReplicationEventInput; output: ReplicationEvent_.ReplicationEvent };
   ReplicationStatus: { input: ReplicationStatus_.ReplicationStatusInput; output: ReplicationStatus_.ReplicationStatus };
   ReportBatch: { input: ReportBatch_.ReportBatchInput; output: ReportBatch_.ReportBatch };
   ResendRequest: { input: ResendRequest_.ResendRequestInput; output: ResendRequest_.ResendRequest };

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { adoptCopy, eventsOf, forgetCopy } from '../../../manager/volumes/index.ts';
+import { watchObjects } from '../../../manager/api/watch.ts';
+import type { RaftStatus } from '../../../manager/raft/index.ts';
+import { adoptCopy, forgetCopy } from '../../../manager/volumes/index.ts';
 import { needsLease } from '../../../proto/model/outage.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
@@ -13,10 +15,26 @@ async function untilOn(cluster: ReplicatedCluster, node: number, secondsMax: num
   assert.deepEqual(cluster.nodesOf('db'), [node]);
 }
 
+function watchEvents({ sim }: ReplicatedCluster, signal: AbortSignal): string[] {
+  const events: string[] = [];
+  const request = { kinds: [], serviceIds: [], nodeIds: [], changesOnly: true, withReplication: true };
+  const collect = async (): Promise<void> => {
+    for await (const { replication } of watchObjects(
+      sim.store,
+      request,
+      () => ({ members: [] }) as unknown as RaftStatus,
+      signal,
+    ))
+      if (replication !== undefined) events.push(`${replication.action} ${replication.message}`);
+  };
+  void collect();
+  return events;
+}
+
 test('a power failure that also takes the leader is over within a minute, and the old host returns as a standby', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: auto });
   await cluster.setAvailability(3, 'PAUSE');
-  const before = cluster.record();
+  const [before, events] = [cluster.record(), watchEvents(cluster, t.signal)];
   cluster.write(1, 'late');
   cluster.agent(1).powerOff();
   await cluster.sim.abdicate();
@@ -26,15 +44,15 @@ test('a power failure that also takes the leader is over within a minute, and th
   const { lostMs = 0, divergedVolume, generation, snapshotAtMs } = cluster.record().lastFailover ?? {};
   assert.deepEqual([cluster.rows(2), generation, snapshotAtMs], [['a'], 2, before.standbys[0]?.snapshot?.takenAtMs]);
   assert.ok(lostMs > 10_000 && lostMs < 25_000, String(lostMs));
-  assert.match(
-    eventsOf(before, cluster.record())[0]?.message ?? '',
-    /^from node1 to node2; up to \d+s of writes after/,
-  );
   cluster.write(2, 'b');
   await cluster.power(1, 'on');
   assert.deepEqual([cluster.rows(1, divergedVolume), cluster.record().kept[0]?.name], [['a', 'late'], divergedVolume]);
   assert.deepEqual(cluster.copies(), ['data node2 active', `${divergedVolume} node1 unassigned`]);
   assert.deepEqual([cluster.standbys(), cluster.pool(1).snapshotsOf('data')], [['node1'], [['a', 'b']]]);
+  assert.match(
+    events.join('\n'),
+    /^failover from node1 to node2; the copy is from \S+, \d+s before [^]*^diverge node1 keeps [^]*^add-copy node1 /m,
+  );
   cluster.agent(2).cut(true);
   await untilOn(cluster, 1, 40);
   assert.deepEqual([cluster.rows(1), cluster.record().lastFailover?.generation], [['a', 'b'], 3]);

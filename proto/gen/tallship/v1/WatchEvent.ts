@@ -3,6 +3,7 @@
 
 import type { WatchActionInput as _tallship_v1_WatchActionInput, WatchAction as _tallship_v1_WatchAction } from '../../tallship/v1/WatchAction.ts';
 import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Object } from '../../tallship/v1/Object.ts';
+import type { ReplicationEventInput as _tallship_v1_ReplicationEventInput, ReplicationEvent as _tallship_v1_ReplicationEvent } from '../../tallship/v1/ReplicationEvent.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface WatchEventInput {
@@ -16,6 +17,10 @@ export interface WatchEventInput {
    * Who requested the change; empty when the cluster made it by itself.
    */
   'actor'?: (string);
+  /**
+   * Set instead of `object`.
+   */
+  'replication'?: (_tallship_v1_ReplicationEventInput);
 }
 
 export interface WatchEvent {
@@ -29,4 +34,8 @@ export interface WatchEvent {
    * Who requested the change; empty when the cluster made it by itself.
    */
   'actor': (string);
+  /**
+   * Set instead of `object`.
+   */
+  'replication'?: (_tallship_v1_ReplicationEvent);
 }

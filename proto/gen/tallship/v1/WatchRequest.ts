@@ -14,6 +14,10 @@ export interface WatchRequestInput {
    * Omits the objects that already exist.
    */
   'changesOnly'?: (boolean);
+  /**
+   * Also report what happens to replicated volumes. Older managers ignore it.
+   */
+  'withReplication'?: (boolean);
 }
 
 export interface WatchRequest {
@@ -27,4 +31,8 @@ export interface WatchRequest {
    * Omits the objects that already exist.
    */
   'changesOnly'?: (boolean);
+  /**
+   * Also report what happens to replicated volumes. Older managers ignore it.
+   */
+  'withReplication'?: (boolean);
 }
