@@ -10,7 +10,6 @@ import { currentNodes } from '../volumes/inventory.ts';
 import { locateDirectory } from './directory.ts';
 import { readyNodes, RepositoryClient, type BackupPorts } from './repository.ts';
 import { defaultRetention } from './retention.ts';
-import { forEachLimited } from './save.ts';
 import { applySettings, defaultSchedule } from './settings.ts';
 
 /** The settings change only if every ready node can use the repository. */
@@ -29,9 +28,8 @@ export async function configureTarget(
   const client = new RepositoryClient(ports, repository, repositoryId, signal);
   const ready = readyNodes(store.view());
   const errors: string[] = [];
-  await forEachLimited(ready, async ({ id }) => {
+  for (const { id } of ready)
     await client.on(id, { action: 'check' }).catch((error: unknown) => errors.push(toAppError(error).message));
-  });
   if (errors.length > 0)
     throw new AppError('failedPrecondition', `not every node can use the repository: ${errors.toSorted().join('; ')}`);
   const runs = await client.list();

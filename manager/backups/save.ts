@@ -42,9 +42,9 @@ export async function saveItems(store: Store, client: RepositoryClient, runId: s
   const requests = [...planData(store.view()), ...content];
   const isOpen = ({ item }: CaptureRequest): boolean => item.error === '' && item.skipped === '';
   const items = requests.filter((request) => !isOpen(request)).map(({ item }) => item);
-  await forEachLimited([...Map.groupBy(requests.filter(isOpen), ({ item }) => item.nodeId)], async ([nodeId, own]) => {
+  // One node at a time: an old restic stalls for a minute if another's lock goes away between listing and reading it.
+  for (const [nodeId, own] of Map.groupBy(requests.filter(isOpen), ({ item }) => item.nodeId))
     items.push(...(await save(nodeId, own)));
-  });
   return [state, ...items.toSorted((a, b) => a.name.localeCompare(b.name))];
 }
 
