@@ -83,9 +83,9 @@ function localSourceOf({ node }: SaveParts, { item }: CaptureRequest): string {
 function groupByWriters(parts: SaveParts, requests: readonly CaptureRequest[]): CaptureRequest[][] {
   let groups: { requests: CaptureRequest[]; writers: string[] }[] = [];
   for (const request of requests) {
-    const writers = writersOf(parts.runtime, aliasesOf(parts.volumes, localSourceOf(parts, request))).map(
-      ({ id }) => id,
-    );
+    const running = writersOf(parts.runtime, aliasesOf(parts.volumes, localSourceOf(parts, request)));
+    // A service may be between two containers just now.
+    const writers = [...running.map(({ id }) => id), ...request.item.services.map((name) => `service ${name}`)];
     const joined = groups.filter((group) => group.writers.some((id) => writers.includes(id)));
     groups = groups.filter((group) => !joined.includes(group));
     groups.push({
