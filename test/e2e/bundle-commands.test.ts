@@ -31,6 +31,7 @@ const setUp: readonly Step[] = [
 
 const steps: readonly Step[] = [
   ['cluster join-token worker', /--token TSTKN/],
+  ['backup ls -o json', /^\[/],
   ['node inspect -f {{.ManagerStatus.Reachability}} self', /^reachable$/m],
   [
     "service inspect -f '{{.Spec.Mode.Replicated.Replicas}} {{.Spec.TaskTemplate.ContainerSpec.Image}}' all_web",
@@ -115,8 +116,15 @@ const extraArguments: Readonly<Record<string, string>> = {
   rollback: '1',
 };
 
-/** Their rows come from periodic reports, so there may be none for a template to print. */
-const mayBeEmpty = new Set(['network flows', 'network outages', 'service stats', 'node stats']);
+/** Their rows come from periodic reports or need a configuration, so there may be none for a template to print. */
+const mayBeEmpty = new Set([
+  'backup ls',
+  'cluster notify show',
+  'network flows',
+  'network outages',
+  'service stats',
+  'node stats',
+]);
 
 const isObject = (value: unknown): boolean => typeof value === 'object' && Object.keys(value ?? {}).length > 0;
 const isJsonLines = (out: string): boolean =>
