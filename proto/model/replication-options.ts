@@ -22,7 +22,7 @@ export interface ReplicationOptions {
   readonly copies: number;
   readonly intervalMs: number;
   readonly failover: 'manual' | 'auto';
-  /** The most that an automatic failover may lose. */
+  /** For an automatic failover, the oldest that a copy may be when its owner is found lost. */
   readonly maxAgeMs: number;
   readonly backup: boolean;
 }
