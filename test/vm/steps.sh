@@ -339,10 +339,10 @@ volumes:
   data:
     labels: { tallship.copies: "2", tallship.failover: auto, tallship.failover.max-age: 1h }
 END
-  eventually tsctl task exec bank_db pgbench -iq -h /tmp -U postgres
+  eventually tsctl task exec bank_db pgbench -iq -h /tmp -U postgres postgres
   bank_sql "CREATE TABLE marks AS SELECT 'replicated' AS mark"
   owner=$(nodes_of bank_db)
-  tsctl exec -d --node "$owner" "$(tsctl ps --node "$owner" -q --filter name=bank_db)" pgbench -n -R 5 -T 9999 -h /tmp -U postgres
+  tsctl exec -d --node "$owner" "$(tsctl ps --node "$owner" -q --filter name=bank_db)" pgbench -n -R 5 -T 9999 -h /tmp -U postgres postgres
   eventually prints '^t$' bank_sql 'SELECT count(*) > 0 FROM pgbench_history'
   eventually has_standby_after "$(vm_time_ms vm1)"
   standby=$(bank_copy 'protection.standbys[0].hostname')
