@@ -33,7 +33,39 @@ export interface Deploy {
   readonly detach: boolean;
 }
 
-export type Command =
+export interface Protect {
+  readonly kind: 'protect';
+  readonly copies: number;
+  readonly failover: 'manual' | 'auto';
+  readonly via: 'compose' | 'volume-update';
+}
+
+export interface RestoreBackup {
+  readonly kind: 'backup-restore';
+  readonly subject: Database | 'stack';
+  /** Passes the time of that many backups before the newest. */
+  readonly back: number;
+  /** The offset of a `Place`. With 0, the cluster chooses the node. */
+  readonly to: number;
+  readonly isRehearsal: boolean;
+  readonly detach: boolean;
+}
+
+/** Replication and backups, which no release has yet. */
+export type ProtectionCommand =
+  | Protect
+  | RestoreBackup
+  | { readonly kind: 'managers'; readonly count: 1 | 3 }
+  /** With offset 0, the cluster chooses the node. */
+  | ({ readonly kind: 'promote'; readonly detach: boolean } & Place)
+  | ({ readonly kind: 'destroy' } & Place)
+  /** Undoes the restore that is that many before the latest. */
+  | { readonly kind: 'undo'; readonly back: number }
+  | { readonly kind: 'backup' | 'stack-rm-volumes' | 'wait' | 'await-failover' };
+
+export type Command = BasicCommand | ProtectionCommand;
+
+export type BasicCommand =
   | Deploy
   | { readonly kind: 'scale'; readonly database: Database; readonly replicas: number; readonly detach: boolean }
   | { readonly kind: 'update'; readonly database: Database; readonly startFirst: boolean; readonly detach: boolean }
@@ -49,10 +81,12 @@ export function plainDeploy(checkout: Checkout): Deploy {
   return { kind: 'deploy', checkout, rename: 'nothing', prune: true, startFirst: false, detach: true };
 }
 
-const commandsMin = 5;
+export type Repertoire = 'basic' | 'all';
+
+const commandsMin = { basic: 5, all: 8 };
 
 /** Draws single commands, and short runs of them that are dangerous only together. */
-export function generateSequence(seed: number): Command[] {
+export function generateSequence(seed: number, repertoire: Repertoire): Command[] {
   const random = createRandom(seed);
   const chance = (probability: number): boolean => random() < probability;
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)] ?? assert.fail();
@@ -100,10 +134,78 @@ export function generateSequence(seed: number): Command[] {
     [1, () => [{ kind: 'power-off', ...place(0, 0, 1, 2) }]],
     [1, () => [{ kind: 'power-on' }]],
   ];
-  const choices = weighted.flatMap(([weight, draw]) => Array.from({ length: weight }, () => draw));
+  const basic = choicesOf(weighted);
+  const any = (): Command[] => (chance(0.5) ? [] : pick(chance(0.6) ? basic : protection)());
+  const protect = (copies: number, failover: Protect['failover']): Command => ({
+    kind: 'protect',
+    copies,
+    failover,
+    via: pick(['compose', 'volume-update']),
+  });
+  const wait: Command = { kind: 'wait' };
+  const backup: Command = { kind: 'backup' };
+  const replicate = (failover: Protect['failover']): Command[] => [
+    protect(pick([2, 2, 3]), failover),
+    wait,
+    // The first host is never lost for long.
+    ...(chance(0.6) ? [{ kind: 'move', ...holder, offset: pick([1, 2]), detach: false } as const, wait] : []),
+  ];
+  const lose = (): Command => ({ kind: pick(['power-off', 'power-off', 'destroy']), ...holder });
+  const promote = (): Command => ({ kind: 'promote', ...holder, offset: pick([0, 0, 1, 2]), detach: chance(0.25) });
+  const restore = (fields: Partial<RestoreBackup> = {}): Command => ({
+    kind: 'backup-restore',
+    subject: pick(['postgres', 'postgres', 'sqlite', 'stack']),
+    back: pick([0, 0, 1, 2]),
+    to: pick([0, 0, 0, 1, 2]),
+    isRehearsal: false,
+    detach: chance(0.25),
+    ...fields,
+  });
+  const undo = (): Command => ({ kind: 'undo', back: pick([0, 0, 0, 1]) });
+  const protection: (() => Command[])[] = choicesOf([
+    [3, () => [protect(pick([1, 2, 3]), 'manual')]],
+    [1, () => [protect(pick([2, 3]), 'auto')]],
+    [1, () => [{ kind: 'managers', count: pick([1, 3]) }]],
+    [2, () => [promote()]],
+    [2, () => [...replicate('manual'), promote()]],
+    [4, () => [...replicate('manual'), lose(), ...any(), promote(), ...any()]],
+    [3, () => [{ kind: 'managers', count: 3 }, ...replicate('auto'), lose(), ...any(), { kind: 'await-failover' }]],
+    [1, () => [...replicate('manual'), { kind: 'drain', ...holder, moveVolumes: false }]],
+    [1, () => [{ kind: 'destroy', ...place(0, 1, 2) }]],
+    [3, () => [backup]],
+    [2, () => [restore()]],
+    [3, () => [backup, ...any(), restore(), ...any()]],
+    [3, () => [backup, restore(), ...any(), undo()]],
+    [2, () => [backup, lose(), restore({ subject: pick(['postgres', 'stack']) }), ...any()]],
+    [1, () => [backup, { kind: 'stack-rm-volumes' }, restore({ subject: 'stack' })]],
+    [2, () => [backup, restore({ isRehearsal: true })]],
+    [1, () => [undo()]],
+    [1, () => [{ kind: 'power-on' }, wait, { kind: 'prune', ...place(0, 1, 2) }]],
+  ]);
   const commands: Command[] = [];
-  while (commands.length < commandsMin) commands.push(...pick(choices)());
+  while (commands.length < commandsMin[repertoire])
+    commands.push(...pick(repertoire === 'all' && chance(0.5) ? protection : basic)());
   return commands;
+}
+
+function choicesOf(weighted: readonly [number, () => Command[]][]): (() => Command[])[] {
+  return weighted.flatMap(([weight, draw]) => Array.from({ length: weight }, () => draw));
+}
+
+/** The age limit is short enough that a standby which was off for a while exceeds it. */
+export const maxAgeMs = 20_000;
+
+export function labelsOf({ copies, failover }: Pick<Protect, 'copies' | 'failover'>): Record<string, string> {
+  const auto = { 'tallship.failover': 'auto', 'tallship.failover.max-age': `${maxAgeMs / 1000}s` };
+  if (copies === 1) return {};
+  return { 'tallship.copies': `${copies}`, 'tallship.copies.interval': '3s', ...(failover === 'auto' && auto) };
+}
+
+/** What `volume update` must add and remove. */
+export function labelChangesOf(command: Protect): { addLabels: Record<string, string>; removeLabels: string[] } {
+  const addLabels = labelsOf(command);
+  const all = Object.keys(labelsOf({ copies: 2, failover: 'auto' }));
+  return { addLabels, removeLabels: all.filter((key) => !(key in addLabels)) };
 }
 
 export function describeCommand({ kind, ...options }: Command): string {
@@ -117,6 +219,7 @@ export function databaseOf(service: string): Database | undefined {
 /** The Compose file as it is edited from one deploy to the next. */
 export class Release {
   version = 0;
+  volumeLabels: Record<string, string> = {};
   readonly #names: Record<Database, string> = { postgres: serviceNames.postgres[0], sqlite: serviceNames.sqlite[0] };
 
   edit({ rename }: Deploy): void {

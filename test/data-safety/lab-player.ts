@@ -2,26 +2,44 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { listNodes, listServices, listTasks, openOwnCluster, tsctl, waitLimitMs } from '../e2e/cluster.ts';
 import type { Cluster, Service } from '../e2e/cluster.ts';
-import { databaseOf, databases, hosts, plainDeploy, Release, stack, volumeName } from './commands.ts';
-import type { Checkout, Command, Database, Deploy, Host } from './commands.ts';
+import {
+  databaseOf,
+  databases,
+  hosts,
+  labelChangesOf,
+  labelsOf,
+  plainDeploy,
+  Release,
+  stack,
+  volumeName,
+} from './commands.ts';
+import type { Checkout, Command, Database, Deploy, Host, Protect, Repertoire, RestoreBackup } from './commands.ts';
+import { LabHosts } from './lab-hosts.ts';
+import { LabReports, parseRows } from './lab-reports.ts';
 import { createLedgers, problemsOf } from './ledger.ts';
-import { hostAt, offeredAdoption, olderCopyToForget, type Player } from './play.ts';
+import { hostAt, offeredAdoption, offeredRecovery, olderCopyToForget, type Player } from './play.ts';
 import { composeFile, listenToWriters, locate, preparations, writersImage } from './project.ts';
 
 /** The user interrupts a command that takes longer. */
 const timeoutSeconds = 20;
+/** Backups, restores and promotions are given longer. */
+const longTimeoutSeconds = 60;
 /** How long a database may be silent during recovery before the user steps in again. */
 const silenceMs = 10_000;
 
 type Refusal = string | undefined;
 
-/** Plays commands with `tsctl`, using only what released versions have. */
+/** Plays commands with `tsctl`. For the basic ones, it uses only what released versions have. */
 export class LabPlayer implements Player {
-  readonly ledgers = createLedgers();
+  readonly ledgers = createLedgers(Date.now);
+  readonly #hosts: LabHosts;
+  /** Absent with the basic commands. */
+  readonly #reports: LabReports | undefined;
   readonly #cluster: Cluster;
   readonly #work: string;
   readonly #release = new Release();
@@ -30,18 +48,20 @@ export class LabPlayer implements Player {
   readonly #home: Checkout;
   #image = '';
 
-  private constructor(cluster: Cluster, work: string, home: Checkout) {
+  private constructor(cluster: Cluster, work: string, home: Checkout, repertoire: Repertoire) {
+    this.#hosts = new LabHosts(cluster, work);
+    this.#reports = repertoire === 'all' ? new LabReports(cluster, this.ledgers) : undefined;
     this.#cluster = cluster;
     this.#work = work;
     this.#home = home;
   }
 
   /** Starts a lab in which both databases take writes. Without `programs`, it runs the sources. */
-  static async start(name: string, seed: number, programs?: string): Promise<LabPlayer> {
+  static async start(name: string, seed: number, repertoire: Repertoire, programs?: string): Promise<LabPlayer> {
     const size = { hostCount: hosts.length, managerCount: 1, ...(programs === undefined ? {} : { programs }) };
     const cluster = await openOwnCluster(name, size);
     const work = await mkdtemp(join(tmpdir(), 'tallship-data-safety-'));
-    const player = new LabPlayer(cluster, work, seed % 2 === 0 ? 'server' : 'ci');
+    const player = new LabPlayer(cluster, work, seed % 2 === 0 ? 'server' : 'ci', repertoire);
     try {
       await player.#setUp();
     } catch (error) {
@@ -62,6 +82,12 @@ export class LabPlayer implements Player {
   }
 
   async run(command: Command): Promise<Refusal> {
+    const refusal = await this.#perform(command);
+    await this.#judge();
+    return refusal;
+  }
+
+  async #perform(command: Command): Promise<Refusal> {
     const wait = 'detach' in command && command.detach ? ['--detach'] : ['--quiet', '--timeout', '5s'];
     const host = 'offset' in command ? hostAt(this.ledgers, command) : 'h1';
     const service = 'database' in command ? ((await this.#services(command.database))[0]?.spec.name ?? 'none') : '';
@@ -101,23 +127,46 @@ export class LabPlayer implements Player {
       case 'remove-stale':
         return this.#removeStale();
       case 'forget':
-        return this.#forget();
+        return this.#forget('postgres', this.ledgers.postgres.host);
       case 'snapshot':
-        return this.#snapshot();
+        return this.#hosts.snapshot();
       case 'restore':
-        return this.#restore();
+        return this.#hosts.restore();
       case 'power-cycle':
       case 'power-off':
-        await lab.powerOff(this.#cluster.lab, host);
-        // No command works without the manager.
-        return command.kind === 'power-cycle' || host === 'h1' ? this.#powerOn([host]) : undefined;
+        return this.#hosts.cut(host, command.kind);
       case 'power-on':
-        return this.#powerOn(hosts);
+        return this.#hosts.powerOn(hosts);
+      case 'protect':
+        return this.#protect(command);
+      case 'managers':
+        return this.#hosts.setManagers(command.count);
+      case 'promote':
+        return this.#promote(flag(command.offset > 0, host), command.detach);
+      case 'destroy':
+        if (host === 'h1') return 'the user works on this host';
+        await this.#hosts.cut(host, 'destroy');
+        return void databases.forEach((database) => this.ledgers[database].hostDestroyed(host));
+      case 'backup':
+        return this.#tryFor(longTimeoutSeconds, 'backup', 'run');
+      case 'backup-restore':
+        return this.#restoreBackup(command);
+      case 'undo': {
+        const undo = this.#reports?.restoreIds.at(-1 - command.back) ?? 'none';
+        this.#reports?.expectRestore({ undo });
+        return this.#tryFor(longTimeoutSeconds, 'backup', 'restore', '--undo', undo);
+      }
+      case 'stack-rm-volumes':
+        return this.#removeWithVolumes();
+      case 'wait':
+        return sleep(5000, undefined);
+      case 'await-failover':
+        return (await this.#takesWrites('postgres', 70_000)) ? undefined : 'the database takes no writes';
     }
   }
 
   async recoverAndCheck(): Promise<void> {
-    await this.#powerOn(hosts);
+    await this.#hosts.powerOn(hosts);
     await this.#undrain();
     const deadlineMs = performance.now() + waitLimitMs;
     const unchecked = new Set(databases);
@@ -128,9 +177,19 @@ export class LabPlayer implements Player {
         const details = [...refusals, tasks, await tsctl(this.#cluster, ['volume', 'ls', '--cluster'])].join('\n');
         throw new lab.TimeoutError(`${[...unchecked].join(' and ')} did not resume\n${details}`);
       }
+      if (await this.#judge()) await this.#tryFor(longTimeoutSeconds, 'backup', 'restore', '--wait');
       refusals.add(await this.#resolveWaits(round));
       await Promise.all([...unchecked].map(async (one) => (await this.#check(one)) && unchecked.delete(one)));
     }
+    await this.#reports?.checkKept(this.#image, await this.#source('sqlite'));
+  }
+
+  /** Returns whether a restore is still under way. */
+  async #judge(): Promise<boolean> {
+    const untilMs = Date.now();
+    const restore = await this.#reports?.collect();
+    for (const database of databases) this.ledgers[database].judge(untilMs);
+    return restore?.isSettled === false;
   }
 
   async #setUp(): Promise<void> {
@@ -139,11 +198,13 @@ export class LabPlayer implements Player {
       this.#listeners.push(await listenToWriters(join(this.#work, 'ledger', database), this.ledgers[database]));
     [this.#image] = await Promise.all([
       pushImage(this.#cluster.lab, writersImage()),
-      this.#shell('h1', `tsctl credential create --role admin pipeline >${this.#work}/credential`),
+      this.#hosts.shell(`tsctl credential create --role admin pipeline >${this.#work}/credential`),
     ]);
     await Promise.all(hosts.map((on) => tsctl(this.#cluster, ['pull', this.#image], { on })));
     await this.recoverAndCheck();
-    await this.#snapshot();
+    if (this.#reports !== undefined)
+      await tsctl(this.#cluster, ['backup', 'configure', '--keep-last', '99', join(this.#work, 'backups')]);
+    await this.#hosts.snapshot();
   }
 
   /** Deploys again if a service is gone or stays silent, and adopts the newest copy where a task's message offers that. */
@@ -153,11 +214,20 @@ export class LabPlayer implements Player {
     for (const { status, serviceName } of await listTasks(this.#cluster)) {
       const database = databaseOf(serviceName);
       if (round === 0 || database === undefined || status.state !== 'PENDING') continue;
-      const { host } = this.ledgers[database];
+      const { host, destroyed } = this.ledgers[database];
       const source = offeredAdoption(status.message, host);
       if (source !== undefined) return this.#try('volume', 'adopt', source, host);
       const older = olderCopyToForget(status.message, this.ledgers);
       if (older !== undefined) return this.#try('volume', 'forget', volumeName, older);
+      const own = await this.#source(database);
+      const lost = (await this.#copies()).find(
+        (copy) => copy.source === own && copy.status === 'unavailable' && destroyed.has(copy.hostname),
+      );
+      const recovery = lost && offeredRecovery(status.message);
+      if (recovery === 'promote') return this.#promote([], false);
+      if (recovery === 'restore')
+        return this.#restoreBackup({ subject: database, back: 0, to: 0, isRehearsal: false, detach: false });
+      if (recovery === 'forget') return this.#forget(database, lost?.hostname ?? '');
     }
     const services = await Promise.all(databases.map((database) => this.#services(database)));
     const isStopped = services.some((list) => list.every(({ spec }) => spec.replicas === 0));
@@ -167,22 +237,26 @@ export class LabPlayer implements Player {
 
   /** Returns false if the database takes no writes, or its task ends before it can be read. */
   async #check(database: Database): Promise<boolean> {
-    const ledger = this.ledgers[database];
-    const { count } = ledger;
-    const hasNews = (): true | undefined => ledger.count > count || problemsOf(this.ledgers).length > 0 || undefined;
-    if (!(await lab.until('a row is written', hasNews, { timeoutMs: silenceMs }).catch(() => false))) return false;
-    const compare = ledger.expectRows();
+    if (!(await this.#takesWrites(database, silenceMs))) return false;
+    await this.#judge();
+    const compare = this.ledgers[database].expectRows();
     for (const { spec } of await this.#services(database)) {
       const check = ['tsctl', 'task', 'exec', spec.name, `check-${database}`];
       const { code, stdout, stderr } = await lab.execResult(this.#cluster.lab, 'h1', check, { timeoutMs: waitLimitMs });
       const isDamaged = /^ERROR: |malformed|not a database|no such table/m.test(stderr);
       if (code !== 0 && !isDamaged) continue;
       const [integrity = '', ...lines] = stdout.trim().split('\n');
-      const rows = lines.map((line) => line.split('|')).map(([row, writer = '']) => [Number(row), writer] as const);
-      compare(new Map(rows), isDamaged ? stderr : integrity);
+      compare(parseRows(lines), isDamaged ? stderr : integrity);
       return true;
     }
     return false;
+  }
+
+  #takesWrites(database: Database, timeoutMs: number): Promise<boolean> {
+    const ledger = this.ledgers[database];
+    const { count } = ledger;
+    const hasNews = (): true | undefined => ledger.count > count || problemsOf(this.ledgers).length > 0 || undefined;
+    return lab.until('a row is written', hasNews, { timeoutMs }).catch(() => false);
   }
 
   #deploy(deploy: Deploy, wait: readonly string[]): Promise<Refusal> {
@@ -211,41 +285,70 @@ export class LabPlayer implements Player {
     const args = ['volume', 'move', ...flag(detach, '--detach'), await this.#source(database), host];
     const refusal = await this.#try(...args);
     if (refusal?.includes(`${host} already has other data in volume ${volumeName}`) !== true) return refusal;
-    return (await this.#try('--node', host, 'volume', 'rm', volumeName)) ?? this.#try(...args);
+    return (await this.#removeCopy(host)) ?? this.#try(...args);
   }
 
   /** Trusts the cluster about which copies are stale, as a user would. */
   async #removeStale(): Promise<Refusal> {
     const stale = (await this.#copies()).filter(({ source, status }) => source === volumeName && status === 'stale');
     let refusal: Refusal = 'no copy is stale';
-    for (const { hostname } of stale) refusal = await this.#try('--node', hostname, 'volume', 'rm', volumeName);
+    for (const { hostname } of stale) refusal = await this.#removeCopy(hostname);
     return refusal;
   }
 
-  /** The only command that gives up rows. */
-  #forget(): Promise<Refusal> {
+  async #removeCopy(host: string): Promise<Refusal> {
+    const refusal = await this.#try('--node', host, 'volume', 'rm', volumeName);
+    if (refusal === undefined) this.ledgers.postgres.staleRemoved(host);
+    return refusal;
+  }
+
+  async #forget(database: Database, host: string): Promise<Refusal> {
+    const source = await this.#source(database);
+    return this.ledgers[database].giveUp(() => this.#try('volume', 'forget', source, host));
+  }
+
+  /** The command also deletes what was set aside from the stack's volumes, and names each. It may fail halfway. */
+  async #removeWithVolumes(): Promise<Refusal> {
     const { postgres } = this.ledgers;
-    return postgres.giveUp(() => this.#try('volume', 'forget', volumeName, postgres.host));
+    let refusal: Refusal;
+    await postgres.giveUp(
+      async () => void (refusal = await this.#tryFor(longTimeoutSeconds, 'stack', 'rm', '--volumes', stack)),
+    );
+    for (const host of hosts) if (await this.#hosts.isOn(host)) postgres.keptDeleted(host);
+    return refusal;
   }
 
-  async #snapshot(): Promise<undefined> {
-    await this.#shell('h1', `cd ${this.#work}; tsctl cluster snapshot new.snapshot; mv new.snapshot cluster.snapshot`);
-  }
-
-  /** The manager's host starts over from the latest snapshot with a new node ID, so its former node is removed. */
-  async #restore(): Promise<undefined> {
-    await this.#shell('h1', `tsctl cluster leave --force; tsctl cluster restore ${this.#work}/cluster.snapshot`);
-    for (const { id, description, spec } of await listNodes(this.#cluster))
-      if (description.hostname === 'h1' && spec.role === 'WORKER') await this.#try('node', 'rm', '--force', id);
-  }
-
-  async #powerOn(names: readonly Host[]): Promise<undefined> {
-    for (const host of names) {
-      if ((await lab.initOf(this.#cluster.lab, host)) !== undefined) continue;
-      await lab.powerOn(this.#cluster.lab, host, 'agent');
-      await lab.waitForAgent(this.#cluster.lab, host);
-      if (host === 'h1') await lab.until('the manager responds', () => listNodes(this.#cluster).catch(() => undefined));
+  #protect(command: Protect): Promise<Refusal> {
+    if (command.via === 'compose') {
+      this.#release.volumeLabels = labelsOf(command);
+      return this.#deploy(plainDeploy(this.#home), ['--quiet', '--timeout', '5s']);
     }
+    const { addLabels, removeLabels } = labelChangesOf(command);
+    const added = Object.entries(addLabels).flatMap(([key, value]) => ['--label-add', `${key}=${value}`]);
+    return this.#try('volume', 'update', ...added, ...removeLabels.flatMap((key) => ['--label-rm', key]), volumeName);
+  }
+
+  /** The user confirms that the owner's host is off only if it is. */
+  async #promote(node: readonly string[], detach: boolean): Promise<Refusal> {
+    const { host, destroyed } = this.ledgers.postgres;
+    const isOff = destroyed.has(host) || !(await this.#hosts.isOn(host));
+    await this.#hosts.untilNoticed();
+    const args = ['volume', 'promote', ...flag(isOff, '--host-is-off'), volumeName, ...node];
+    return this.#tryFor(detach ? 3 : longTimeoutSeconds, ...args);
+  }
+
+  /** A rehearsal of the stack would start writers that report to the same ledgers, so only PostgreSQL's volume is rehearsed then. */
+  async #restoreBackup({ subject, back, to, isRehearsal, detach }: Omit<RestoreBackup, 'kind'>): Promise<Refusal> {
+    const database = subject === 'stack' ? 'postgres' : subject;
+    const scope = subject === 'stack' && !isRehearsal ? ['--stack', stack] : [await this.#source(database)];
+    const run = back === 0 ? undefined : (await this.#reports?.backups())?.[back];
+    const time = run === undefined ? [] : ['--time', new Date(run.finishedAtMs).toISOString()];
+    const node = to === 0 ? [] : ['--to', hostAt(this.ledgers, { database, offset: to })];
+    const name = `${database === 'sqlite' ? '/etc/tallship/' : ''}trial${Date.now()}`;
+    if (!detach) await this.#hosts.untilNoticed();
+    this.#reports?.expectRestore({ isRehearsal });
+    const args = ['backup', 'restore', ...scope, ...time, ...node, ...(isRehearsal ? ['--as', name] : [])];
+    return this.#tryFor(detach ? 3 : longTimeoutSeconds, ...args);
   }
 
   async #services(database: Database): Promise<Service[]> {
@@ -264,12 +367,15 @@ export class LabPlayer implements Player {
       .map(([source = '', hostname = '', status = '']) => ({ source, hostname, status }));
   }
 
-  #shell(host: string, script: string): Promise<string> {
-    return lab.exec(this.#cluster.lab, host, ['sh', '-ec', script], { timeoutMs: waitLimitMs });
+  #try(...args: string[]): Promise<Refusal> {
+    return this.#tryFor(timeoutSeconds, ...args);
   }
 
-  #try(...args: string[]): Promise<Refusal> {
-    return lab.execResult(this.#cluster.lab, 'h1', ['timeout', `${timeoutSeconds}`, 'tsctl', ...args]).then(refusalOf);
+  #tryFor(seconds: number, ...args: string[]): Promise<Refusal> {
+    const options = { timeoutMs: waitLimitMs };
+    return lab
+      .execResult(this.#cluster.lab, 'h1', ['timeout', `${seconds}`, 'tsctl', ...args], options)
+      .then(refusalOf);
   }
 }
 

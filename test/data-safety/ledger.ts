@@ -1,38 +1,105 @@
-import { hosts, type Database, type Host } from './commands.ts';
+import { hosts, maxAgeMs, type Database, type Host } from './commands.ts';
 
-/** What the writers of one database have reported. A writer is one run of a container, and numbers each row one above the highest that it sees. */
+/** A database as it was read: the writer of each row. */
+export type Rows = ReadonlyMap<number, string>;
+
+interface Row {
+  readonly number: number;
+  readonly writer: string;
+  readonly atMs: number;
+}
+
+/** The history of the database from one rewind to the next. */
+interface Branch {
+  readonly sinceMs: number;
+  readonly rows: Map<number, Row>;
+  /** Rows from after the reported time. The number of the next row shows which of them the copy has anyway. */
+  doubtful: readonly Row[];
+  isGivenUp: boolean;
+}
+
+/** A failover, restore or undo, as the product reports it. Nothing else may take rows from a database that was not given up. */
+export interface Rewind {
+  readonly id: string;
+  /** It took effect between these times. */
+  readonly sinceMs: number;
+  readonly atMs: number;
+  /** The database is now as it was at that time, or before that rewind. */
+  readonly to: { readonly timeMs: number } | { readonly undo: string };
+  /** For a failover, how long after `timeMs` the lost rows end. */
+  readonly lostMs?: number;
+  readonly isAutomatic?: boolean;
+  readonly host: string;
+  /** The host that keeps the previous data, and the name of that copy unless it merely became stale. */
+  readonly keeper: string;
+  readonly keptAs: string;
+}
+
+/** The rows that a rewind took from the database. */
+export interface Loss {
+  readonly rewind: Rewind;
+  readonly rows: Row[];
+  /** The user has removed a stale copy on the keeper, which may have been this one. */
+  mayBeRemoved: boolean;
+}
+
+/**
+ * What the writers of one database and the product have reported. A writer is one run of a container, and numbers each row one above
+ * the highest that it sees. A rewind may be reported after its first rows, so reports are queued until `judge`.
+ */
 export class Ledger {
   readonly problems: string[] = [];
-  /** The host that acknowledged the latest row. */
+  /** The host that acknowledged the latest row, or has got the data by a rewind since. */
   host: Host = 'h1';
   /** Counts all acknowledgements, including those of rows that were given up. */
   count = 0;
+  /** The hosts that were destroyed since the latest row. */
+  readonly destroyed = new Set<string>();
+  /** Oldest first. */
+  losses: Loss[] = [];
   readonly #database: Database;
-  /** The writer of each acknowledged row. */
-  #rows = new Map<number, string>();
-  #isGivenUp = false;
+  readonly #now: () => number;
+  #branch: Branch = { sinceMs: -Infinity, rows: new Map(), doubtful: [], isGivenUp: false };
+  readonly #branches = [this.#branch];
+  /** By the ID of the rewind that ended them. */
+  readonly #ended = new Map<string, Branch>();
+  readonly #clearedAtMs = new Map<string, number>();
+  readonly #reported = new Set<string>();
+  readonly #rewinds: Rewind[] = [];
+  readonly #queue: { readonly atMs: number; readonly judge: (atMs: number) => void }[] = [];
 
-  constructor(database: Database) {
+  constructor(database: Database, now: () => number) {
     this.#database = database;
+    this.#now = now;
   }
 
   get isGivenUp(): boolean {
-    return this.#isGivenUp;
+    return this.#branch.isGivenUp;
   }
 
-  acknowledge(row: number, writer: string, host: string): void {
-    const other = this.#rows.get(row);
-    if (other !== undefined) this.#fail(`${writer} on ${host} runs on a copy that lacks row ${row} of ${other}`);
-    this.#rows.set(row, writer);
-    this.host = hosts.find((name) => name === host) ?? this.host;
+  /** `previous` is the writer of the row before it. */
+  acknowledge(number: number, writer: string, host: string, previous: string): void {
+    this.#moveTo(host);
     this.count += 1;
+    this.#enqueue((atMs) => {
+      while ((this.#rewinds[0]?.sinceMs ?? Infinity) <= atMs && !this.#continues(number, previous)) this.#rewind(atMs);
+      const { rows, doubtful } = this.#branch;
+      const other = rows.get(number);
+      if (other !== undefined)
+        this.#fail(`${writer} on ${host} runs on a copy that lacks row ${number} of ${other.writer}`);
+      for (const row of doubtful) if (row.number < number) rows.set(row.number, row);
+      this.#branch.doubtful = [];
+      rows.set(number, { number, writer, atMs });
+    });
   }
 
   startedEmpty(writer: string, host: string): void {
-    if (this.#rows.size > 0 && !this.#isGivenUp)
-      this.#fail(`${writer} on ${host} started empty, after ${this.#rows.size} acknowledged rows`);
-    this.#rows = new Map();
-    this.#isGivenUp = false;
+    this.#enqueue((atMs) => {
+      const { rows, isGivenUp } = this.#branch;
+      if (rows.size > 0 && !isGivenUp)
+        this.#fail(`${writer} on ${host} started empty, after ${rows.size} acknowledged rows`);
+      this.#begin({ sinceMs: atMs, rows: new Map(), doubtful: [], isGivenUp: false });
+    });
   }
 
   overlapped(writer: string, host: string): void {
@@ -41,22 +108,118 @@ export class Ledger {
 
   /** Runs a command that gives up the data by name. Unless it is refused, that allows one empty start. */
   async giveUp(command: () => Promise<string | undefined>): Promise<string | undefined> {
-    const wasGivenUp = this.#isGivenUp;
-    this.#isGivenUp = true;
-    const refusal = await command();
-    if (refusal !== undefined) this.#isGivenUp &&= wasGivenUp;
-    return refusal;
+    let refusal: string | undefined;
+    this.#enqueue(() => void (this.#branch.isGivenUp ||= refusal === undefined));
+    return (refusal = await command());
   }
 
-  /** Call this before reading the database. The result checks what was read against the rows that were acknowledged by now. */
-  expectRows(): (found: ReadonlyMap<number, string>, integrity: string) => void {
-    const expected = [...this.#rows];
+  /** A repeated report is ignored. */
+  rewound(rewind: Rewind): void {
+    if (this.#reported.has(rewind.id)) return;
+    this.#reported.add(rewind.id);
+    this.#rewinds.push(rewind);
+    this.#rewinds.sort((a, b) => a.atMs - b.atMs);
+    this.#moveTo(rewind.host);
+  }
+
+  hostDestroyed(host: Host): void {
+    this.destroyed.add(host);
+    this.keptDeleted(host);
+  }
+
+  /** The host has lost all its copies. */
+  keptDeleted(host: Host): void {
+    this.#enqueue((atMs) => {
+      this.losses = this.losses.filter(({ rewind }) => rewind.keeper !== host);
+      this.#clearedAtMs.set(host, atMs);
+    });
+  }
+
+  staleRemoved(host: string): void {
+    this.#enqueue(() => {
+      for (const loss of this.losses) loss.mayBeRemoved ||= loss.rewind.keeper === host;
+    });
+  }
+
+  /** Call this once all rewinds up to that time have been reported. */
+  judge(untilMs: number): void {
+    const rewindUntil = (atMs: number): void => {
+      while ((this.#rewinds[0]?.atMs ?? Infinity) <= atMs) this.#rewind(atMs);
+    };
+    const due = this.#queue.findLastIndex(({ atMs }) => atMs <= untilMs) + 1;
+    for (const { atMs, judge } of this.#queue.splice(0, due)) {
+      rewindUntil(atMs);
+      judge(atMs);
+    }
+    rewindUntil(untilMs);
+  }
+
+  /** Call this before reading the database. The result checks what was read against the rows that were judged by now. */
+  expectRows(): (found: Rows, integrity: string) => void {
+    const expected = [...this.#branch.rows.values()];
     return (found, integrity) => {
-      const lost = expected.filter(([row, writer]) => found.get(row) !== writer);
+      const lost = expected.filter((row) => !has(found, row));
       if (lost.length > 0) this.#fail(`${lost.length} of ${expected.length} acknowledged rows are lost`);
       if (integrity !== 'ok') this.#fail(`the integrity check failed: ${integrity}`);
-      this.#isGivenUp = false;
+      this.#branch.isGivenUp = false;
     };
+  }
+
+  /** Checks the keeper's copies, by name. A copy has another name until its host has set it aside, or if that was overtaken. */
+  expectKept({ rewind: { id, keeper, keptAs }, rows, mayBeRemoved }: Loss, copies: ReadonlyMap<string, Rows>): void {
+    const named = copies.get(keptAs);
+    if (named === undefined && mayBeRemoved) return;
+    const lost = rows.filter(({ number, writer }) => this.#branch.rows.get(number)?.writer !== writer);
+    const hasAll = (copy: Rows): boolean => lost.every((row) => has(copy, row));
+    if (lost.length > 0 && !(named === undefined ? [...copies.values()] : [named]).some(hasAll))
+      this.#fail(`${keeper} has not kept the ${lost.length} rows that ${id} took in ${keptAs || 'a stale copy'}`);
+  }
+
+  #enqueue(judge: (atMs: number) => void): void {
+    this.#queue.push({ atMs: this.#now(), judge });
+  }
+
+  #moveTo(host: string): void {
+    this.host = hosts.find((name) => name === host) ?? this.host;
+    this.destroyed.clear();
+  }
+
+  /** Whether the row can follow on the current branch. A writer may have died before it could report the previous row. */
+  #continues(number: number, previous: string): boolean {
+    const hasPrevious = ({ rows, doubtful }: Branch): boolean =>
+      [number - 1, number - 2].some((one) => rows.get(one)?.writer === previous) ||
+      doubtful.some((row) => row.number === number - 1 && row.writer === previous);
+    return !this.#branch.rows.has(number) && (hasPrevious(this.#branch) || !this.#branches.some(hasPrevious));
+  }
+
+  #rewind(latestMs: number): void {
+    const rewind = this.#rewinds.shift();
+    if (rewind === undefined) return;
+    const { id, to, lostMs = Infinity } = rewind;
+    const timeMs = 'timeMs' in to ? to.timeMs : Infinity;
+    const base = 'undo' in to ? this.#ended.get(to.undo) : this.#branches.findLast(({ sinceMs }) => sinceMs <= timeMs);
+    if (base === undefined) return this.#fail(`${id} undoes a restore that was not reported`);
+    const { early = [], late = [] } = Object.groupBy(base.rows.values(), ({ atMs }) =>
+      atMs <= timeMs ? 'early' : 'late',
+    );
+    const rows = new Map(early.map((row) => [row.number, row]));
+    const before = this.#branch;
+    const lost = before.isGivenUp ? [] : [...before.rows.values()].filter((row) => rows.get(row.number) !== row);
+    if (lost.some(({ atMs }) => atMs > timeMs + lostMs))
+      this.#fail(`${id} lost rows from after the ${lostMs} ms that it reported`);
+    if (rewind.isAutomatic === true && lostMs > maxAgeMs) this.#fail(`${id} lost ${lostMs} ms, more than is allowed`);
+    this.losses = this.losses.filter((loss) => !('undo' in to && loss.rewind.id === to.undo));
+    const lastMs = lost.reduce((latest, { atMs }) => Math.max(latest, atMs), -Infinity);
+    if (lost.length > 0 && (this.#clearedAtMs.get(rewind.keeper) ?? -Infinity) < lastMs)
+      this.losses.push({ rewind, rows: lost, mayBeRemoved: false });
+    this.#ended.set(id, before);
+    const sinceMs = Math.min(rewind.atMs, latestMs);
+    this.#begin({ sinceMs, rows, doubtful: [...late, ...base.doubtful], isGivenUp: 'undo' in to && base.isGivenUp });
+  }
+
+  #begin(branch: Branch): void {
+    this.#branch = branch;
+    this.#branches.push(branch);
   }
 
   /** Only the first problem is kept, because the others follow from it. */
@@ -65,10 +228,14 @@ export class Ledger {
   }
 }
 
+function has(rows: Rows, { number, writer }: Row): boolean {
+  return rows.get(number) === writer;
+}
+
 export type Ledgers = Readonly<Record<Database, Ledger>>;
 
-export function createLedgers(): Ledgers {
-  return { postgres: new Ledger('postgres'), sqlite: new Ledger('sqlite') };
+export function createLedgers(now: () => number): Ledgers {
+  return { postgres: new Ledger('postgres', now), sqlite: new Ledger('sqlite', now) };
 }
 
 export function problemsOf(ledgers: Ledgers): string[] {

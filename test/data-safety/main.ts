@@ -14,6 +14,7 @@ const usage = `npm run data-safety -- [--sequences N] [--seed S]
   --labs N          labs that run in parallel, each with its own range of seeds (default: 1)
   --release COMMIT  test that commit instead of the working tree
   --programs DIR    test the programs of a bundle instead
+  --basic           leave out replication and backups, as --release does
   --verbose         print the commands of sequences that pass, too`;
 
 const { values } = parseArgs({
@@ -23,6 +24,7 @@ const { values } = parseArgs({
     labs: { type: 'string', default: '1' },
     release: { type: 'string' },
     programs: { type: 'string' },
+    basic: { type: 'boolean', default: false },
     verbose: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
@@ -48,6 +50,7 @@ const target =
     .join(' ')
     .match(/ ?--(release|programs)[ =]\S+/)?.[0]
     .trim() ?? '';
+const repertoire = values.basic || values.release !== undefined ? 'basic' : 'all';
 const tally = new Tally();
 const totals = { passed: 0, failed: 0, rows: 0 };
 let isInterrupted = false;
@@ -55,12 +58,12 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => (isInterr
 
 /** Plays seeds on one lab, each from the state that the previous one left. Stops at a failure, and returns the next seed. */
 async function playOnLab(programs: string, first: number, end: number): Promise<number> {
-  const player = await LabPlayer.start(`data-${process.pid}-${first}`, first, programs);
+  const player = await LabPlayer.start(`data-${process.pid}-${first}`, first, repertoire, programs);
   try {
     for (let seed = first; seed < end; seed += 1) {
       if (isInterrupted) break;
       const startMs = performance.now();
-      const outcome = await play(player, generateSequence(seed), tally);
+      const outcome = await play(player, generateSequence(seed, repertoire), tally);
       const hasPassed = outcome.problems.length === 0;
       totals[hasPassed ? 'passed' : 'failed'] += 1;
       console.log(
@@ -71,7 +74,7 @@ async function playOnLab(programs: string, first: number, end: number): Promise<
       const logs = resolve(`dist/test-logs/data-safety-${seed}`);
       await player.saveLogs(logs);
       console.log(
-        `logs: ${logs}\nreplay: npm run data-safety -- --seed ${first} --sequences ${seed - first + 1} ${target}`,
+        `logs: ${logs}\nreplay: npm run data-safety -- --seed ${first} --sequences ${seed - first + 1} ${target}${values.basic ? ' --basic' : ''}`,
       );
       return seed + 1;
     }

@@ -43,6 +43,11 @@ export function hostAt(ledgers: Ledgers, { database, offset }: Place): Host {
   return hosts[(hosts.indexOf(ledgers[database].host) + offset) % hosts.length] ?? 'h1';
 }
 
+/** The first way out that a message offers to a task whose data was destroyed with its host. */
+export function offeredRecovery(message: string): 'promote' | 'restore' | 'forget' | undefined {
+  return (['promote', 'restore', 'forget'] as const).find((verb) => new RegExp(`\`tsctl \\w+ ${verb} `).test(message));
+}
+
 /** The source that a waiting task's message offers to adopt on this host. */
 export function offeredAdoption(message: string, hostname: string): string | undefined {
   return [...message.matchAll(/`tsctl volume adopt (\S+) (\S+)`/g)].find((match) => match[2] === hostname)?.[1];

@@ -57,7 +57,7 @@ export function composeFile(release: Release, { startFirst }: Deploy, image: str
       [release.nameOf('postgres')]: service('postgres', 'data:/var/lib/postgresql/data'),
       [release.nameOf('sqlite')]: service('sqlite', './data:/data'),
     },
-    volumes: { data: {} },
+    volumes: { data: { labels: release.volumeLabels } },
   });
 }
 
@@ -67,8 +67,8 @@ export async function listenToWriters(path: string, ledger: Ledger): Promise<Soc
   // Opened for writing too, so that it does not end with its last writer.
   const input = new Socket({ fd: openSync(path, constants.O_RDWR | constants.O_NONBLOCK), writable: false });
   createInterface({ input }).on('line', (line) => {
-    const [event, writer = '', host = '', row] = line.split(' ');
-    if (event === 'row') ledger.acknowledge(Number(row), writer, host);
+    const [event, writer = '', host = '', row, previous = ''] = line.split(' ');
+    if (event === 'row') ledger.acknowledge(Number(row), writer, host, previous);
     else if (event === 'empty') ledger.startedEmpty(writer, host);
     else if (event === 'overlap') ledger.overlapped(writer, host);
     else ledger.problems.push(`unexpected output of a writer: ${line}`);

@@ -10,13 +10,13 @@ const seeds = [2, 3, 4];
 describe('random commands while PostgreSQL and SQLite take writes', () => {
   let player: LabPlayer;
   before(async () => {
-    player = await LabPlayer.start('data', seeds[0] ?? 0, process.env['TALLSHIP_TEST_BUNDLE']);
+    player = await LabPlayer.start('data', seeds[0] ?? 0, 'basic', process.env['TALLSHIP_TEST_BUNDLE']);
   });
   after(() => player.stop());
 
   for (const seed of seeds) {
     it(`lose no acknowledged row (seed ${seed})`, async () => {
-      const outcome = await play(player, generateSequence(seed), new Tally());
+      const outcome = await play(player, generateSequence(seed, 'basic'), new Tally());
       assert.ok(outcome.problems.length === 0, describeOutcome(outcome));
     });
   }

@@ -1,22 +1,17 @@
-import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import { planChanges } from '../../../manager/api/change.ts';
 import { submitDeployment } from '../../../manager/api/deployments.ts';
 import { parseChange } from '../../../manager/api/object-change.ts';
 import { servicesOfStack } from '../../../manager/api/stack-history.ts';
-import { adoptVolume, forgetVolume, moveVolume } from '../../../manager/api/volumes.ts';
-import type { ManagerConfig } from '../../../manager/config.ts';
-import type { RaftStatus } from '../../../manager/raft/index.ts';
-import { restoreCluster } from '../../../manager/seed.ts';
-import { listCopies, retainedVolumes } from '../../../manager/volumes/index.ts';
+import { promoteVolume } from '../../../manager/api/volume-replication.ts';
+import { adoptVolume, forgetVolume, moveVolume, updateVolume } from '../../../manager/api/volumes.ts';
+import { listCopies } from '../../../manager/volumes/index.ts';
 import type { Availability } from '../../../proto/gen/tallship/v1/Availability.ts';
 import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { isUnderway } from '../../../proto/model/restore.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import {
@@ -24,65 +19,79 @@ import {
   databases,
   generateSequence,
   hosts,
+  labelChangesOf,
+  labelsOf,
   plainDeploy,
   Release,
   stack,
   volumeName,
 } from '../../data-safety/commands.ts';
-import type { Command, Database, Deploy, Host } from '../../data-safety/commands.ts';
-import { createLedgers } from '../../data-safety/ledger.ts';
+import type { Command, Database, Deploy, Host, RestoreBackup } from '../../data-safety/commands.ts';
+import type { Ledgers } from '../../data-safety/ledger.ts';
 import {
   describeOutcome,
   hostAt,
   offeredAdoption,
+  offeredRecovery,
   olderCopyToForget,
   play,
   type Player,
 } from '../../data-safety/play.ts';
+import { hostOf } from '../../data-safety/reports.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
 import { Tally } from '../tally.ts';
 import { Violation } from '../violation.ts';
 import { SimulatedCluster } from './cluster.ts';
+import { raft } from './data-backups.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
+import { hostnameOf, SimulatedHosts } from './data-hosts.ts';
+import { SimulatedWriters, sources, writePeriodMs } from './data-writers.ts';
 
-const raft = { status: () => ({ members: [] }) as unknown as RaftStatus };
-const writePeriodMs = 200;
 const sequencesPerRun = 5;
 
-/** Simulated agents have no project files, so SQLite is in a host directory and all checkouts are alike. */
-const sources = { postgres: volumeName, sqlite: '/srv/shop/data' };
-
-/** The name and content of the file by which the agent recognizes each database. */
-const markers = { postgres: ['PG_VERSION', '15'], sqlite: ['app.db', 'SQLite format 3\0'] } as const;
-
-/** Plays the commands of `test/data-safety` through the manager's API. A row is a line in a file of the fake storage driver. */
+/** Plays the commands of `test/data-safety` through the manager's API. */
 class SimulatedPlayer implements Player {
-  readonly ledgers = createLedgers();
+  readonly ledgers: Ledgers;
+  readonly hosts: SimulatedHosts;
   readonly #sim: SimulatedCluster;
+  readonly #writers: SimulatedWriters;
   readonly #release = new Release();
-  #snapshot: Buffer = Buffer.alloc(0);
   #requests = 0;
 
   constructor(sim: SimulatedCluster) {
     this.#sim = sim;
-    this.#write();
+    this.hosts = new SimulatedHosts(sim);
+    this.#writers = new SimulatedWriters(sim);
+    this.ledgers = this.#writers.ledgers;
   }
 
   async run(command: Command): Promise<string | undefined> {
     const refusal = await refusalOf(this.#perform(command));
     const isDetached = 'detach' in command && command.detach;
     await this.#sim.clock.advance(isDetached ? this.#sim.world.between(0, 1500) : 5000);
+    this.#writers.judge();
     return refusal;
   }
 
   async recoverAndCheck(): Promise<void> {
     await this.#perform({ kind: 'power-on' });
     await this.#perform({ kind: 'undrain' });
+    await this.#removeServices(
+      this.#sim.store
+        .view()
+        .list('SERVICE')
+        .filter(({ spec }) => spec.labels[stackLabel] !== stack),
+    );
     for (let round = 0; round < 12; round += 1) {
       await this.#sim.clock.advance(5000);
-      if (databases.every((database) => this.#servers(database).length > 0)) return this.#check();
-      await this.#adoptWhereOffered();
+      this.#writers.judge();
+      if (this.#isRestoring()) continue;
+      if (databases.every((database) => this.#writers.servers(database).length > 0)) {
+        await this.#sim.clock.advance(writePeriodMs);
+        return this.#writers.check();
+      }
+      await this.#followOffers();
       // A new, empty database needs a node without a stale copy.
       if (this.ledgers.postgres.isGivenUp) await this.#perform({ kind: 'remove-stale' });
       if (round % 3 === 0) await refusalOf(this.#deploy(plainDeploy('ci')));
@@ -95,7 +104,8 @@ class SimulatedPlayer implements Player {
 
   async #perform(command: Command): Promise<unknown> {
     const { store } = this.#sim;
-    const agent = this.#agent('offset' in command ? hostAt(this.ledgers, command) : 'h1');
+    const host = 'offset' in command ? hostAt(this.ledgers, command) : 'h1';
+    const agent = this.#agent(host);
     switch (command.kind) {
       case 'deploy':
         this.#release.edit(command);
@@ -111,22 +121,16 @@ class SimulatedPlayer implements Player {
       case 'constrain':
         return this.#update(command.database, ({ task, ...spec }) => ({
           ...spec,
-          task: { ...task, placement: { constraints: [`node.hostname==${agent.nodeId}`] } },
+          task: { ...task, placement: { constraints: [`node.hostname==${hostnameOf(host)}`] } },
         }));
       case 'service-rollback':
         return this.#change({ action: 'ROLLBACK', object: { service: { id: this.#service(command.database).id } } });
       case 'stack-rollback':
         return this.#submit({ rollbackTo: 0, options: { detach: command.detach, timeoutMs: 5000 } });
       case 'stack-rm':
-        return this.#change(
-          ...this.#services().map(({ id }) => ({ action: 'DELETE' as const, object: { service: { id } } })),
-        );
-      case 'prune': {
-        // The volume of a removed stack is unused, and pruning it is what the user asked for.
-        const isUsed = this.#services().some(({ spec }) => databaseOf(spec.name) === 'postgres');
-        const kept = retainedVolumes(store.view(), agent.nodeId, [{ name: volumeName, serviceIds: [] }]);
-        return isUsed && kept.length === 0 && agent.disk.remove([volumeName]);
-      }
+        return this.#removeServices(this.#services());
+      case 'prune':
+        return this.hosts.prune(host);
       case 'drain':
         return this.#drain(agent, command.moveVolumes);
       case 'undrain':
@@ -134,37 +138,68 @@ class SimulatedPlayer implements Player {
       case 'move':
         return this.#move(sources[command.database], agent);
       case 'remove-stale':
-        for (const { source, hostname, status } of listCopies(store.view()))
-          if (source === volumeName && status === 'stale')
-            this.#sim.agents.find(({ nodeId }) => nodeId === hostname)?.disk.remove([source]);
+        for (const { source, nodeId, hostname, status } of listCopies(store.view())) {
+          const holder = this.#sim.agents.find((one) => one.nodeId === nodeId && one.isOn);
+          if (source !== volumeName || status !== 'stale' || holder === undefined) continue;
+          holder.disk.remove([source]);
+          this.ledgers.postgres.staleRemoved(hostOf(hostname));
+        }
         return undefined;
-      case 'forget': {
-        const request = { source: volumeName, node: this.#agent(this.ledgers.postgres.host).nodeId };
-        const refusal = await this.ledgers.postgres.giveUp(() => refusalOf(forgetVolume(store, request)));
-        if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
-        return undefined;
-      }
+      case 'forget':
+        return this.#forget('postgres', this.#agent(this.ledgers.postgres.host).nodeId);
       case 'snapshot':
-        return (this.#snapshot = await buffer(store.capture()));
+        return this.hosts.snapshot();
       case 'restore':
-        return this.#restore();
+        return this.hosts.restore();
       case 'power-cycle':
       case 'power-off':
-        return this.#cutPower(agent, command.kind === 'power-cycle');
+        return this.hosts.cutPower(host, command.kind === 'power-cycle');
       case 'power-on':
-        return this.#sim.agents.forEach((one) => one.powerOn());
+        return this.hosts.powerOn();
+      case 'protect':
+        if (command.via === 'volume-update')
+          return updateVolume(store, { name: volumeName, ...labelChangesOf(command) });
+        this.#release.volumeLabels = labelsOf(command);
+        return this.#deploy(plainDeploy('ci'));
+      case 'managers':
+        return this.hosts.setManagers(command.count);
+      case 'promote':
+        await this.#promote(command.offset === 0 ? '' : agent.nodeId);
+        return (
+          command.detach || this.#until(() => store.view().get('REPLICATION', volumeName)?.promotion?.error !== '')
+        );
+      case 'destroy':
+        this.hosts.destroy(host);
+        return databases.forEach((database) => this.ledgers[database].hostDestroyed(host));
+      case 'backup':
+        return this.hosts.backups.backUp();
+      case 'backup-restore':
+        return this.#restoreBackup(command);
+      case 'undo':
+        return this.#restore({ undo: [...this.#writers.restores.keys()].at(-1 - command.back) ?? 'none' });
+      case 'stack-rm-volumes':
+        return this.ledgers.postgres.giveUp(() => this.#removeWithVolumes());
+      case 'wait':
+        return undefined;
+      case 'await-failover':
+        if (await this.#until(() => this.#writers.servers('postgres').length > 0)) return undefined;
+        throw new AppError('timeout', store.view().get('REPLICATION', volumeName)?.failoverError ?? 'no copies');
     }
   }
 
   #deploy({ prune, startFirst, detach }: Deploy): Promise<void> {
     const policy = { monitorMs: 200, order: startFirst ? 'START_FIRST' : 'STOP_FIRST' } as const;
     const services = databases.map((database) =>
-      specOf(`${stack}_${this.#release.nameOf(database)}`, [sources[database]], {
-        labels: { [stackLabel]: stack },
-        container: { image: `writers:${this.#release.version}` },
-        update: policy,
-        rollback: policy,
-      }),
+      specOf(
+        `${stack}_${this.#release.nameOf(database)}`,
+        [{ source: sources[database], volumeLabels: database === 'postgres' ? this.#release.volumeLabels : {} }],
+        {
+          labels: { [stackLabel]: stack },
+          container: { image: `writers:${this.#release.version}` },
+          update: policy,
+          rollback: policy,
+        },
+      ),
     );
     return this.#submit({ desired: { services, prune }, options: { detach, timeoutMs: 5000 } });
   }
@@ -198,41 +233,102 @@ class SimulatedPlayer implements Player {
     await this.#change(availability(agent, 'DRAIN'));
   }
 
-  /** The leader counts as running on the first host. */
-  async #cutPower(agent: SimulatedHost, isBrief: boolean): Promise<void> {
-    const isManager = agent === this.#agent('h1');
-    agent.powerOff();
-    if (isManager) await this.#sim.abdicate();
-    if (!isBrief && !isManager) return;
-    await this.#sim.clock.advance(this.#sim.world.between(100, 8000));
-    if (isManager) this.#sim.lead();
-    agent.powerOn();
+  async #forget(database: Database, node: string): Promise<void> {
+    const request = { source: sources[database], node };
+    const refusal = await this.ledgers[database].giveUp(() => refusalOf(forgetVolume(this.#sim.store, request)));
+    if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
   }
 
-  async #restore(): Promise<void> {
-    const { store, agents, clock } = this.#sim;
-    const directory = await mkdtemp(join(tmpdir(), 'tallship-sim-'));
-    await this.#sim.abdicate();
-    await clock.advance(100);
-    await writeFile(join(directory, 'snapshot'), this.#snapshot);
-    const manager = { nodeId: 'manager', hostname: 'manager' } as ManagerConfig;
-    await restoreCluster(store, manager, join(directory, 'snapshot'));
-    await rm(directory, { recursive: true });
-    // The simulated leader has no agent.
-    await store.update((tx) => tx.remove('NODE', manager.nodeId));
-    // The snapshot lists tasks as running that have since ended, so they rightly get a container again.
-    for (const { containers } of agents) containers.history.clear();
-    this.#sim.lead();
-    assert.equal(store.view().list('NODE').length, agents.length);
+  #removeServices(services: readonly Service[]): Promise<void> {
+    const present = services.filter(({ removing }) => !removing);
+    return this.#change(...present.map(({ id }) => ({ action: 'DELETE' as const, object: { service: { id } } })));
   }
 
-  async #adoptWhereOffered(): Promise<void> {
+  /** The command also deletes what was set aside from the stack's volumes, and names each. */
+  async #removeWithVolumes(): Promise<undefined> {
+    const { store } = this.#sim;
+    await this.#removeServices(this.#services());
+    await this.#until(() => servicesOfStack(store.view(), stack).length === 0);
+    for (const host of hosts.filter((one) => this.#agent(one).isOn)) {
+      const own = listCopies(store.view()).filter(
+        ({ source, nodeId }) => source.startsWith(volumeName) && nodeId === this.#agent(host).nodeId,
+      );
+      this.#agent(host).disk.remove(own.map(({ source }) => source));
+      this.ledgers.postgres.keptDeleted(host);
+      for (const { source, nodeId, status } of own)
+        if (status === 'missing' || status === 'reserved')
+          await refusalOf(forgetVolume(store, { source, node: nodeId }));
+    }
+  }
+
+  /** The user confirms that the owner's host is off only if it is, and waits until the cluster has noticed. */
+  async #promote(node: string): Promise<void> {
+    const { store, agents } = this.#sim;
+    const ownerId = store.view().get('VOLUME', volumeName)?.ownerNodeId ?? '';
+    const isConfirmed = !agents.some(({ nodeId, isOn }) => nodeId === ownerId && isOn);
+    if (isConfirmed) await this.#untilNoticed();
+    const id = `p${(this.#requests += 1)}`;
+    const { phase } = await promoteVolume(store, { id, source: volumeName, node, isConfirmed, dryRun: false });
+    if (phase === 'PROMOTION_UNCONFIRMED') throw new AppError('failedPrecondition', 'the host is not off');
+  }
+
+  async #restoreBackup({ subject, back, to, isRehearsal, detach }: RestoreBackup): Promise<void> {
+    const database = subject === 'stack' ? 'postgres' : subject;
+    const atMs = back === 0 ? undefined : this.hosts.backups.times.at(-1 - back);
+    const node = to === 0 ? '' : this.#agent(hostAt(this.ledgers, { database, offset: to })).nodeId;
+    const scope = subject === 'stack' ? { stack } : { source: sources[subject] };
+    const name = isRehearsal ? `${subject === 'sqlite' ? '/srv/' : ''}trial${this.#requests}` : '';
+    if (!detach) await this.#untilNoticed();
+    await this.#restore({ ...scope, ...(atMs !== undefined && { atMs }), node, name }, detach);
+  }
+
+  async #restore(fields: StartRestoreRequestInput, detach = false): Promise<void> {
+    const { requests } = this.hosts.backups;
+    const id = `r${(this.#requests += 1)}x`;
+    const request = decode('StartRestoreRequest', encode('StartRestoreRequest', { id, ...fields }));
+    await requests.start(request, 'user', new AbortController().signal);
+    // A rehearsal excuses no loss.
+    if (request.name === '') this.#writers.restores.set(id, request.undo);
+    if (detach) return;
+    await this.#until(() => !this.#isRestoring());
+    if (requests.get(id).error !== '') throw new AppError('failedPrecondition', requests.get(id).error);
+  }
+
+  #isRestoring(): boolean {
+    return this.#sim.store.view().list('RESTORE').some(isUnderway);
+  }
+
+  #untilNoticed(): Promise<boolean> {
+    const { store, agents } = this.#sim;
+    return this.#until(() =>
+      agents.every(({ nodeId, isOn }) => isOn || store.view().get('NODE', nodeId)?.status.state === 'DOWN'),
+    );
+  }
+
+  /** Gives up after a minute. */
+  async #until(holds: () => boolean): Promise<boolean> {
+    for (let seconds = 0; seconds < 60 && !holds(); seconds += 1) await this.#sim.clock.advance(1000);
+    return holds();
+  }
+
+  async #followOffers(): Promise<void> {
+    const { store } = this.#sim;
     for (const { service, message } of this.#waits()) {
-      const node = this.#agent(this.ledgers[databaseOf(service) ?? assert.fail()].host).nodeId;
-      const source = offeredAdoption(message, node);
-      if (source !== undefined) await refusalOf(adoptVolume(this.#sim.store, { source, node }));
-      const older = source === undefined ? olderCopyToForget(message, this.ledgers) : undefined;
-      if (older !== undefined) await refusalOf(forgetVolume(this.#sim.store, { source: volumeName, node: older }));
+      const database = databaseOf(service);
+      if (database === undefined) continue;
+      const { host, destroyed } = this.ledgers[database];
+      const source = offeredAdoption(message, hostnameOf(host));
+      const older = olderCopyToForget(message, this.ledgers);
+      const lost = listCopies(store.view()).find(
+        (copy) =>
+          copy.source === sources[database] && copy.status === 'unavailable' && destroyed.has(hostOf(copy.hostname)),
+      );
+      const recovery = lost && offeredRecovery(message);
+      if (source !== undefined) await refusalOf(adoptVolume(store, { source, node: this.#agent(host).nodeId }));
+      else if (older !== undefined) await refusalOf(forgetVolume(store, { source: volumeName, node: older }));
+      else if (recovery === 'promote') await refusalOf(this.#promote(''));
+      else if (recovery === 'restore') await refusalOf(this.#restore({ source: sources[database] }));
+      else if (recovery === 'forget') await refusalOf(this.#forget(database, lost?.nodeId ?? ''));
     }
   }
 
@@ -241,45 +337,6 @@ class SimulatedPlayer implements Player {
     return tasks
       .filter(({ status }) => status.state === 'PENDING')
       .map(({ serviceName, status }) => ({ service: serviceName, message: status.message }));
-  }
-
-  /** Every running container adds a row to the copy that it has mounted. */
-  #write(): void {
-    for (const database of databases) {
-      const ledger = this.ledgers[database];
-      for (const [at, { host, writer, directory }] of this.#servers(database).entries()) {
-        const { disk } = this.#agent(host).machine;
-        const rows = disk.read(`${directory}/rows`)?.split('\n') ?? [];
-        if (database === 'postgres' && at > 0) ledger.overlapped(writer, host);
-        if (rows.length === 0) ledger.startedEmpty(writer, host);
-        disk.put(`${directory}/${markers[database][0]}`, markers[database][1]);
-        disk.put(`${directory}/rows`, [...rows, writer].join('\n'));
-        disk.syncNames();
-        ledger.acknowledge(rows.length, writer, host);
-      }
-    }
-    this.#sim.clock.after(writePeriodMs, () => this.#write());
-  }
-
-  async #check(): Promise<void> {
-    await this.#sim.clock.advance(writePeriodMs);
-    for (const database of databases) {
-      for (const { host, directory } of this.#servers(database)) {
-        const rows = this.#agent(host).machine.disk.read(`${directory}/rows`)?.split('\n') ?? [];
-        this.ledgers[database].expectRows()(new Map(rows.entries()), 'ok');
-      }
-    }
-  }
-
-  #servers(database: Database): { host: Host; writer: string; directory: string }[] {
-    return hosts.flatMap((host) =>
-      this.#agent(host)
-        .containers.list()
-        .filter(({ status }) => status === 'running')
-        .flatMap(({ id, mounts }) => mounts.map(({ name, source }) => ({ id, name, source })))
-        .filter(({ name, source }) => (name || source) === sources[database])
-        .map(({ id, source }) => ({ host, writer: id, directory: source })),
-    );
   }
 
   #services(): Service[] {
@@ -293,7 +350,7 @@ class SimulatedPlayer implements Player {
   }
 
   #agent(host: Host): SimulatedHost {
-    return this.#sim.agents[hosts.indexOf(host)] ?? assert.fail();
+    return this.hosts.agent(host);
   }
 }
 
@@ -311,7 +368,7 @@ async function refusalOf(command: Promise<unknown>): Promise<string | undefined>
   }
 }
 
-/** Plays a few sequences on one cluster. Seed N has the commands of the lab's seeds 5N to 5N + 4. */
+/** Plays a few sequences on one cluster. Seed N has the commands of the lab's seeds 5N to 5N + 4. Every fourth has only the basic ones. */
 export async function runDataSafety({ seed, listener }: ChaosOptions): Promise<Outcome> {
   const sim = await SimulatedCluster.start({ seed, nodes: hosts.length, listener });
   await new DataCluster(sim).upgrade();
@@ -322,13 +379,18 @@ export async function runDataSafety({ seed, listener }: ChaosOptions): Promise<O
   const transcript: string[] = [];
   let violation: Violation | undefined;
   for (let at = 0; at < sequencesPerRun && violation === undefined; at += 1) {
-    const { problems, transcript: lines } = await play(player, generateSequence(seed * sequencesPerRun + at), tally);
+    const { problems, transcript: lines } = await play(
+      player,
+      generateSequence(seed * sequencesPerRun + at, seed % 4 === 1 ? 'basic' : 'all'),
+      tally,
+    );
     transcript.push(...lines);
     if (problems.length > 0)
       violation = new Violation('acknowledged rows survive', describeOutcome({ problems, transcript }));
     violation ??= sim.violations[0];
     transcript.push('recover and check');
   }
+  await player.hosts.backups.abdicate();
   await (violation === undefined ? sim.stop() : sim.abdicate());
   const summary = `${sequencesPerRun} sequences, ${player.ledgers.postgres.count + player.ledgers.sqlite.count} rows`;
   return { violation, digest: sim.world.digest, summary, tally };

@@ -1,0 +1,112 @@
+import { isBindSource } from '../../../proto/model/index.ts';
+import type { RestoreStatus } from '../../../proto/model/restore.ts';
+import { databases, hosts, volumeName, type Database, type Host } from '../../data-safety/commands.ts';
+import { createLedgers, type Ledgers, type Rows } from '../../data-safety/ledger.ts';
+import { rewindOfFailover, rewindOfRestore } from '../../data-safety/reports.ts';
+import type { SimulatedHost } from '../agent/host.ts';
+import type { SimulatedCluster } from './cluster.ts';
+import { dataOf, rootOf } from './data-backups.ts';
+
+export const writePeriodMs = 200;
+
+/** Simulated agents have no project files, so SQLite is in a host directory and all checkouts are alike. */
+export const sources = { postgres: volumeName, sqlite: '/srv/shop/data' };
+
+/** The name and content of the file by which the agent recognizes each database. */
+const markers = { postgres: ['PG_VERSION', '15'], sqlite: ['app.db', 'SQLite format 3\0'] } as const;
+
+/** Feeds the ledgers with what containers write and what the cluster reports. A row is a line in a file of the fake storage driver. */
+export class SimulatedWriters {
+  readonly ledgers: Ledgers;
+  /** The restores that the user has asked to replace data, with the ID of the one that each undoes. */
+  readonly restores = new Map<string, string>();
+  readonly #sim: SimulatedCluster;
+
+  constructor(sim: SimulatedCluster) {
+    this.#sim = sim;
+    this.ledgers = createLedgers(() => sim.clock.now());
+    this.#write();
+    void this.#follow();
+  }
+
+  judge(): void {
+    for (const database of databases) this.ledgers[database].judge(this.#sim.clock.now());
+  }
+
+  check(): void {
+    this.judge();
+    for (const database of databases) {
+      const ledger = this.ledgers[database];
+      for (const { host, directory } of this.servers(database))
+        ledger.expectRows()(new Map(rowsIn(this.#agent(host), directory).entries()), 'ok');
+      for (const loss of ledger.losses) ledger.expectKept(loss, this.#copiesOn(loss.rewind.keeper, sources[database]));
+    }
+  }
+
+  servers(database: Database): { host: Host; writer: string; directory: string }[] {
+    return hosts.flatMap((host) =>
+      this.#agent(host)
+        .containers.list()
+        .filter(({ status }) => status === 'running')
+        .flatMap(({ id, mounts }) => mounts.map(({ name, source }) => ({ id, name, source })))
+        .filter(({ name, source }) => (name || source) === sources[database])
+        .map(({ id, source }) => ({ host, writer: `${host}.${id}`, directory: source })),
+    );
+  }
+
+  /** Every running container adds a row to the copy that it has mounted. */
+  #write(): void {
+    for (const database of databases) {
+      const ledger = this.ledgers[database];
+      for (const [at, { host, writer, directory }] of this.servers(database).entries()) {
+        const { disk } = this.#agent(host).machine;
+        const rows = rowsIn(this.#agent(host), directory);
+        if (database === 'postgres' && at > 0) ledger.overlapped(writer, host);
+        if (rows.length === 0) ledger.startedEmpty(writer, host);
+        disk.put(`${directory}/${markers[database][0]}`, markers[database][1]);
+        disk.put(`${directory}/rows`, [...rows, writer].join('\n'));
+        disk.syncNames();
+        ledger.acknowledge(rows.length, writer, host, rows.at(-1) ?? '');
+      }
+    }
+    this.#sim.clock.after(writePeriodMs, () => this.#write());
+  }
+
+  async #follow(): Promise<void> {
+    const { store } = this.#sim;
+    for await (const _ of store.watch()) {
+      const view = store.view();
+      for (const { status } of view.list('RESTORE')) if (status.isSwitched) this.#reportRestore(status);
+      const failover = view.get('REPLICATION', volumeName)?.lastFailover;
+      if (failover !== undefined) this.ledgers.postgres.rewound(rewindOfFailover(failover));
+    }
+  }
+
+  #reportRestore({ id, backupAtMs, items }: RestoreStatus): void {
+    const [undo, atMs] = [this.restores.get(id), this.#sim.clock.now()];
+    if (undo === undefined) return;
+    const to = undo === '' ? { timeMs: backupAtMs } : { undo: `restore ${undo}` };
+    for (const item of items)
+      for (const database of databases.filter((one) => sources[one] === item.data.source))
+        this.ledgers[database].rewound(rewindOfRestore(item, { id: `restore ${id}`, sinceMs: atMs, atMs, to }));
+  }
+
+  /** The source, and what was set aside from it. */
+  #copiesOn(host: string, source: string): Map<string, Rows> {
+    const agent = this.#agent(host);
+    const parent = rootOf(source).replace(/\/[^/]*$/, '');
+    const names = agent.disk.driver.list(parent).map((name) => (isBindSource(source) ? `${parent}/${name}` : name));
+    const own = names.filter((name) => name.startsWith(source));
+    return new Map(own.map((name) => [name, new Map(rowsIn(agent, dataOf(name)).entries())]));
+  }
+
+  #agent(host: string): SimulatedHost {
+    const agent = this.#sim.agents[hosts.findIndex((one) => one === host)];
+    if (agent === undefined) throw new Error(`no host ${host}`);
+    return agent;
+  }
+}
+
+function rowsIn({ machine }: SimulatedHost, directory: string): string[] {
+  return machine.disk.read(`${directory}/rows`)?.split('\n') ?? [];
+}
