@@ -180,6 +180,8 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
     [1, () => [backup, { kind: 'stack-rm-volumes' }, restore({ subject: 'stack' })]],
     [2, () => [backup, restore({ isRehearsal: true })]],
     [1, () => [undo()]],
+    [3, () => [{ kind: 'snapshot' }, ...pick(protection)(), { kind: 'restore' }]],
+    [1, () => [backup, restore({ detach: true }), { kind: 'snapshot' }, wait, ...any(), { kind: 'restore' }]],
     [1, () => [{ kind: 'power-on' }, wait, { kind: 'prune', ...place(0, 1, 2) }]],
   ]);
   const commands: Command[] = [];

@@ -146,7 +146,8 @@ export class LabPlayer implements Player {
       case 'destroy':
         if (host === 'h1') return 'the user works on this host';
         await this.#hosts.cut(host, 'destroy');
-        return void databases.forEach((database) => this.ledgers[database].hostDestroyed(host));
+        for (const database of databases) this.ledgers[database].hostDestroyed(host);
+        return undefined;
       case 'backup':
         return this.#tryFor(longTimeoutSeconds, 'backup', 'run');
       case 'backup-restore':
@@ -193,7 +194,7 @@ export class LabPlayer implements Player {
   }
 
   async #setUp(): Promise<void> {
-    await mkdir(join(this.#work, 'ledger'));
+    for (const name of ['ledger', 'backups']) await mkdir(join(this.#work, name));
     for (const database of databases)
       this.#listeners.push(await listenToWriters(join(this.#work, 'ledger', database), this.ledgers[database]));
     [this.#image] = await Promise.all([
@@ -217,8 +218,8 @@ export class LabPlayer implements Player {
       const { host, destroyed } = this.ledgers[database];
       const source = offeredAdoption(status.message, host);
       if (source !== undefined) return this.#try('volume', 'adopt', source, host);
-      const older = olderCopyToForget(status.message, this.ledgers);
-      if (older !== undefined) return this.#try('volume', 'forget', volumeName, older);
+      const older = olderCopyToForget(status.message, this.ledgers[database]);
+      if (older !== undefined) return this.#forget(database, older);
       const own = await this.#source(database);
       const lost = (await this.#copies()).find(
         (copy) => copy.source === own && copy.status === 'unavailable' && destroyed.has(copy.hostname),

@@ -199,7 +199,9 @@ export class Ledger {
     const timeMs = 'timeMs' in to ? to.timeMs : Infinity;
     const base = 'undo' in to ? this.#ended.get(to.undo) : this.#branches.findLast(({ sinceMs }) => sinceMs <= timeMs);
     if (base === undefined) return this.#fail(`${id} undoes a restore that was not reported`);
-    const { early = [], late = [] } = Object.groupBy(base.rows.values(), ({ atMs }) =>
+    // Undoing a restore over data that was given up brings back whatever the node had.
+    const isGivenUp = 'undo' in to && base.isGivenUp;
+    const { early = [], late = [] } = Object.groupBy(isGivenUp ? [] : base.rows.values(), ({ atMs }) =>
       atMs <= timeMs ? 'early' : 'late',
     );
     const rows = new Map(early.map((row) => [row.number, row]));
@@ -214,7 +216,7 @@ export class Ledger {
       this.losses.push({ rewind, rows: lost, mayBeRemoved: false });
     this.#ended.set(id, before);
     const sinceMs = Math.min(rewind.atMs, latestMs);
-    this.#begin({ sinceMs, rows, doubtful: [...late, ...base.doubtful], isGivenUp: 'undo' in to && base.isGivenUp });
+    this.#begin({ sinceMs, rows, doubtful: [...late, ...base.doubtful], isGivenUp });
   }
 
   #begin(branch: Branch): void {

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import type { Tally } from '../sim/tally.ts';
-import { describeCommand, hosts, volumeName, type Command, type Host, type Place } from './commands.ts';
-import { problemsOf, type Ledgers } from './ledger.ts';
+import { describeCommand, hosts, type Command, type Host, type Place } from './commands.ts';
+import { problemsOf, type Ledger, type Ledgers } from './ledger.ts';
 
 /** Carries out commands on a cluster, in the lab or in the simulation. */
 export interface Player {
@@ -53,8 +53,8 @@ export function offeredAdoption(message: string, hostname: string): string | und
   return [...message.matchAll(/`tsctl volume adopt (\S+) (\S+)`/g)].find((match) => match[2] === hostname)?.[1];
 }
 
-/** A restore can bring back the record of a copy older than the one that the user gave up. Returns the host of that copy. */
-export function olderCopyToForget(message: string, { postgres }: Ledgers): string | undefined {
-  const offer = new RegExp(`after the restored snapshot.*\`tsctl volume forget ${volumeName} (\\S+)\``);
-  return postgres.isGivenUp ? offer.exec(message)?.[1] : undefined;
+/** A cluster restore can bring back the record of a copy older than one that was given up or destroyed. Returns the host of that copy. */
+export function olderCopyToForget(message: string, { isGivenUp, destroyed, host }: Ledger): string | undefined {
+  const offer = /after the restored snapshot.*`tsctl volume forget \S+ (\S+)`/;
+  return isGivenUp || destroyed.has(host) ? offer.exec(message)?.[1] : undefined;
 }

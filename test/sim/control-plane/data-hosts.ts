@@ -75,10 +75,11 @@ export class SimulatedHosts {
     for (const agent of agents) {
       if (this.#destroyed.delete(agent)) {
         const formerId = agent.nodeId;
+        const hostname = `node${this.#sim.agents.indexOf(agent) + 1}`;
         agent.nodeId = `new${(this.#joins += 1)}`;
         await this.#sim.store.update((tx) => {
           tx.remove('NODE', formerId);
-          tx.create('NODE', { id: agent.nodeId });
+          tx.create('NODE', { id: agent.nodeId, description: { hostname } });
         });
         await this.snapshot();
       }

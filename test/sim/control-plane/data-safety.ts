@@ -318,14 +318,14 @@ class SimulatedPlayer implements Player {
       if (database === undefined) continue;
       const { host, destroyed } = this.ledgers[database];
       const source = offeredAdoption(message, hostnameOf(host));
-      const older = olderCopyToForget(message, this.ledgers);
+      const older = olderCopyToForget(message, this.ledgers[database]);
       const lost = listCopies(store.view()).find(
         (copy) =>
           copy.source === sources[database] && copy.status === 'unavailable' && destroyed.has(hostOf(copy.hostname)),
       );
       const recovery = lost && offeredRecovery(message);
       if (source !== undefined) await refusalOf(adoptVolume(store, { source, node: this.#agent(host).nodeId }));
-      else if (older !== undefined) await refusalOf(forgetVolume(store, { source: volumeName, node: older }));
+      else if (older !== undefined) await refusalOf(this.#forget(database, older));
       else if (recovery === 'promote') await refusalOf(this.#promote(''));
       else if (recovery === 'restore') await refusalOf(this.#restore({ source: sources[database] }));
       else if (recovery === 'forget') await refusalOf(this.#forget(database, lost?.nodeId ?? ''));
