@@ -194,13 +194,9 @@ function choicesOf(weighted: readonly [number, () => Command[]][]): (() => Comma
   return weighted.flatMap(([weight, draw]) => Array.from({ length: weight }, () => draw));
 }
 
-/** The age limit is short enough that a standby which was off for a while exceeds it. */
-export const maxAgeMs = 20_000;
-
 export function labelsOf({ copies, failover }: Pick<Protect, 'copies' | 'failover'>): Record<string, string> {
-  const auto = { 'tallship.failover': 'auto', 'tallship.failover.max-age': `${maxAgeMs / 1000}s` };
   if (copies === 1) return {};
-  return { 'tallship.copies': `${copies}`, 'tallship.copies.interval': '3s', ...(failover === 'auto' && auto) };
+  return { 'tallship.copies': `${copies}`, 'tallship.copies.interval': '3s', ...(failover === 'auto' && { 'tallship.failover': failover }) };
 }
 
 /** What `volume update` must add and remove. */

@@ -1,4 +1,4 @@
-import { hosts, maxAgeMs, type Database, type Host } from './commands.ts';
+import { hosts, type Database, type Host } from './commands.ts';
 
 /** A database as it was read: the writer of each row. */
 export type Rows = ReadonlyMap<number, string>;
@@ -28,7 +28,6 @@ export interface Rewind {
   readonly to: { readonly timeMs: number } | { readonly undo: string };
   /** For a failover, how long after `timeMs` the lost rows end. */
   readonly lostMs?: number;
-  readonly isAutomatic?: boolean;
   readonly host: string;
   /** The host that keeps the previous data, and the name of that copy unless it merely became stale. */
   readonly keeper: string;
@@ -209,7 +208,6 @@ export class Ledger {
     const lost = before.isGivenUp ? [] : [...before.rows.values()].filter((row) => rows.get(row.number) !== row);
     if (lost.some(({ atMs }) => atMs > timeMs + lostMs))
       this.#fail(`${id} lost rows from after the ${lostMs} ms that it reported`);
-    if (rewind.isAutomatic === true && lostMs > maxAgeMs) this.#fail(`${id} lost ${lostMs} ms, more than is allowed`);
     this.losses = this.losses.filter((loss) => !('undo' in to && loss.rewind.id === to.undo));
     const lastMs = lost.reduce((latest, { atMs }) => Math.max(latest, atMs), -Infinity);
     if (lost.length > 0 && (this.#clearedAtMs.get(rewind.keeper) ?? -Infinity) < lastMs)

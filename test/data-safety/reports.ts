@@ -9,10 +9,10 @@ export function hostOf(hostname: string): string {
 }
 
 export function rewindOfFailover(failover: Failover): Rewind {
-  const { atMs, from, to, snapshotAtMs, lostMs, isAutomatic, divergedVolume } = failover;
+  const { atMs, from, to, snapshotAtMs, lostMs, divergedVolume } = failover;
   const places = { host: hostOf(to), keeper: hostOf(from), keptAs: divergedVolume };
   const id = `the failover at ${Math.floor(atMs)}`;
-  return { id, sinceMs: atMs, atMs, to: { timeMs: snapshotAtMs }, lostMs, isAutomatic, ...places };
+  return { id, sinceMs: atMs, atMs, to: { timeMs: snapshotAtMs }, lostMs, ...places };
 }
 
 export function rewindOfRestore(

@@ -1,0 +1,51 @@
+import type { Mutation } from '../mutations.ts';
+
+const [replication, restore] = ['manager/volumes/replication', 'manager/backups/restore'];
+
+/** One for each rule of the ledger about reported losses, and for faults that only a mixture of commands shows. */
+const faults: readonly Omit<Mutation, 'world'>[] = [
+  {
+    name: 'a failover reports a later snapshot than it has used',
+    file: `${replication}/failover.ts`,
+    find: 'isAutomatic,\n        snapshotAtMs,',
+    replace: 'isAutomatic,\n        snapshotAtMs: snapshotAtMs + 1000,',
+  },
+  {
+    name: 'a failover reports too short a loss',
+    file: `${replication}/failover.ts`,
+    find: 'lostMs: lostMsOf(group, snapshotAtMs, tx.nowMs),',
+    replace: 'lostMs: 0,',
+  },
+  {
+    name: 'diverged data is set aside under its own name',
+    file: `${replication}/cleanup.ts`,
+    find: "{ type: 'demote', volume, snapshot, keepAs }",
+    replace: "{ type: 'demote', volume, snapshot, keepAs: name }",
+  },
+  {
+    name: 'prune deletes kept data',
+    file: 'agent/worker/disk/prune-guard.ts',
+    find: 'if (origin !== undefined) kept.set(',
+    replace: 'if (origin === name) kept.set(',
+  },
+  {
+    name: 'a restore reports a later time than that of its backup',
+    file: `${restore}/requests.ts`,
+    find: 'backupAtMs: ',
+    replace: 'backupAtMs: 1000 + ',
+  },
+  {
+    name: 'a rehearsal replaces the original',
+    file: `${restore}/requests.ts`,
+    find: 'planRestore({ ...request, ',
+    replace: "planRestore({ ...request, name: '', ",
+  },
+  {
+    name: 'an undo leaves the restored data in place',
+    file: `${restore}/undo.ts`,
+    find: "hasLeft ? 'ORIGIN_STALE' : 'ORIGIN_KEPT'",
+    replace: "'ORIGIN_STALE'",
+  },
+];
+
+export const dataMutations = faults.map((fault): Mutation => ({ ...fault, name: `data: ${fault.name}`, world: 'data' }));
