@@ -196,7 +196,11 @@ function choicesOf(weighted: readonly [number, () => Command[]][]): (() => Comma
 
 export function labelsOf({ copies, failover }: Pick<Protect, 'copies' | 'failover'>): Record<string, string> {
   if (copies === 1) return {};
-  return { 'tallship.copies': `${copies}`, 'tallship.copies.interval': '3s', ...(failover === 'auto' && { 'tallship.failover': failover }) };
+  return {
+    'tallship.copies': `${copies}`,
+    'tallship.copies.interval': '3s',
+    ...(failover === 'auto' && { 'tallship.failover': failover }),
+  };
 }
 
 /** What `volume update` must add and remove. */

@@ -22,7 +22,7 @@ import type { Checkout, Command, Database, Deploy, Host, Protect, Repertoire, Re
 import { LabHosts } from './lab-hosts.ts';
 import { LabReports, parseRows } from './lab-reports.ts';
 import { createLedgers, problemsOf } from './ledger.ts';
-import { hostAt, offeredAdoption, offeredRecovery, olderCopyToForget, type Player } from './play.ts';
+import { hostAt, offeredAdoption, offeredRecovery, olderCopyToForget, serviceInTheWay, type Player } from './play.ts';
 import { composeFile, listenToWriters, locate, preparations, writersImage } from './project.ts';
 
 /** The user interrupts a command that takes longer. */
@@ -233,7 +233,10 @@ export class LabPlayer implements Player {
     const services = await Promise.all(databases.map((database) => this.#services(database)));
     const isStopped = services.some((list) => list.every(({ spec }) => spec.replicas === 0));
     // A later deploy would interrupt a start that is merely slow, so it changes nothing in the file.
-    return isStopped || round % 2 === 1 ? this.#deploy(plainDeploy(this.#home), ['--detach']) : undefined;
+    if (!isStopped && round % 2 === 0) return undefined;
+    const refusal = await this.#deploy(plainDeploy(this.#home), ['--detach']);
+    const service = serviceInTheWay(refusal);
+    return service === undefined ? refusal : this.#try('service', 'rm', service);
   }
 
   /** Returns false if the database takes no writes, or its task ends before it can be read. */

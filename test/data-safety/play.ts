@@ -58,3 +58,8 @@ export function olderCopyToForget(message: string, { isGivenUp, destroyed, host 
   const offer = /after the restored snapshot.*`tsctl volume forget \S+ (\S+)`/;
   return isGivenUp || destroyed.has(host) ? offer.exec(message)?.[1] : undefined;
 }
+
+/** A deploy with `tallship.failover: auto` is refused beside a start-first service, even one that it would prune. Returns that service. */
+export function serviceInTheWay(refusal: string | undefined): string | undefined {
+  return /the start-first order of service (\w+)/.exec(refusal ?? '')?.[1];
+}

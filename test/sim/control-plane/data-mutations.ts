@@ -46,6 +46,22 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     find: "hasLeft ? 'ORIGIN_STALE' : 'ORIGIN_KEPT'",
     replace: "'ORIGIN_STALE'",
   },
+  {
+    name: 'an undo adopts a copy that has been in use since',
+    file: `${restore}/undo.ts`,
+    find: '!isUntouched || ',
+    replace: '',
+  },
+  {
+    name: 'a cluster restore repeats the restore of a backup',
+    file: 'manager/volumes/verify.ts',
+    find: "tx.remove('RESTORE', id);",
+    replace: 'void id;',
+  },
 ];
 
-export const dataMutations = faults.map((fault): Mutation => ({ ...fault, name: `data: ${fault.name}`, world: 'data' }));
+export const dataMutations = faults.map((fault): Mutation => ({
+  ...fault,
+  name: `data: ${fault.name}`,
+  world: 'data',
+}));

@@ -4,6 +4,7 @@ import { parseChange } from '../../../manager/api/object-change.ts';
 import { servicesOfStack } from '../../../manager/api/stack-history.ts';
 import { promoteVolume } from '../../../manager/api/volume-replication.ts';
 import { adoptVolume, forgetVolume, moveVolume, updateVolume } from '../../../manager/api/volumes.ts';
+import { isRestoring } from '../../../manager/backups/restore/index.ts';
 import { listCopies } from '../../../manager/volumes/index.ts';
 import type { Availability } from '../../../proto/gen/tallship/v1/Availability.ts';
 import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
@@ -11,7 +12,6 @@ import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpe
 import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import type { Service } from '../../../proto/model/index.ts';
-import { isUnderway } from '../../../proto/model/restore.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import {
@@ -35,6 +35,7 @@ import {
   offeredRecovery,
   olderCopyToForget,
   play,
+  serviceInTheWay,
   type Player,
 } from '../../data-safety/play.ts';
 import { hostOf } from '../../data-safety/reports.ts';
@@ -83,10 +84,11 @@ class SimulatedPlayer implements Player {
         .list('SERVICE')
         .filter(({ spec }) => spec.labels[stackLabel] !== stack),
     );
+    let refusal: string | undefined;
     for (let round = 0; round < 12; round += 1) {
       await this.#sim.clock.advance(5000);
       this.#writers.judge();
-      if (this.#isRestoring()) continue;
+      if (isRestoring(this.#sim.store.view())) continue;
       if (databases.every((database) => this.#writers.servers(database).length > 0)) {
         await this.#sim.clock.advance(writePeriodMs);
         return this.#writers.check();
@@ -94,12 +96,15 @@ class SimulatedPlayer implements Player {
       await this.#followOffers();
       // A new, empty database needs a node without a stale copy.
       if (this.ledgers.postgres.isGivenUp) await this.#perform({ kind: 'remove-stale' });
-      if (round % 3 === 0) await refusalOf(this.#deploy(plainDeploy('ci')));
+      if (round % 3 === 0) refusal = await refusalOf(this.#deploy(plainDeploy('ci')));
+      await this.#removeServices(this.#services().filter(({ spec }) => spec.name === serviceInTheWay(refusal)));
     }
     const view = this.#sim.store.view();
     const copies = listCopies(view).map(({ source, hostname, status }) => `${source} ${hostname} ${status}`);
     const waits = this.#waits().map(({ service, message }) => `${service}: ${message}`);
-    throw new Error(['a database did not resume', ...waits, ...copies].join('\n'));
+    throw new Error(
+      ['a database did not resume', `the last deploy: ${refusal ?? 'done'}`, ...waits, ...copies].join('\n'),
+    );
   }
 
   async #perform(command: Command): Promise<unknown> {
@@ -172,6 +177,8 @@ class SimulatedPlayer implements Player {
         this.hosts.destroy(host);
         return databases.forEach((database) => this.ledgers[database].hostDestroyed(host));
       case 'backup':
+        // As the leader does.
+        await this.#until(() => !isRestoring(store.view()));
         return this.hosts.backups.backUp();
       case 'backup-restore':
         return this.#restoreBackup(command);
@@ -248,7 +255,12 @@ class SimulatedPlayer implements Player {
   async #removeWithVolumes(): Promise<undefined> {
     const { store } = this.#sim;
     await this.#removeServices(this.#services());
-    await this.#until(() => servicesOfStack(store.view(), stack).length === 0);
+    await this.#until(() =>
+      store
+        .view()
+        .list('SERVICE')
+        .every(({ spec }) => spec.labels[stackLabel] !== stack),
+    );
     for (const host of hosts.filter((one) => this.#agent(one).isOn)) {
       const own = listCopies(store.view()).filter(
         ({ source, nodeId }) => source.startsWith(volumeName) && nodeId === this.#agent(host).nodeId,
@@ -290,12 +302,8 @@ class SimulatedPlayer implements Player {
     // A rehearsal excuses no loss.
     if (request.name === '') this.#writers.restores.set(id, request.undo);
     if (detach) return;
-    await this.#until(() => !this.#isRestoring());
+    await this.#until(() => !isRestoring(this.#sim.store.view()));
     if (requests.get(id).error !== '') throw new AppError('failedPrecondition', requests.get(id).error);
-  }
-
-  #isRestoring(): boolean {
-    return this.#sim.store.view().list('RESTORE').some(isUnderway);
   }
 
   #untilNoticed(): Promise<boolean> {
