@@ -50,7 +50,8 @@ export function offeredRecovery(message: string): 'promote' | 'restore' | 'forge
 
 /** The source that a waiting task's message offers to adopt on this host. */
 export function offeredAdoption(message: string, hostname: string): string | undefined {
-  return [...message.matchAll(/`tsctl volume adopt (\S+) (\S+)`/g)].find((match) => match[2] === hostname)?.[1];
+  const offers = [...message.matchAll(/`tsctl volume adopt (\S+) (\S+)`/g)];
+  return offers.find(([, , node]) => node === hostname || node === 'NODE')?.[1];
 }
 
 /** A cluster restore can bring back the record of a copy older than one that was given up or destroyed. Returns the host of that copy. */
