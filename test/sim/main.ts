@@ -4,6 +4,7 @@ import { installMachine } from './machine/hooks.ts';
 const usage = `npm run sim -- [--seed N] [--minutes M] [--trace]
   --seed N      seed of the first run (default: random)
   --world W     core: the Raft state machine; raft: Raft with disk and network; cluster: full managers and agents;
+                replicated: the same with replicated volumes, failovers, backups and restores;
                 agent: an agent crash at every step of a task's life; data: random user commands on two databases (default: all)
   --minutes M   keep running consecutive seeds for this long (default: one seed)
   --trouble S   simulated seconds of fault injection per run (default: 40)
@@ -28,6 +29,7 @@ installMachine();
 const { runCoreChaos } = await import('./core/chaos.ts');
 const { runChaos } = await import('./raft/chaos.ts');
 const { runWholeChaos } = await import('./cluster/chaos.ts');
+const { runReplicatedChaos } = await import('./cluster/replicated/chaos.ts');
 const { runCrashes } = await import('./agent/crashes.ts');
 const { runDataSafety } = await import('./control-plane/data-safety.ts');
 const { printer } = await import('./story.ts');
@@ -37,7 +39,14 @@ const first = Number(values.seed ?? Math.floor(Math.random() * 1e6));
 const endMs = performance.now() + Number(values.minutes ?? 0) * 60_000;
 let seed = first;
 const total = new Tally();
-const kinds = { core: runCoreChaos, raft: runChaos, cluster: runWholeChaos, agent: runCrashes, data: runDataSafety };
+const kinds = {
+  core: runCoreChaos,
+  raft: runChaos,
+  cluster: runWholeChaos,
+  replicated: runReplicatedChaos,
+  agent: runCrashes,
+  data: runDataSafety,
+};
 const chosen = Object.entries(kinds).filter(([name]) => values.world === undefined || values.world === name);
 if (chosen.length === 0) throw new Error(`unknown world "${values.world}": see --help`);
 

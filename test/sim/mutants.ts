@@ -14,7 +14,15 @@ import { Violation } from './violation.ts';
  * `npm run sim:mutants -- [--only TEXT] [--worlds N]`
  */
 
-const troubleMs = { core: 40_000, raft: 20_000, controlPlane: 0, cluster: 40_000, agent: 0, data: 0 };
+const troubleMs = {
+  core: 40_000,
+  raft: 20_000,
+  controlPlane: 0,
+  cluster: 40_000,
+  replicated: 40_000,
+  agent: 0,
+  data: 0,
+};
 
 interface Found {
   readonly seed: number;
@@ -82,6 +90,7 @@ async function look(mutation: Mutation): Promise<void> {
   const { runCoreChaos } = await import('./core/chaos.ts');
   const { runChaos } = await import('./raft/chaos.ts');
   const { runWholeChaos } = await import('./cluster/chaos.ts');
+  const { runReplicatedChaos } = await import('./cluster/replicated/chaos.ts');
   const controlPlane = await import('./control-plane/chaos.ts');
   const { runCrashes } = await import('./agent/crashes.ts');
   const { runDataSafety } = await import('./control-plane/data-safety.ts');
@@ -95,6 +104,7 @@ async function look(mutation: Mutation): Promise<void> {
     raft: runChaos,
     controlPlane: runControlPlane,
     cluster: runWholeChaos,
+    replicated: runReplicatedChaos,
     data: runDataSafety,
     agent: (options: ChaosOptions) => runCrashes(options, mutation.scenario),
   };

@@ -1,11 +1,12 @@
 import type { scenarios } from './agent/scenarios.ts';
+import { replicatedMutations } from './cluster/replicated/mutations.ts';
 import type { Edit } from './machine/hooks.ts';
 import type { FaultName } from './raft/faults.ts';
 
 /** One planted fault: a mistake that somebody could make, as one change of the sources. */
 export interface Mutation extends Edit {
   readonly name: string;
-  readonly world: 'core' | 'raft' | 'controlPlane' | 'cluster' | 'agent' | 'data';
+  readonly world: 'core' | 'raft' | 'controlPlane' | 'cluster' | 'replicated' | 'agent' | 'data';
   /** What goes wrong in the worlds that look for it; absent: anything. */
   readonly only?: readonly FaultName[];
   /** In the `agent` world, the scenario that shows it. */
@@ -549,4 +550,5 @@ export const mutations: readonly Mutation[] = [
     find: 'markRestored(tx);',
     replace: '',
   },
+  ...replicatedMutations,
 ];

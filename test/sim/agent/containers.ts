@@ -20,6 +20,8 @@ export interface ContainerOptions {
    * and `COMPLETE` exits with 0.
    */
   readonly fate: (task: Task) => TaskState;
+  /** Called when a task's process has started. */
+  readonly onStart?: (task: Task, container: Container) => void;
   /** Called when a task's container gets its stop signal. */
   readonly onStop?: (task: Task) => void;
   readonly report: (violation: Violation) => void;
@@ -39,6 +41,8 @@ export class Containers {
   readonly unhealthy = new Set<string>();
   /** IDs of the containers whose health check passes, whatever its program. */
   readonly recovered = new Set<string>();
+  /** The freezes that are in effect. They end when the agent dies. */
+  readonly frozen = new Set<{ readonly ids: readonly string[] }>();
   /** Anonymous volumes of containers that are still being created. */
   readonly newVolumes = new Set<string>();
   onEvent: ((action: string, container: Container) => void) | undefined;
@@ -100,6 +104,7 @@ export class Containers {
       startedAt: container.createdAt,
       ...health,
     });
+    if (task !== undefined) this.#options.onStart?.(task, container);
     if (config.leaseFile !== undefined) this.#watchLease(id, config.leaseFile);
     machine.world.after(machine.world.between(0, reactionMsMax), () => {
       if (this.find(id)?.status !== 'running') return;

@@ -5,11 +5,10 @@ import { untilAborted } from '../../../proto/base/index.ts';
 import { ancestorsOf } from '../../../proto/model/index.ts';
 import type { CopyPass } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { Disk } from '../machine/disk.ts';
+import { directoryMark, type Disk } from '../machine/disk.ts';
 import { requireProcess } from '../machine/process.ts';
 
-/** The simulated disk has only files, so this one marks a directory. */
-export const directoryMark = '.';
+export { directoryMark };
 
 /** Keeps volumes on the simulated disk, where a power failure may undo the latest changes. */
 export class FakeDriver implements StorageDriver {
@@ -129,8 +128,10 @@ export class FakeDriver implements StorageDriver {
     if (pass === 'verify') return requireSame(received, this.#serialize(root), 'the copy differs from the original');
     const files: [string, string][] = JSON.parse(received);
     await work(`receive ${root}`);
+    const mark = this.#disk.find(`${root}/${directoryMark}`);
     this.#disk.moveTree(root);
     for (const [name, content] of files) this.#disk.put(`${root}/${name}`, content);
+    if (mark !== undefined && mark.live.length > 0) this.#disk.create(`${root}/${directoryMark}`, mark);
     this.#disk.syncNames();
   }
 
@@ -139,8 +140,9 @@ export class FakeDriver implements StorageDriver {
     requireSame(this.#disk.read(`${tree.work}/list`), this.#serialize(tree.root), 'another process wrote to the data');
   }
 
+  /** The mark of a subvolume holds its identity, which is not copied. */
   #serialize(root: string): string {
-    return JSON.stringify(this.#disk.list(root).map((name) => [name, this.#disk.read(`${root}/${name}`)]));
+    return JSON.stringify(this.#disk.readTree(root).map(([name, text]) => [name, name === directoryMark ? '' : text]));
   }
 }
 

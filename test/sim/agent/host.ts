@@ -11,14 +11,18 @@ import { createLog } from '../machine/modules/log.ts';
 import type { Line } from '../machine/network.ts';
 import { currentProcess, type SimProcess } from '../machine/process.ts';
 import { Violation } from '../violation.ts';
+import { serveBackups } from './backups.ts';
 import { Containers, isHook, type ContainerOptions } from './containers.ts';
 import { FakeKernel } from './kernel.ts';
+import { SimulatedPool } from './pool.ts';
 import { openVolumeStore, WorkerNode } from './product.ts';
 import { fakeImages, FakeRuntime } from './runtime.ts';
 
 export interface HostOptions extends ContainerOptions {
   /** `host:port` of all managers. */
   readonly managers: readonly string[];
+  /** Gives it a pool and restic, on which the agent's own steps of replication, backups and restores run. */
+  readonly hasPool?: boolean;
 }
 
 /** The parts of a running agent that a test may act on. */
@@ -51,6 +55,7 @@ export class SimulatedHost {
   readonly machine: Machine;
   readonly containers: Containers;
   readonly disk: SimulatedDisk;
+  readonly pool: SimulatedPool | undefined;
   capabilities = ['vxlan', 'macvlan', ...formatCapabilities];
   /** Called around each effect of the agent. It may crash the agent. */
   onEffect: SimProcess['onEffect'];
@@ -74,6 +79,7 @@ export class SimulatedHost {
     this.#hostname = machine.name;
     this.containers = new Containers(options, (id) => this.tasks.get(id) ?? this.#knownTasks.get(id));
     this.disk = new SimulatedDisk(this);
+    this.pool = options.hasPool === true ? new SimulatedPool(machine) : undefined;
     machine.isOn = false;
     const { tap } = machine.network;
     machine.network.tap = (service, request) => {
@@ -229,8 +235,17 @@ export class SimulatedHost {
     const common = { clock: systemClock, log: this.#createLog() };
     const usersOf = (name: string): string[] =>
       this.containers.list().flatMap(({ id, mounts }) => (mounts.some((mount) => mount.name === name) ? [id] : []));
-    const { driver } = this.disk;
-    const volumes = await openVolumeStore({ ...common, root: `${stateDirectory}/volumes`, driver, usersOf });
+    const {
+      pool,
+      disk: { driver },
+    } = this;
+    const volumes = await openVolumeStore({
+      ...common,
+      root: `${stateDirectory}/volumes`,
+      driver,
+      usersOf,
+      ...(pool && { pool }),
+    });
     const runtime = new FakeRuntime(process, this.containers, volumes);
     await runtime.open();
     const description = {
@@ -270,6 +285,7 @@ export class SimulatedHost {
     });
     if (!process.isAlive) return;
     this.#agent = { node, volumes, runtime };
+    if (pool !== undefined) serveBackups(this.#agent, { nodeId: this.nodeId, hostname: this.#hostname }, runDirectory);
     await node.start();
   }
 

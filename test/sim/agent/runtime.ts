@@ -72,9 +72,17 @@ export class FakeRuntime implements WorkerRuntime {
     for (const { id } of this.list()) this.#checkHealth(id);
   }
 
-  /** A simulated write is atomic, and no simulated service orders its writes across volumes. */
-  whileFrozen<T>(_ids: readonly string[], _options: unknown, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    return work(new AbortController().signal);
+  async whileFrozen<T>(
+    ids: readonly string[],
+    _options: unknown,
+    work: (signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const { frozen } = this.#containers;
+    const freeze = { ids };
+    const thaw = (): void => void frozen.delete(freeze);
+    frozen.add(freeze);
+    this.#process.onEnd.add(thaw);
+    return work(new AbortController().signal).finally(thaw);
   }
 
   find(reference: string): Container | undefined {

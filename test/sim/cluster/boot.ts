@@ -14,11 +14,14 @@ export interface WholeProgram extends Program {
   readonly store: Store;
 }
 
+export type Term = ReturnType<typeof startLeading>;
+
 export interface BootOptions {
   /** The first transaction of the very first manager. */
   readonly seed: (store: Store) => Promise<void>;
   readonly runMoveSteps: (dispatcher: () => Dispatcher | undefined) => RunMoveSteps;
   readonly onStore: (store: Store) => void;
+  readonly onTerm: (term: Term) => void;
 }
 
 /**
@@ -27,7 +30,7 @@ export interface BootOptions {
  */
 export async function bootManager(
   life: ProgramContext,
-  { seed, onStore, runMoveSteps }: BootOptions,
+  { seed, onStore, onTerm, runMoveSteps }: BootOptions,
 ): Promise<WholeProgram> {
   const { options, watch } = life;
   const opened: { raft?: RaftNode } = {};
@@ -53,6 +56,7 @@ export async function bootManager(
         runMoveSteps: runMoveSteps(() => dispatcher),
       });
       dispatcher = term.dispatcher;
+      onTerm(term);
       return term.running;
     },
   });

@@ -15,9 +15,9 @@ import {
 } from './users.ts';
 import { WholeCluster } from './whole.ts';
 
-type HostFault = (cluster: WholeCluster, host: SimulatedHost) => string | undefined;
+export type HostFault = (cluster: WholeCluster, host: SimulatedHost) => string | undefined;
 
-const hostFaults: readonly HostFault[] = [
+export const hostFaults: readonly HostFault[] = [
   (cluster, host) => {
     if (!host.isOn) return undefined;
     const { world } = cluster.managers;
@@ -45,7 +45,7 @@ const hostFaults: readonly HostFault[] = [
 ];
 
 /** Every manager and host loses power at once, and they boot in random order. */
-const powerCycle: HostFault = ({ managers, hosts }) => {
+export const powerCycle: HostFault = ({ managers, hosts }) => {
   const { world } = managers;
   world.tally.add('fault powerCycle');
   for (const manager of managers.managers) {
@@ -62,7 +62,7 @@ const powerCycle: HostFault = ({ managers, hosts }) => {
 const servicesAtFirst = 3;
 
 /** Damage that only costs time here: the worlds of Raft alone have it. */
-const tooMuch: readonly FaultName[] = ['blackout', 'fullDisk', 'rot', 'move', 'recover', 'expel'];
+export const tooMuch: readonly FaultName[] = ['blackout', 'fullDisk', 'rot', 'move', 'recover', 'expel'];
 
 /** Users who want things, hosts and managers that fail; then everything heals, and must be as asked. */
 export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }: ChaosOptions): Promise<Outcome> {
@@ -99,11 +99,11 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
   return { violation: managers.violation, digest: world.digest, summary, tally: world.tally };
 }
 
-function tell({ managers }: WholeCluster, text: string | undefined): void {
+export function tell({ managers }: WholeCluster, text: string | undefined): void {
   if (text !== undefined) managers.world.tell('fate', text);
 }
 
-function request(cluster: WholeCluster, one: UserAction | undefined): void {
+export function request(cluster: WholeCluster, one: UserAction | undefined): void {
   const { world } = cluster.managers;
   cluster.ask(async (audience) => {
     try {
@@ -115,16 +115,20 @@ function request(cluster: WholeCluster, one: UserAction | undefined): void {
   });
 }
 
-async function settle(cluster: WholeCluster): Promise<void> {
-  const { managers } = cluster;
+export async function heal(cluster: WholeCluster): Promise<void> {
   cluster.failureRate = 0;
   for (const host of cluster.hosts) {
     host.crashAfter(Infinity, false, 0);
     host.cut(false);
     host.powerOn();
   }
-  await managers.heal();
+  await cluster.managers.heal();
   activateAll(cluster);
+}
+
+async function settle(cluster: WholeCluster): Promise<void> {
+  const { managers } = cluster;
+  await heal(cluster);
   let difference = cluster.findDifference();
   for (let seconds = 0; seconds < 180 && difference !== undefined; seconds += 1) {
     cluster.ask((audience) => requestFeasibleState(audience).catch(() => undefined));

@@ -14,6 +14,7 @@ export interface RulesOptions {
   /** By how much the date of some manager is wrong at most. */
   readonly dateErrorMs: () => number;
   readonly report: (violation: Violation) => void;
+  readonly onView: (view: View) => void;
 }
 
 const periodMs = 50;
@@ -74,6 +75,7 @@ export class Rules {
     this.#lookAtAddresses(view);
     this.#lookAtPorts(view);
     this.#lookAtLoads(view);
+    this.#options.onView(view);
   }
 
   #break(rule: string, text: string): void {

@@ -11,6 +11,7 @@ import { isJob, type Service, type Task } from '../../../proto/model/index.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { hooks } from '../agent/containers.ts';
 import type { World } from '../machine/world.ts';
+import type { Term } from './boot.ts';
 import { singlePrefix } from './data-rule.ts';
 
 /** Where users are heard: at the manager that leads. */
@@ -18,6 +19,7 @@ export interface UserContext {
   readonly store: Store;
   readonly raft: RaftStatus;
   readonly world: World;
+  readonly term: Term;
 }
 
 /** Something that users want. Gives what was asked, in words; undefined when there is nothing to ask for. */

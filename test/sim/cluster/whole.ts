@@ -1,5 +1,7 @@
+import type { Container } from '../../../agent/runtime/index.ts';
 import type { Store, View } from '../../../manager/store/index.ts';
 import { systemClock } from '../../../proto/base/index.ts';
+import { formatCapabilities } from '../../../proto/model/format.ts';
 import { isFinal, isJob, type Service, type Task } from '../../../proto/model/index.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
 import { SimulatedHost } from '../agent/host.ts';
@@ -7,7 +9,7 @@ import { observeMoveSteps } from '../agent/move-steps.ts';
 import { Machine } from '../machine/machine.ts';
 import type { Listener } from '../machine/world.ts';
 import { ManagerCluster } from '../raft/cluster.ts';
-import { bootManager, type WholeProgram } from './boot.ts';
+import { bootManager, type Term, type WholeProgram } from './boot.ts';
 import { DataRule } from './data-rule.ts';
 import { Rules } from './rules.ts';
 import { expectedStateOf, type UserContext } from './users.ts';
@@ -17,6 +19,13 @@ export interface WholeOptions {
   readonly managers: number;
   readonly hosts: number;
   readonly listener?: Listener;
+  /** Turns on replication and backups. It then writes and checks the data, instead of the `DataRule`. */
+  readonly databases?: DatabaseObserver;
+}
+
+export interface DatabaseObserver {
+  onStart(host: SimulatedHost, task: Task, container: Container): void;
+  onView(view: View): void;
 }
 
 /** Managers with all that they run in production, and hosts that run containers. */
@@ -27,16 +36,19 @@ export class WholeCluster {
   /** Of each container, whenever it is looked at. */
   failureRate = 0;
   readonly #stores = new Map<string, Store>();
-  readonly #data = new DataRule();
+  readonly #terms = new Map<string, Term>();
+  readonly #data: DataRule | undefined;
 
-  constructor({ seed, managers, hosts, listener }: WholeOptions) {
+  constructor({ seed, managers, hosts, listener, databases }: WholeOptions) {
+    this.#data = databases === undefined ? new DataRule() : undefined;
     this.managers = new ManagerCluster({
       seed,
       managers,
       ...(listener && { listener }),
       boot: async (life): Promise<WholeProgram> =>
         bootManager(life, {
-          seed: (store) => this.#seed(store),
+          seed: (store) => this.#seed(store, databases !== undefined),
+          onTerm: (term) => this.#terms.set(life.options.nodeId, term),
           runMoveSteps: (dispatcher) =>
             observeMoveSteps(dispatcher, this.hosts, systemClock, (step, host) => this.#afterMoveStep(step, host)),
           onStore: (store) => {
@@ -48,7 +60,9 @@ export class WholeCluster {
     const { world, network } = this.managers;
     this.hosts = Array.from({ length: hosts }, (_, at) => {
       const address = `10.0.1.${at + 1}`;
-      return new SimulatedHost({
+      const host: SimulatedHost = new SimulatedHost({
+        hasPool: databases !== undefined,
+        onStart: (task, container) => databases?.onStart(host, task, container),
         machine: new Machine(network, { name: `h${at + 1}`, address, role: 'worker', clusterId: 'c' }),
         managers: this.managers.managers.map((manager) => manager.address),
         fate: (task) => {
@@ -57,10 +71,12 @@ export class WholeCluster {
         },
         report: (violation) => this.managers.report(violation),
       });
+      return host;
     });
     this.rules = new Rules({
       world,
       hosts: this.hosts,
+      onView: (view) => databases?.onView(view),
       isReachable: (host) => host.isReachable,
       dateErrorMs: () => Math.max(...this.managers.managers.map(({ machine }) => Math.abs(machine.clockOffsetMs))),
       report: (violation) => this.managers.report(violation),
@@ -73,7 +89,7 @@ export class WholeCluster {
 
   #write(task: Task): void {
     const disk = this.#hostOf(task.nodeId)?.disk;
-    const violation = disk && this.#data.write(task, disk);
+    const violation = disk && this.#data?.write(task, disk);
     if (violation !== undefined) this.managers.report(violation);
   }
 
@@ -81,15 +97,21 @@ export class WholeCluster {
     this.managers.world.tally.add(`move step ${type}`);
     for (const task of host.running()) this.#write(task);
     // These users remove the stale copy at once.
-    if (type === 'retire') host.disk.remove(sources);
+    if (type === 'retire' && this.#data !== undefined) host.disk.remove(sources);
   }
 
-  async #seed(store: Store): Promise<void> {
+  async #seed(store: Store, isCurrent: boolean): Promise<void> {
+    // A backup would wait for a node that is neither up nor down.
+    const current = { description: { capabilities: [...formatCapabilities] }, status: { state: 'DOWN' as const } };
     await store.update((tx) => {
       tx.create('CLUSTER', { id: 'c', spec: { name: 'test' } });
       for (const { machine } of this.managers.managers) {
         // Managers of these worlds have no agents: nothing may be put there.
-        tx.create('NODE', { id: machine.name, spec: { role: 'MANAGER', availability: 'DRAIN' } });
+        tx.create('NODE', {
+          id: machine.name,
+          spec: { role: 'MANAGER', availability: 'DRAIN' },
+          ...(isCurrent && current),
+        });
       }
       for (const { machine } of this.hosts) tx.create('NODE', { id: machine.name });
       tx.create('NETWORK', {
@@ -105,8 +127,9 @@ export class WholeCluster {
     const leader = this.managers.leader();
     const store = leader && this.#stores.get(leader.machine.name);
     const raft = leader?.status();
-    if (leader?.process === undefined || store === undefined || raft === undefined) return;
-    world.after(0, () => void action({ store, raft, world }), leader.process);
+    const term = leader && this.#terms.get(leader.machine.name);
+    if (leader?.process === undefined || store === undefined || raft === undefined || term === undefined) return;
+    world.after(0, () => void action({ store, raft, world, term }), leader.process);
   }
 
   async begin(): Promise<void> {

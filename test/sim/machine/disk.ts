@@ -9,6 +9,12 @@ interface LateWrite {
 
 const sectorBytes = 512;
 
+/** The simulated disk has only files, so this one marks a directory. */
+export const directoryMark = '.';
+
+/** The names and contents of the files below a directory. */
+export type Files = readonly (readonly [string, string])[];
+
 /** A file's content: as programs read it, and as it would be after a power failure at its worst. */
 export class Inode {
   live: Buffer = Buffer.alloc(0);
@@ -85,6 +91,7 @@ export class Disk {
   readonly #live: Names = new Map();
   #safe: Names = new Map();
   #late: ((names: Names) => void)[] = [];
+  readonly #numbers = new Map<Inode, number>();
 
   constructor(world: World) {
     this.#world = world;
@@ -126,6 +133,46 @@ export class Disk {
       for (const [path] of moved) names.delete(path);
       if (to !== undefined) for (const [path, inode] of moved) names.set(to + path.slice(from.length), inode);
     });
+  }
+
+  exchange(first: string, second: string): void {
+    const moves = [
+      [first, second],
+      [second, first],
+    ].flatMap(([from = '', to]) =>
+      this.list(from).map((name) => ({
+        from: `${from}/${name}`,
+        to: `${to}/${name}`,
+        inode: this.find(`${from}/${name}`),
+      })),
+    );
+    this.#change((names) => {
+      for (const { from } of moves) names.delete(from);
+      for (const { to, inode } of moves) if (inode !== undefined) names.set(to, inode);
+    });
+  }
+
+  /** The inode number of a file or directory. */
+  numberOf(path: string): number | undefined {
+    const inode = this.find(path) ?? this.find(`${path}/${directoryMark}`);
+    if (inode !== undefined && !this.#numbers.has(inode)) this.#numbers.set(inode, this.#numbers.size + 1);
+    return inode && this.#numbers.get(inode);
+  }
+
+  readTree(root: string): Files {
+    return this.list(root).map((name) => [name, this.read(`${root}/${name}`) ?? '']);
+  }
+
+  /** Replaces a directory, and syncs nothing. */
+  writeTree(root: string, files: Files): void {
+    this.moveTree(root);
+    for (const [name, text] of files) this.create(`${root}/${name}`).write(0, Buffer.from(text));
+  }
+
+  /** Makes the files below a directory durable, and all names. */
+  sync(root: string): void {
+    for (const name of this.list(root)) this.find(`${root}/${name}`)?.sync();
+    this.syncNames();
   }
 
   /** Replaces a file. Its content is durable at once, and its name after the next `syncNames`. */

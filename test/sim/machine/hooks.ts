@@ -8,6 +8,8 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 const agentFiles =
   /^agent\/(host\/files|runtime\/watchdog|worker\/(fence|log-spool|task-store|move\/marker|storage\/(state|file-writes)))\.ts$/;
 
+const backupFiles = /^agent\/backup\/(repository|restic|tree-copy|restore\/(place|steps))\.ts$/;
+
 /** Which import of which files leads to a module of `modules/`. */
 const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readonly to: string }[] = [
   { from: /^manager\/raft\//, name: /^node:fs\/promises$/, to: 'fs-promises' },
@@ -23,7 +25,14 @@ const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readon
   { from: /^proto\/base\/index\.ts$/, name: /^\.\/log\.ts$/, to: 'log' },
   { from: agentFiles, name: /^node:fs\/promises$/, to: 'fs-promises' },
   { from: agentFiles, name: /^node:fs$/, to: 'fs' },
-  { from: /^agent\/volume\/store\.ts$/, name: /^node:crypto$/, to: 'crypto' },
+  {
+    from: /^(agent\/(volume\/(store|staging)|backup\/(capture|staging))|manager\/backups\/configure)\.ts$/,
+    name: /^node:crypto$/,
+    to: 'crypto',
+  },
+  { from: backupFiles, name: /^node:fs\/promises$/, to: 'fs-promises' },
+  { from: backupFiles, name: /^node:fs$/, to: 'fs' },
+  { from: backupFiles, name: /\/host\/index\.ts$/, to: 'host' },
   { from: /^agent\/host\/files\.ts$/, name: /\/keyed-lock\.ts$/, to: 'keyed-lock' },
   { from: /^agent\/(session|worker|legacy)\//, name: /\/proto\/rpc\/index\.ts$/, to: 'rpc' },
 ];

@@ -169,6 +169,19 @@ export async function rm(path: string, { force = false }: { force?: boolean } = 
 
 export const copyFile = link;
 
-export async function stat(path: string): Promise<{ size: number }> {
-  return { size: (await readFile(path)).length };
+export async function stat(
+  path: string,
+): Promise<{ size: number; ctimeNs: bigint; isFile: () => boolean; isDirectory: () => boolean }> {
+  const { disk } = await operate(quick);
+  const file = disk.find(path);
+  if (disk.numberOf(path) === undefined) throw failure('ENOENT', path);
+  return { size: file?.live.length ?? 0, ctimeNs: 1n, isFile: () => file !== undefined, isDirectory: () => !file };
+}
+
+export async function statfs(): Promise<{ type: number }> {
+  return { type: 0xef53 };
+}
+
+export async function mkdtemp(prefix: string): Promise<string> {
+  return `${prefix}${requireProcess().machine.world.count}`;
 }

@@ -30,7 +30,12 @@ export function writeSync(): never {
 }
 
 export function existsSync(path: string): boolean {
-  return requireProcess().machine.disk.find(path) !== undefined;
+  return requireProcess().machine.disk.numberOf(path) !== undefined;
+}
+
+export function lstatSync(path: string): { ino: number } | undefined {
+  const ino = requireProcess().machine.disk.numberOf(path);
+  return ino === undefined ? undefined : { ino };
 }
 
 export function readFileSync(path: string): string {
@@ -61,6 +66,12 @@ export function rmSync(path: string): void {
 export function statSync(): { isFile: () => false } {
   return { isFile: () => false };
 }
+
+function changeMountPoint(path: string): never {
+  throw new Error(`cannot restore into the mount point ${path} in the simulation`);
+}
+
+export { changeMountPoint as chmodSync, changeMountPoint as chownSync, changeMountPoint as rmdirSync };
 
 export function watch(path: string): never {
   throw new Error(`cannot watch ${path} in the simulation`);

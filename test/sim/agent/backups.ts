@@ -1,0 +1,33 @@
+import type { BackupParts } from '../../../agent/backup/steps.ts';
+import type { Content } from '../../../agent/content/index.ts';
+import { systemClock } from '../../../proto/base/index.ts';
+import { backupProtocol } from '../../../proto/model/backup-steps.ts';
+import { restoreProtocol } from '../../../proto/model/restore.ts';
+import { stateDirectory } from '../control-plane/disk.ts';
+import type { RunningAgent } from './host.ts';
+import { RestoreSteps, runBackupStep } from './product.ts';
+
+function unexpected(): never {
+  throw new Error('a simulated agent backs up and restores only files');
+}
+
+/** Adds the steps of backups and restores, as `agent/cluster-node.ts` does. */
+export function serveBackups(agent: RunningAgent, node: BackupParts['node'], runDirectory: string): void {
+  const { volumes, runtime: fake } = agent;
+  const { steps, storage } = agent.node;
+  const runtime = Object.assign(fake, {
+    createExec: unexpected,
+    getExec: unexpected,
+    startExec: unexpected,
+    waitExec: unexpected,
+  });
+  const content = {
+    get store(): Content['store'] {
+      return unexpected();
+    },
+  };
+  const parts = { stateDirectory, runDirectory, clock: systemClock, volumes, runtime, content };
+  const restores = new RestoreSteps({ ...parts, storage });
+  steps.handle(backupProtocol, (step, streams) => runBackupStep({ ...parts, node, state: unexpected }, step, streams));
+  steps.handle(restoreProtocol, (step, streams) => restores.run(step, streams));
+}

@@ -1,0 +1,119 @@
+import type { Mutation } from '../../mutations.ts';
+
+const faults: readonly Omit<Mutation, 'world'>[] = [
+  {
+    name: 'a promotion does not wait for the lease',
+    file: 'manager/volumes/replication/fence.ts',
+    find: 'return !tasks.some(holdsLease) && (isConfirmed',
+    replace: 'return (isConfirmed',
+  },
+  {
+    name: 'a copy is dated when it arrives',
+    file: 'manager/volumes/replication/sync.ts',
+    find: 'this.#record(tx, snapshots, takenAtMs)',
+    replace: 'this.#record(tx, snapshots, tx.nowMs)',
+  },
+  {
+    name: 'diverged data is deleted',
+    file: 'agent/worker/replica/roles.ts',
+    find: 'return replica.twins().includes(snapshot) ? undefined : keepAs;',
+    replace: 'return undefined;',
+  },
+  {
+    name: 'a move activates the snapshot before the last',
+    file: 'agent/worker/replica/roles.ts',
+    find: 'const from = replica.requireSnapshot(step.snapshot);',
+    replace: 'const from = replica.requireSnapshot(replica.state.snapshots.at(-2) ?? step.snapshot);',
+  },
+  {
+    name: 'a conversion has no final pass',
+    file: 'agent/worker/replica/convert.ts',
+    find: '() => this.#finish(signal)',
+    replace: 'async () => undefined',
+  },
+  {
+    name: 'two volumes are snapshotted without a freeze',
+    file: 'agent/worker/replica/snapshots.ts',
+    find: 'if (replicas.length === 1) await take();',
+    replace: 'if (replicas.length > 0) await take();',
+  },
+  {
+    name: 'a cut stream counts as received',
+    file: 'agent/worker/replica/snapshots.ts',
+    find: 'pool.inspect(path)?.isReceived !== true',
+    replace: 'pool.inspect(path) === undefined',
+  },
+  {
+    name: 'a received snapshot is not synced',
+    file: 'agent/worker/replica/snapshots.ts',
+    find: 'await pool.sync();\n    await replica.add({ id });',
+    replace: 'await replica.add({ id });',
+  },
+  {
+    name: 'a failover ignores max-age',
+    file: 'manager/volumes/replication/failover.ts',
+    find: 'if (lostMs > maxAgeMs) {',
+    replace: 'if (lostMs < 0) {',
+  },
+  {
+    name: 'two managers are enough for a failover',
+    file: 'manager/volumes/replication/fence.ts',
+    find: '.length >= managersMin',
+    replace: '.length >= 2',
+  },
+  {
+    name: 'no failover begins by itself',
+    file: 'manager/volumes/replication/review.ts',
+    find: "if (decision.type === 'promote') {",
+    replace: "if (decision.type === 'promote' && nowMs < 0) {",
+  },
+  {
+    name: 'a former owner is never cleaned up',
+    file: 'manager/volumes/replication/jobs.ts',
+    find: '.filter(({ nodeId }) => isReady(nodeId, view))',
+    replace: ".filter(({ nodeId, action }) => isReady(nodeId, view) && action !== 'CLEANUP_KEEP_VOLUME')",
+  },
+  {
+    name: 'a backup of two volumes has no freeze',
+    file: 'agent/backup/capture.ts',
+    find: "method === 'snapshot' && sources.length === 1 ?",
+    replace: "method === 'snapshot' ?",
+  },
+  {
+    name: 'a download is not synced',
+    file: 'agent/backup/restore/steps.ts',
+    find: "await runOrThrow('sync', ['--file-system', place.incoming]);",
+    replace: '',
+  },
+  {
+    name: 'a restore deletes what it replaces',
+    file: 'agent/backup/restore/place.ts',
+    find: 'else exchangePaths(from, to);',
+    replace: 'else driver.swap(from, to);',
+  },
+  {
+    name: 'a conversion does not wait for a backup',
+    file: 'agent/worker/replica/steps.ts',
+    find: 'if (!replica.isBeingRead) await',
+    replace: 'await',
+  },
+  {
+    name: 'deleted snapshots are not synced',
+    file: 'agent/worker/replica/replica.ts',
+    find: 'if (hadSnapshots) await this.pool.sync();',
+    replace: '',
+  },
+  {
+    name: 'a review undoes its own change',
+    file: 'manager/volumes/replication/review.ts',
+    find: 'isLost ? { ...record, ownerLostAtMs }',
+    replace: 'problem ? { ...record, ownerLostAtMs }',
+  },
+];
+
+/** At least one for each rule of this world. */
+export const replicatedMutations = faults.map((fault): Mutation => ({
+  ...fault,
+  name: `replicated: ${fault.name}`,
+  world: 'replicated',
+}));

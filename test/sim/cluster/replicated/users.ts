@@ -1,0 +1,152 @@
+import { promoteVolume } from '../../../../manager/api/volume-replication.ts';
+import { tryPlacement } from '../../../../manager/scheduler/index.ts';
+import { applyMoveRequest } from '../../../../manager/volumes/index.ts';
+import { updateVolumeLabels } from '../../../../manager/volumes/settings/index.ts';
+import { newId } from '../../../../proto/base/index.ts';
+import type { StartRestoreRequestInput } from '../../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
+import type { Node } from '../../../../proto/model/index.ts';
+import type { Labels } from '../../../../proto/model/replication-options.ts';
+import { decode, encode } from '../../../../proto/rpc/index.ts';
+import { ask, type UserAction, type UserContext } from '../users.ts';
+
+/** What stays the same during a run. */
+export interface Setup {
+  readonly managers: number;
+  /** The volumes of the one service. */
+  readonly sources: readonly string[];
+  readonly maxAgeMs: number;
+  readonly intervalMs: number;
+  /** The labels at the beginning, and again once the faults have ended. */
+  readonly copies: number;
+  readonly failover: 'auto' | 'manual';
+  /** Otherwise the volumes begin outside the pool. */
+  readonly isLabelledAtFirst: boolean;
+  readonly hasBackups: boolean;
+}
+
+export const fenceLeaseMs = 10_000;
+const { signal } = new AbortController();
+
+export function labelsOf({ copies, failover, intervalMs, maxAgeMs }: Setup): Labels {
+  return {
+    'tallship.copies': String(copies),
+    'tallship.copies.interval': `${intervalMs / 1000}s`,
+    'tallship.failover': failover,
+    'tallship.failover.max-age': `${maxAgeMs / 1000}s`,
+  };
+}
+
+export function createDatabase(setup: Setup): UserAction {
+  return async (audience) => {
+    await audience.store.update((tx) => {
+      const cluster = tx.view.cluster();
+      if (cluster !== undefined) tx.patch('CLUSTER', cluster.id, { spec: { ...cluster.spec, fenceLeaseMs } });
+    });
+    const volumeLabels = setup.isLabelledAtFirst ? labelsOf(setup) : {};
+    const mounts = setup.sources.map(
+      (source) => ({ type: 'VOLUME', source, target: `/${source}`, volumeLabels }) as const,
+    );
+    const task = { container: { image: 'image:1', mounts }, restart: { delayMs: 500 } };
+    await ask(audience, 'CREATE', { service: { spec: { name: 'db', replicas: 1, task } } });
+    return `a database: ${JSON.stringify(setup)}`;
+  };
+}
+
+export function label({ sources }: Setup, addLabels: Labels): UserAction {
+  return async ({ store }) => {
+    for (const name of sources)
+      await store.update((tx) => updateVolumeLabels(tx, { name, addLabels, removeLabels: [] }));
+    return `the labels ${JSON.stringify(addLabels)}`;
+  };
+}
+
+export const configureBackups: UserAction = async ({ term }) => {
+  const s3 = { url: 'http://127.0.0.1/bucket', accessKeyId: 'id', secretAccessKey: 'secret' };
+  const request = decode('ConfigureBackupsRequest', encode('ConfigureBackupsRequest', { target: { s3 } }));
+  await term.backups.configure(request, 'user', signal);
+  return 'backups';
+};
+
+export const backUp: UserAction = async ({ term }) => `backup ${(await term.backups.run(newId(), 'user')).id}`;
+
+export function promote({ sources }: Setup): UserAction {
+  return async (audience) => {
+    const { store, world } = audience;
+    const node = world.chance(0.3) ? (pickWorker(audience)?.id ?? '') : '';
+    // Users also confirm that a host is off when it is only cut off.
+    const request = { id: newId(), source: world.pick(sources) ?? '', node, isConfirmed: world.chance(0.6) };
+    const { phase, to } = await promoteVolume(store, { ...request, dryRun: false });
+    return `promotion ${request.id} on ${to}: ${String(phase)}`;
+  };
+}
+
+function pickWorker({ store, world }: UserContext): Node | undefined {
+  return world.pick(
+    store
+      .view()
+      .list('NODE')
+      .filter(({ spec }) => spec.role === 'WORKER'),
+  );
+}
+
+async function restore({ term }: UserContext, fields: StartRestoreRequestInput): Promise<string> {
+  const request = decode('StartRestoreRequest', encode('StartRestoreRequest', { id: newId(), ...fields }));
+  const { id, subject, items } = await term.restores.start(request, 'user', signal);
+  return `restore ${id} of ${subject} on ${items[0]?.hostname}`;
+}
+
+/** A restore of one of two volumes would leave the database with files of different times. */
+function restoreActions({ sources: [source = '', other] }: Setup): UserAction[] {
+  const rehearse: UserAction = (audience) => restore(audience, { source, name: `trial${audience.world.count}` });
+  const replace: UserAction = (audience) => {
+    const { store, world } = audience;
+    const backup = world.chance(0.5) ? (world.pick(store.view().list('BACKUP_RUN'))?.id ?? '') : '';
+    return restore(audience, { source, backup, node: world.chance(0.4) ? (pickWorker(audience)?.id ?? '') : '' });
+  };
+  const undo: UserAction = async (audience) => {
+    const earlier = audience.world.pick(audience.store.view().list('RESTORE'));
+    return earlier && restore(audience, { undo: earlier.id });
+  };
+  const cancel: UserAction = async ({ term }) => `an end of restore ${(await term.restores.cancel('', 'user')).id}`;
+  return [
+    backUp,
+    rehearse,
+    ...(other === undefined ? [backUp, replace, replace, replace, replace, undo, undo, cancel] : []),
+  ];
+}
+
+export function userActionsOf(setup: Setup): UserAction[] {
+  const [source = ''] = setup.sources;
+  const move: UserAction = async (audience) => {
+    const cancel = audience.world.chance(0.2);
+    const request = { id: newId(), source, to: cancel ? undefined : pickWorker(audience), cancel, tryPlacement };
+    await audience.store.update((tx) => applyMoveRequest(tx, request));
+    return cancel ? 'no move' : `move ${request.id} to ${request.to?.id}`;
+  };
+  const drain: UserAction = async (audience) => {
+    const { store, world } = audience;
+    const view = store.view();
+    const drained = view.list('NODE').find(({ spec }) => spec.role === 'WORKER' && spec.availability === 'DRAIN');
+    const owner = view.get('NODE', view.get('VOLUME', source)?.ownerNodeId ?? '');
+    const node = drained ?? (world.chance(0.7) ? owner : pickWorker(audience));
+    const availability = drained === undefined ? 'DRAIN' : 'ACTIVE';
+    if (node === undefined) return undefined;
+    await ask(audience, 'UPDATE', { node: { id: node.id, spec: { ...node.spec, availability } } });
+    return `node ${node.id} to be ${availability}`;
+  };
+  const redeploy: UserAction = async (audience) => {
+    const service = audience.store.view().byName('SERVICE', 'db');
+    if (service === undefined) return undefined;
+    const task = { ...service.spec.task, forceUpdate: service.spec.task.forceUpdate + 1 };
+    await ask(audience, 'UPDATE', { service: { id: service.id, spec: { ...service.spec, task } } });
+    return 'a new task';
+  };
+  const relabel: UserAction = (audience) => {
+    const { world } = audience;
+    const copies = world.pick([1, 2, 2, 3]) ?? 1;
+    const failover = copies > 1 && world.chance(0.7) ? setup.failover : 'manual';
+    return label(setup, labelsOf({ ...setup, copies, failover }))(audience);
+  };
+  const restores = setup.hasBackups ? restoreActions(setup) : [];
+  return [move, move, drain, redeploy, relabel, relabel, promote(setup), promote(setup), ...restores];
+}
