@@ -90,6 +90,8 @@ export interface ReplicationReply {
   readonly obstacle?: string | undefined;
   /** Of `snapshot`, by name: the snapshot with the volume's present content, which is an older one if nothing has changed. */
   readonly snapshots?: Readonly<Record<string, string>>;
+  /** Of `convert`: a backup is reading the volume, so it cannot be switched now. */
+  readonly isBusy?: boolean;
   /** Of `send`: the length of the stream. */
   readonly bytes?: number;
   /** Of `activate`, `demote` and `keep`: `keepAs`, if that volume exists now. */

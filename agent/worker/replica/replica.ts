@@ -109,6 +109,12 @@ export class Replica {
     if (user !== undefined) throw this.refusal(`is in use by container ${user.name}; stop it first`);
   }
 
+  /** Something other than a container has it mounted, such as a backup. */
+  get isBeingRead(): boolean {
+    const containers = this.#users().map(({ id }) => id);
+    return this.volumes.users(this.name).some((id) => !containers.includes(id));
+  }
+
   runningContainers(): string[] {
     return this.#users().flatMap(({ id, status }) => (status === 'running' ? [id] : []));
   }
@@ -163,8 +169,12 @@ export class Replica {
   }
 
   async drop(): Promise<void> {
+    const { driver } = this.volumes;
+    const hadSnapshots = driver.exists(this.snapshotDirectory);
     await this.sweep([]);
-    await this.volumes.driver.remove(this.snapshotDirectory, dirname(this.#file));
+    await driver.remove(this.snapshotDirectory, dirname(this.#file));
+    // The leader now forgets this node, so nothing would delete snapshots that a power failure brings back.
+    if (hadSnapshots) await this.pool.sync();
   }
 
   refusal(reason: string): AppError {

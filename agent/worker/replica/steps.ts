@@ -73,8 +73,11 @@ export class ReplicaSteps {
 
   async #change(replica: Replica, step: VolumeStep, streams: ByteStreams): Promise<ReplicationReply> {
     const { clock } = this.#options;
-    if (step.type === 'convert') await new Conversion(replica, clock).run(step.isFinal, streams.signal);
-    else if (step.type === 'seal') await seal(replica, step.snapshot);
+    if (step.type === 'convert') {
+      if (!replica.isBeingRead) await new Conversion(replica, clock).run(step.isFinal, streams.signal);
+      return replica.subvolume === undefined && replica.isBeingRead ? { isBusy: true } : {};
+    }
+    if (step.type === 'seal') await seal(replica, step.snapshot);
     else if (step.type === 'receive') await receive(replica, step, streams, clock);
     else if (step.type === 'prune') await replica.prune(step.keep);
     else if (step.type === 'activate' || step.type === 'demote') return this.#changeRole(replica, step);

@@ -23,13 +23,11 @@ export async function beginConversion(
   { ownerId, sources }: Group,
   plain: readonly string[],
 ): Promise<void> {
-  for (const source of plain)
-    await runStep(
-      context,
-      ownerId,
-      { type: 'convert', volume: generationOf(context, source), isFinal: false },
-      copyMsMax,
-    );
+  for (const source of plain) {
+    const step = { type: 'convert', volume: generationOf(context, source), isFinal: false } as const;
+    if ((await runStep(context, ownerId, step, copyMsMax)).isBusy === true)
+      throw new AppError('unavailable', `volume ${source} gets its first copy after the backup that is reading it`);
+  }
   await update(context, (tx) => {
     const group = groupOf(sources[0] ?? '', tx.view);
     const isHeld = sources.some((source) => explainHold(source, tx.view) !== undefined);
@@ -54,6 +52,7 @@ export async function finishConversion(context: StepContext, group: Group): Prom
   }
 }
 
+/** A volume that a backup has begun to read stays as it is, and the next round waits for that backup. */
 async function convertFinally(context: StepContext, { ownerId, sources }: Group): Promise<undefined> {
   const owner = await inspect(context, ownerId, sources);
   for (const source of sources.filter((one) => owner.of(one).volume === 'plain'))

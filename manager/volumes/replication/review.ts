@@ -31,9 +31,11 @@ export function reviewVolume(tx: Transaction, source: string): void {
     return;
   }
   const problem = ownerProblemOf(source, view);
+  // Otherwise `turnOff` would remove the time again, and each review would cause the next.
+  const isLost = problem !== undefined && (isWanted || groupOf(source, view) !== undefined);
   edit(tx, source, (record) => followNodes(record, ownerId, view));
   edit(tx, source, ({ ownerLostAtMs = Math.floor(tx.nowMs), ...record }) =>
-    problem ? { ...record, ownerLostAtMs } : record,
+    isLost ? { ...record, ownerLostAtMs } : record,
   );
   const promotion = activePromotion(stored);
   const group = promotion && checkPromotion(view, source);
