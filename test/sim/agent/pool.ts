@@ -171,6 +171,7 @@ export class SimulatedPool implements Pool {
   }
 
   #commit(): void {
+    this.#disk.syncNames();
     const marks = this.#disk.list(stateDirectory).filter((name) => basename(name) === directoryMark);
     for (const path of marks.map((name) => `${stateDirectory}/${name.slice(0, -2)}`)) {
       const uuid = this.#identityOf(path)?.uuid;

@@ -117,6 +117,7 @@ export function request(cluster: WholeCluster, one: UserAction | undefined): voi
 
 export async function heal(cluster: WholeCluster): Promise<void> {
   cluster.failureRate = 0;
+  cluster.isHealed = true;
   for (const host of cluster.hosts) {
     host.crashAfter(Infinity, false, 0);
     host.cut(false);

@@ -35,6 +35,8 @@ export class WholeCluster {
   readonly rules: Rules;
   /** Of each container, whenever it is looked at. */
   failureRate = 0;
+  /** Faults that were planned for later no longer strike. */
+  isHealed = false;
   readonly #stores = new Map<string, Store>();
   readonly #terms = new Map<string, Term>();
   readonly #data: DataRule | undefined;

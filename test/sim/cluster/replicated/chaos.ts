@@ -3,7 +3,7 @@ import type { ChaosOptions, Outcome } from '../../raft/chaos.ts';
 import { chooseFaults } from '../../raft/faults.ts';
 import { hostFaults, powerCycle, request, tell, tooMuch } from '../chaos.ts';
 import { WholeCluster } from '../whole.ts';
-import { outage, storageFaults } from './faults.ts';
+import { outage, outageWithOldCopy, storageFaults } from './faults.ts';
 import { ReplicatedRules } from './rules.ts';
 import { awaitCopies, destroyOwner, failsOver, settle, type Run } from './settle.ts';
 import {
@@ -24,7 +24,7 @@ function setupOf(seed: number): Setup {
     sources: seed % 4 === 1 ? ['data', 'log'] : ['data'],
     hasBackups: seed % 2 === 0 || seed % 8 === 1,
     intervalMs: 3000,
-    maxAgeMs: random() < 0.3 ? 12_000 : 300_000,
+    maxAgeMs: random() < 0.4 ? 8000 : 300_000,
     copies: random() < 0.3 ? 3 : 2,
     failover: random() < 0.7 ? 'auto' : 'manual',
     isLabelledAtFirst: random() < 0.5,
@@ -71,16 +71,19 @@ async function disrupt({ cluster, rules, setup }: Run, troubleMs: number, only: 
   // The reported times are the leader's, and are compared with the true ones.
   const likely = chooseFaults(only, (name) => ![...tooMuch, 'clockJump'].includes(name) && world.chance(0.3));
   const faultShare = world.between(0.15, 0.5);
+  // Commands rarely leave the cluster the time to fail over by itself.
+  const isPatient = world.chance(0.5);
   const endMs = world.nowMs + 2 * troubleMs;
   while (world.nowMs < endMs && managers.violation === undefined) {
     await managers.run(world.between(0, 3000));
     const owner = rules.current?.host;
     const host = (world.chance(0.4) ? owner : undefined) ?? world.pick(hosts);
+    if (isPatient && owner === undefined && world.chance(0.7)) continue;
     const kind = world.random() / faultShare;
     if (kind >= 1 || host === undefined)
       request(cluster, world.pick(owner ? actions : [promote(setup), world.pick(actions)]));
-    else if (kind < 0.45) tell(cluster, world.pick(storageFaults)?.(cluster, host));
-    else if (kind < 0.65) tell(cluster, owner && outage(cluster, owner));
+    else if (kind < 0.4) tell(cluster, world.pick(storageFaults)?.(cluster, host));
+    else if (kind < 0.7) tell(cluster, owner && (world.chance(0.3) ? outageWithOldCopy : outage)(cluster, owner));
     else if (kind < 0.82) tell(cluster, world.pick(hostFaults)?.(cluster, host));
     else if (kind < 0.85) tell(cluster, powerCycle(cluster, host));
     else {

@@ -21,7 +21,7 @@ const delicate = [
 
 /** Long enough for a failover, or almost. */
 export const outage: HostFault = ({ managers: { world } }, host) => {
-  const ms = world.between(0.8, 3) * fenceLeaseMs;
+  const ms = world.between(1, 3.5) * fenceLeaseMs;
   const kind = world.pick(['has no power', 'has no power', 'has no agent', 'is cut off']);
   if (kind === 'has no power') host.powerOff(ms);
   else if (kind === 'has no agent') host.restart(ms);
@@ -31,6 +31,15 @@ export const outage: HostFault = ({ managers: { world } }, host) => {
   }
   world.tally.add('fault outage');
   return `${host.nodeId} ${kind} for ${(ms / 1000).toFixed(1)} s`;
+};
+
+/** The standbys get nothing for a while, and then the owner fails. */
+export const outageWithOldCopy: HostFault = (cluster, host) => {
+  const { world } = cluster.managers;
+  const ms = world.between(5000, 20_000);
+  for (const { pool } of cluster.hosts.filter((other) => other !== host)) pool?.fill(ms + 3000);
+  world.after(ms, () => tell(cluster, cluster.isHealed ? undefined : outage(cluster, host)));
+  return `the other pools are full, and ${host.nodeId} will fail in ${(ms / 1000).toFixed(1)} s`;
 };
 
 const blink: HostFault = ({ managers: { world } }, host) => {
@@ -61,7 +70,7 @@ const ambush: HostFault = (cluster) => {
       onEffect?.(phase, effect);
       if (isOver || phase === 'before' || !pattern.test(effect)) return;
       isOver = true;
-      world.after(world.random() ** 3 * 300, () => strike(host));
+      world.after(world.random() ** 3 * 300, () => cluster.isHealed || strike(host));
     };
   }
   return `a fault waits for ${pattern.source}`;

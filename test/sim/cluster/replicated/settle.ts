@@ -21,9 +21,6 @@ const failoverMsMax = 60_000;
 /** Ends all faults. The service and its copies must then return without a command. */
 export async function settle(run: Run): Promise<void> {
   const { cluster, rules, setup } = run;
-  for (const host of cluster.hosts) host.onEffect = undefined;
-  // A fault that has just been triggered.
-  await cluster.managers.run(300);
   await heal(cluster);
   request(cluster, label(setup, labelsOf(setup)));
   await cluster.managers.run(1000);
