@@ -109,9 +109,11 @@ export class FakeDriver implements StorageDriver {
     return work();
   }
 
-  async scan(tree: Tree): Promise<void> {
+  async scan(tree: Tree, _pass: CopyPass, { write }: ByteStreams): Promise<void> {
     await work(`scan ${tree.root}`);
-    this.#disk.put(`${tree.work}/list`, this.#serialize(tree.root));
+    const [before, list] = [this.#disk.read(`${tree.work}/list`), this.#serialize(tree.root)];
+    this.#disk.put(`${tree.work}/list`, list);
+    if (before !== undefined && before !== list) await write?.(Buffer.from('changed'));
   }
 
   async invalidate(_tree: Tree, streams: ByteStreams): Promise<void> {
