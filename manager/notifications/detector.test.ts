@@ -169,7 +169,10 @@ test('a lost volume names the command, and each failover is reported once with w
   const first = { ...failover, id: 'first', generation: 2 };
   await replicate(notified, { ...copyAt(clock.now()), lastFailover: first });
   await notified.expect(0, ['started failover data']);
-  assert.match(notified.last.cause, /^manual failover; up to 21s of writes after \S+Z are missing; .* data-a$/);
+  assert.match(
+    notified.last.cause,
+    /^manual failover; the writes after \S+Z, 21s before a failed, are missing; .* data-a$/,
+  );
   await notified.elect();
   await notified.expect(30_000, ['ended volume-unavailable data']);
   await replicate(notified, { ...copyAt(clock.now(), 2), lastFailover: first });

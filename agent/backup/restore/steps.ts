@@ -166,6 +166,8 @@ export class RestoreSteps {
     if (existsSync(dirname(journal))) await fsyncPath(dirname(journal));
     await this.#removeLoaderVolumes(step);
     await this.#driver.remove(place.staging);
+    // Nothing would delete a download that a power failure brings back.
+    if (existsSync(dirname(place.staging))) await fsyncPath(dirname(place.staging));
   }
 
   /** They only bind the staging directory, so no data goes with them. */

@@ -74,8 +74,13 @@ export async function handOver(context: JobContext, move: VolumeMove): Promise<v
 }
 
 /** For the transaction that fails a move. The target keeps the last snapshot, on which a failover may follow. */
-export function undoActivation(tx: Transaction, { activated, toId }: VolumeMove): void {
+export function undoActivation(tx: Transaction, { activated, replicated, toId }: VolumeMove): void {
   const to = { nodeId: toId, hostname: hostnameOf(tx.view, toId) };
+  // A first round that was cut short may have left snapshots that no record knows of.
+  for (const source of replicated)
+    edit(tx, source, (record) =>
+      standbyOn(record, toId) === undefined ? withCleanup(record, to, { action: 'CLEANUP_DELETE_SNAPSHOTS' }) : record,
+    );
   for (const [source, generation] of Object.entries(activated)) {
     edit(tx, source, (record) => {
       const snapshotId = standbyOn(record, toId)?.snapshot?.id ?? '';
