@@ -39,7 +39,11 @@ export async function verify(restic: Restic, clusterId: string, readPercent: num
   await restic.run(['check', '--no-lock', ...subset]).catch(note);
   const snapshots = (await listSnapshots(restic).catch(note)).filter((snapshot) => snapshot.clusterId === clusterId);
   const ids = new Set(snapshots.map(({ id }) => id));
-  for (const run of await listRuns(restic, snapshots).catch(note)) {
+  const runs = await listRuns(restic, snapshots).catch(note);
+  const isForged = ({ id, isManifest }: Snapshot): boolean => isManifest && runs.every((run) => run.manifestId !== id);
+  for (const { id } of errors.length === 0 ? snapshots.filter(isForged) : [])
+    errors.push(`no manager wrote the manifest in snapshot ${id}; it is ignored`);
+  for (const run of runs) {
     const lost = run.items.filter((item) => isSaved(item) && !ids.has(item.snapshotId));
     errors.push(...lost.map(({ name }) => `the snapshot of ${name} in backup ${run.id} is missing`));
   }

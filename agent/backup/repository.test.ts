@@ -45,7 +45,7 @@ if (inOwnMounts(import.meta.filename))
       more: Partial<ResticOptions> = {},
     ): Promise<T> {
       return withRestic(
-        { repository: { target, recoveryKey: 'key' }, runDirectory: directory('run'), signal, ...more },
+        { repository: { target, password: 'key', stateKey: 'state' }, runDirectory: directory('run'), signal, ...more },
         work,
       );
     }
@@ -130,7 +130,7 @@ if (inOwnMounts(import.meta.filename))
           /some files could not be read/,
         );
       });
-      const repository = { target, recoveryKey: 'wrong' };
+      const repository = { target, password: 'wrong' };
       await assert.rejects(
         open(target, (restic) => restic.repositoryId(), { repository }),
         { code: 'forbidden' },

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { mkdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { Cipher } from '../../proto/base/cipher.ts';
 import { backupEntryName, isSaved, type BackupItem, type BackupRun } from '../../proto/model/backups.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
@@ -82,7 +83,10 @@ export async function saveManifest(restic: Restic, run: BackupRun): Promise<Back
     return { ...item, snapshotId: snapshot.id };
   });
   const name = { clusterId: run.clusterId, runId: run.id, name: manifestTag };
-  const body = Buffer.from(JSON.stringify({ ...run, items }, undefined, 2));
+  const sealed = new Cipher(restic.stateKey).encrypt(encode('BackupRun', { ...run, items }), manifestTag);
+  // The list is for people with plain restic. Only the sealed part is ever read.
+  const listed = Object.fromEntries(items.filter(isSaved).map((item) => [item.name, item.snapshotId]));
+  const body = Buffer.from(JSON.stringify({ snapshots: listed, sealed: sealed.toString('base64') }, undefined, 2));
   const { snapshotId } = await saveStream(restic, name, [body], ['--tag', manifestTag]);
   const manifest = (await listSnapshots(restic)).find(({ id }) => id.startsWith(snapshotId));
   if (manifest === undefined) throw new AppError('notFound', 'the repository has lost the manifest of the run');
@@ -101,17 +105,19 @@ export async function listSnapshots(restic: Restic): Promise<Snapshot[]> {
   });
 }
 
-/** The runs whose manifests are among the snapshots; by default, those of every cluster. It takes no lock. */
+/** The runs whose manifests are among the snapshots; by default, those of every cluster. It takes no lock, and ignores forged ones. */
 export async function listRuns(restic: Restic, snapshots?: readonly Snapshot[]): Promise<BackupRun[]> {
   const manifests = (snapshots ?? (await listSnapshots(restic))).filter(({ isManifest }) => isManifest);
-  const runs: BackupRun[] = [];
+  const runs: (BackupRun | undefined)[] = [];
   for (let at = 0; at < manifests.length; at += readersMax)
     runs.push(...(await Promise.all(manifests.slice(at, at + readersMax).map(({ id }) => readManifest(restic, id)))));
-  return runs;
+  return runs.filter((run) => run !== undefined);
 }
 
-async function readManifest(restic: Restic, manifestId: string): Promise<BackupRun> {
+/** A manifest names paths to write and commands to run, and any node can add a snapshot. */
+async function readManifest(restic: Restic, manifestId: string): Promise<BackupRun | undefined> {
   const text = await restic.text(['dump', '--no-lock', manifestId, `/${backupEntryName}`]);
-  // The codec fills in fields that an older writer lacked.
-  return { ...decode('BackupRun', encode('BackupRun', JSON.parse(text) as BackupRun)), manifestId };
+  const sealed = Buffer.from(/"sealed": "([^"]*)"/.exec(text)?.[1] ?? '', 'base64');
+  const bytes = new Cipher(restic.stateKey).decrypt(sealed, manifestTag);
+  return bytes && { ...decode('BackupRun', bytes), manifestId };
 }

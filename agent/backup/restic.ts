@@ -2,14 +2,14 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { describeTarget, type Repository } from '../../proto/model/backups.ts';
-import type { AppError } from '../../proto/rpc/error.ts';
+import { describeTarget, type RepositoryKeys } from '../../proto/model/backups.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import { runStreaming, type ByteStreams } from '../host/index.ts';
 import { openBackend, type Backend } from './backend.ts';
 import { resticError } from './restic-error.ts';
 
 export interface ResticOptions {
-  readonly repository: Repository;
+  readonly repository: RepositoryKeys;
   /** A directory in memory, for key files. It is created if it is missing. */
   readonly runDirectory: string;
   /** Without it, restic caches nothing. */
@@ -44,6 +44,13 @@ export class Restic {
     this.#backend = backend;
   }
 
+  /** Seals what workers must neither read nor forge. */
+  get stateKey(): string {
+    const { stateKey } = this.#options.repository;
+    if (stateKey !== undefined) return stateKey;
+    throw new AppError('failedPrecondition', 'this node is no longer a manager');
+  }
+
   /** Any exit code but 0 throws, including the 3 of an incomplete snapshot. */
   async run(args: readonly string[], call: ResticCall = {}): Promise<void> {
     const { code, stderr } = await this.#execute(args, call);
@@ -57,7 +64,7 @@ export class Restic {
   #execute(args: readonly string[], { wrapper = [], signal, ...call }: ResticCall): ReturnType<typeof runStreaming> {
     const { repository, cacheDirectory } = this.#options;
     // The agent's own environment could name other credentials, another repository or a password command.
-    const env = { PATH: process.env['PATH'], RESTIC_PASSWORD: repository.recoveryKey, ...this.#backend.env };
+    const env = { PATH: process.env['PATH'], RESTIC_PASSWORD: repository.password, ...this.#backend.env };
     const cache = cacheDirectory === undefined ? ['--no-cache'] : ['--cache-dir', cacheDirectory, '--cleanup-cache'];
     // A restic that outlived its agent would keep its lock fresh. On SIGINT it removes the lock.
     const command = ['--pdeathsig', 'INT', ...wrapper, 'restic', ...cache, ...this.#backend.args, ...args];

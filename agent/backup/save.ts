@@ -5,6 +5,7 @@ import type { CaptureRequest } from '../../proto/model/backup-steps.ts';
 import type { BackupItem, BackupSource } from '../../proto/model/backups.ts';
 import { blobsOf, isWithin } from '../../proto/model/content.ts';
 import { describeSource, isBindSource, sourceOnNode } from '../../proto/model/index.ts';
+import { encryptBackup } from '../../proto/rpc/encrypted-backup.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Content } from '../content/index.ts';
 import { aliasesOf, capture, type CaptureParts } from './capture.ts';
@@ -123,7 +124,10 @@ function saveData(
 
 async function saveOther(parts: SaveParts, job: SaveJob, { item, dump }: CaptureRequest): Promise<BackupItem> {
   const name = nameOf(job, item);
-  if (item.kind === 'BACKUP_STATE') return { ...item, ...(await saveStream(job.restic, name, parts.state())) };
+  if (item.kind === 'BACKUP_STATE') {
+    const sealed = encryptBackup(parts.state(), Buffer.from(job.restic.stateKey), 'generated');
+    return { ...item, ...(await saveStream(job.restic, name, sealed)) };
+  }
   if (dump !== undefined) {
     const ended = new AbortController();
     const output = dumpOf(parts, dump, AbortSignal.any([job.signal, ended.signal]));

@@ -4,6 +4,7 @@ import { follow, SerialQueue, type Log, type Running } from '../../proto/base/in
 import type { BackupVerification } from '../../proto/gen/tallship/v1/BackupVerification.ts';
 import type { ConfigureBackupsRequest } from '../../proto/gen/tallship/v1/ConfigureBackupsRequest.ts';
 import type { ConfigureBackupsResponse } from '../../proto/gen/tallship/v1/ConfigureBackupsResponse.ts';
+import { problemOfKey } from '../../proto/model/backup-keys.ts';
 import { problemOfTarget } from '../../proto/model/backup-target.ts';
 import { backupConfigId, isFinished, isRestorable, newestFirst, problemOf } from '../../proto/model/backups.ts';
 import type { BackupRun } from '../../proto/model/backups.ts';
@@ -63,7 +64,7 @@ export class BackupLeader implements Running {
       await store.update((tx) => applySettings(tx, request), actor);
       return { recoveryKey: '', isCreated: false, checked: [], warnings: [] };
     }
-    const problem = recoveryKey === '' ? 'the recovery key is empty' : problemOfTarget(target);
+    const problem = problemOfTarget(target) ?? (recoveryKey === undefined ? undefined : problemOfKey(recoveryKey));
     if (problem !== undefined) throw new AppError('invalid', problem);
     if (this.#active?.signal.aborted === false)
       throw new AppError(

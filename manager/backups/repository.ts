@@ -1,5 +1,6 @@
 /** The leader's access to a repository, through the agents. */
 import { sleep, type Clock } from '../../proto/base/index.ts';
+import { keysFor } from '../../proto/model/backup-keys.ts';
 import type { BackupReply, BackupStep, RepositoryAction } from '../../proto/model/backup-steps.ts';
 import { isRestorable, type BackupRun, type Repository } from '../../proto/model/backups.ts';
 import type { Node } from '../../proto/model/index.ts';
@@ -30,6 +31,8 @@ const limitsMs: Readonly<Record<RepositoryAction['action'], number>> = {
 const reconnect = { attempts: 15, pauseMs: 2000 };
 const nodeCheckPeriodMs = 5000;
 const nodesTriedMax = 3;
+/** These write or read manifests, which only managers can. */
+const sealedActions = new Set<RepositoryAction['action']>(['commit', 'list', 'verify']);
 
 /** Managers first. */
 export function readyNodes(view: View): Node[] {
@@ -69,11 +72,19 @@ export class RepositoryClient {
     }
   }
 
-  /** For an action that any node can do, and that may be repeated. Throws the first node's error. */
+  /** For an action that is tied to no node, and that may be repeated. Throws the first node's error. */
   async onAny(action: RepositoryAction): Promise<BackupReply> {
+    const view = this.#ports.store.view();
+    const isAble = (node: Node | undefined): boolean =>
+      !sealedActions.has(action.action) || node?.manager !== undefined;
     const server = this.#repository.target.directory?.nodeId;
-    const ready = readyNodes(this.#ports.store.view()).map(({ id }) => id);
-    const ids = server ? [server] : [...new Set([...ready.filter((id) => id === this.#preferredId), ...ready])];
+    const ready = readyNodes(view)
+      .filter(isAble)
+      .map(({ id }) => id);
+    const ids =
+      server && isAble(view.get('NODE', server))
+        ? [server]
+        : [...new Set([...ready.filter((id) => id === this.#preferredId), ...ready])];
     const errors: unknown[] = [];
     for (const id of ids.slice(0, nodesTriedMax)) {
       try {
@@ -85,7 +96,7 @@ export class RepositoryClient {
         errors.push(error);
       }
     }
-    throw errors[0] ?? new AppError('unavailable', 'no node is ready');
+    throw errors[0] ?? new AppError('unavailable', 'no manager is ready');
   }
 
   /** The runs that the repository holds: this cluster's, and the known ones of others. */
@@ -112,10 +123,11 @@ export class RepositoryClient {
   }
 
   async #send(nodeId: string, action: RepositoryAction): Promise<BackupReply> {
-    const { steps, clock } = this.#ports;
+    const { store, steps, clock } = this.#ports;
     const { nodeId: serverId = '', path = '' } = this.#repository.target.directory ?? {};
     const isLinked = serverId !== '' && serverId !== nodeId;
-    const access = { repository: this.#repository, repositoryId: this.#repositoryId, clusterId: this.clusterId };
+    const repository = keysFor(store.view().get('NODE', nodeId), this.#repository);
+    const access = { repository, repositoryId: this.#repositoryId, clusterId: this.clusterId };
     const call = { nodeId, step: { ...action, ...access, isLinked } };
     const stop = new AbortController();
     const signal = AbortSignal.any([this.#signal, stop.signal]);

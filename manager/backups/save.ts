@@ -17,7 +17,13 @@ export async function saveItems(store: Store, client: RepositoryClient, runId: s
     const known = failures.get(nodeId);
     if (known !== undefined) return fail(known);
     return client.on(nodeId, { action: 'save', runId, requests }).then(
-      ({ items = [] }) => items,
+      ({ items = [] }) =>
+        requests.map(({ item }) =>
+          withOutcome(
+            item,
+            items.find(({ name }) => name === item.name),
+          ),
+        ),
       (error: unknown) => fail(toAppError(error).message),
     );
   };
@@ -46,6 +52,17 @@ export async function saveItems(store: Store, client: RepositoryClient, runId: s
   for (const [nodeId, own] of Map.groupBy(requests.filter(isOpen), ({ item }) => item.nodeId))
     items.push(...(await save(nodeId, own)));
   return [state, ...items.toSorted((a, b) => a.name.localeCompare(b.name))];
+}
+
+/** A node says how an item went, but not what it is: the manifest tells a restore where to write and what to run. */
+function withOutcome(planned: BackupItem, reported: BackupItem | undefined): BackupItem {
+  if (reported === undefined) return { ...planned, error: 'the node did not report on it' };
+  const { snapshotId, error, skipped, capturedAtMs, bytes, addedBytes, method, frozenMs } = reported;
+  const sources = planned.sources.map((copy, at) => {
+    const { slot: _slot, ...found } = reported.sources[at] ?? copy;
+    return { ...copy, ...found, source: copy.source };
+  });
+  return { ...planned, snapshotId, error, skipped, capturedAtMs, bytes, addedBytes, method, frozenMs, sources };
 }
 
 /** Only managers have the state. Those that have just failed come last. */

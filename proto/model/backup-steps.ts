@@ -1,5 +1,5 @@
 /** What the leader has agents do for backups. */
-import type { BackupItem, BackupRun, Repository } from './backups.ts';
+import type { BackupItem, BackupRun, RepositoryKeys } from './backups.ts';
 import type { StepProtocol } from './steps.ts';
 
 /** An item of data or a dump, before it is saved. */
@@ -32,7 +32,7 @@ export type RepositoryAction =
   | { readonly action: 'verify'; readonly readPercent: number };
 
 export interface RepositoryAccess {
-  readonly repository: Repository;
+  readonly repository: RepositoryKeys;
   readonly clusterId: string;
   /** Any other repository at the target is refused. Empty while it is being configured. */
   readonly repositoryId: string;

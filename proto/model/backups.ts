@@ -13,10 +13,17 @@ export const backupConfigId = 'backups';
 /** Every restic snapshot holds this one directory or file, at its root. */
 export const backupEntryName = 'data';
 
-/** All that a host needs to open the repository. */
+/** Only managers and `tsctl` have this. */
 export interface Repository {
   readonly target: BackupTarget;
   readonly recoveryKey: string;
+}
+
+/** What a node gets for one step. See backup-keys.ts. */
+export interface RepositoryKeys {
+  readonly target: BackupTarget;
+  readonly password: string;
+  readonly stateKey?: string;
 }
 
 /** The target as the user writes it, without credentials. */

@@ -2,7 +2,7 @@
 import type { Restore } from '../gen/tallship/v1/Restore.ts';
 import type { RestoreItem } from '../gen/tallship/v1/RestoreItem.ts';
 import type { RestoreStatus } from '../gen/tallship/v1/RestoreStatus.ts';
-import type { BackupRun, Repository } from './backups.ts';
+import type { BackupRun, RepositoryKeys } from './backups.ts';
 import { isWithin } from './content.ts';
 import type { StepProtocol } from './steps.ts';
 
@@ -38,7 +38,7 @@ export type ItemAction = 'clear' | 'seal' | 'swap' | 'revert' | 'finish';
 
 export type RestoreStep =
   /** `isLinked`: the step is paired with `serve` on the node that has the repository's directory. */
-  | (ReadAction & { readonly repository: Repository; readonly isLinked: boolean })
+  | (ReadAction & { readonly repository: RepositoryKeys; readonly isLinked: boolean })
   | { readonly type: 'serve'; readonly path: string }
   | ({ readonly type: ItemAction } & ItemReference);
 

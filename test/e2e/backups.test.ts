@@ -163,7 +163,7 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
 
   it('brings the stack back on one new host, from the bucket and the recovery key alone', async () => {
     await replaceHosts(cluster);
-    await writeFile(`${folder}/wrong-key`, 'not the key');
+    await writeFile(`${folder}/wrong-key`, `TSKEY-1-${'0'.repeat(48)}`);
     const refused = await tryTsctl(cluster, ['backup', 'restore', '--cluster', ...from(`${folder}/wrong-key`)]);
     assert.match(refused.stderr, /the recovery key does not open the repository/);
     assert.deepEqual(await listServices(cluster), []);

@@ -7,6 +7,7 @@ import { ByteReader } from '../../../proto/base/byte-reader.ts';
 import { untilAborted } from '../../../proto/base/index.ts';
 import { backupEntryName } from '../../../proto/model/backups.ts';
 import type { StoredObject } from '../../../proto/model/index.ts';
+import { decryptBackup } from '../../../proto/rpc/encrypted-backup.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { encode } from '../../../proto/rpc/index.ts';
 import { readSnapshot } from '../../../proto/rpc/snapshot.ts';
@@ -39,7 +40,8 @@ export async function readState(restic: Restic, snapshotId: string): Promise<str
   const chunks: Buffer[] = [];
   await dump(restic, snapshotId, async (data) => void chunks.push(data));
   const objects: StoredObject[] = [];
-  for await (const record of readSnapshot(ReadableStream.from(chunks)))
+  const opened = decryptBackup(ReadableStream.from(chunks), [Buffer.from(restic.stateKey)]);
+  for await (const record of readSnapshot(opened))
     objects.push(...record.objects.filter(({ task, endpoint, revision }) => !(task ?? endpoint ?? revision)));
   return encode('SnapshotRecord', { objects }).toString('base64');
 }

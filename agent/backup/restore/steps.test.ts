@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { systemClock } from '../../../proto/base/index.ts';
-import type { Repository } from '../../../proto/model/backups.ts';
+import type { RepositoryKeys } from '../../../proto/model/backups.ts';
 import { keptLabel } from '../../../proto/model/replication-steps.ts';
 import type { ItemAction, ItemReference, RestoreReply } from '../../../proto/model/restore.ts';
 import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts';
@@ -81,9 +81,9 @@ if (inOwnMounts(import.meta.filename))
   describe('restore steps', { skip: skipUnless(findProgram('restic'), 'needs restic'), concurrency: true }, () => {
     const root = fs.mkdtempSync(join(tmpdir(), 'ts-restore-'));
     const original = join(root, 'original');
-    const repositoryAt = (path: string): Repository => ({
+    const repositoryAt = (path: string): RepositoryKeys => ({
       target: { directory: { path, nodeId: '' } },
-      recoveryKey: 'key',
+      password: 'key',
     });
     const repository = repositoryAt(join(root, 'repository'));
     const mounts: string[] = [];

@@ -94,9 +94,3 @@ function printSettings(io: Io, settings: Omit<BackupOverview, 'runs'>, key: stri
   };
   for (const [name, value] of Object.entries(lines)) if (value !== '') print(io, `${name}:`.padEnd(14) + value);
 }
-
-export function keyCommand(context: Context): Command {
-  return new Command('key').description('Print the recovery key').action(async () => {
-    print(context.io, (await callBackups(context, (api, options) => api.getRecoveryKey({}, options))).key);
-  });
-}

@@ -9,7 +9,8 @@ import { printList } from '../../output/list.ts';
 import { shortId } from '../../output/units.ts';
 import { forEachArgument } from '../shared/for-each.ts';
 import { callBackups } from './call.ts';
-import { configureCommand, keyCommand } from './configure.ts';
+import { configureCommand } from './configure.ts';
+import { keyCommand } from './key.ts';
 import { findRun, formatTime, itemListing, listCommand, statusOf, totalOf } from './list.ts';
 import { restoreCommand } from './restore.ts';
 

@@ -1,6 +1,7 @@
 /** Reads a repository's address and credentials. No secret is ever an argument. */
 import type { Command } from 'commander';
 import { decodeText } from '../../../proto/base/text.ts';
+import { problemOfKey } from '../../../proto/model/backup-keys.ts';
 import { parseTarget, problemOfTarget, targetForms } from '../../../proto/model/backup-target.ts';
 import type { BackupTarget } from '../../../proto/model/backups.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
@@ -67,12 +68,12 @@ export async function readTarget(io: Io, address: string, flags: TargetFlags): P
 
 /** Undefined if the user gave none. */
 export async function readRecoveryKey(io: Io, { keyFile }: TargetFlags): Promise<string | undefined> {
-  if (keyFile === undefined) return io.env['TALLSHIP_RECOVERY_KEY']?.trim() || undefined;
   // The error for a missing file would print it.
-  if (keyFile.startsWith('TSKEY-')) throw new AppError('invalid', '--key-file takes a file, not the key itself');
-  const key = (await readText(io, keyFile)).trim();
-  if (!/^\P{Cc}+$/u.test(key)) throw new AppError('invalid', '--key-file: the recovery key must be one line of text');
-  return key;
+  if (keyFile?.startsWith('TSKEY-')) throw new AppError('invalid', '--key-file takes a file, not the key itself');
+  const text = keyFile === undefined ? io.env['TALLSHIP_RECOVERY_KEY'] || undefined : await readText(io, keyFile);
+  const problem = text === undefined ? undefined : problemOfKey(text.trim());
+  if (problem !== undefined) throw new AppError('invalid', `${keyFile ?? 'TALLSHIP_RECOVERY_KEY'}: ${problem}`);
+  return text?.trim();
 }
 
 async function withCredentials(

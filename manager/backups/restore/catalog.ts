@@ -7,15 +7,14 @@ import { versionOf } from '../../../proto/model/format.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
+import { readyNodes } from '../repository.ts';
 import { candidatesOf, describeScope, itemsIn } from './choose.ts';
 import { savedServices } from './objects.ts';
-import { RepositoryReader, SavedState, type RestoreSteps } from './repository.ts';
+import { RepositoryReader, SavedState, type ReaderPorts } from './repository.ts';
 import { isUp } from './state.ts';
 
-export interface CatalogOptions {
-  readonly view: View;
+export interface CatalogOptions extends ReaderPorts {
   readonly request: StartRestoreRequest;
-  readonly steps: RestoreSteps;
   readonly signal: AbortSignal;
 }
 
@@ -36,17 +35,23 @@ export function findNode(view: View, reference: string): Node {
   return node;
 }
 
-/** Managers come first, because the state holds every secret. */
-export function readersOf(view: View): Node[] {
-  const nodes = view.list('NODE').filter((node) => isUp(node) && versionOf(node) >= 3);
-  if (nodes.length === 0) throw new AppError('unavailable', 'no node is ready to read the backups');
-  return nodes.toSorted((a, b) => Number(b.spec.role === 'MANAGER') - Number(a.spec.role === 'MANAGER'));
+function usableNodes(view: View): Node[] {
+  return readyNodes(view).filter((node) => versionOf(node) >= 3);
+}
+
+/** Only managers can open manifests and the state. */
+export function readerOf(view: View): string {
+  const node = usableNodes(view).find(({ manager }) => manager !== undefined);
+  if (node === undefined) throw new AppError('unavailable', 'no manager is ready to read the backups');
+  return node.id;
 }
 
 export async function findBackup(options: CatalogOptions): Promise<Found> {
-  const { view, request, steps, signal } = options;
-  const { repository, nodeId, runs } = await open(options);
-  const reader = new RepositoryReader(steps, repository, signal);
+  const { store, request, signal } = options;
+  const view = store.view();
+  const nodeId = readerOf(view);
+  const { repository, runs } = await open(options, nodeId);
+  const reader = new RepositoryReader(options, repository, signal);
   const isListed = request.repository === undefined || request.backup === '';
   const allRuns = async (): Promise<readonly BackupRun[]> =>
     isListed ? runs : reader.runs(nodeId, '').catch(() => runs);
@@ -71,34 +76,35 @@ export async function findBackup(options: CatalogOptions): Promise<Found> {
   throw new AppError('notFound', `${place} any service or data of ${describeScope(request)}`);
 }
 
-async function open({ view, request, steps, signal }: CatalogOptions): Promise<{
+async function open(
+  options: CatalogOptions,
+  readerId: string,
+): Promise<{
   repository: Repository;
-  nodeId: string;
   runs: readonly BackupRun[];
 }> {
-  const readers = readersOf(view).map(({ id }) => id);
-  const [first = ''] = readers;
+  const { store, request, signal } = options;
+  const view = store.view();
   if (request.repository === undefined) {
     const { target, recoveryKey = '' } = { ...view.get('BACKUP_CONFIG', backupConfigId) };
     if (target === undefined)
       throw new AppError('failedPrecondition', 'this cluster has no backups; name a repository with --from');
-    return { repository: { target, recoveryKey }, nodeId: first, runs: view.list('BACKUP_RUN') };
+    return { repository: { target, recoveryKey }, runs: view.list('BACKUP_RUN') };
   }
   const { target, recoveryKey } = request.repository;
   const problem = problemOfTarget(target);
   if (problem !== undefined) throw new AppError('invalid', problem);
   const { directory } = target;
   // The first node that has a directory serves it to the others.
-  const tried =
-    directory === undefined ? [first] : directory.nodeId === '' ? readers : [findNode(view, directory.nodeId).id];
+  const holders = directory?.nodeId ? [findNode(view, directory.nodeId)] : usableNodes(view);
+  const tried = directory === undefined ? [''] : holders.map(({ id }) => id);
   const errors: Error[] = [];
   for (const nodeId of tried) {
     const repository = { recoveryKey, target: directory ? { directory: { ...directory, nodeId } } : target };
     try {
       return {
         repository,
-        nodeId,
-        runs: await new RepositoryReader(steps, repository, signal).runs(nodeId, request.backup),
+        runs: await new RepositoryReader(options, repository, signal).runs(readerId, request.backup),
       };
     } catch (error) {
       if (!(error instanceof AppError) || error.code !== 'notFound') throw error;

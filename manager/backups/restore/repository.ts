@@ -1,10 +1,12 @@
 /** The leader reads a repository through agents, which have restic. */
+import { keysFor } from '../../../proto/model/backup-keys.ts';
 import type { BackupRun, Repository } from '../../../proto/model/backups.ts';
 import { describeTarget, isSaved } from '../../../proto/model/backups.ts';
 import type { StoredObject } from '../../../proto/model/index.ts';
 import type { ReadAction, RestoreReply, RestoreStep } from '../../../proto/model/restore.ts';
 import type { Steps } from '../../../proto/model/steps.ts';
 import { AppError, decode } from '../../../proto/rpc/index.ts';
+import type { Store } from '../../store/index.ts';
 
 export type RestoreSteps = Steps<RestoreStep, RestoreReply>;
 
@@ -21,24 +23,31 @@ export class SavedState {
   }
 }
 
+export interface ReaderPorts {
+  readonly store: Pick<Store, 'view'>;
+  readonly steps: RestoreSteps;
+}
+
 export class RepositoryReader {
-  readonly #steps: RestoreSteps;
+  readonly #ports: ReaderPorts;
   readonly #repository: Repository;
   readonly #signal: AbortSignal;
 
-  constructor(steps: RestoreSteps, repository: Repository, signal: AbortSignal) {
-    this.#steps = steps;
+  constructor(ports: ReaderPorts, repository: Repository, signal: AbortSignal) {
+    this.#ports = ports;
     this.#repository = repository;
     this.#signal = signal;
   }
 
   async run(nodeId: string, action: ReadAction): Promise<RestoreReply> {
+    const { store, steps } = this.#ports;
     const { directory } = this.#repository.target;
     const isLinked = directory !== undefined && ![nodeId, ''].includes(directory.nodeId);
-    const call = { nodeId, step: { ...action, repository: this.#repository, isLinked } };
-    if (!isLinked) return this.#steps.run(call, this.#signal);
+    const repository = keysFor(store.view().get('NODE', nodeId), this.#repository);
+    const call = { nodeId, step: { ...action, repository, isLinked } };
+    if (!isLinked) return steps.run(call, this.#signal);
     const serve = { nodeId: directory.nodeId, step: { type: 'serve', path: directory.path } as const };
-    return (await this.#steps.pair(call, serve, this.#signal))[0];
+    return (await steps.pair(call, serve, this.#signal))[0];
   }
 
   async runs(nodeId: string, prefix: string): Promise<readonly BackupRun[]> {

@@ -5,7 +5,7 @@ import { describeSource, isBindSource, isHostPath, normalizeSource } from '../..
 import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../../../proto/model/restore.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
-import { contentItemsOf, findBackup, findNode, readersOf } from './catalog.ts';
+import { contentItemsOf, findBackup, findNode, readerOf } from './catalog.ts';
 import { describeScope } from './choose.ts';
 import { clusterChanges } from './cluster.ts';
 import { changeOf, deploymentsOf, prerequisitesOf } from './create.ts';
@@ -68,7 +68,7 @@ export class RestoreRequests {
   async #draft(request: StartRestoreRequest, signal: AbortSignal): Promise<Draft> {
     const { store, steps, writer } = this.#options;
     const { repository, run, state, allRuns, ...found } = await findBackup({
-      view: store.view(),
+      store,
       request,
       steps,
       signal,
@@ -95,7 +95,7 @@ export class RestoreRequests {
       (tx: Transaction) => void writer.change(tx, creations),
     ];
     [...builds, ...later].reduce(previewTransaction, view);
-    const nodeId = items[0]?.nodeId ?? readersOf(view)[0]?.id ?? '';
+    const nodeId = items[0]?.nodeId ?? readerOf(view);
     const work = {
       content: content.items.map((item) => ({ ...item, nodeId })),
       dumps: [...dumps],

@@ -55,7 +55,7 @@ export class RestoreRun {
   get #reader(): RepositoryReader {
     const { repository } = this.#restore;
     if (repository === undefined) throw new AppError('internal', 'the restore has no repository');
-    return new RepositoryReader(this.#options.steps, repository, this.#signal);
+    return new RepositoryReader(this.#options, repository, this.#signal);
   }
 
   async run(): Promise<void> {

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +10,7 @@ import { BackupLeader } from '../../../manager/backups/index.ts';
 import { createLog, newId, sleep, VirtualClock } from '../../../proto/base/index.ts';
 import type { BackupReply, BackupStep } from '../../../proto/model/backup-steps.ts';
 import { newestFirst, type BackupRun } from '../../../proto/model/backups.ts';
-import { AppError, serve } from '../../../proto/rpc/index.ts';
+import { serve } from '../../../proto/rpc/index.ts';
 import { DataCluster } from './data-cluster.ts';
 
 /** The leader's backups on a simulated cluster, with a repository in memory. Their clock is their own, so that days pass at once. */
@@ -23,8 +24,8 @@ export class BackupCluster {
   /** What each node has at the directory's path: equal names are one file system. */
   readonly disks = new Map([['node1', 'usb']]);
   /** May throw, to fail a step. */
-  onStep: (node: string, step: BackupStep) => void = () => undefined;
-  key: string | undefined;
+  onStep: (node: string, step: BackupStep, reply: BackupReply) => void = () => undefined;
+  password: string | undefined;
   failingItem = '';
   isRestoring = false;
   saveMs = 0;
@@ -44,7 +45,7 @@ export class BackupCluster {
     const manager = { raftId: 1, address: '', leader: true, voter: true, reachability: 'REACHABLE' } as const;
     await store.update((tx) => tx.patch('NODE', cluster.data.agent(1).nodeId, { manager }));
     cluster.directory = await mkdtemp(join(tmpdir(), 'tallship-backups-'));
-    const leader = { isLeading: true, to: (): never => assertLeading() };
+    const leader = { isLeading: true, to: (): never => assert.fail() };
     const raft = { linearizableRead: async () => undefined };
     const services = { Backups: backupsService({ store, raft, leader, backups: () => cluster.leader }) };
     const server = await serve({ address: `unix:${cluster.directory}/m.sock`, services, onError: () => undefined });
@@ -65,7 +66,7 @@ export class BackupCluster {
   async run(): Promise<BackupRun> {
     const { id } = await this.leader.run(newId(), 'test');
     await this.clock.advance(1000);
-    return this.runs().find((run) => run.id === id) ?? assertLeading();
+    return this.runs().find((run) => run.id === id) ?? assert.fail();
   }
 
   runs(): BackupRun[] {
@@ -86,7 +87,7 @@ export class BackupCluster {
       this.steps.push(`${nameOf(nodeId)} ${step.action}${via}`);
       await (step.action === 'save' && this.saveMs > 0 ? sleep(this.clock, this.saveMs, signal) : undefined);
       const reply = this.#reply(nameOf(nodeId), step);
-      this.onStep(nameOf(nodeId), step);
+      this.onStep(nameOf(nodeId), step, reply);
       if (signal.aborted) await turn().then(() => signal.throwIfAborted());
       return JSON.parse(JSON.stringify(reply)) as BackupReply;
     };
@@ -107,6 +108,12 @@ export class BackupCluster {
 
   #reply(node: string, step: BackupStep): BackupReply {
     const runs = [...this.manifests.values()];
+    const hasStateKey = 'repository' in step && 'stateKey' in step.repository;
+    assert.ok(
+      hasStateKey ? node === 'node1' : !['commit', 'list', 'verify'].includes(step.action),
+      'only managers seal',
+    );
+    assert.doesNotMatch(JSON.stringify(step), /TSKEY/);
     switch (step.action) {
       case 'probe': {
         const disk = this.disks.get(node);
@@ -114,10 +121,12 @@ export class BackupCluster {
         return { directory: disk === undefined ? 'missing' : disk === this.#marked ? 'marked' : 'separate' };
       }
       case 'init': {
-        if (this.key === undefined && !step.mayCreate) return { found: 'missing' };
-        const found = this.key === undefined ? 'created' : 'opened';
-        this.key ??= step.repository.recoveryKey;
-        return this.key === step.repository.recoveryKey ? { found, repositoryId: 'repository' } : { found: 'foreign' };
+        if (this.password === undefined && !step.mayCreate) return { found: 'missing' };
+        const found = this.password === undefined ? 'created' : 'opened';
+        this.password ??= step.repository.password;
+        return this.password === step.repository.password
+          ? { found, repositoryId: 'repository' }
+          : { found: 'foreign' };
       }
       case 'prepare':
         return { digests: node === 'node2' ? step.digests : [] };
@@ -151,8 +160,4 @@ export class BackupCluster {
         return {};
     }
   }
-}
-
-function assertLeading(): never {
-  throw new AppError('internal', 'the simulated leader has lost a call or a run');
 }

@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
 import { addBackupMetrics, watchRuns } from '../../../manager/backups/index.ts';
 import { newId } from '../../../proto/base/index.ts';
 import { Scrape } from '../../../proto/base/scrape.ts';
+import { deriveKey } from '../../../proto/model/backup-keys.ts';
 import { backupConfigId, backupProblem, type BackupRun } from '../../../proto/model/backups.ts';
 import { BackupCluster } from './backup-cluster.ts';
 
+const theirKey = `TSKEY-1-${'a'.repeat(48)}`;
 const hourMs = 3_600_000;
 const aws = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'hidden' };
 
@@ -47,8 +50,11 @@ describe('backup configure', () => {
     assert.match(await ok(cluster, 'configure'), /not configured/);
     await fails(cluster, 'run', /not configured/);
     const first = await ok(cluster, 'configure s3:s3.example.com/bucket', { env: aws });
-    assert.match(first, new RegExp(`Recovery key: ${cluster.key}\n.*checked it from node1, node2, node3`, 's'));
-    assert.equal(await ok(cluster, 'key'), `${cluster.key}\n`);
+    assert.match(
+      first,
+      new RegExp(`Recovery key: ${await ok(cluster, 'key')}.*checked it from node1, node2, node3`, 's'),
+    );
+    assert.equal(await ok(cluster, 'key --restic'), `${cluster.password}\n`);
     const stdin = '[default]\naws_access_key_id = id\naws_secret_access_key = "hidden"\n';
     const later = [
       await ok(cluster, "configure --schedule '0 * * * *' --keep-hourly 24"),
@@ -81,7 +87,7 @@ describe('backup configure', () => {
       '--off': /not configured/,
     }))
       await fails(cluster, `configure ${line}`, reason);
-    assert.equal(cluster.key, undefined);
+    assert.equal(cluster.password, undefined);
     await fails(await BackupCluster.start(t, 'mixed'), 'configure /mnt/usb', /too old/);
   });
 
@@ -89,7 +95,7 @@ describe('backup configure', () => {
     const cluster = await BackupCluster.start(t);
     cluster.disks.set('node2', 'other');
     await fails(cluster, 'configure /mnt/usb', /not the same directory on node1, node2/);
-    assert.equal(cluster.key, undefined);
+    assert.equal(cluster.password, undefined);
     assert.match(await ok(cluster, 'configure /mnt/usb --on node2'), /\/mnt\/usb on node2/);
     assert.ok(cluster.steps.includes('node1 check via node2'));
     cluster.disks.set('node2', 'usb').set('node3', 'usb');
@@ -102,12 +108,12 @@ describe('backup configure', () => {
     await fails(cluster, 'configure /mnt/usb', /not every node can use the repository: node3: no route/);
     assert.match(await ok(cluster, 'configure'), /not configured/);
     cluster.onStep = () => undefined;
-    assert.ok((await ok(cluster, 'configure /mnt/usb')).includes(`Recovery key: ${cluster.key}`));
+    assert.ok((await ok(cluster, 'configure /mnt/usb')).includes(`Recovery key: ${await ok(cluster, 'key')}`));
   });
 
   it('does not create a repository where the configured one is missing, unless backups are off', async (t) => {
     const cluster = await configured(t);
-    cluster.key = undefined;
+    cluster.password = undefined;
     await fails(cluster, 'configure /mnt/usb', /mount its disk/);
     await ok(cluster, 'configure --off');
     assert.match(await ok(cluster, 'configure /mnt/usb'), /Created/);
@@ -116,18 +122,44 @@ describe('backup configure', () => {
   it("needs the key of an existing repository, and leaves another cluster's runs alone", async (t) => {
     const theirs = { ...(await (await configured(t)).run()), clusterId: 'other' };
     const cluster = await BackupCluster.start(t);
-    cluster.key = 'theirs';
+    cluster.password = deriveKey(theirKey, 'restic');
     cluster.manifests.set(theirs.id, theirs);
     await fails(cluster, 'configure /mnt/usb', /another key; give that with --key-file/);
-    await fails(cluster, 'configure /mnt/usb --key-file -', /does not open/, 'wrong');
-    await ok(cluster, `configure /mnt/usb ${onlyLast}`, { env: { TALLSHIP_RECOVERY_KEY: 'theirs' } });
+    await fails(cluster, 'configure /mnt/usb --key-file -', /does not open/, theirKey.replaceAll('a', 'b'));
+    await fails(cluster, 'configure /mnt/usb --key-file -', /48 hexadecimal digits/, 'my passphrase');
+    await ok(cluster, `configure /mnt/usb ${onlyLast}`, { env: { TALLSHIP_RECOVERY_KEY: theirKey } });
     await cluster.run();
     const own = await cluster.run();
     assert.deepEqual([...cluster.manifests.keys()], [theirs.id, own.id]);
   });
 });
 
+describe('backup key', () => {
+  it("derives both keys without a cluster, as the manual's openssl command does", async (t) => {
+    const cluster = await BackupCluster.start(t);
+    await writeFile(`${cluster.directory}/recovery.key`, `${theirKey}\n`);
+    const manual = await readFile(new URL('../../../deploy/docs/reference/backups.md', import.meta.url), 'utf8');
+    for (const purpose of ['restic', 'state']) {
+      const script = /^openssl kdf .*/m.exec(manual)?.[0].replace('restic', purpose) ?? '';
+      const key = execFileSync('sh', ['-c', script], { cwd: cluster.directory, encoding: 'utf8' });
+      const env = { TALLSHIP_MANAGER_SOCKET: `${cluster.directory}/none` };
+      assert.equal(await ok(cluster, `key --${purpose} --key-file recovery.key`, { env }), `${key.trim()}\n`);
+    }
+    await fails(cluster, 'key --key-file recovery.key', /needs --restic or --state/);
+  });
+});
+
 describe('a backup', () => {
+  it("takes no name of a path or command from a worker's reply", async (t) => {
+    const cluster = await configured(t);
+    cluster.onStep = (node, _, { items: [item] = [] }) => {
+      if (node !== 'node2' || item === undefined) return;
+      Object.assign(item, { restoreCommand: ['other'], sources: [{ ...item.sources[0], source: '/srv/other' }] });
+    };
+    const item = (await cluster.run()).items.at(-1);
+    assert.deepEqual([item?.sources[0]?.source, item?.restoreCommand, item?.bytes], ['pgdata', [], 1000]);
+  });
+
   it('covers each copy of data, images and the state, and says what it leaves out', async (t) => {
     const cluster = await configured(t);
     const { data } = cluster;

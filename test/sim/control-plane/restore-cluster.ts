@@ -13,6 +13,7 @@ import { RestoreRequests, startRestorer } from '../../../manager/backups/restore
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { createLog, newId, sleep, type Running } from '../../../proto/base/index.ts';
 import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
+import { deriveKey } from '../../../proto/model/backup-keys.ts';
 import { backupConfigId, backupItem, type BackupItem, type BackupRun } from '../../../proto/model/backups.ts';
 import { fieldOfStoredKind, type StoredKind } from '../../../proto/model/index.ts';
 import type { RestoreReply, RestoreStatus, RestoreStep } from '../../../proto/model/restore.ts';
@@ -80,7 +81,10 @@ export class RestoreCluster {
   }
 
   static async start(t: TestContext, bucket = new FakeRepository()): Promise<RestoreCluster> {
-    return new RestoreCluster(t, await DataCluster.start(t), bucket);
+    const data = await DataCluster.start(t);
+    const manager = { raftId: 1, address: '', leader: true, voter: true, reachability: 'REACHABLE' } as const;
+    await data.sim.store.update((tx) => tx.patch('NODE', data.agent(3).nodeId, { manager }));
+    return new RestoreCluster(t, data, bucket);
   }
 
   /** Saves what the leader's plan for a run lists. */
@@ -162,8 +166,9 @@ export class RestoreCluster {
   }
 
   #step(host: SimulatedHost, step: RestoreStep): RestoreReply {
-    if ('repository' in step && step.repository.recoveryKey !== repository.recoveryKey)
+    if ('repository' in step && step.repository.password !== deriveKey(repository.recoveryKey, 'restic'))
       throw new AppError('failedPrecondition', 'the recovery key does not open the repository');
+    if (step.type === 'runs' || step.type === 'state') assert.ok(step.repository.stateKey, 'only managers unseal');
     if (step.type === 'runs') return { runs: this.bucket.runs.filter(({ id }) => id.startsWith(step.prefix)) };
     if (step.type === 'state') return { state: this.bucket.states.get(step.snapshotId) ?? '' };
     if (!('item' in step)) return {};

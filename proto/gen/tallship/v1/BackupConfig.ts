@@ -19,7 +19,7 @@ export interface BackupConfigInput {
    */
   'target'?: (_tallship_v1_BackupTargetInput);
   /**
-   * The repository's password.
+   * The repository's password and the state's key derive from it.
    */
   'recoveryKey'?: (string);
   /**
@@ -56,7 +56,7 @@ export interface BackupConfig {
    */
   'target'?: (_tallship_v1_BackupTarget);
   /**
-   * The repository's password.
+   * The repository's password and the state's key derive from it.
    */
   'recoveryKey': (string);
   /**

@@ -6,7 +6,7 @@ import type { BackupItemInput as _tallship_v1_BackupItemInput, BackupItem as _ta
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * Stored. A finished run is also in the repository as JSON, which is what counts.
+ * Stored. A finished run is also in the repository, which is what counts.
  */
 export interface BackupRunInput {
   'id'?: (string);
@@ -38,7 +38,7 @@ export interface BackupRunInput {
 }
 
 /**
- * Stored. A finished run is also in the repository as JSON, which is what counts.
+ * Stored. A finished run is also in the repository, which is what counts.
  */
 export interface BackupRun {
   'id': (string);
