@@ -1,5 +1,6 @@
 import type { scenarios } from './agent/scenarios.ts';
 import { replicatedMutations } from './cluster/replicated/mutations.ts';
+import { dataMutations } from './control-plane/data-mutations.ts';
 import type { Edit } from './machine/hooks.ts';
 import type { FaultName } from './raft/faults.ts';
 
@@ -537,7 +538,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'data: prune deletes the volume of a stopped service',
     world: 'data',
-    seed: 2,
+    seed: 5,
     file: 'manager/volumes/retention.ts',
     find: 'if (reason === undefined) return [];',
     replace: 'if (reason !== null) return [];',
@@ -550,5 +551,6 @@ export const mutations: readonly Mutation[] = [
     find: 'markRestored(tx);',
     replace: '',
   },
+  ...dataMutations,
   ...replicatedMutations,
 ];

@@ -40,6 +40,8 @@ export class WholeCluster {
   readonly #stores = new Map<string, Store>();
   readonly #terms = new Map<string, Term>();
   readonly #data: DataRule | undefined;
+  /** Only a manager's agent writes the manifests of backups. It shares that manager's network lines, but never crashes. */
+  readonly #managerAgent: SimulatedHost | undefined;
 
   constructor({ seed, managers, hosts, listener, databases }: WholeOptions) {
     this.#data = databases === undefined ? new DataRule() : undefined;
@@ -60,12 +62,11 @@ export class WholeCluster {
         }),
     });
     const { world, network } = this.managers;
-    this.hosts = Array.from({ length: hosts }, (_, at) => {
-      const address = `10.0.1.${at + 1}`;
+    const createHost = (name: string, address: string): SimulatedHost => {
       const host: SimulatedHost = new SimulatedHost({
         hasPool: databases !== undefined,
         onStart: (task, container) => databases?.onStart(host, task, container),
-        machine: new Machine(network, { name: `h${at + 1}`, address, role: 'worker', clusterId: 'c' }),
+        machine: new Machine(network, { name, address, role: 'worker', clusterId: 'c' }),
         managers: this.managers.managers.map((manager) => manager.address),
         fate: (task) => {
           this.#write(task);
@@ -74,7 +75,9 @@ export class WholeCluster {
         report: (violation) => this.managers.report(violation),
       });
       return host;
-    });
+    };
+    this.hosts = Array.from({ length: hosts }, (_, at) => createHost(`h${at + 1}`, `10.0.1.${at + 1}`));
+    this.#managerAgent = databases && createHost('m1', '10.0.2.1');
     this.rules = new Rules({
       world,
       hosts: this.hosts,
@@ -108,7 +111,7 @@ export class WholeCluster {
     await store.update((tx) => {
       tx.create('CLUSTER', { id: 'c', spec: { name: 'test' } });
       for (const { machine } of this.managers.managers) {
-        // Managers of these worlds have no agents: nothing may be put there.
+        // Most managers of these worlds have no agents: nothing may be put there.
         tx.create('NODE', {
           id: machine.name,
           spec: { role: 'MANAGER', availability: 'DRAIN' },
@@ -137,6 +140,7 @@ export class WholeCluster {
   async begin(): Promise<void> {
     await this.managers.begin();
     for (const host of this.hosts) host.powerOn();
+    this.#managerAgent?.powerOn();
     await this.managers.run(3000);
   }
 

@@ -1,16 +1,24 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { installMachine } from '../../machine/hooks.ts';
+import { Tally } from '../../tally.ts';
 
 installMachine();
 const { runReplicatedChaos } = await import('./chaos.ts');
 
 describe('replicated volumes in simulated worlds full of trouble', () => {
-  for (const seed of [3, 4, 6, 7, 9]) {
+  const total = new Tally();
+  for (const seed of [2, 3, 4, 6, 9]) {
     it(`lose only the rows that were reported, and keep those (world ${seed})`, async () => {
-      const { violation } = await runReplicatedChaos({ seed });
+      const { violation, tally } = await runReplicatedChaos({ seed });
+      if (tally !== undefined) total.addAll(tally);
       const replay = `replay it with: npm run sim -- --world replicated --seed ${seed} --trace`;
       assert.equal(violation && `${violation.checker}: ${violation.message}; ${replay}`, undefined);
     });
   }
+
+  it('meet every kind of event in these worlds', () => {
+    for (const event of ['automatic failovers', 'moves', 'backups', 'restores'])
+      assert.match(total.toString(), new RegExp(`\\d  ${event}$`, 'm'));
+  });
 });

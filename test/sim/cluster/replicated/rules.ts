@@ -51,6 +51,7 @@ export class ReplicatedRules implements DatabaseObserver {
   readonly #ended: Ended[] = [];
   /** The events that have been checked. */
   readonly #seen = new Set<string>();
+  readonly #rounds = new Set<string>();
   readonly #replacedBy = new Map<string, History>();
   /** When each node that is not ready was last ready. */
   readonly #readyAtMs = new Map<string, number>();
@@ -220,6 +221,14 @@ export class ReplicatedRules implements DatabaseObserver {
         const path = `${host.pool.snapshotRoot}/${source}/${snapshot.id}`;
         const original = new Map(hosts.flatMap(({ pool }) => pool?.taken.get(path) ?? [])).get('_data/rows') ?? '';
         const text = host.machine.disk.read(fileOf(path)) ?? '';
+        const round = `${source} ${snapshot.takenAtMs}`;
+        const [lacking] = this.#rounds.has(round) ? [] : missingFrom(text, this.#history.last);
+        this.#rounds.add(round);
+        if (text === original && lacking !== undefined && epochMs + lacking.atMs < snapshot.takenAtMs)
+          this.#break(
+            rules.interval,
+            `${source} on ${nodeId} lacks row ${lacking.number}, which is older than the copy`,
+          );
         if (text !== original)
           this.#break(
             rules.standby,
