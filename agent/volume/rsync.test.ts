@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import type { CopyPass } from '../../proto/model/volume-move.ts';
 import type { ByteStreams } from '../host/index.ts';
+import { libc } from '../host/libc.ts';
 import { invalidate, receive, scan, send } from './rsync.ts';
 
 type Work = (streams: ByteStreams) => Promise<void>;
@@ -13,20 +14,27 @@ type Work = (streams: ByteStreams) => Promise<void>;
 const skip = process.getuid?.() !== 0 && 'needs root';
 const { signal } = new AbortController();
 
-/** Returns the number of bytes that the second has sent. */
+/** Returns the number of bytes that the first has sent, or 0 if the second has asked for nothing. */
 async function pair(first: Work, second: Work): Promise<number> {
   const [forth, back] = [new PassThrough(), new PassThrough()];
   let bytes = 0;
-  back.on('data', ({ length }: Buffer) => (bytes += length)).pause();
+  let hasAsked = false;
+  forth.on('data', ({ length }: Buffer) => (bytes += length)).pause();
+  back.on('data', () => (hasAsked = true)).pause();
   const run = (work: Work, input: PassThrough, output: PassThrough): Promise<void> =>
     work({ input, signal, write: async (data) => void output.write(data) }).finally(() => output.end());
   await Promise.all([run(first, back, forth), run(second, forth, back)]);
-  return bytes;
+  return hasAsked ? bytes : 0;
 }
 
-async function openCopy(
-  t: TestContext,
-): Promise<{ sh: (script: string) => string; copy: (pass: CopyPass) => Promise<number> }> {
+interface Copy {
+  readonly cwd: string;
+  sh(this: void, script: string): string;
+  /** `scanning` stands in for the source's scan. */
+  copy(this: void, pass: CopyPass, scanning?: Work): Promise<number>;
+}
+
+async function openCopy(t: TestContext, fill = ''): Promise<Copy> {
   // Not in /tmp, which may be a tmpfs: there, every file counts as changed.
   const cwd = mkdtempSync('/var/tmp/tallship-rsync-');
   t.after(() => rmSync(cwd, { recursive: true }));
@@ -34,21 +42,21 @@ async function openCopy(
   const to = { root: join(cwd, 'to'), work: join(cwd, 'to-work') };
   for (const directory of [from, to].flatMap(Object.values)) mkdirSync(directory);
   const sh = (script: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
-  const copy = async (pass: CopyPass): Promise<number> => {
-    if (pass !== 'verify')
-      await pair(
-        (own) => scan(from, pass, own),
-        (own) => invalidate(to, own),
-      );
+  const copy = async (pass: CopyPass, scanning: Work = (own) => scan(from, pass, own)): Promise<number> => {
+    if (pass !== 'verify') await pair(scanning, (own) => invalidate(to, own));
     return pair(
       (own) => send(from, own),
       (own) => receive(to, pass, own),
     );
   };
   sh('mkdir from/sub; echo one >from/row; echo one >from/sub/row');
+  sh(`cd from; ${fill}`);
   await copy('first');
-  return { sh, copy };
+  return { cwd, sh, copy };
 }
+
+/** As if the files had been written long before the first scan. */
+const age = ': >from-work/recent';
 
 test('a pass after no change is skipped, but the checks are not', { skip }, async (t) => {
   const { sh, copy } = await openCopy(t);
@@ -67,4 +75,80 @@ test('the last pass brings over any kind of change', { skip }, async (t) => {
     assert.notEqual(await copy('final'), 0, change);
     sh('diff -r from to; test "$(stat -c%a from)" = "$(stat -c%a to)"');
   }
+});
+
+test(
+  'the checksum pass reads the files that were written just before the first scan, and no others',
+  { skip },
+  async (t) => {
+    const { sh, copy } = await openCopy(t);
+    // The copy differs, and no timestamp on either side shows it.
+    sh('echo bad >to/row; touch -r from/row to/row; touch -d tomorrow to-work/current');
+    await copy('checksum');
+    assert.equal(sh('cat to/row'), 'one\n');
+    sh(age);
+    assert.equal(await copy('checksum'), 0);
+  },
+);
+
+test('a file that has changed on the target is copied again', { skip }, async (t) => {
+  const { sh, copy } = await openCopy(t);
+  sh('until touch now; [ now -nt to-work/current ]; do :; done; echo bad >to/row; touch -r from/row to/row');
+  await copy('final');
+  assert.equal(sh('cat to/row'), 'one\n');
+});
+
+test('the checksum pass reads everything after an incomplete pass, or an older source', { skip }, async (t) => {
+  const { sh, copy } = await openCopy(t);
+  const damage = `${age}; echo bad >to/row; touch -r from/row to/row`;
+  sh(`${damage}; rm to-work/current`);
+  await copy('checksum');
+  assert.equal(sh(`cat to/row; ${damage}; touch -d tomorrow to-work/current`), 'one\n');
+  await copy('checksum', async () => undefined);
+  assert.equal(sh('cat to/row'), 'one\n');
+});
+
+test(
+  'writes through a memory mapping are copied, also to a page that was dirty at the last scan',
+  { skip },
+  async (t) => {
+    const { cwd, sh, copy } = await openCopy(t);
+    const [readAndWrite, shared] = [3, 1];
+    const file = openSync(join(cwd, 'from/row'), 'r+');
+    const page = libc.func('void *mmap(void *, size_t, int, int, int, long)')(null, 4, readAndWrite, shared, file, 0);
+    closeSync(file);
+    t.after(() => libc.func('int munmap(void *, size_t)')(page, 4));
+    const fill = libc.func('void *memset(void *, int, size_t)');
+    sh(age);
+    for (const [pass, letter] of [
+      ['checksum', 'a'],
+      ['catchUp', 'b'],
+      ['final', 'c'],
+    ] as const) {
+      fill(page, letter.charCodeAt(0), 3);
+      await copy(pass);
+      assert.equal(sh('cat to/row'), `${letter.repeat(3)}\n`);
+    }
+  },
+);
+
+test('a later pass leaves unchanged directories out, and still makes an exact copy', { skip }, async (t) => {
+  const fill = `mkdir -p many sub/a/deep sub/b other; (cd many; touch $(seq 1000)); echo a >sub/a/deep/f; echo b >sub/b/f
+    echo x >linked; ln linked sub/a/link; echo y >pair; ln pair other/pair; touch '#hash' "$(printf 'odd\\n\\377')" 'sub/[x]*'`;
+  const { sh, copy } = await openCopy(t, fill);
+  const inPart = [
+    'echo more >>row',
+    'for f in ?hash odd*; do echo more >>"$f"; done',
+    'mkdir -p sub/b/new/er; echo new >sub/b/new/er/f; ln -s /etc sub/b/outside',
+    'mv sub/b/new sub/b/old; rm sub/b/f; mkdir sub/b/f',
+    'rm -r sub/b/old; echo file >sub/b/old; chmod 700 sub/b',
+  ];
+  const inFull = ['mv sub/a sub/c', 'rm other/pair', 'ln row other/row', 'echo more >>"sub/[x]*"'];
+  for (const change of [...inPart, ...inFull]) {
+    sh(`cd from; ${change}`);
+    const bytes = await copy('final');
+    assert.equal(bytes < 3000, inPart.includes(change), `${change}: ${bytes} bytes`);
+    assert.equal(sh('rsync -aHAXnci --delete from/ to/'), '', change);
+  }
+  await copy('verify');
 });

@@ -1,9 +1,10 @@
 /**
  * Copies a directory tree in passes, with rsync. Its quick check by size and modification time misses some writes, so
  * before each pass the source lists the files whose inode or ctime changed, and the target invalidates its copies of them.
+ * rsync compares a checksum of every file that it transfers, so a file is read again only if there is a reason to doubt its copy.
  */
 import { existsSync } from 'node:fs';
-import { mkdir, rm, stat, statfs, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import type { CopyPass } from '../../proto/model/volume-move.ts';
@@ -14,9 +15,20 @@ import { singleFileName, type Tree } from './driver.ts';
 const tmpfsMagic = 0x01021994;
 /** rsync's exit codes for files that changed or vanished while it read them. */
 const partialTransfer = [23, 24];
-/** In the target's work directory: the last pass copied everything, and no scan has found a change since. */
+/** The next scan lists the directory of a vanished file, so the copy can still be brought up to date from the list. */
+const completeTransfer = [0, 24];
+/** In the target's work directory: the last pass was complete. */
 const currentMarker = 'current';
-const list = String.raw`find "$ROOT" -printf '%i %s %C@ %P\0'`;
+/** Replaces it after a scan: the copy lacks only what the file `changed` lists. */
+const listedMarker = 'listed';
+/** Ends the output of a scan, and is no file's name. Version 2 agents omit it, and do not look for recent or hard-linked files. */
+const endOfScan = '/';
+/** A write sets the ctime before it changes the data, and some file systems keep only whole seconds. */
+const recentSeconds = 5;
+/** rsync checks each name that it receives against each one that it has asked for. */
+const namesBytesMax = 16 * 1024;
+const entry = String.raw`'%i %s %C@ %y%n %P\0'`;
+const list = `find "$ROOT" -printf ${entry}`;
 
 /** Scripts are constants; paths reach them through the environment. */
 async function shell(
@@ -41,14 +53,24 @@ export async function requireCopy(): Promise<void> {
   });
 }
 
+/** Writes the paths that the pass has to copy. A directory stands for all that is in it, and the empty path is the root. */
 export async function scan(tree: Tree, pass: CopyPass, streams: ByteStreams): Promise<void> {
   // On tmpfs, a write through a memory mapping changes no timestamp.
   if (pass === 'first' || (await statfs(tree.root)).type === tmpfsMagic) await writeFile(join(tree.work, 'list'), '');
+  const noteRecent = `touch -d '${recentSeconds} seconds ago' since; ${list} -type f -cnewer since -fprintf recent ${entry}`;
   // Elsewhere it does so only on a clean page, hence the sync. A file that a live scan misses counts as changed later.
-  const script = `cd "$WORK"
-    ${pass === 'final' ? list : `{ ${list} || true; sync -f "$ROOT"; }`} | sort -z >next
-    comm -z -13 list next | cut -z -d' ' -f4-
-    mv next list`;
+  const live = `{ ${pass === 'first' ? noteRecent : list} || true; sync -f "$ROOT"; }`;
+  // A file that was being written during the first scan may have changed since, with the same ctime.
+  const known = pass === 'checksum' ? 'sort -z recent | comm -z -23 list -' : 'cat list';
+  // rsync links two names only if it sees both, and renaming a directory changes one of them without a trace on the other.
+  const script = String.raw`cd "$WORK"
+    touch recent
+    ${pass === 'final' ? list : live} | sort -z >next
+    ${known} | comm -z -13 - next >new
+    cut -z -d' ' -f5- new
+    if grep -zqvE '^([^ ]+ ){3}(d[0-9]+|.1) ' new; then printf '\0'; fi
+    mv next list
+    printf '${endOfScan}\0'`;
   const { signal } = streams;
   const isFile = (await stat(tree.root)).isFile();
   await shell(script, tree, isFile ? { signal } : streams);
@@ -57,7 +79,7 @@ export async function scan(tree: Tree, pass: CopyPass, streams: ByteStreams): Pr
   const snapshot = join(tree.work, 'snapshot', singleFileName);
   await mkdir(dirname(snapshot), { recursive: true });
   await runOrThrow('cp', ['-a', '--reflink=auto', '--remove-destination', tree.root, snapshot], { signal });
-  await streams.write?.(Buffer.from(`${singleFileName}\0`));
+  await streams.write?.(Buffer.from(`\0${singleFileName}\0${endOfScan}\0`));
 }
 
 export async function requireUnchanged(tree: Tree, { signal }: ByteStreams): Promise<void> {
@@ -65,14 +87,25 @@ export async function requireUnchanged(tree: Tree, { signal }: ByteStreams): Pro
   await shell(`${list} | sort -z | cmp -s - "$WORK/list" || { ${complain}; }`, tree, { signal });
 }
 
-/** Reads the output of `scan`. Hard-linked files are deleted, because the source may have separated them since. */
+/**
+ * Reads the output of `scan`, and adds the files that have changed here since the last pass. Hard-linked files are deleted, because
+ * the source may have separated them since.
+ */
 export async function invalidate(tree: Tree, streams: ByteStreams): Promise<void> {
+  const [current, listed] = [`"$WORK/${currentMarker}"`, `"$WORK/${listedMarker}"`];
+  const isCurrent = existsSync(join(tree.work, currentMarker));
+  // The walk comes first, so that it runs while the source scans.
   const script = String.raw`cd "$ROOT"
-    sort -z >"$WORK/changed"
-    [ -s "$WORK/changed" ] || exit 0
-    rm -f "$WORK/${currentMarker}"
-    find . -type f -printf '%P\0' | sort -z | comm -z -12 - "$WORK/changed" | sed -z 's|^|./|' |
-      xargs -0r sh -c 'find "$@" -links +1 -delete -o -exec touch -c -d @86401 {} +' sh`;
+    rm -f ${listed}
+    : >"$WORK/touched"
+    find . -type f -printf '%P\0' ${isCurrent ? String.raw`-cnewer ${current} -fprintf "$WORK/touched" '%P\0'` : ''} |
+      sort -z >"$WORK/files"
+    sort -zu - "$WORK/touched" >"$WORK/changed"
+    ${isCurrent ? `mv ${current} ${listed}` : ''}
+    grep -zqx ${endOfScan} "$WORK/changed" || rm -f ${listed}
+    deleted=$(comm -z -12 "$WORK/files" "$WORK/changed" | sed -z 's|^|./|' |
+      xargs -0r sh -c 'find "$@" -links +1 -delete -printf x -o -exec touch -c -d @86401 {} +' sh)
+    [ -z "$deleted" ] || printf '\0' >>"$WORK/changed"`;
   await shell(script, tree, streams);
 }
 
@@ -97,19 +130,40 @@ export async function send(tree: Tree, streams: ByteStreams): Promise<void> {
 }
 
 /** A few files are flushed one by one, so that the service does not wait for the target's other writes. */
-const flush = String.raw`find "$ROOT" -type f,d -cnewer "$WORK/changed" -print0 >"$WORK/written"
-  if [ "$(grep -zc '' "$WORK/written")" -gt 100 ]; then sync -f "$ROOT"; else xargs -0r -n8 -P8 sync <"$WORK/written"; fi`;
+const flush = String.raw`cd "$ROOT"
+  if xargs -0 sh -c 'find "$@" -type f,d -cnewer "$WORK/changed" -print0' sh <"$WORK/paths" | head -zn101 >"$WORK/written" &&
+    [ "$(grep -zc '' "$WORK/written")" -le 100 ]; then xargs -0r -n8 -P8 sync <"$WORK/written"; else sync -f .; fi`;
 
-const passFlags: Partial<Record<CopyPass, string>> = { checksum: '--checksum', verify: '--dry-run --itemize-changes' };
+const wholeTree = ['.'];
+
+/** The paths that `invalidate` has listed, unless it is simpler to walk the whole tree. Names are bytes, hence Latin-1. */
+async function changedPaths({ work }: Tree): Promise<readonly string[]> {
+  const changed = join(work, 'changed');
+  if ((await stat(changed)).size > namesBytesMax) return wholeTree;
+  const names = (await readFile(changed, 'latin1')).split('\0').slice(0, -1);
+  // Some versions of rsync take these characters for a pattern.
+  if (names.some((name) => name === '' || /[*?[\\]/.test(name))) return wholeTree;
+  // Without the prefix, a name that begins with # would be a comment.
+  return names.filter((name) => name !== endOfScan).map((name) => `./${name}`);
+}
+
+function flagsOf(pass: CopyPass, isListed: boolean, paths: readonly string[]): string {
+  if (pass === 'verify') return '--dry-run --itemize-changes';
+  if (pass === 'checksum' && !isListed) return '--checksum';
+  return paths === wholeTree ? '' : '--recursive --from0 --files-from="$WORK/paths"';
+}
 
 export async function receive(tree: Tree, pass: CopyPass, streams: ByteStreams): Promise<void> {
-  const marker = join(tree.work, currentMarker);
-  // These passes only bring changes over. The other ones also check the copy.
-  if ((pass === 'catchUp' || pass === 'final') && existsSync(marker)) return;
-  await rm(marker, { force: true });
+  const [current, listed] = [join(tree.work, currentMarker), join(tree.work, listedMarker)];
+  // The verification relies on no list.
+  const isListed = pass !== 'verify' && existsSync(listed);
+  for (const marker of [current, listed]) await rm(marker, { force: true });
+  const paths = isListed ? await changedPaths(tree) : wholeTree;
+  if (paths.length === 0) return writeFile(current, '');
+  await writeFile(join(tree.work, 'paths'), `${paths.join('\0')}\0`, 'latin1');
   // The "remote shell" connects rsync to this script's standard input and output, and exits when the sender does.
   const script = `exec rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --inplace --delete \
-    ${passFlags[pass] ?? ''} --blocking-io --rsh="sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3 4>&- 2>&-'" \
+    ${flagsOf(pass, isListed, paths)} --blocking-io --rsh="sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3 4>&- 2>&-'" \
     source::data/ "$ROOT/" 3<&0 4>&1 >&2 </dev/null`;
   const copying = shell(script, tree, streams, pass === 'final' || pass === 'verify' ? [] : partialTransfer);
   if (pass === 'first') await writeBackDuring(copying, tree, streams);
@@ -119,7 +173,7 @@ export async function receive(tree: Tree, pass: CopyPass, streams: ByteStreams):
     return;
   }
   await shell(flush, tree, { signal: streams.signal });
-  if (code === 0) await writeFile(marker, '');
+  if (completeTransfer.includes(code ?? -1)) await writeFile(current, '');
 }
 
 /** Keeps the disk busy while the network is. Left alone, the kernel would write most of the data only in the final flush. */

@@ -28,7 +28,7 @@ export function unpackAnonymous(slots: VolumeMove['anonymous']): AnonymousSlots 
 /** Path -> the node's record of which project files it has delivered there. */
 export type SyncRecords = Readonly<Record<string, string>>;
 
-/** `checksum` reads every file on both nodes. `verify` changes nothing, and fails on any difference. */
+/** `checksum` also reads the files that `first` may have got wrong. `verify` changes nothing, and fails on any difference. */
 export type CopyPass = 'first' | 'checksum' | 'catchUp' | 'final' | 'verify';
 
 export interface MovedData {
