@@ -13,7 +13,6 @@ import type { ClientDuplex } from './client.ts';
 import { AppError } from './error.ts';
 import type { Credentials } from './identity.ts';
 import { adopt, confirmProbe, dialBypass, nextEvent, sendProbe, type Side } from './tunnel-bypass-socket.ts';
-import { noteStreamed } from './tunnel-garbage.ts';
 
 type TunnelStream = ClientDuplex<TunnelFrameInput, TunnelFrame>;
 
@@ -71,7 +70,6 @@ class Bypass {
   async write(frame: TunnelFrameInput): Promise<void> {
     const { data = '', ...rest } = frame;
     const isLast = frame.end === true || Boolean(frame.error);
-    noteStreamed(data.length);
     if (this.#state === 'ended') return this.#stream.write(frame);
     if (isLast) this.#settled.sender.abort();
     if (this.#outgoing === undefined || frame.error) return this.#relay(frame, Buffer.byteLength(data), isLast);
@@ -111,7 +109,6 @@ class Bypass {
         const { grant, bypass, data, end } = next.value;
         this.#grant ??= grant;
         relayedBytes += data.length;
-        noteStreamed(data.length);
         if (bypass?.offer === true && offered === undefined && (offered = this.#grant) !== undefined)
           this.#connect(offered, 'receiver');
         if (bypass?.switchTo && offered !== undefined) yield* this.#receive(offered, bypass.switchTo, frames);
@@ -144,7 +141,6 @@ class Bypass {
     try {
       for await (const data of readBatches(socket)) {
         bytes += data.length;
-        noteStreamed(data.length);
         yield { data, end: false, error: '' };
       }
     } catch (error) {
