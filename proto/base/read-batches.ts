@@ -2,7 +2,8 @@ import { finished, type Readable } from 'node:stream';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
 
 const batchBytes = 256 * 1024;
-const collectAfterBytes = 4 << 20;
+/** A small heap has only a few megabytes to spare, and each byte is in two buffers. */
+const collectAfterBytes = 1 << 20;
 
 let uncollectedBytes = 0;
 
