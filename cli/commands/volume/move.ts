@@ -52,17 +52,22 @@ export async function followMove(context: Context, started: VolumeMoveStatus, { 
   const { from, to, sources } = started;
   const names = sources.join(', ');
   note(io, `copying ${names} from ${from} to ${to}`);
-  const { phase, error, services, replicated } = await waitForMove(context, started).catch((cause: unknown) => {
+  const move = await waitForMove(context, started).catch((cause: unknown) => {
     note(io, 'the move continues in the cluster; follow or cancel it with `tsctl volume move`');
     throw cause;
   });
-  if (phase !== 'done')
+  const { phase, error, services, replicated } = move;
+  if (phase !== 'done') {
+    await waitForCleanUp(context, move);
     throw new AppError('failedPrecondition', `cannot move ${names}: ${error}; the data stays on ${from}`);
+  }
   const plain = sources.filter((source) => !replicated.includes(source));
   if (replicated.length > 0) note(io, `moved ${replicated.join(', ')} to ${to} with all writes`);
   const what = replicated.length > 0 ? ` ${plain.join(', ')}` : '';
   if (plain.length > 0) note(io, `verified and moved${what} to ${to}; ${from} keeps a stale copy until you remove it`);
+  // The nodes clean up while the services start.
   if (!force) await waitForMoved(context, services);
+  await waitForCleanUp(context, move);
 }
 
 /** Waits until the services run on the node that their data has gone to. */
@@ -84,16 +89,24 @@ export async function waitForMoved(context: Context, services: readonly string[]
 
 async function waitForMove(context: Context, started: VolumeMoveStatus): Promise<VolumeMoveStatus> {
   let move = started;
-  for (let cleanUpPolls = 0; !move.settled && cleanUpPolls < cleanUpPollsMax;) {
-    await sleep(systemClock, pollPeriodMs, context.io.signal);
-    const { id, phase: before } = move;
-    move = await callOrRefuse(await context.control(), 'moveVolume', { id });
-    if (move.phase === 'done' || move.phase === 'failed') cleanUpPolls += 1;
-    else if (move.phase !== before && move.services.length > 0) {
+  while (move.phase !== 'done' && move.phase !== 'failed') {
+    const before = move.phase;
+    move = await poll(context, move);
+    if (move.phase === 'stopped' && before !== 'stopped' && move.services.length > 0)
       note(context.io, `stopping ${move.services.join(', ')} to copy the last changes`);
-    }
   }
   return move;
+}
+
+async function waitForCleanUp(context: Context, ended: VolumeMoveStatus): Promise<void> {
+  let move = ended;
+  for (let polls = 0; !move.settled && polls < cleanUpPollsMax; polls += 1)
+    move = await poll(context, move, polls === 0 ? 0 : pollPeriodMs);
+}
+
+async function poll(context: Context, { id }: VolumeMoveStatus, delayMs = pollPeriodMs): Promise<VolumeMoveStatus> {
+  await sleep(systemClock, delayMs, context.io.signal);
+  return callOrRefuse(await context.control(), 'moveVolume', { id });
 }
 
 async function copiesOn(context: Context, { id }: Node): Promise<VolumeCopy[]> {
