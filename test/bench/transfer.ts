@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import * as lab from '../../deploy/lab/index.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { bundleDirectory, rootOf, usedCpuMs } from './bench-hosts.ts';
 import { countOption, interleaved, Results } from './comparison.ts';
 
@@ -12,6 +13,9 @@ const own = { name: 'Tallship' };
 const peer = { name: 'rsync' };
 const names = ['h1', 'h2', 'h3'];
 const scratch = '/var/lib/tallship/bench';
+const image = { name: 'bench/writer:1', programs: [], command: ['sh'] };
+/** It writes throughout, so that no pass of a move can be skipped. */
+const writer = 'trap "echo last >>/data/log; exit" TERM; while :; do echo row >>/data/log; sleep 0.5 & wait; done';
 const pathOf = (volume: string): string => `/var/lib/tallship/volumes/${volume}/_data`;
 
 function sh(hosts: lab.Lab, host: string, script: string): Promise<string> {
@@ -104,29 +108,41 @@ function listedOnlyOn(volume: string, host: string): string {
 export async function run(chosen: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
   const pick = (all: readonly string[]): readonly string[] =>
     all.some((part) => chosen.includes(part)) ? all.filter((part) => chosen.includes(part)) : all;
-  const [mebibytes, files] = [countOption(given, 'mib', 1024), countOption(given, 'files', 20_000)];
+  const [mebibytes, files] = [countOption(given, 'mib', 2048), countOption(given, 'files', 50_000)];
   const fill: Readonly<Record<string, string>> = {
     large: `head -c ${mebibytes}M /dev/urandom >file`,
     small: `for d in $(seq ${Math.ceil(files / 200)}); do mkdir $d; head -c 800K /dev/urandom | split -b4K - $d/; done`,
   };
   const volumes = pick(['large', 'small']);
-  console.log(`large: one file of ${mebibytes} MiB. small: ${files} files of 4 KiB. Target: 1.5 times rsync's time.`);
+  console.log(
+    `large: one file of ${mebibytes} MiB. small: ${files} files of 4 KiB. A service appends to a log in each.`,
+  );
+  console.log(
+    'A move also stops the service, starts it and watches it for 2 s. The default sizes keep that in proportion.',
+  );
+  console.log(`Target: 1.5 times rsync's time until the data is on disk ("+ sync").`);
   const spec = { name: 'bench-transfer', hostCount: names.length, managerCount: 1, programs: bundleDirectory() };
   const hosts = lab.describeLab(spec, undefined);
   await lab.down(hosts);
   try {
     await lab.up(hosts, 'agent');
     await lab.formCluster(hosts);
+    // The transfers keep every core busy.
+    await sh(hosts, 'h1', 'tsctl cluster update --dispatcher-heartbeat 10s');
+    const reference = await pushImage(hosts, image);
+    for (const host of ['h2', 'h3']) await sh(hosts, host, `tsctl pull ${reference}`);
     const roots = await Promise.all(names.map((host) => rootOf(hosts, host)));
     const contest = new Contest(hosts, await startSsh(hosts), roots);
     for (const volume of volumes) {
       await sh(hosts, 'h2', `tsctl volume create ${volume}; cd ${pathOf(volume)}; ${fill[volume]}`);
       await sh(hosts, 'h1', listedOnlyOn(volume, 'h2'));
+      const mount = `--mount source=${volume},target=/data`;
+      await sh(hosts, 'h1', `tsctl service create --name ${volume} ${mount} ${reference} sh -c '${writer}'`);
     }
     for (const link of pick(['0ms', '20ms'])) {
       if (link === '20ms') await delayPackets(hosts);
       for (const volume of volumes)
-        for (const side of interleaved([own, peer], countOption(given, 'rounds', 2)))
+        for (const side of interleaved([own, peer], countOption(given, 'rounds', 1)))
           await contest.run(volume, link, side);
     }
     contest.results.print();
