@@ -16,7 +16,7 @@ import type { Store, TryPlacement, View } from '../../store/index.ts';
 import { retrySteps, untilStored } from '../../store/jobs.ts';
 import { stateOn } from '../inventory.ts';
 import type { JobContext } from '../replication/context.ts';
-import { catchUp, fetchImages, findPooled, handOver } from './replicated.ts';
+import { catchUp, fetchImages, findPooled, handOver, shortRoundMs } from './replicated.ts';
 import { activeMove, involves } from './state.ts';
 import { remainingTasks, stopUsers, switchCopies } from './transitions.ts';
 
@@ -118,17 +118,24 @@ export class MoveRun {
     const { anonymous, sizes } = await this.#describe(true);
     await this.#options.store.update((tx) => tx.put('VOLUME_MOVE', { ...this.#move, anonymous }));
     await this.#call('toId', { type: 'prepare', sizes });
-    for (const pass of ['first', 'checksum', 'catchUp'] as const) await this.#copy(pass);
+    await this.#copy('first');
+    if ((await this.#copy('checksum')) > shortRoundMs) await this.#copy('catchUp');
   }
 
-  async #copy(pass: CopyPass): Promise<void> {
+  /** Returns the time that the transfers took. The scans take as long in every pass, so another one would not shorten them. */
+  async #copy(pass: CopyPass): Promise<number> {
     const move = this.#move;
+    const { clock } = this.#options;
+    let transferMs = 0;
     const connect = (source: MoveAction, target: MoveAction): Promise<MoveReply> =>
       this.#options.runSteps([callOf(move, move.fromId, source), callOf(move, move.toId, target)], this.#signal);
     for (const item of itemsOf(plainDataOf(move))) {
       if (pass !== 'verify') await connect({ type: 'scan', item, pass }, { type: 'invalidate', item, pass });
+      const startMs = clock.now();
       await connect({ type: 'send', item, pass }, { type: 'receive', item, pass });
+      transferMs += clock.now() - startMs;
     }
+    return transferMs;
   }
 
   async #describe(measure: boolean): Promise<Pick<VolumeMove, 'anonymous'> & Pick<MoveReply, 'sizes'>> {
