@@ -25,8 +25,9 @@ export function databaseIn(driver: StorageDriver, root: string): DatabaseKind | 
   const hasHeader = (path: string): boolean => hasDatabaseHeader(driver.readStart(path, databaseHeaderBytes));
   if (driver.contentOf(root) === 'file') return hasHeader(driver.resolve(root)) ? 'DATABASE_EMBEDDED' : undefined;
   const { files, truncated, paths } = sampleTree(driver, root);
+  // Called several times for each path, so it avoids the slow `join` where it can.
   const has = (path: string): boolean =>
-    paths.has(path) || (truncated.has(join(root, dirname(path))) && driver.exists(join(root, path)));
+    paths.has(path) || (truncated.size > 0 && truncated.has(dirname(path)) && driver.exists(join(root, path)));
   const isServer = databaseTest({ has: (path) => !sidecarName.test(path) && has(path), isDatabaseFile: () => false });
   if (['', ...paths].some(isServer)) return 'DATABASE_SERVER';
   const rankOf = (path: string): number => (likelyName.test(path) ? 0 : 1 + Number(/\.\w+$/.test(path)));
@@ -45,7 +46,7 @@ function sampleTree(driver: StorageDriver, root: string): Sample {
   const queue = [{ directory: '', depth: 0 }];
   for (const { directory, depth } of queue) {
     const entries = driver.sample(join(root, directory), entriesMax);
-    if (entries.length === entriesMax) sample.truncated.add(join(root, directory));
+    if (entries.length === entriesMax) sample.truncated.add(directory || '.');
     for (const { name, isDirectory } of entries) {
       const path = join(directory, name);
       sample.paths.add(path);

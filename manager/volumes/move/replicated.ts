@@ -11,7 +11,7 @@ import { settingsOf } from '../settings/labels.ts';
 import { activeMove } from './state.ts';
 
 /** What is written during a round this short takes no longer to send while the services are stopped. */
-const shortRoundMs = 1000;
+export const shortRoundMs = 1000;
 const roundsMax = 10;
 
 export function replicatedOf(sources: readonly string[], fromId: string, view: View): string[] {
