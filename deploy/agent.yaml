@@ -73,5 +73,8 @@
 # Scheduled backups of the cluster state on a manager.
 #snapshots: { intervalHours: 6, keep: 12 }
 
+# A directory on btrfs for replicated volumes. By default they are in the state directory.
+#volumePool: /mnt/btrfs/tallship
+
 # The free space below which this node takes no new tasks, and the collection of unused cluster images.
 #disk: { minFree: 5g, collectImages: true, unusedImageHours: 168 }
