@@ -1,19 +1,28 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '../../proto/base/index.ts';
+import { backupItem } from '../../proto/model/backups.ts';
+import { keptLabel } from '../../proto/model/replication-steps.ts';
 import { skipUnless } from '../../proto/testing/requirements.ts';
+import type { Exchange } from '../engine-api/index.ts';
 import { mount, runOrThrow, unmount } from '../host/index.ts';
+import { backupRoutes } from '../routes/backup.ts';
 import type { ContainerConfig, Runtime } from '../runtime/index.ts';
 import { inOwnMounts } from '../runtime/testing/own-mounts.ts';
 import { makeTestHost, type TestHost } from '../runtime/testing/test-host.ts';
 import { openVolumeStore } from '../volume/index.ts';
 import { capture, type Captured, type CaptureOptions, type CaptureParts } from './capture.ts';
 import { dumpOf } from './dump.ts';
+import type { Restic, ResticCall } from './restic.ts';
+import { loadDump } from './restore/read.ts';
+import { saveItems, type SaveParts } from './save.ts';
 
 const [postgres] = fs.globSync('/usr/lib/postgresql/*/bin');
 const signal = new AbortController().signal;
@@ -138,6 +147,78 @@ for line in sys.stdin: m[0] = ord(line[0]); print(flush=True)`;
       });
       assert.deepEqual([exitCode, output.trim().split('\n').at(-1)], [0, 't'], output);
       assert.match(fs.readFileSync(join(restored, 'log'), 'utf8'), /redo done/);
+    });
+
+    it('gives `volume backup` an archive from one instant while a container writes', async () => {
+      const source = directory('archived');
+      // tar reads the padding between the two counters.
+      fs.writeFileSync(join(source, 'm'), Buffer.alloc(2 ** 22, 1));
+      const write = 'for f in a z; do echo $i >/0/new; mv /0/new /0/$f; done';
+      const id = await start(`while true; do i=$((i+1)); ${write}; done`, [source]);
+      await until(join(source, 'z'));
+      const body = new PassThrough();
+      const exchange = { signal, text: () => source, number: () => 60_000, stream: () => body } as unknown as Exchange;
+      const [send] = backupRoutes({ ...parts, runtime, node: () => undefined });
+      const [input] = await Promise.all([buffer(body), send?.handler(exchange)]);
+      await runtime.remove(id, { force: true });
+      const [a = 0, z = 0] = ['./a', './z'].map((name) => Number(execFileSync('tar', ['-xO', name], { input })));
+      assert.ok(z > 0 && [0, 1].includes(a - z), `${a} ${z}`);
+    });
+
+    it('saves the volumes of a service together while it has no container, and skips unused leftovers', async () => {
+      const request = async (name: string, services: string[], labels = {}) => {
+        await parts.volumes.ensure({ name, driver: '', driverOptions: {}, labels });
+        const sources = [{ source: name, isFile: false, isAnonymous: false, labels: {}, options: {}, createdAt: '' }];
+        return { item: backupItem({ kind: 'BACKUP_DATA', name, services, sources }), freezeTimeoutMs: 60_000 };
+      };
+      const kept = { [keptLabel]: 'data' };
+      const requests = [
+        await request('data', ['db']),
+        await request('log', ['db'], kept),
+        await request('old', [], kept),
+        await request('gone', []),
+      ];
+      await parts.volumes.remove('gone');
+      const paths = ['data', 'log'].map((name) => parts.volumes.inspect(name).path);
+      const saved: string[] = [];
+      const run = async (_: unknown, { wrapper = [], write }: ResticCall): Promise<void> => {
+        saved.push(fs.readdirSync(wrapper.at(-1) ?? '').join());
+        // The next container starts between two uploads.
+        if (saved.length === 1) for (const path of paths) fs.writeFileSync(join(path, 'row'), '');
+        await write?.(Buffer.from('{"message_type":"summary","snapshot_id":"a"}'));
+      };
+      const restic = { runDirectory: directory('run'), run } as unknown as Restic;
+      const job = { restic, clusterId: 'c', runId: 'r', repositoryPath: '', signal };
+      const items = await saveItems({ ...parts, node: { nodeId: 'n', hostname: 'h' } } as SaveParts, job, requests);
+      assert.deepEqual(
+        items.map(({ name, error, skipped, method }) => `${name}: ${error || skipped || method}`),
+        [
+          'old: a restore or a failover set it aside, and nothing uses it',
+          'gone: it was deleted during the backup',
+          'data: freeze',
+          'log: freeze',
+        ],
+      );
+      assert.deepEqual(saved.slice(-2), ['row', 'row']);
+    });
+
+    it('loads a dump without an error only if the command has read it all and succeeds', async () => {
+      await start('sleep 600', [], { taskId: 'loader' });
+      let blocks = 64;
+      const run = async (_: unknown, { write }: ResticCall): Promise<void> => {
+        for (let count = 0; count < blocks; count += 1) await write?.(Buffer.alloc(2 ** 16, 'a'));
+      };
+      const load = (script: string): Promise<void> =>
+        loadDump(
+          { run } as unknown as Restic,
+          { snapshotId: '', taskId: 'loader', command: ['sh', '-c', script] },
+          { runtime, signal },
+        );
+      await load(`test $(wc -c) = ${2 ** 22}`);
+      await assert.rejects(load('cat >/dev/null; echo syntax error >&2; exit 3'), /exited with 3: syntax error/);
+      await assert.rejects(load('echo no server; exit 2'), /exited with 2: no server/);
+      blocks = Infinity;
+      await assert.rejects(load('head -c 1'), /did not read the whole dump/);
     });
 
     it('ends a dump without an error only if the command has written it all', async () => {

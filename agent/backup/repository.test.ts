@@ -1,12 +1,15 @@
 /** Uses the restic on PATH. The servers and their clients run in a network namespace without a route out. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PassThrough } from 'node:stream';
+import { PassThrough, pipeline } from 'node:stream';
 import { after, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createServer } from 'node:tls';
 import { backupItem, type BackupRun, type BackupTarget } from '../../proto/model/backups.ts';
 import { decode } from '../../proto/rpc/index.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
@@ -17,6 +20,7 @@ import { forget, verify } from './maintenance.ts';
 import { requireMounted } from './probe.ts';
 import { listRuns, listSnapshots, saveManifest, saveStream, saveTree } from './repository.ts';
 import { withRestic, type Restic, type ResticOptions } from './restic.ts';
+import { extract, readState } from './restore/read.ts';
 
 const [program, weed, sshd] = ['restic', 'weed', 'sshd'].map(findProgram);
 const signal = new AbortController().signal;
@@ -59,7 +63,8 @@ if (inOwnMounts(import.meta.filename))
       await assert.rejects(restic.repositoryId(), { code: 'notFound' });
       await restic.init();
       const { snapshotId } = await saveStream(restic, name, [Buffer.from('rows')]);
-      assert.equal(await restic.text(['dump', snapshotId, '/data']), 'rows');
+      const file = await extract(restic, snapshotId, fs.mkdtempSync(join(root, 'restored-')), { signal });
+      assert.equal(fs.readFileSync(file, 'utf8'), 'rows');
     }
 
     it("on another node's disk holds whole runs, of which only the named ones are forgotten", async () => {
@@ -76,6 +81,7 @@ if (inOwnMounts(import.meta.filename))
       const content = randomBytes(3_000_000);
       fs.writeFileSync(join(directory('source'), 'file'), content);
       fs.chmodSync(directory('source'), 0o750);
+      directory('source/.before-restore-20260102-100000');
       const linked = async (restic: Restic): Promise<void> => {
         const saved = await saveTree(restic, name, directory('source'), []);
         const items = [backupItem({ kind: 'BACKUP_DATA', name: name.name, ...saved })];
@@ -98,6 +104,7 @@ if (inOwnMounts(import.meta.filename))
       await open(target, linked, { link: streams(down, up) }).finally(() => up.end());
       await served;
       assert.ok(content.equals(fs.readFileSync(join(root, 'restored/data/file'))));
+      assert.deepEqual(fs.readdirSync(join(root, 'restored/data')), ['file']);
       assert.equal(fs.statSync(join(root, 'restored/data')).mode & 0o777, 0o750);
       const pack = fs.globSync(`${path}/data/*/*`).find((file) => fs.statSync(file).size > 400_000) ?? '';
       fs.writeFileSync(pack, 'rot', { flag: 'r+' });
@@ -105,6 +112,17 @@ if (inOwnMounts(import.meta.filename))
         (await open(target, (restic) => verify(restic, 'c', 100))).join(),
         /Pack ID does not match|pack .* contains|verification failed/i,
       );
+    });
+
+    it('takes no manifest and no state that a worker has written', async () => {
+      const target = { directory: { path: directory('forged'), nodeId: '' } };
+      const run = { ...decode('BackupRun', Buffer.alloc(0)), id: 'run1', clusterId: 'c' };
+      const forge = (restic: Restic): Promise<BackupRun> => restic.init().then(() => saveManifest(restic, run));
+      const { manifestId } = await open(target, forge, { repository: { target, password: 'key', stateKey: 'guess' } });
+      await open(target, async (restic) => {
+        assert.match((await verify(restic, 'c', 0)).join(), /^no manager wrote the manifest/);
+        await assert.rejects(readState(restic, manifestId), /not encrypted/);
+      });
     });
 
     it('gets no snapshot from a stream that fails, and no success for files that cannot be read', async () => {
@@ -137,33 +155,50 @@ if (inOwnMounts(import.meta.filename))
       );
     });
 
-    it('works on S3, with explicit credentials only', { skip: skipUnless(weed, 'needs weed') }, async () => {
-      const args = [
-        'mini',
-        `-dir=${directory('s3')}`,
-        '-ip=127.0.0.1',
-        '-ip.bind=127.0.0.1',
-        '-master.telemetry=false',
-      ];
-      const sockets = [`-s3.localSocket=${root}/s3.sock`, '-webdav=false', '-admin.ui=false'];
-      await serve(8333, weed ?? '', [...args, ...sockets], {
-        AWS_ACCESS_KEY_ID: 'id',
-        AWS_SECRET_ACCESS_KEY: 'secret',
-      });
-      const s3 = {
-        url: 'http://127.0.0.1:8333/bucket/a',
-        region: '',
-        accessKeyId: 'id',
-        secretAccessKey: 'secret',
-        caCertificate: '',
-      };
-      await open({ s3 }, roundTrip);
-      await assert.rejects(open({ s3: { ...s3, secretAccessKey: '' } }, roundTrip), /needs AWS_ACCESS_KEY_ID/);
-      await assert.rejects(
-        open({ s3: { ...s3, secretAccessKey: 'wrong' } }, (restic) => restic.repositoryId()),
-        /signature/,
-      );
-    });
+    it(
+      'works on S3 with a private CA, and with explicit credentials only',
+      { skip: skipUnless(weed, 'needs weed') },
+      async (t) => {
+        const args = [
+          'mini',
+          `-dir=${directory('s3')}`,
+          '-ip=127.0.0.1',
+          '-ip.bind=127.0.0.1',
+          '-master.telemetry=false',
+        ];
+        const sockets = [`-s3.localSocket=${root}/s3.sock`, '-webdav=false', '-admin.ui=false'];
+        await serve(8333, weed ?? '', [...args, ...sockets], {
+          AWS_ACCESS_KEY_ID: 'id',
+          AWS_SECRET_ACCESS_KEY: 'secret',
+        });
+        const request =
+          'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=s3 -addext subjectAltName=IP:127.0.0.1';
+        await runOrThrow('openssl', [...request.split(' '), '-keyout', `${root}/tls.key`, '-out', `${root}/tls.crt`]);
+        const [key = '', cert = ''] = ['key', 'crt'].map((type) => fs.readFileSync(`${root}/tls.${type}`, 'utf8'));
+        const proxy = createServer({ key, cert }, (socket) =>
+          pipeline(socket, connect(8333, '127.0.0.1'), socket, () => undefined),
+        );
+        t.after(() => proxy.close());
+        await once(proxy.listen(8443, '127.0.0.1'), 'listening');
+        const s3 = {
+          url: 'https://127.0.0.1:8443/bucket/a',
+          region: '',
+          accessKeyId: 'id',
+          secretAccessKey: 'secret',
+          caCertificate: cert,
+        };
+        await open({ s3 }, roundTrip);
+        await assert.rejects(
+          open({ s3: { ...s3, caCertificate: '' } }, (restic) => restic.repositoryId()),
+          /unknown authority/,
+        );
+        await assert.rejects(open({ s3: { ...s3, secretAccessKey: '' } }, roundTrip), /needs AWS_ACCESS_KEY_ID/);
+        await assert.rejects(
+          open({ s3: { ...s3, secretAccessKey: 'wrong' } }, (restic) => restic.repositoryId()),
+          /signature/,
+        );
+      },
+    );
 
     it('works on SFTP, with the pinned host key only', { skip: skipUnless(sshd, 'needs sshd') }, async () => {
       const key = async (file: string): Promise<string> => {

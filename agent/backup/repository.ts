@@ -8,6 +8,7 @@ import { backupEntryName, isSaved, type BackupItem, type BackupRun } from '../..
 import { AppError } from '../../proto/rpc/error.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Restic, ResticCall } from './restic.ts';
+import { recordsName } from './sync-records.ts';
 
 export interface SnapshotName {
   readonly clusterId: string;
@@ -29,9 +30,17 @@ export type Saved = Pick<BackupItem, 'snapshotId' | 'bytes' | 'addedBytes'>;
 const hostPrefix = 'tallship-';
 const manifestTag = 'manifest';
 const readersMax = 4;
+/** What restores download and keep beside a directory, or inside a mount point. */
+const leftovers = ['.tallship-restore-*-*', `*.before-restore-${'[0-9]'.repeat(8)}-${'[0-9]'.repeat(6)}`];
 
 /** Saves a directory or a file. `flags` tell restic how to find changed files. */
-export async function saveTree(restic: Restic, name: SnapshotName, path: string, flags: string[]): Promise<Saved> {
+export async function saveTree(
+  restic: Restic,
+  name: SnapshotName,
+  path: string,
+  flags: string[],
+  records?: string,
+): Promise<Saved> {
   // A private bind mount gives the item the same path on every node, wherever its data is.
   const cwd = join(restic.runDirectory, 'items', hash('sha256', name.name).slice(0, 16));
   const mountPoint = join(cwd, backupEntryName);
@@ -40,7 +49,10 @@ export async function saveTree(restic: Restic, name: SnapshotName, path: string,
   await rm(cwd, { recursive: true, force: true });
   await mkdir(cwd, { recursive: true });
   await ((await stat(path)).isDirectory() ? mkdir(mountPoint) : writeFile(mountPoint, ''));
-  return save(restic, name, [...flags, backupEntryName], { cwd, wrapper });
+  if (records !== undefined) await writeFile(join(cwd, recordsName), records);
+  const entries = records === undefined ? [backupEntryName] : [backupEntryName, recordsName];
+  const excludes = leftovers.flatMap((pattern) => ['--exclude', pattern]);
+  return save(restic, name, [...flags, ...excludes, ...entries], { cwd, wrapper });
 }
 
 /** Before 0.17, restic takes any end of its input for success. So the input ends only if `chunks` does; otherwise restic is killed. */

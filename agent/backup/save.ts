@@ -5,6 +5,7 @@ import type { CaptureRequest } from '../../proto/model/backup-steps.ts';
 import type { BackupItem, BackupSource } from '../../proto/model/backups.ts';
 import { blobsOf, isWithin } from '../../proto/model/content.ts';
 import { describeSource, isBindSource, sourceOnNode } from '../../proto/model/index.ts';
+import { keptLabel } from '../../proto/model/replication-steps.ts';
 import { encryptBackup } from '../../proto/rpc/encrypted-backup.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Content } from '../content/index.ts';
@@ -13,12 +14,16 @@ import { dumpOf, type DumpRuntime } from './dump.ts';
 import { listSnapshots, saveStream, saveTree, type SnapshotName } from './repository.ts';
 import type { Restic } from './restic.ts';
 import { withStaging } from './staging.ts';
+import { exportRecords, type RecordFiles } from './sync-records.ts';
 import { writersOf } from './writers.ts';
 
 export interface SaveParts extends CaptureParts {
   readonly runtime: CaptureParts['runtime'] & DumpRuntime;
   readonly node: { readonly nodeId: string; readonly hostname: string };
-  readonly content: { readonly store: Pick<Content['store'], 'has' | 'manifest' | 'blobPath' | 'read'> };
+  readonly content: {
+    readonly store: Pick<Content['store'], 'has' | 'manifest' | 'blobPath' | 'read'>;
+    readonly files: RecordFiles;
+  };
   /** The cluster's state, from this host's manager. */
   readonly state: () => AsyncIterable<Uint8Array>;
 }
@@ -50,9 +55,12 @@ export async function saveItems(
   const data: CaptureRequest[] = [];
   for (const given of requests) {
     await attempt([given], async () => {
+      if (isDeleted(parts, given)) return [{ ...given.item, skipped: 'it was deleted during the backup' }];
       const sources = given.item.sources.map((source) => inspectSource(parts, job, source));
       const request = { ...given, item: { ...given.item, sources, capturedAtMs: parts.clock.now() } };
       if (request.item.kind !== 'BACKUP_DATA') return [await saveOther(parts, job, request)];
+      if (isSetAside(parts, request))
+        return [{ ...request.item, skipped: 'a restore or a failover set it aside, and nothing uses it' }];
       data.push(request);
       return [];
     });
@@ -78,6 +86,21 @@ function inspectSource({ volumes, node }: SaveParts, job: SaveJob, copy: BackupS
 
 function localSourceOf({ node }: SaveParts, { item }: CaptureRequest): string {
   return sourceOnNode(item.sources[0]?.source ?? '', node);
+}
+
+/** The leader planned it from this node's inventory. A volume that a service needs is an error instead. */
+function isDeleted(parts: SaveParts, request: CaptureRequest): boolean {
+  const [{ kind, services }, source] = [request.item, localSourceOf(parts, request)];
+  return (
+    kind === 'BACKUP_DATA' && services.length === 0 && !isBindSource(source) && parts.volumes.find(source) === undefined
+  );
+}
+
+/** Each would otherwise keep a whole run for ever, as the last one that has it. */
+function isSetAside(parts: SaveParts, request: CaptureRequest): boolean {
+  const { sources, services } = request.item;
+  if (sources[0]?.labels[keptLabel] === undefined || services.length > 0) return false;
+  return writersOf(parts.runtime, aliasesOf(parts.volumes, localSourceOf(parts, request))).length === 0;
 }
 
 /** Everything that one container writes to is captured at one instant. */
@@ -113,10 +136,18 @@ function saveData(
   const options = { sources, freezeTimeoutMs, advice, mayRepeat: true, signal: job.signal };
   return capture(parts, options, async ({ paths, ...how }) => {
     const items: BackupItem[] = [];
-    for (const [at, { item, parentId = '' }] of group.entries()) {
+    for (const [at, { item, parentId = '', projectPaths = [] }] of group.entries()) {
       // Timestamps prove that a file is as its parent has it only if both reads were watched for changes.
       const flags = how.method === 'unchanged' && snapshotIds.includes(parentId) ? ['--parent', parentId] : ['--force'];
-      items.push({ ...item, ...how, ...(await saveTree(job.restic, nameOf(job, item), paths[at] ?? '', flags)) });
+      const records =
+        projectPaths.length === 0
+          ? undefined
+          : await exportRecords(parts.content.files, sources[at] ?? '', projectPaths);
+      items.push({
+        ...item,
+        ...how,
+        ...(await saveTree(job.restic, nameOf(job, item), paths[at] ?? '', flags, records)),
+      });
     }
     return items;
   });

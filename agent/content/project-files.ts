@@ -76,10 +76,11 @@ export class ProjectFiles {
   }
 
   /** These move with the data, or the next deploy could not tell a container's changes from the project's. */
-  async exportRecords(paths: readonly string[]): Promise<SyncRecords> {
+  async exportRecords(paths: readonly string[], purpose: 'move' | 'backup' = 'move'): Promise<SyncRecords> {
     const records: Record<string, string> = {};
     // The project stays behind with the original files, and its edits must reach the moved copy.
-    for (const path of paths) records[path] = JSON.stringify({ ...(await this.#state(path)), isLive: false });
+    const changes = purpose === 'move' && { isLive: false };
+    for (const path of paths) records[path] = JSON.stringify({ ...(await this.#state(path)), ...changes });
     return records;
   }
 

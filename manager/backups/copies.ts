@@ -2,6 +2,7 @@
 import { backupLabelsOf, type BackupLabels } from '../../proto/model/backup-labels.ts';
 import { dataMountsOf, defaultOptions, isBindSource, isGlobal, normalizeSource } from '../../proto/model/index.ts';
 import { optionsOf, type Copy, type Node, type Service, type Volume } from '../../proto/model/index.ts';
+import { holdsCopy } from '../../proto/model/restore.ts';
 import { storageOf, type View } from '../store/index.ts';
 import { anonymousMountsOf } from '../volumes/anonymous.ts';
 import { currentNodes, entryOn, isMissing, localSource } from '../volumes/inventory.ts';
@@ -76,6 +77,8 @@ function copyOn(view: View, users: Users, node: Node, source: string, copy: Copy
     error: '',
     ...usage(view, users, source, localSource(node, source)),
   };
+  if (view.list('RESTORE').some((restore) => holdsCopy(restore, source, node.id)))
+    return [{ ...base, error: `${base.hostname} has not yet put back what a failed restore replaced` }];
   // An agent that reports no storage is too old, which its step will say.
   if (entry?.state === 'STORAGE_USED' || node.description.storage === undefined) return [base];
   if (entry?.state === 'STORAGE_DISPOSABLE') return [{ ...base, skipped: 'it is disposable or a tmpfs' }];

@@ -1,4 +1,4 @@
 export { BackupLeader } from './leader.ts';
 export { addBackupMetrics } from './metrics.ts';
 export { overviewOf, requireConfig } from './settings.ts';
-export { watchRuns } from './watch.ts';
+export { watchBackups } from './watch.ts';

@@ -155,9 +155,14 @@ export class BackupLeader implements Running {
       if (next !== undefined && this.#active === undefined) await store.update((tx) => cancelRuns(tx, config.paused));
       return undefined;
     }
+    // A run would save data from both sides of a swap. It starts again afterwards.
+    if (isRestoring(view)) this.#active?.abort(new AppError('cancelled', 'a restore has begun'));
     if (this.#active !== undefined) return undefined;
     const nowMs = clock.now();
-    if (isRestoring(view)) return nowMs + recheckPeriodMs;
+    const isCleaningUp = view
+      .list('RESTORE')
+      .some(({ unclean, updatedAtMs }) => unclean.length > 0 && Math.abs(nowMs - updatedAtMs) < recheckPeriodMs);
+    if (isRestoring(view) || isCleaningUp) return nowMs + recheckPeriodMs;
     if (next !== undefined) {
       this.#start(next.id);
       return undefined;

@@ -3,8 +3,8 @@ import { backupLabelsOf, defaultFreezeTimeoutMs } from '../../proto/model/backup
 import type { CaptureRequest } from '../../proto/model/backup-steps.ts';
 import { backupItem, isRestorable, isSaved, newestFirst } from '../../proto/model/backups.ts';
 import type { BackupItem, BackupSource } from '../../proto/model/backups.ts';
-import { contentOf } from '../../proto/model/content.ts';
-import { optionsOf, type Service } from '../../proto/model/index.ts';
+import { contentOf, isWithin } from '../../proto/model/content.ts';
+import { isBindSource, optionsOf, type Service } from '../../proto/model/index.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import { retainedContainers, type View } from '../store/index.ts';
 import { mountsOfTask } from '../volumes/users.ts';
@@ -28,6 +28,7 @@ export function planData(view: View): CaptureRequest[] {
       return {
         item: backupItem({ kind: 'BACKUP_DATA', name, ...fields, ...ownersOf(users.map(({ service }) => service)) }),
         freezeTimeoutMs: limitsMs.length === 0 ? defaultFreezeTimeoutMs : Math.max(...limitsMs),
+        projectPaths: projectPathsOf(copy),
         parentId: parents.get(`${nodeId} ${name}`),
       };
     });
@@ -55,6 +56,12 @@ function planDumps(view: View, copies: readonly DataCopy[]): { request: CaptureR
       return { covered, request: { item, freezeTimeoutMs: 0, dump: { taskId: task.id, command, timeoutMs } } };
     });
   });
+}
+
+function projectPathsOf({ source, users }: DataCopy): string[] {
+  const mounts = users.flatMap(({ service }) => service.spec.task.container.mounts).filter(({ project }) => project);
+  const inner = mounts.map((mount) => mount.source).filter((path) => isWithin(path, source));
+  return isBindSource(source) && mounts.length > 0 ? [...new Set([source, ...inner])] : [];
 }
 
 function sourceOf({ source, slot }: DataCopy): BackupSource {

@@ -1,14 +1,27 @@
-import { problemOf, type BackupRun } from '../../proto/model/backups.ts';
+import type { BackupEvent } from '../../proto/gen/tallship/v1/BackupEvent.ts';
+import { problemOf, statusOf } from '../../proto/model/backups.ts';
 import type { Store } from '../store/index.ts';
 
-/** The events of backups. Runs that are read back from the repository are not news. */
-export async function* watchRuns(store: Store, signal: AbortSignal): AsyncGenerator<Partial<BackupRun>> {
+const restoreActions: Readonly<Record<string, string>> = {
+  RESTORE_STAGING: 'running',
+  RESTORE_DONE: 'complete',
+  RESTORE_FAILED: 'failed',
+};
+
+/** The events of backups and restores. Runs that are read back from the repository are not news. */
+export async function* watchBackups(store: Store, signal: AbortSignal): AsyncGenerator<Partial<BackupEvent>> {
   const watch = store.watch({ signal });
   yield {};
   for await (const { events } of watch) {
     for (const { kind, action, object, previous } of events) {
+      const base = { id: object.id, version: object.version, atMs: object.updatedAtMs };
       if (kind === 'BACKUP_RUN' && action === 'updated' && object.state !== previous?.state)
-        yield { ...object, items: [], error: problemOf(object) };
+        yield { ...base, type: 'backup', action: statusOf(object), message: problemOf(object) };
+      if (kind !== 'RESTORE' || action === 'removed' || object.status.phase === previous?.status.phase) continue;
+      const { phase, subject, error } = object.status;
+      const name = restoreActions[phase];
+      if (name !== undefined)
+        yield { ...base, type: 'restore', action: name, message: subject + (error && `: ${error}`) };
     }
   }
 }

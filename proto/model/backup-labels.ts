@@ -61,7 +61,7 @@ function upTo(text: string, limitMs: number): number | undefined {
   return durationMs > 0 && durationMs <= limitMs ? durationMs : undefined;
 }
 
-function parseCommand(text: string): string[] | undefined {
+export function parseCommand(text: string): string[] | undefined {
   // `[ -f x ] && …` is a shell command.
   if (!/^\[\s*["'\]]/.test(text)) return text === '' ? undefined : [...shell, text];
   try {

@@ -8,6 +8,8 @@ export interface CaptureRequest {
   readonly freezeTimeoutMs: number;
   /** An earlier snapshot of the same files, which did not change while it was made. restic need not read them again. */
   readonly parentId?: string | undefined;
+  /** The paths in it that deploys write project files to. */
+  readonly projectPaths?: readonly string[];
   readonly dump?: { readonly taskId: string; readonly command: readonly string[]; readonly timeoutMs: number };
 }
 

@@ -67,6 +67,10 @@ export function isFinished({ state }: BackupRun): boolean {
   return state !== 'BACKUP_QUEUED' && state !== 'BACKUP_RUNNING';
 }
 
+export function statusOf({ state }: BackupRun): string {
+  return state.slice('BACKUP_'.length).toLowerCase();
+}
+
 export function newestFirst(runs: readonly BackupRun[]): BackupRun[] {
   const timeOf = (run: BackupRun): number => run.startedAtMs || run.createdAtMs;
   return runs.toSorted((a, b) => timeOf(b) - timeOf(a) || a.id.localeCompare(b.id));

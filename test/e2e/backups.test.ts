@@ -79,7 +79,7 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
     const sums = ['accounts', 'branches'].map((table) => `(select sum(${table[0]}balance) from pgbench_${table})`);
     const query = `select ${sums.join(' = ')}, count(*) >= ${transactions} from pgbench_history`;
     const script = `pg_amcheck --install-missing --heapallindexed; psql -qAt -c '${query}' -c 'table marks'`;
-    const files = 'cat /built /settings/motd /uploads/photo';
+    const files = 'cat /built /settings/motd /uploads/*';
     assert.equal(await asClient(stack, `${script}; ${files}`), 't|t\n1\nbuilt\nhello\nphoto');
     assert.equal(await inTask(`${stack}_notes`, 'cat /notes/text'), 'first note');
   }
@@ -100,6 +100,7 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
       app,
       built: 'built\n',
       password: 'example',
+      'uploads/sample': 'deleted later\n',
       'settings/motd': 'hello\n',
       '../s3': credentials.join('\n'),
     };
@@ -121,7 +122,10 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
 
   it('saves the stack while the database is busy', async () => {
     const marks = 'create table marks (n int); insert into marks values (1)';
-    await asClient('shop', `pgbench -iq 2>&1; psql -c '${marks}'; echo photo >/uploads/photo; touch /tmp/busy`);
+    await asClient(
+      'shop',
+      `pgbench -iq 2>&1; psql -c '${marks}'; echo photo >/uploads/photo; rm /uploads/sample; touch /tmp/busy`,
+    );
     await inTask('shop_notes', 'echo first note >/notes/text');
     await eventually('S3 answers', () => onHost(cluster, 'h1', ['curl', '-s', `${server}:8333`]).then(() => true));
     await tsctl(cluster, ['backup', 'configure', bucket, '--credentials-file', `${folder}/s3`]);
@@ -136,7 +140,6 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
 
   it('restores a volume to a time, and undoes that', async () => {
     await asClient('shop', "rm /tmp/busy; psql -c 'insert into marks values (2)'");
-    await tsctl(cluster, ['backup', 'run']);
     const output = await restore('shop_data', '--time', backedUpAt);
     assert.match(output, /^Restoring volume shop_data from backup \w+ of \S+Z \(.* ago\):$/m);
     const [, kept = 'none'] = /is kept as volume (shop_data-before-restore-[\d-]+)\./.exec(output) ?? [];
@@ -157,8 +160,6 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
       '2\nphoto',
     );
     assert.equal((await converged(cluster, 'shop_db', 1))[0]?.task.id, original?.task.id);
-    await tsctl(cluster, ['stack', 'rm', 'trial']);
-    await tsctl(cluster, ['backup', 'run']);
   });
 
   it('brings the stack back on one new host, from the bucket and the recovery key alone', async () => {
@@ -172,11 +173,11 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
     assert.match(output, /service shop_db gets the constraint node.hostname==h1 instead of node.hostname == h2/);
     await assertRestored('shop');
     const { stdout, stderr } = await tryTsctl(cluster, ['backup', 'ls']);
-    assert.equal(stdout.match(/complete/g)?.length, 3);
+    assert.equal(stdout.match(/complete/g)?.length, 1);
     assert.match(stderr, /the cluster was restored from a backup/);
     assert.notEqual((await tryTsctl(cluster, ['backup', 'run'])).code, 0);
     await tsctl(cluster, ['backup', 'configure', '--resume']);
     await tsctl(cluster, ['backup', 'run']);
-    assert.equal((await tsctl(cluster, ['backup', 'ls'])).match(/complete/g)?.length, 4);
+    assert.equal((await tsctl(cluster, ['backup', 'ls'])).match(/complete/g)?.length, 2);
   });
 });

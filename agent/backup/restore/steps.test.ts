@@ -17,6 +17,7 @@ import { directoryDriver } from '../../volume/directory-driver.ts';
 import { openVolumeStore, type VolumeStore } from '../../volume/index.ts';
 import { saveTree } from '../repository.ts';
 import { withRestic } from '../restic.ts';
+import type { RecordFiles } from '../sync-records.ts';
 import { RestoreSteps } from './steps.ts';
 
 const { signal } = new AbortController();
@@ -34,6 +35,12 @@ class Host {
   containers: Container[] = [];
   /** The agent dies right after this many more renames. */
   renamesLeft = Infinity;
+
+  readonly records: Record<string, string> = {};
+  readonly files: RecordFiles = {
+    exportRecords: async (paths) => Object.fromEntries(paths.map((path) => [path, this.records[path] ?? ''])),
+    importRecords: async (records) => void Object.assign(this.records, records),
+  };
 
   constructor(root: string) {
     this.root = root;
@@ -59,7 +66,7 @@ class Host {
       clock: systemClock,
       volumes: await this.volumes(),
       runtime: { list: () => this.containers, createExec: unused, startExec: unused, waitExec: unused },
-      content: { store: await ContentStore.open(join(this.root, 'state/content')) },
+      content: { store: await ContentStore.open(join(this.root, 'state/content')), files: this.files },
       storage: { inventory: () => inventory, receive: async () => undefined },
     });
     return steps.run(step, { signal });
@@ -123,7 +130,9 @@ if (inOwnMounts(import.meta.filename))
       );
       await withRestic({ repository, runDirectory: join(root, 'run'), signal }, async (restic) => {
         await restic.init();
-        from = (await saveTree(restic, { clusterId: 'c', runId: 'run', name: 'data' }, original, [])).snapshotId;
+        from = (
+          await saveTree(restic, { clusterId: 'c', runId: 'run', name: 'data' }, original, [], '[["/sub", "old"]]')
+        ).snapshotId;
       });
     });
 
@@ -138,6 +147,7 @@ if (inOwnMounts(import.meta.filename))
         const [source, path] = await create(host);
         sh(path, 'echo new >row; touch extra');
         const [previous, labels] = [listing(path), (await host.volumes()).find(source)?.labels];
+        host.records[`${source}/sub`] = 'new';
         const reference = referenceOf(source, { from });
         await assert.rejects(host.each(reference, 'swap'), /no complete download|is gone/);
         await host.run({ type: 'download', repository, isLinked: false, ...reference });
@@ -148,10 +158,13 @@ if (inOwnMounts(import.meta.filename))
         if (volume !== undefined) assert.deepEqual(volume.labels, { own: 'label', [keptLabel]: 'data' });
         const undo = referenceOf(source, { origin: 'ORIGIN_KEPT', from: kept }, 'r2');
         await host.each(undo, 'seal', 'swap', 'revert');
-        assert.equal(listing(path), listing(original));
+        assert.deepEqual([listing(path), host.records[`${source}/sub`]], [listing(original), 'old']);
         const restored = await host.each(undo, 'seal', 'swap', 'finish');
         const volumes = await host.volumes();
-        assert.deepEqual([listing(path), volumes.find(source)?.labels], [previous, labels]);
+        assert.deepEqual(
+          [listing(path), volumes.find(source)?.labels, host.records[`${source}/sub`]],
+          [previous, labels, 'new'],
+        );
         assert.equal(listing(volumes.find(restored)?.path ?? restored), listing(original));
       });
 

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { noUsage } from '../../../proto/base/free-space.ts';
@@ -14,6 +15,7 @@ import type { NodeStorage } from '../../worker/index.ts';
 import { serveDirectory } from '../directory-server.ts';
 import { listRuns, listSnapshots } from '../repository.ts';
 import { withRestic, type Restic } from '../restic.ts';
+import { exportRecords, readRecords, recordsName, type RecordFiles } from '../sync-records.ts';
 import { keyOf, refusal, withPlace, type Journal, type JournalFile, type Place } from './place.ts';
 import { extract, loadDump, readContent, readState, type LoadRuntime } from './read.ts';
 
@@ -23,7 +25,7 @@ export interface RestoreStepsOptions {
   readonly clock: Clock;
   readonly volumes: VolumeStore;
   readonly runtime: LoadRuntime;
-  readonly content: Pick<Content, 'store'>;
+  readonly content: Pick<Content, 'store'> & { readonly files: RecordFiles };
   readonly storage: Pick<NodeStorage, 'inventory' | 'receive'>;
 }
 
@@ -150,9 +152,29 @@ export class RestoreSteps {
 
   async #swap(step: ItemReference, place: Place): Promise<string> {
     this.#requireUnused(step, place);
+    await this.#swapRecords(step, place);
     const kept = await place.swap(this.#journal(step));
     await this.#options.storage.receive({ id: '', sources: [step.item.data.source], anonymous: {}, replaceable: [] });
     return kept;
+  }
+
+  /** The previous records are kept like the previous data, for a revert or an undo. */
+  async #swapRecords(step: ItemReference, place: Place): Promise<void> {
+    const { files } = this.#options.content;
+    const { data, origin, from } = step.item;
+    const file =
+      origin === 'ORIGIN_KEPT'
+        ? this.#keptRecordsPath(data.source, from.slice(from.lastIndexOf('before-restore-')))
+        : join(place.staging, 'download', recordsName);
+    const records = existsSync(this.#journalPath(step)) ? readRecords(file, data.source) : {};
+    const [paths, kept] = [Object.keys(records), this.#keptRecordsPath(data.source, step.suffix)];
+    if (paths.length === 0) return;
+    if (!existsSync(kept)) await writeFileAtomic(kept, await exportRecords(files, data.source, paths));
+    await files.importRecords(records);
+  }
+
+  #keptRecordsPath(source: string, suffix: string): string {
+    return join(this.#options.stateDirectory, 'restores', `${hash('sha256', `${source} ${suffix}`)}.${recordsName}`);
   }
 
   async #cleanUp(step: ItemReference & { readonly type: ItemAction }, place: Place): Promise<void> {
@@ -160,6 +182,10 @@ export class RestoreSteps {
     if (step.type === 'revert' && existsSync(journal) && Object.keys(this.#journal(step).read()).length > 0) {
       this.#requireUnused(step, place);
       await place.revert(this.#journal(step));
+    }
+    if (step.type === 'revert' && existsSync(journal)) {
+      const { source } = step.item.data;
+      await this.#options.content.files.importRecords(readRecords(this.#keptRecordsPath(source, step.suffix), source));
     }
     // Without its journal, an item can be neither swapped nor reverted by a step that arrives late.
     await this.#driver.remove(journal);

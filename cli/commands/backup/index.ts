@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { newId, sleep, systemClock } from '../../../proto/base/index.ts';
-import { isFinished, problemOf, type BackupRun } from '../../../proto/model/backups.ts';
+import { isFinished, problemOf, statusOf, type BackupRun } from '../../../proto/model/backups.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
@@ -11,7 +11,7 @@ import { forEachArgument } from '../shared/for-each.ts';
 import { callBackups } from './call.ts';
 import { configureCommand } from './configure.ts';
 import { keyCommand } from './key.ts';
-import { findRun, formatTime, itemListing, listCommand, statusOf, totalOf } from './list.ts';
+import { findRun, formatTime, itemListing, listCommand, totalOf } from './list.ts';
 import { restoreCommand } from './restore.ts';
 
 const pollPeriodMs = 500;

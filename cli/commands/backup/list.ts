@@ -1,5 +1,12 @@
 import { Command } from 'commander';
-import { isFinished, isSaved, problemOf, type BackupItem, type BackupRun } from '../../../proto/model/backups.ts';
+import {
+  isFinished,
+  isSaved,
+  statusOf,
+  problemOf,
+  type BackupItem,
+  type BackupRun,
+} from '../../../proto/model/backups.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
@@ -9,10 +16,6 @@ import { callBackups } from './call.ts';
 
 export function formatTime(atMs: number): string {
   return atMs === 0 ? '' : new Date(atMs).toISOString().replace(/\.\d+/, '');
-}
-
-export function statusOf({ state }: BackupRun): string {
-  return state.slice('BACKUP_'.length).toLowerCase();
 }
 
 export function totalOf({ items }: BackupRun, field: 'bytes' | 'addedBytes'): string {

@@ -26,6 +26,7 @@ interface RestoreFlags extends TargetFlags {
   readonly as?: string;
   readonly to?: string;
   readonly from?: string;
+  readonly load?: readonly string[];
   readonly dryRun?: boolean;
   readonly force?: boolean;
 }
@@ -36,7 +37,7 @@ const cleanUpPollsMax = 100;
 const firstNodePollsMax = 150;
 
 export function restoreCommand(context: Context): Command {
-  const choosing = ['time', 'backup', 'as', 'to', 'from'];
+  const choosing = ['time', 'backup', 'as', 'to', 'from', 'load'];
   const command = new Command('restore')
     .description('Restore a volume, a stack or the whole cluster, and keep what that replaces')
     .argument('[volume]', 'volume name, or absolute path of a bind source')
@@ -49,6 +50,11 @@ export function restoreCommand(context: Context): Command {
     )
     .option('--to <node>', 'put the data on this node (default: where it is, or a suitable node if that one is lost)')
     .option('--from <repository>', "read this repository instead of the cluster's own")
+    .option(
+      '--load <service=command>',
+      "load the service's dump with this command instead of its saved label (repeatable)",
+      (text: string, earlier: string[] = []) => [...earlier, text],
+    )
     .option('--dry-run', 'show what would happen')
     .option('-f, --force', 'do not ask for confirmation')
     .addOption(new Option('--undo <id>', 'bring back what a restore has replaced').conflicts(choosing))
@@ -107,7 +113,7 @@ async function start(
 ): Promise<RestoreStatus | undefined> {
   const { io } = context;
   const { stack = '', cluster = false, undo = '', backup = '', as: name = '', to: node = '' } = flags;
-  const request = { ...given, id: newId(), stack, cluster, undo, name, node };
+  const request = { ...given, id: newId(), stack, cluster, undo, name, node, loadCommands: loadCommandsOf(flags) };
   const time = flags.time === undefined ? {} : { atMs: take('--time', parseTimestamp(flags.time, Date.now())) };
   if (flags.from !== undefined && !context.hasManager) await createCluster(context, flags);
   const plan = await call(context, (api, options) =>
@@ -119,6 +125,15 @@ async function start(
     throw new AppError('cancelled', 'nothing was restored');
   // A backup that has finished since the question must not take the place of the one that was shown.
   return call(context, (api, options) => api.startRestore({ ...request, backup: plan.backupId }, options));
+}
+
+function loadCommandsOf({ load = [] }: RestoreFlags): Record<string, string> {
+  const pairs = load.map((text) => {
+    const [, service, command] = /^([\w.-]+)=(.+)$/s.exec(text) ?? [];
+    if (service === undefined || command === undefined) throw new AppError('invalid', '--load takes SERVICE=COMMAND');
+    return [service, command] as const;
+  });
+  return Object.fromEntries(pairs);
 }
 
 /** On a blank host, the restore is the only command. */

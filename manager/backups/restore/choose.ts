@@ -80,7 +80,7 @@ function lacking(runs: readonly BackupRun[], choice: Choice): AppError {
   const [unsaved] = runs.flatMap((run) => itemsIn(run, choice));
   const isStack = items.some(({ stacks }) => stacks.includes(source));
   const detail =
-    (unsaved && (unsaved.error || unsaved.skipped)) ??
+    (unsaved && (unsaved.skipped || `backing it up failed with: ${unsaved.error}`)) ??
     (outer && `it is part of ${outer.source}; restore that, perhaps with --as`) ??
     (isStack ? `to restore the stack, use --stack ${source}` : 'see `tsctl backup ls`');
   const place = backup === '' ? 'no backup has' : `backup ${backup} does not have`;

@@ -53,8 +53,12 @@ export function clusterChanges(
   if (autolock === true && own.spec.autolock !== true)
     warnings.push('autolock was on; turn it on again with `tsctl cluster update --autolock`');
   if (state.list('credential').length > 0) warnings.push('client credentials are not restored; issue new ones');
-  if (state.list('notifyTarget').length > 0)
-    warnings.push('notifications are not restored; set them up with `tsctl cluster notify`');
+  // A rehearsal's heartbeats would hide the death of the original.
+  const targets = state.list('notifyTarget').filter(({ id }) => view.get('NOTIFY_TARGET', id) === undefined);
+  for (const { spec: target } of targets)
+    warnings.push(
+      `the ${target.type} notification target ${target.name} is not restored; add it with \`tsctl cluster notify\``,
+    );
   const [config] = state.list('backupConfig');
   if (config === undefined || view.get('BACKUP_CONFIG', backupConfigId)?.target !== undefined) return changes;
   // The original may still be running and writing to the repository.

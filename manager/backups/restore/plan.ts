@@ -2,6 +2,7 @@
 import type { DumpMount } from '../../../proto/gen/tallship/v1/DumpMount.ts';
 import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { parseCommand } from '../../../proto/model/backup-labels.ts';
 import { isSaved, type BackupItem, type BackupRun, type BackupSource } from '../../../proto/model/backups.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import { describeSource, isBindSource, mountsOf, normalizeSource, type Node } from '../../../proto/model/index.ts';
@@ -26,6 +27,7 @@ export interface PlanInput extends Scope {
   /** Another name for the source or stack. */
   readonly name: string;
   readonly node: Node | undefined;
+  readonly loadCommands: Readonly<Record<string, string>>;
 }
 
 export interface RestorePlan {
@@ -88,6 +90,8 @@ class Planner {
     const dumps = [...Map.groupBy(placed, ([{ backup }]) => backup)]
       .filter(([{ kind }]) => kind === 'BACKUP_DUMP')
       .map(([backup, parts]) => this.#dump(backup, parts, services));
+    const unused = Object.keys(this.#input.loadCommands).find((one) => !dumps.some(({ spec }) => spec.name === one));
+    if (unused !== undefined) throw new AppError('invalid', `--load: this restore has no dump for service ${unused}`);
     return {
       items,
       dumps,
@@ -258,7 +262,10 @@ class Planner {
       if (targets.length === 0) throw refusal(`it no longer mounts ${describeSource(original)}`);
       return targets.map((target) => ({ source, ...target }));
     });
-    return { snapshotId: backup.snapshotId, command: backup.restoreCommand, nodeId, spec, mounts };
+    const given = new Map(Object.entries(this.#input.loadCommands)).get(name);
+    const command = given === undefined ? backup.restoreCommand : parseCommand(given.trim());
+    if (command === undefined) throw refusal('--load needs a shell command, or a JSON array of arguments');
+    return { snapshotId: backup.snapshotId, command, nodeId, spec, mounts };
   }
 }
 

@@ -118,7 +118,7 @@ export class RestoreRequests {
   #draftUndo({ id, undo }: StartRestoreRequest): Draft {
     const view = this.#options.store.view();
     const earlier = findRestore(view, undo);
-    const status = { subject: `what restore ${earlier.id} replaced`, items: undoItems(earlier, view) };
+    const status = { subject: `what restore ${earlier.id.slice(0, 12)} replaced`, items: undoItems(earlier, view) };
     return { restore: complete(id, { status }, view), builds: [] };
   }
 }
@@ -128,8 +128,15 @@ function problemOf({ id, source, stack, cluster, undo, name, ...request }: Start
   if (!/^[0-9a-z]{1,32}$/.test(id)) return 'a restore needs an ID of 1 to 32 lowercase letters and digits';
   if ([source, stack, cluster, undo].filter(Boolean).length !== 1)
     return 'name exactly one of a volume, a stack, the cluster and a restore to undo';
-  const choices = [request.backup, request.node, name, request.repository, request.atMs !== undefined];
-  if (undo !== '' && choices.some(Boolean)) return 'an undo takes no backup, time, name, node or repository';
+  const choices = [
+    request.backup,
+    request.node,
+    name,
+    request.repository,
+    request.atMs !== undefined,
+    ...Object.keys(request.loadCommands),
+  ];
+  if (undo !== '' && choices.some(Boolean)) return 'an undo takes no backup, time, name, node, command or repository';
   if (request.backup !== '' && request.atMs !== undefined) return 'choose a backup by its ID or by a time, not both';
   if (name === '') return undefined;
   if (cluster) return 'the cluster has no other name; rehearse its restore on a second cluster';

@@ -117,7 +117,11 @@ export class RestoreRun {
         'failedPrecondition',
         `the copy of ${dump.spec.name} that loads the dump did not start: ${detail}`,
       );
-    await this.#reader.run(nodeId, { type: 'load', snapshotId, taskId: task.id, command });
+    await this.#reader.run(nodeId, { type: 'load', snapshotId, taskId: task.id, command }).catch((error: unknown) => {
+      const { code, message } = toAppError(error);
+      const advice = `try another command with --load '${dump.spec.name}=COMMAND'`;
+      throw message.includes('the restore command') ? new AppError(code, `${message}; ${advice}`, error) : error;
+    });
     await this.#removeLoaders();
     for (const item of items) await this.#call('seal', item);
   }

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
-import { addBackupMetrics, watchRuns } from '../../../manager/backups/index.ts';
+import { addBackupMetrics, watchBackups } from '../../../manager/backups/index.ts';
 import { newId } from '../../../proto/base/index.ts';
 import { Scrape } from '../../../proto/base/scrape.ts';
+import type { BackupEvent } from '../../../proto/gen/tallship/v1/BackupEvent.ts';
 import { deriveKey } from '../../../proto/model/backup-keys.ts';
 import { backupConfigId, backupProblem, type BackupRun } from '../../../proto/model/backups.ts';
 import { BackupCluster } from './backup-cluster.ts';
@@ -224,14 +225,14 @@ describe('a backup', () => {
   it('has an event for its start and one for its end', async (t) => {
     const cluster = await configured(t);
     cluster.failingItem = 'pgdata';
-    const events = watchRuns(cluster.data.sim.store, t.signal);
+    const events = watchBackups(cluster.data.sim.store, t.signal);
     await events.next();
     const first = events.next();
     await cluster.run();
-    const seen = [(await first).value, (await events.next()).value] as BackupRun[];
+    const seen = [(await first).value, (await events.next()).value] as BackupEvent[];
     assert.deepEqual(
-      seen.map(({ state, error }) => `${state} ${error}`),
-      ['BACKUP_RUNNING ', 'BACKUP_PARTIAL pgdata: broken'],
+      seen.map(({ type, action, message }) => `${type} ${action} ${message}`),
+      ['backup running ', 'backup partial pgdata: broken'],
     );
   });
 
@@ -261,6 +262,24 @@ describe('a backup', () => {
     assert.equal(await countAfter(3), 4);
     await ok(cluster, 'configure --resume');
     assert.ok((await countAfter(1)) > 4);
+  });
+
+  it('stops when a restore begins, and saves no copy that a failed restore has yet to put back', async (t) => {
+    const cluster = await configured(t);
+    const { store } = cluster.data.sim;
+    cluster.saveMs = 60_000;
+    await cluster.run();
+    cluster.isRestoring = true;
+    const items = [{ data: { source: 'pgdata' }, nodeId: 'node2', previousNodeId: 'node2' }];
+    await store.update((tx) =>
+      tx.create('RESTORE', { status: { phase: 'RESTORE_FAILED', items }, unclean: ['node2'], mayHaveSwapped: true }),
+    );
+    await cluster.clock.advance(hourMs);
+    assert.equal(cluster.manifests.size, 0);
+    cluster.isRestoring = false;
+    await cluster.clock.advance(hourMs);
+    const [run = assert.fail()] = cluster.manifests.values();
+    assert.match(outcomes(run)['pgdata'] ?? '', /node2 has not yet put back/);
   });
 
   it('is finished by the next leader, also if the last one had saved the manifest', async (t) => {

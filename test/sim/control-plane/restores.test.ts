@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { moveVolume } from '../../../manager/api/volumes.ts';
+import { watchBackups } from '../../../manager/backups/index.ts';
 import { isRestoring } from '../../../manager/backups/restore/index.ts';
 import { adoptCopy, markRestored } from '../../../manager/volumes/index.ts';
 import type { RestoreStep } from '../../../proto/model/restore.ts';
@@ -117,6 +118,24 @@ for (const [name, fault] of Object.entries(faults)) {
   });
 }
 
+test('a restore has an event for its start and one for its end', async (t) => {
+  const cluster = await start(t);
+  const seenEvents: string[] = [];
+  void (async () => {
+    for await (const { type, action, message } of watchBackups(cluster.data.sim.store, t.signal))
+      if (type !== undefined) seenEvents.push(`${type} ${action} ${message}`);
+  })().catch(() => undefined);
+  await cluster.restore({ source: 'shop_data' });
+  onFirst(cluster, 'download', () => faults['an agent refuses']?.(cluster));
+  await cluster.restore({ stack: 'shop' });
+  assert.deepEqual(seenEvents, [
+    'restore running volume shop_data',
+    'restore complete volume shop_data',
+    'restore running stack shop',
+    'restore failed stack shop: not enough space',
+  ]);
+});
+
 test('a second restore and a move are refused while one is under way', async (t) => {
   const cluster = await start(t);
   await cluster.begin({ source: 'shop_data' });
@@ -223,6 +242,7 @@ test('a cluster comes back on fewer hosts, no service starts before its data, an
   await old.data.sim.store.update((tx) => {
     tx.patch('NODE', 'node2', { spec: { role: 'WORKER', availability: 'ACTIVE', labels: { disk: 'ssd' } } });
     tx.patch('CLUSTER', 'c', { spec: { ...(tx.view.cluster() ?? assert.fail()).spec, taskHistory: 2 } });
+    tx.put('NOTIFY_TARGET', { id: 'chat', spec: { name: 'chat', type: 'slack' } });
     tx.create('SECRET', { spec: { name: 'unused', data: Buffer.from('text') } });
   });
   await old.data.deploy('cache', ['cache'], { task: { placement: { constraints: ['node.labels.disk==ssd'] } } });
@@ -253,7 +273,7 @@ test('a cluster comes back on fewer hosts, no service starts before its data, an
   );
   assert.match(
     warnings.join(),
-    /migration is not created.*shop_web gets the constraint node.hostname==node3.*stay paused/,
+    /migration is not created.*shop_web gets the constraint node.hostname==node3.*slack notification target chat is not restored.*stay paused/,
   );
   const view = store.view();
   assert.deepEqual(view.get('NODE', 'node3')?.spec.labels, { disk: 'ssd' });
@@ -306,6 +326,22 @@ test('a removed stack is not created without all its data, and loses a constrain
   const restored = await cluster.restore({ stack: 'shop', backup: whole.id });
   assert.match(restored.warnings.join(), /shop_gpu loses the constraint node.labels.gpu==yes/);
   assert.equal(cluster.data.nodesOf('shop_gpu').length, 1);
+});
+
+test('a dump whose saved command fails can be loaded with another one', async (t) => {
+  const cluster = await start(t);
+  const dumps = { 'tallship.backup.dump': '["dump"]', 'tallship.backup.restore': '["wrong"]' };
+  await cluster.data.deploy('shop_db', ['shop_data'], { labels: { ...labels, ...dumps } });
+  await cluster.backUp();
+  cluster.onStep = (step) => {
+    if (step.type === 'load' && step.command.at(-1) !== 'load --db=a')
+      throw new AppError('failedPrecondition', 'the restore command exited with 1');
+  };
+  assert.match((await cluster.restore({ source: 'shop_data' })).error, /with --load 'shop_db=COMMAND'/);
+  assert.match((await cluster.tsctl('shop_data --load db=load')).err, /no dump for service db/);
+  assert.match((await cluster.tsctl('shop_data --load load')).err, /takes SERVICE=COMMAND/);
+  const { code, err } = await cluster.tsctl("shop_data --load 'shop_db=load --db=a'");
+  assert.equal(code, 0, err);
 });
 
 test('a load that is cut off starts again on empty directories', async (t) => {
