@@ -159,15 +159,12 @@ if (inOwnMounts(import.meta.filename))
       'works on S3 with a private CA, and with explicit credentials only',
       { skip: skipUnless(weed, 'needs weed') },
       async (t) => {
-        const args = [
-          'mini',
-          `-dir=${directory('s3')}`,
-          '-ip=127.0.0.1',
-          '-ip.bind=127.0.0.1',
-          '-master.telemetry=false',
-        ];
-        const sockets = [`-s3.localSocket=${root}/s3.sock`, '-webdav=false', '-admin.ui=false'];
-        await serve(8333, weed ?? '', [...args, ...sockets], {
+        const flags =
+          '-dir=/tmp -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -webdav=false -admin.ui=false';
+        // Its sockets in /tmp have fixed names, which any other SeaweedFS on this machine would take over.
+        const script = `mount --bind ${directory('s3')} /tmp; exec ${weed} mini ${flags}`;
+        await serve(8333, 'unshare', ['--mount', 'sh', '-ec', script], {
+          PATH: process.env['PATH'],
           AWS_ACCESS_KEY_ID: 'id',
           AWS_SECRET_ACCESS_KEY: 'secret',
         });

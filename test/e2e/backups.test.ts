@@ -90,9 +90,10 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
     const project = join(folder, 'shop');
     for (const name of ['shop/settings', 'shop/uploads', 'bucket'])
       await mkdir(join(folder, name), { recursive: true });
-    const flags = `-dir=${folder}/bucket -ip=${server} -ip.bind=${server} -s3.localSocket=${folder}/s3.sock`;
-    const serve = `setsid env ${credentials.join(' ')} ${weed} mini ${flags} -master.telemetry=false -webdav=false -admin.ui=false`;
-    await onHost(cluster, lab.routerName, ['sh', '-c', `${serve} >${folder}/weed.log 2>&1 </dev/null &`]);
+    const flags = `-dir=/tmp -ip=${server} -ip.bind=${server} -master.telemetry=false -webdav=false -admin.ui=false`;
+    // Its sockets in /tmp have fixed names, which any other SeaweedFS on this machine would take over.
+    const serve = `mount --bind ${folder}/bucket /tmp; ${credentials.join(' ')} setsid ${weed} mini ${flags} >/tmp/log 2>&1 </dev/null &`;
+    await onHost(cluster, lab.routerName, ['unshare', '--mount', 'sh', '-ec', serve]);
     const [image] = await Promise.all([pushImage(cluster.lab, pgbenchImage()), tolerateStalls(cluster)]);
     const files = {
       'compose.yaml': JSON.stringify(composeOf(image)),
