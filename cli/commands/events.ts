@@ -1,5 +1,4 @@
 import { Command } from 'commander';
-import type { BackupRun } from '../../proto/model/backups.ts';
 import { unwrap, type ObjectOfKind, type KnownKind } from '../../proto/model/index.ts';
 import type { Context } from '../context.ts';
 import { print } from '../base/io.ts';
@@ -7,7 +6,6 @@ import { withoutBytes } from '../../proto/template/bytes.ts';
 import type { Listing } from '../output/list.ts';
 import { matcherOf } from '../output/match.ts';
 import { pairLines, shortId } from '../output/units.ts';
-import { statusOf } from './backup/list.ts';
 import { filtersOf, withFilters, type FilterFlags } from './shared/filters.ts';
 import { taskName } from './service/show.ts';
 
@@ -72,7 +70,7 @@ interface ClusterEvent {
   readonly type: string;
   readonly action: string;
   readonly actor: string;
-  readonly object: ObjectOfKind[KnownKind] | BackupRun | { readonly id: string; readonly message: string };
+  readonly object: ObjectOfKind[KnownKind] | { readonly id: string; readonly message: string };
 }
 
 const eventFilters: Listing<ClusterEvent> = {
@@ -133,17 +131,18 @@ async function clusterEvents(context: Context, flags: EventsFlags): Promise<void
 
 async function backupEvents(context: Context, flags: EventsFlags, signal: AbortSignal): Promise<void> {
   const matches = matcherOf(eventFilters, flags.filter ?? []);
-  for await (const object of (await context.control()).service('Backups').watchBackups({}, { signal })) {
-    if (object.id === '') continue;
-    const time = new Date(object.updatedAtMs).toISOString();
-    const event = { time, type: 'backup', action: statusOf(object), version: object.version, actor: '', object };
-    if (matches(event)) await printEvent(context, event, `${time} backup ${event.action} ${describe(object)}`, flags);
+  const events = (await context.control()).service('Backups').watchBackups({}, { signal });
+  for await (const { type, id, action, message, version, atMs } of events) {
+    if (id === '') continue;
+    const time = new Date(atMs).toISOString();
+    const event = { time, type, action, version, actor: '', object: { id, message } };
+    const line = `${time} ${type} ${action} ${shortId(id)}${message && `: ${message}`}`;
+    if (matches(event)) await printEvent(context, event, line, flags);
   }
 }
 
 function describe(object: ClusterEvent['object']): string {
   if ('message' in object) return `${object.id}: ${object.message}`;
-  if ('manifestId' in object) return `${shortId(object.id)}${object.error && `: ${object.error}`}`;
   if ('desiredState' in object) {
     const { status } = object;
     const why = status.error === '' ? status.message : status.error;

@@ -1,5 +1,5 @@
 import { NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
-import { overviewOf, requireConfig, watchRuns, type BackupLeader } from '../backups/index.ts';
+import { overviewOf, requireConfig, watchBackups, type BackupLeader } from '../backups/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
@@ -28,7 +28,7 @@ export function backupsService({ store, raft, leader, backups }: BackupsServiceO
     GetRecoveryKey: async () => ({ key: requireConfig(store.view()).recoveryKey }),
     RunBackup: ({ id }, context) => current().run(id, actorOf(context)),
     RemoveBackup: ({ id }, context) => current().remove(id, actorOf(context), context.signal),
-    WatchBackups: (_, { signal }) => watchRuns(store, signal),
+    WatchBackups: (_, { signal }) => watchBackups(store, signal),
     VerifyBackups: ({ readPercent }, { signal }) => current().verify(readPercent, signal),
   };
   return intercept('Backups', own, async ({ name, input, context }, next) => {

@@ -9,6 +9,7 @@ import type * as Assignments_ from './tallship/v1/Assignments.ts';
 import type * as AttachmentRequests_ from './tallship/v1/AttachmentRequests.ts';
 import type * as AttachmentResults_ from './tallship/v1/AttachmentResults.ts';
 import type * as BackupConfig_ from './tallship/v1/BackupConfig.ts';
+import type * as BackupEvent_ from './tallship/v1/BackupEvent.ts';
 import type * as BackupItem_ from './tallship/v1/BackupItem.ts';
 import type * as BackupOverview_ from './tallship/v1/BackupOverview.ts';
 import type * as BackupRetention_ from './tallship/v1/BackupRetention.ts';
@@ -290,6 +291,7 @@ export interface MessageTypes {
   AttachmentRequests: { input: AttachmentRequests_.AttachmentRequestsInput; output: AttachmentRequests_.AttachmentRequests };
   AttachmentResults: { input: AttachmentResults_.AttachmentResultsInput; output: AttachmentResults_.AttachmentResults };
   BackupConfig: { input: BackupConfig_.BackupConfigInput; output: BackupConfig_.BackupConfig };
+  BackupEvent: { input: BackupEvent_.BackupEventInput; output: BackupEvent_.BackupEvent };
   BackupItem: { input: BackupItem_.BackupItemInput; output: BackupItem_.BackupItem };
   BackupOverview: { input: BackupOverview_.BackupOverviewInput; output: BackupOverview_.BackupOverview };
   BackupRetention: { input: BackupRetention_.BackupRetentionInput; output: BackupRetention_.BackupRetention };
@@ -567,7 +569,7 @@ export interface ServiceTypes {
     GetRecoveryKey: { kind: 'unary'; request: 'GetRecoveryKeyRequest'; response: 'RecoveryKey' };
     RunBackup: { kind: 'unary'; request: 'BackupRunRequest'; response: 'BackupRun' };
     RemoveBackup: { kind: 'unary'; request: 'BackupRunRequest'; response: 'BackupRun' };
-    WatchBackups: { kind: 'serverStream'; request: 'GetBackupsRequest'; response: 'BackupRun' };
+    WatchBackups: { kind: 'serverStream'; request: 'GetBackupsRequest'; response: 'BackupEvent' };
     VerifyBackups: { kind: 'unary'; request: 'VerifyBackupsRequest'; response: 'BackupVerification' };
   };
   CertificateAuthority: {

@@ -22,6 +22,7 @@ export function serveBackups(agent: RunningAgent, node: BackupParts['node'], run
     waitExec: unexpected,
   });
   const content = {
+    files: { exportRecords: unexpected, importRecords: async () => undefined },
     get store(): Content['store'] {
       return unexpected();
     },

@@ -34,6 +34,14 @@ export interface StartRestoreRequestInput {
    */
   'repository'?: (_tallship_v1_RestoreRepositoryInput);
   'dryRun'?: (boolean);
+  /**
+   * By service: replaces the `tallship.backup.restore` that the backup has.
+   */
+  'loadCommands'?: ({[key: string]: string});
+  /**
+   * With `cluster`: volumes, paths, services or stacks whose data is left out.
+   */
+  'skip'?: (string)[];
 }
 
 export interface StartRestoreRequest {
@@ -66,4 +74,12 @@ export interface StartRestoreRequest {
    */
   'repository'?: (_tallship_v1_RestoreRepository);
   'dryRun': (boolean);
+  /**
+   * By service: replaces the `tallship.backup.restore` that the backup has.
+   */
+  'loadCommands': ({[key: string]: string});
+  /**
+   * With `cluster`: volumes, paths, services or stacks whose data is left out.
+   */
+  'skip': (string)[];
 }
