@@ -3,7 +3,7 @@ import { AppError, type CallContext, type Implementations } from '../proto/rpc/i
 import type { Bus } from './bus/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { retainedContainers, type Store, type View } from './store/index.ts';
-import { retainedVolumes } from './volumes/index.ts';
+import { retainedVolumes, standbyContainers } from './volumes/index.ts';
 
 interface NodeServicesOptions {
   readonly store: Store;
@@ -24,10 +24,10 @@ export function nodeServices({ store, raft, bus }: NodeServicesOptions): Impleme
       Append: async ({ batches }, context) => bus.appendLogs(requireMember(store.view(), context), batches),
     },
     ImageRetention: {
-      async List({ allowStale }, context) {
+      async List({ allowStale, forStandbys }, context) {
         const nodeId = requireMember(store.view(), context);
         await catchUp(allowStale);
-        return { references: retainedImages(store.view(), nodeId) };
+        return { references: retainedImages(store.view(), nodeId, forStandbys) };
       },
     },
     VolumeRetention: {
@@ -41,9 +41,11 @@ export function nodeServices({ store, raft, bus }: NodeServicesOptions): Impleme
 }
 
 /** Any service may be scheduled or rolled back onto the node, perhaps while its registry is down. */
-function retainedImages(view: View, nodeId: string): string[] {
+function retainedImages(view: View, nodeId: string, forStandbys: boolean): string[] {
   const tasks = view.tasksOfNode(nodeId).filter(({ status }) => !isFinal(status.state));
-  const containers = [...retainedContainers(view), ...tasks.map(({ spec }) => spec.container)];
+  const containers = forStandbys
+    ? standbyContainers(view, nodeId)
+    : [...retainedContainers(view), ...tasks.map(({ spec }) => spec.container)];
   const references = containers.flatMap(({ image, imageContent, mounts, preStart }) => [
     image,
     imageContent,

@@ -1,5 +1,6 @@
 import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
 import { isEqual, parseCidr, sizeOf } from '../../proto/model/index.ts';
+import { withoutVolumeSettings } from '../../proto/model/replication-options.ts';
 import { startOrder } from './convert/project.ts';
 import { planStack, type StackSpecs, type StoredStack } from '../../proto/model/stack-plan.ts';
 import type { Project } from './project.ts';
@@ -62,10 +63,13 @@ export function forceRestarts(
   } of startOrder(project.services)?.flat() ?? []) {
     const [step, task] = [steps.get(name), tasks.get(name)];
     if (step === undefined || task === undefined || step.action === 'create') continue;
-    const before = step.stored.spec.task;
+    const before = withoutVolumeSettings(step.stored.spec.task);
     // These two change without replacing tasks.
     const { restart, placement } = before;
-    if (step.action === 'update' && !isEqual({ ...step.spec.task, restart, placement }, before)) {
+    if (
+      step.action === 'update' &&
+      !isEqual({ ...withoutVolumeSettings(step.spec.task), restart, placement }, before)
+    ) {
       replaced.add(name);
     } else if (failed.has(name) || dependsOn.some((other) => other.restart && replaced.has(other.service))) {
       task.forceUpdate = before.forceUpdate + 1;

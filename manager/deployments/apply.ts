@@ -12,6 +12,7 @@ import { withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import { isActive, isServing, slotOf } from '../../proto/model/task-status.ts';
 import { AppError, decode } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
+import { retryPreparationFor } from '../volumes/index.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
 import { changesOfStep, exitedTasks, rollbackSteps } from './steps.ts';
@@ -120,6 +121,7 @@ export class DeploymentUpdate {
   #resumed(id: string): Service | undefined {
     resume(this.#tx, id);
     const service = this.#tx.get('SERVICE', id);
+    if (service !== undefined) retryPreparationFor(this.#tx, service);
     if (service?.update.state === 'UPDATE_PAUSED' && isAtFullStrength(service, this.#tx.view.tasksOfService(id)))
       this.#tx.patch('SERVICE', id, { specVersion: 0, update: decode('UpdateStatus', Buffer.alloc(0)) });
     for (const task of service && this.#deployment.options.rerunsExited ? exitedTasks(this.#tx.view, service) : [])

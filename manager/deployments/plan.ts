@@ -16,6 +16,8 @@ const leaderGraceMs = 30_000;
 export interface Stable {
   readonly key: string;
   readonly sinceMs: number;
+  /** When a volume was last seen being prepared. The default timeout counts from then. */
+  readonly preparingAtMs?: number | undefined;
 }
 
 export interface Moment {
@@ -67,7 +69,8 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     open.map(({ problem }) => problem),
     all.map(({ condition, failedTask }) => condition.unchanged || failedTask?.id),
   ]);
-  const stable = moment.stable?.key === key ? moment.stable : { key, sinceMs: nowMs };
+  const preparingAtMs = open.some(({ isPreparing }) => isPreparing) ? nowMs : moment.stable?.preparingAtMs;
+  const stable = { key, sinceMs: moment.stable?.key === key ? moment.stable.sinceMs : nowMs, preparingAtMs };
   if (open.length === 0) {
     const untilMs = stable.sinceMs + step.settleMs;
     if (nowMs < untilMs) return { type: 'wait', untilMs, stable };
@@ -78,13 +81,15 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
       warnings: unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`),
     };
   }
-  const deadlineMs = deadlineOf(deployment, moment.leaderSinceMs);
+  const isDefault = [0, defaultTimeoutMs].includes(deployment.options.timeoutMs);
+  const extendedMs = preparingAtMs === undefined || !isDefault ? 0 : preparingAtMs + defaultTimeoutMs;
+  const deadlineMs = Math.max(deadlineOf(deployment, moment.leaderSinceMs), extendedMs);
   if (nowMs >= deadlineMs) return giveUp(open, 'timeout', progress);
   if (!open.every(({ isUnplaced }) => isUnplaced)) return { type: 'wait', untilMs: deadlineMs, stable };
   if (nowMs < stable.sinceMs + stuckMs)
     return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
   if (!isStopping(view, deployment.status.stack)) return giveUp(open, 'failedPrecondition', progress);
-  return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { key, sinceMs: nowMs } };
+  return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
 }
 
 function isRequired({ condition }: Assessment): boolean {

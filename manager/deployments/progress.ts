@@ -12,6 +12,7 @@ import {
 } from '../../proto/model/judge.ts';
 import { hasFailed } from '../../proto/model/task-status.ts';
 import type { View } from '../store/index.ts';
+import { preparationFor } from '../volumes/index.ts';
 import { holdsOldPort } from './handover.ts';
 
 /** How far one condition of a wait has come. */
@@ -22,6 +23,8 @@ export interface Assessment {
   readonly problem: string;
   readonly shown: WaitProgress;
   readonly isUnplaced?: boolean | undefined;
+  /** A volume of the service is being prepared for replication, which takes longer with more data. */
+  readonly isPreparing?: boolean;
   readonly failedTask?: Task | undefined;
 }
 
@@ -114,6 +117,16 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
     detail: state === 'working' ? detail : '',
     warning: restartWarning(service, tasks) ?? healthWarning(service, tasks) ?? '',
   };
+  const preparation = state === 'failed' ? undefined : preparationFor(service, view);
+  // Only a deploy tries the conversion again, so a rollback or a start does not fail with it.
+  const isDeploy = deployment.status.rollback === undefined && deployment.recorded !== 'exempt';
+  // A failed conversion may have stopped the tasks, which are to be back before the deploy ends.
+  if (preparation !== undefined && (!preparation.hasFailed || (isDeploy && state === 'done'))) {
+    const { message, hasFailed: isOver } = preparation;
+    const problem = `${name}: ${message}`;
+    const outcome = { state: isOver ? 'failed' : 'working', isPreparing: !isOver } as const;
+    return { condition, ...outcome, problem, shown: isOver ? shown : { ...shown, summary: problem, detail: '' } };
+  }
   return { condition, state, problem: progressProblem(service.spec, progress), shown, isUnplaced, failedTask };
 }
 

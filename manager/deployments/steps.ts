@@ -21,6 +21,7 @@ import { planStack, type StackPlan, type Step } from '../../proto/model/stack-pl
 import { withoutRegistryAuth } from '../../proto/model/stack.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
+import { preparationFor } from '../volumes/index.ts';
 import { Handovers, type Handover } from './handover.ts';
 import { storedStack, type ViewedStack } from './stored-stack.ts';
 
@@ -52,6 +53,11 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   const changed = new Set(plan.services.filter(isWritten).map(({ name }) => name));
   for (const { spec, update, stopped } of stored.services)
     if (stopped || update.state === 'UPDATE_PAUSED') changed.add(spec.name);
+  for (const { id, spec } of stored.services) {
+    const service = view.get('SERVICE', id);
+    if (service !== undefined && !isJob(spec.mode) && preparationFor(service, view) !== undefined)
+      changed.add(spec.name);
+  }
   for (const service of options.rerunsExited ? stored.services : [])
     if (exitedTasks(view, service).length > 0) changed.add(service.spec.name);
   // New credentials are stored too, and any write runs a job again.

@@ -11,4 +11,12 @@ export { anonymousHolders, retainedVolumes } from './retention.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './upcoming.ts';
 export { markRestored } from './verify.ts';
-export { applyPromoteRequest, eventsOf, standbyNeeds, startReplicator } from './replication/index.ts';
+export {
+  applyPromoteRequest,
+  eventsOf,
+  preparationFor,
+  retryPreparationFor,
+  standbyContainers,
+  standbyNeeds,
+  startReplicator,
+} from './replication/index.ts';

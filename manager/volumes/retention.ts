@@ -3,10 +3,12 @@ import type { PrunableVolume } from '../../proto/gen/tallship/v1/PrunableVolume.
 import type { RetainedVolume } from '../../proto/gen/tallship/v1/RetainedVolume.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isFinal } from '../../proto/model/index.ts';
+import { copiesLabel } from '../../proto/model/replication-options.ts';
 import { itemsOf, unpackAnonymous } from '../../proto/model/volume-move.ts';
 import type { View } from '../store/index.ts';
 import { currentNodes, hasAnonymousVolumes } from './inventory.ts';
 import { isActive } from './move/state.ts';
+import { settingsOf } from './settings/labels.ts';
 
 interface User {
   /** Empty for a service that has yet to be created. */
@@ -31,7 +33,10 @@ export function retainedVolumes(view: View, nodeId: string, volumes: readonly Pr
     // A database outlives its service: only a command that names it gives it up.
     const user = volume?.anonymous?.service ?? (volume?.database ? volume.claims[0]?.service : undefined);
     const database = user === undefined ? undefined : `it holds the database of service ${user}`;
-    const reason = owner === undefined ? (reasonOf(name) ?? database) : `service ${owner.spec.name} uses it`;
+    const replicated =
+      settingsOf(view, name).copies > 1 ? `it has ${copiesLabel}, and its standby copies would go with it` : undefined;
+    const reason =
+      owner === undefined ? (reasonOf(name) ?? database ?? replicated) : `service ${owner.spec.name} uses it`;
     if (reason === undefined) return [];
     const copy = volume?.copies.find((one) => one.nodeId === nodeId);
     return { name, reason, isSuperseded: copy?.state === 'COPY_STALE' && copy.isSuperseded };

@@ -270,6 +270,7 @@ import type * as VolumeList_ from './tallship/v1/VolumeList.ts';
 import type * as VolumeMove_ from './tallship/v1/VolumeMove.ts';
 import type * as VolumeMoveStatus_ from './tallship/v1/VolumeMoveStatus.ts';
 import type * as VolumePlan_ from './tallship/v1/VolumePlan.ts';
+import type * as VolumePreparation_ from './tallship/v1/VolumePreparation.ts';
 import type * as VolumeProtection_ from './tallship/v1/VolumeProtection.ts';
 import type * as VolumeSettings_ from './tallship/v1/VolumeSettings.ts';
 import type * as WaitCondition_ from './tallship/v1/WaitCondition.ts';
@@ -552,6 +553,7 @@ export interface MessageTypes {
   VolumeMove: { input: VolumeMove_.VolumeMoveInput; output: VolumeMove_.VolumeMove };
   VolumeMoveStatus: { input: VolumeMoveStatus_.VolumeMoveStatusInput; output: VolumeMoveStatus_.VolumeMoveStatus };
   VolumePlan: { input: VolumePlan_.VolumePlanInput; output: VolumePlan_.VolumePlan };
+  VolumePreparation: { input: VolumePreparation_.VolumePreparationInput; output: VolumePreparation_.VolumePreparation };
   VolumeProtection: { input: VolumeProtection_.VolumeProtectionInput; output: VolumeProtection_.VolumeProtection };
   VolumeSettings: { input: VolumeSettings_.VolumeSettingsInput; output: VolumeSettings_.VolumeSettings };
   WaitCondition: { input: WaitCondition_.WaitConditionInput; output: WaitCondition_.WaitCondition };

@@ -1,6 +1,7 @@
 /** The only place where the labels for a volume's replication and backup are read. */
 import { nanosecondsPerMs, parseDuration } from '../base/duration.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
 import { accessLabel } from './data-access.ts';
 import { isDisposable } from './data-mounts.ts';
 import { disposableLabel } from './service-options.ts';
@@ -62,6 +63,19 @@ export function volumeOptionsOf(labels: Labels): ReplicationOptions {
 
 export function pickVolumeLabels(labels: Labels): Record<string, string> {
   return Object.fromEntries(Object.entries(labels).filter(([key]) => settingLabels.includes(key)));
+}
+
+export function withoutSettings(labels: Labels): Record<string, string> {
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => !settingLabels.includes(key)));
+}
+
+/** The cluster applies these labels to a volume that is in use, so they are no reason to replace a task. */
+export function withoutVolumeSettings(spec: TaskSpec): TaskSpec {
+  const mounts = spec.container.mounts.map((mount) => ({
+    ...mount,
+    volumeLabels: withoutSettings(mount.volumeLabels),
+  }));
+  return { ...spec, container: { ...spec.container, mounts } };
 }
 
 const duration = {

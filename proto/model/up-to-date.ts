@@ -3,6 +3,7 @@ import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
 import { isEqual } from './equal.ts';
 import type { Service, Task } from './objects.ts';
 import { isFenced } from './outage.ts';
+import { withoutVolumeSettings } from './replication-options.ts';
 
 /** Ports that each task takes on its own node, and keeps as long as it runs. */
 export function hostPortsOf(service: Service): PublishedPort[] {
@@ -14,7 +15,7 @@ export function hostPortsOf(service: Service): PublishedPort[] {
  * credentials that were renewed say nothing about the image.
  */
 function runtimePart(spec: TaskSpec): unknown {
-  const { restart: _restart, placement: _placement, container, ...rest } = spec;
+  const { restart: _restart, placement: _placement, container, ...rest } = withoutVolumeSettings(spec);
   // `imageContent` only says where to get the image; a label holds its id.
   const { registryAuth: _registryAuth, imageContent: _imageContent, ...runtime } = container;
   // Of a project source only the files matter: deploying them from another machine replaces no task.

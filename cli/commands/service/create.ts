@@ -13,6 +13,7 @@ import { registryAuthOf } from '../image/credentials.ts';
 import { emptyPolicy, flagsOn, windowsFlags } from './flags.ts';
 import { pinTask, withPinFlag, type PinFlags } from './pin-image.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
+import { withPreparedVolumes } from '../volume/preparation.ts';
 
 export interface WaitFlags {
   readonly detach?: boolean;
@@ -52,7 +53,9 @@ export async function follow(
   const timeoutMs = take('--timeout', parseDuration(flags.timeout ?? '10m'));
   const control = await context.control();
   try {
-    await waitForServices(context.io, control, services, { settleMs, timeoutMs, quiet: flags.quiet ?? false });
+    const wait = (): Promise<void> =>
+      waitForServices(context.io, control, services, { settleMs, timeoutMs, quiet: flags.quiet ?? false });
+    await withPreparedVolumes(context, services, wait);
   } catch (error) {
     if (!(error instanceof AppError) || !['failedPrecondition', 'timeout'].includes(error.code)) throw error;
     const commands = await rollbackCommands(control, services).catch(() => []);

@@ -1,7 +1,8 @@
 import { Command } from 'commander';
 import type { StandbyStatus } from '../../../proto/gen/tallship/v1/StandbyStatus.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
-import { isFinal, optionsOf } from '../../../proto/model/index.ts';
+import { isEqual, isFinal, optionsOf } from '../../../proto/model/index.ts';
+import { withoutSettings, type Labels } from '../../../proto/model/replication-options.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
@@ -79,6 +80,31 @@ async function withoutEndedRuns(control: Control, copies: readonly VolumeCopy[])
 
 const hintTimeoutMs = 2000;
 
+/** For commands that work on one node, and so must neither fail nor wait without a quorum. */
+async function copiesIfAvailable(context: Context): Promise<readonly VolumeCopy[]> {
+  if (!context.hasManager) return [];
+  const { copies } = await context
+    .control()
+    .then(({ api }) => api.listVolumes({}, { timeoutMs: hintTimeoutMs }))
+    .catch(() => ({ copies: [] }));
+  return copies;
+}
+
+/** A node knows only the labels that a volume was created with. Replaces those that the cluster lets change. */
+export async function withLabelsInEffect<Volume extends { Name: string; Labels: Labels | null }>(
+  context: Context,
+  volumes: readonly Volume[],
+): Promise<Volume[]> {
+  const copies = Map.groupBy(volumes.length === 0 ? [] : await copiesIfAvailable(context), ({ source }) => source);
+  return volumes.map((volume) => {
+    const own = copies.get(volume.Name);
+    if (own === undefined) return volume;
+    const settings = own.find(({ protection }) => protection)?.protection?.labels ?? {};
+    const labels = { ...withoutSettings(volume.Labels ?? {}), ...settings };
+    return isEqual(labels, volume.Labels ?? {}) ? volume : { ...volume, Labels: labels };
+  });
+}
+
 /** Runs a request for a volume of one node. If the volume is not there, the error says which nodes have it. */
 export async function withLocationHint<Result>(
   context: Context,
@@ -88,12 +114,8 @@ export async function withLocationHint<Result>(
   try {
     return await request;
   } catch (error) {
-    if (!(error instanceof AppError) || error.code !== 'notFound' || !context.hasManager) throw error;
-    // The hint must not hide the error, nor wait for a quorum.
-    const { copies } = await context
-      .control()
-      .then(({ api }) => api.listVolumes({}, { timeoutMs: hintTimeoutMs }))
-      .catch(() => ({ copies: [] }));
+    if (!(error instanceof AppError) || error.code !== 'notFound') throw error;
+    const copies = await copiesIfAvailable(context);
     const hostnames = copies.flatMap(({ source, status, hostname }) =>
       source === name && status !== 'missing' ? hostname : [],
     );

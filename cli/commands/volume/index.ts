@@ -10,7 +10,7 @@ import { inspectCommand } from '../shared/inspect.ts';
 import { pruneCommand } from '../shared/prune.ts';
 import { repeated } from '../shared/repeated.ts';
 import { backupCommand, restoreCommand } from './backup.ts';
-import { adoptCommand, forgetCommand, printClusterVolumes, withLocationHint } from './cluster.ts';
+import { adoptCommand, forgetCommand, printClusterVolumes, withLabelsInEffect, withLocationHint } from './cluster.ts';
 import { moveCommand } from './move.ts';
 import { promoteCommand } from './promote.ts';
 import { applyCreationLabels, checkCreationLabels, updateCommand } from './update.ts';
@@ -32,9 +32,10 @@ const listing: Listing<Volume> = {
 };
 
 export function volumeCommand(context: Context): Command {
-  const inspect = inspectCommand(context, 'volume', (engine, name) =>
-    withLocationHint(context, name, engine.json('GET', `/volumes/${name}`)),
-  );
+  const inspect = inspectCommand(context, 'volume', async (engine, name) => {
+    const volume = await withLocationHint(context, name, engine.json<Volume>('GET', `/volumes/${name}`));
+    return (await withLabelsInEffect(context, [volume]))[0];
+  });
   return new Command('volume')
     .description('Manage volumes')
     .addCommand(createCommand(context))

@@ -13,10 +13,13 @@ import type { Context } from '../../context.ts';
 import { callOrRefuse } from '../../legacy/managers.ts';
 import { pairsOf } from '../../values/pairs.ts';
 import { repeated } from '../shared/repeated.ts';
+import { waitForMoved } from './move.ts';
+import { waitForPreparation } from './preparation.ts';
 
 interface UpdateFlags {
   readonly labelAdd?: string[];
   readonly labelRm?: string[];
+  readonly detach?: boolean;
 }
 
 /** A node reports a new volume a moment after it was created. */
@@ -28,12 +31,18 @@ export function updateCommand(context: Context): Command {
     .argument('<volume>')
     .addOption(repeated('--label-add <key=value>', 'add or change a label, such as tallship.copies=2'))
     .addOption(repeated('--label-rm <key>', 'remove a label, which restores its default'))
-    .action(async (name: string, { labelAdd = [], labelRm = [] }: UpdateFlags) => {
+    .option('-d, --detach', 'do not wait for the restart that the change may need')
+    .action(async (name: string, { labelAdd = [], labelRm = [], detach = false }: UpdateFlags) => {
       if (labelAdd.length + labelRm.length === 0)
         throw new AppError('invalid', 'nothing to change; use --label-add or --label-rm');
       await updateLabels(context, { name, addLabels: pairsOf(labelAdd), removeLabels: labelRm });
+      if (!detach) await waitForRestart(context, name);
       print(context.io, name);
     });
+}
+
+async function waitForRestart(context: Context, name: string): Promise<void> {
+  await waitForMoved(context, await waitForPreparation(context, ({ source }) => source === name));
 }
 
 async function updateLabels(context: Context, request: UpdateVolumeRequestInput): Promise<void> {
@@ -61,7 +70,11 @@ export function checkCreationLabels(name: string, labels: Labels, definition: Vo
 export async function applyCreationLabels(context: Context, name: string, labels: Labels): Promise<void> {
   const addLabels = pickVolumeLabels(labels);
   if (Object.keys(addLabels).length === 0) return;
-  if (context.hasManager) await updateLabels(context, { name, addLabels });
-  else
-    note(context.io, 'warning: no manager is reachable here; check the labels with `tsctl volume ls --cluster` on one');
+  if (!context.hasManager)
+    return note(
+      context.io,
+      'warning: no manager is reachable here; check the labels with `tsctl volume ls --cluster` on one',
+    );
+  await updateLabels(context, { name, addLabels });
+  await waitForRestart(context, name);
 }

@@ -8,7 +8,7 @@ import type {
   VolumeGeneration,
 } from '../../../proto/model/replication-steps.ts';
 import type { Steps } from '../../../proto/model/steps.ts';
-import { AppError } from '../../../proto/rpc/index.ts';
+import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Store, Transaction, TryPlacement } from '../../store/index.ts';
 import { hostnameOf } from './state.ts';
 
@@ -49,8 +49,18 @@ export function runStep(
   step: ReplicationStep,
   durationMs = stepMsMax,
 ): Promise<ReplicationReply> {
-  const what = `${hostnameOf(context.store.view(), nodeId)}: the step "${step.type}"`;
-  return withDeadline(context, { what, durationMs }, (signal) => context.steps.run({ nodeId, step }, signal));
+  const hostname = hostnameOf(context.store.view(), nodeId);
+  const what = `${hostname}: the step "${step.type}"`;
+  return withDeadline(context, { what, durationMs }, (signal) => context.steps.run({ nodeId, step }, signal)).catch(
+    (error: unknown) => rethrowNamed(error, `the leader has no connection to ${hostname}`),
+  );
+}
+
+/** A tunnel knows no hostnames, and a node that is ready can be reconnecting. */
+export function rethrowNamed(error: unknown, message: string): never {
+  const { reason, message: own } = toAppError(error);
+  const isCut = reason === 'nodeDisconnected' || own.endsWith('the connection to a node was lost');
+  throw isCut ? new AppError('unavailable', message, error) : error;
 }
 
 export interface Inspection extends ReplicationReply {

@@ -3,30 +3,62 @@ import { pastTime, sleep } from '../../../proto/base/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { generationOf, inspect, runStep, update, type StepContext } from './context.ts';
-import { explainBusy, groupOf, isMeantToRun, stopTasks, type Group } from './group.ts';
-import { edit, explainHold } from './state.ts';
+import { explainBusy, groupOf, isMeantToRun, stopTasks, wantsCopies, type Group } from './group.ts';
+import { edit, explainHold, hostnameOf, retryConversion } from './state.ts';
 
-/** Each attempt stops the services. */
+/** Each attempt copies the volume, and may stop the services. */
 const retryMs = { running: 3_600_000, stopped: 10_000 };
 const copyMsMax = 48 * 3_600_000;
 const finalPassMsMax = 10 * 60_000;
 const attemptsMax = 10;
 
-export function mayConvert(group: Group, nowMs: number): boolean {
+function mayConvert(group: Group, nowMs: number): boolean {
   const isDue = ({ conversionFailedAtMs: atMs }: Group['records'][number]): boolean =>
     atMs === undefined || pastTime(atMs, nowMs) + retryMs[isMeantToRun(group) ? 'running' : 'stopped'] <= nowMs;
   return group.records.every(isDue);
 }
 
-export async function beginConversion(
+export function needsConversion({ records, ownerId, view }: Group): boolean {
+  return records.some(({ id, pooledNodeId }) => pooledNodeId !== ownerId && wantsCopies(id, view));
+}
+
+/** Does not wait for a standby node, so that the stop comes with the change of the label, and not whenever a node joins. */
+export async function convert(context: StepContext, source: string): Promise<number | undefined> {
+  const group = groupOf(source, context.store.view());
+  if (group === undefined) return undefined;
+  if (!mayConvert(group, context.clock.now())) return retryMs.stopped;
+  const { ownerId, sources, view } = group;
+  try {
+    const owner = await inspect(context, ownerId, sources);
+    const plain = sources.filter((one) => owner.of(one).volume !== 'pooled');
+    if (plain.length === 0) await update(context, (tx) => sources.forEach((one) => notePooled(tx, one, ownerId)));
+    else if (owner.obstacle === undefined) await beginConversion(context, group, plain);
+    else throw new AppError('failedPrecondition', `${hostnameOf(view, ownerId)}: ${owner.obstacle}`);
+    return undefined;
+  } catch (cause) {
+    const { code, message } = toAppError(cause);
+    if (code === 'unavailable') throw cause;
+    await update(context, (tx) => sources.forEach((one) => endConversion(tx, one, message)));
+    return retryMs.stopped;
+  }
+}
+
+function notePooled(tx: Transaction, source: string, pooledNodeId: string): void {
+  retryConversion(tx, source);
+  edit(tx, source, (record) => ({ ...record, pooledNodeId }));
+}
+
+async function beginConversion(
   context: StepContext,
   { ownerId, sources }: Group,
   plain: readonly string[],
 ): Promise<void> {
   for (const source of plain) {
     const step = { type: 'convert', volume: generationOf(context, source), isFinal: false } as const;
-    if ((await runStep(context, ownerId, step, copyMsMax)).isBusy === true)
-      throw new AppError('unavailable', `volume ${source} gets its first copy after the backup that is reading it`);
+    if ((await runStep(context, ownerId, step, copyMsMax)).isBusy !== true) continue;
+    const error = `volume ${source} gets its first copy after the backup that is reading it`;
+    await update(context, (tx) => edit(tx, source, (record) => ({ ...record, error })));
+    throw new AppError('unavailable', error);
   }
   await update(context, (tx) => {
     const group = groupOf(sources[0] ?? '', tx.view);
@@ -69,7 +101,10 @@ export function endConversion(tx: Transaction, source: string, error?: string): 
   edit(tx, source, ({ conversionFailedAtMs: _failedAtMs, ...record }) => ({
     ...record,
     convertingNodeId: '',
-    error: error === undefined ? '' : `${error}; the next attempt is in an hour, or when its services are stopped`,
+    error:
+      error === undefined
+        ? ''
+        : `${error}; the next attempt is in an hour, or when its services are stopped or deployed`,
     ...(error !== undefined && { conversionFailedAtMs: tx.nowMs }),
   }));
 }

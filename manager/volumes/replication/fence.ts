@@ -51,7 +51,7 @@ export function reviewFence(tx: Transaction, group: Group): void {
   const { view } = group;
   // Only a node that reports its tasks can show that none runs without a lease.
   if (group.problem !== undefined) return;
-  for (const { id, isFenced: wasFenced, standbys } of group.records) {
+  for (const { id, isFenced: wasFenced, pooledNodeId } of group.records) {
     const writers = writersOf(group, id);
     const isWanted = wantsFailover(id, view) && hasEnoughManagers(view);
     const isArmed = isWanted && writers.every(needsLease);
@@ -59,13 +59,23 @@ export function reviewFence(tx: Transaction, group: Group): void {
       edit(tx, id, (record) => ({ ...record, isFenced: isArmed }));
       tx.touch('VOLUME', id);
     }
-    // A conversion comes before the first copy and restarts the tasks anyway.
-    if (isWanted && standbys.some(({ snapshot }) => snapshot !== undefined))
+    // A conversion restarts the tasks anyway.
+    if (isWanted && pooledNodeId === group.ownerId)
       replace(
         tx,
         writers.filter((task) => !needsLease(task)),
       );
   }
+}
+
+/** Whether tasks are about to be replaced, to put them behind the fence or to release them. */
+export function awaitsFence(group: Group, source: string): boolean {
+  const { view } = group;
+  const writers = writersOf(group, source).filter((task) => isReplaceable(task, view));
+  if (wantsFailover(source, view)) return hasEnoughManagers(view) && !writers.every(needsLease);
+  return writers.some(
+    (task) => task.storage?.isFenced && !sourcesOf(task, view).some((one) => wantsFailover(one, view)),
+  );
 }
 
 /** Takes the fence from the tasks of a volume that no longer fails over, so that they survive the loss of the quorum again. */
@@ -84,12 +94,14 @@ export function releaseFence(tx: Transaction, source: string): void {
 }
 
 /** A job is not interrupted. */
+function isReplaceable(task: Task, view: View): boolean {
+  const service = view.get('SERVICE', task.serviceId);
+  return isLive(task) && service !== undefined && !isJob(service.spec.mode);
+}
+
 function replace(tx: Transaction, tasks: readonly Task[]): void {
-  for (const task of tasks.filter(isLive)) {
-    const service = tx.get('SERVICE', task.serviceId);
-    if (service !== undefined && !isJob(service.spec.mode) && !task.leaving)
-      tx.patch('TASK', task.id, { leaving: true });
-  }
+  for (const task of tasks)
+    if (isReplaceable(task, tx.view) && !task.leaving) tx.patch('TASK', task.id, { leaving: true });
 }
 
 export function isBehindFence({ records }: Group): boolean {

@@ -7,7 +7,7 @@ import { stateOn } from '../inventory.ts';
 import { isReady } from '../move/state.ts';
 import { cleanUp } from './cleanup.ts';
 import { inspect, runStep, update, type JobContext } from './context.ts';
-import { beginConversion, finishConversion, mayConvert } from './convert.ts';
+import { convert, finishConversion, needsConversion } from './convert.ts';
 import { beginActivation, completePromotion, failPromotion } from './failover.ts';
 import { hasNoWriter } from './fence.ts';
 import { explainBusy, groupOf, standbyNodesOf, tasksOf, type Group } from './group.ts';
@@ -85,6 +85,10 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
       : { key: `verify ${name} ${nodeId}`, run: (context) => verify(context, group, nodeId) },
     { key: `prefetch ${name} ${nodeId}`, run: (context) => keepImages(context, group, nodeId), input: specs },
   ]);
+  if (problem === undefined && isClean(ownerId) && needsConversion(group)) {
+    const input = records.map(({ conversionFailedAtMs }) => conversionFailedAtMs).join();
+    jobs.push({ key: `prepare ${name}`, run: (context) => convert(context, source), input });
+  }
   if (problem !== undefined || shortageOf(group, nowMs) === 0) return jobs;
   const nodes = view.list('NODE').map(({ id, status, spec }) => [id, status.state, spec, isClean(id)]);
   return [
@@ -108,14 +112,9 @@ async function sync(
   const isWell = records.every((record) => record.error === '' && standbyOn(record, toId)?.error === '');
   if (isWell && ageMs >= 0 && ageMs < intervalMs) return intervalMs - ageMs;
   try {
-    await copySnapshot(context, { sources, toId }, transfers).catch(async (error: unknown) => {
+    await copySnapshot(context, { sources, toId }, transfers).catch((error: unknown) => {
+      // The conversion has a job of its own, after which this one starts again.
       if (!(error instanceof OwnerError) || error.plain.length === 0) throw error;
-      if (!mayConvert(group, startMs)) return;
-      await transfers.lock
-        .run(`convert ${source}`, () => beginConversion(context, group, error.plain))
-        .catch((cause: unknown) => {
-          throw new OwnerError(cause);
-        });
     });
   } catch (cause) {
     const { code, message: error } = toAppError(cause);

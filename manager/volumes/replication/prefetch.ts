@@ -28,12 +28,17 @@ export async function prefetch(
   );
 }
 
-/** Whether the node may fetch this image or project file although it has no task that needs it. */
-export function standbyNeeds(view: View, nodeId: string, digest: string): boolean {
+/** What the node would run if its standby copies were promoted. */
+export function standbyContainers(view: View, nodeId: string): PrefetchStep['containers'] {
   const moving = view.list('VOLUME_MOVE').flatMap(({ toId, replicated }) => (toId === nodeId ? replicated : []));
   return view
     .list('REPLICATION')
     .filter((record) => standbyOn(record, nodeId) !== undefined || moving.includes(record.id))
     .flatMap(({ id }) => groupOf(id, view) ?? [])
-    .some((group) => containersOf(group).flatMap(contentOf).includes(digest));
+    .flatMap(containersOf);
+}
+
+/** Whether the node may fetch this image or project file although it has no task that needs it. */
+export function standbyNeeds(view: View, nodeId: string, digest: string): boolean {
+  return standbyContainers(view, nodeId).flatMap(contentOf).includes(digest);
 }

@@ -114,7 +114,14 @@ export function withDivergedStandby(record: Replication, standby: Standby): Repl
 /** Forgets all that was known about the state of the owner. */
 export function withFreshOwner(record: Replication): Replication {
   const { ownerLostAtMs: _lost, conversionFailedAtMs: _failed, ...rest } = record;
-  return { ...rest, isOwnerBehind: false, error: '', failoverError: '' };
+  return { ...rest, isOwnerBehind: false, error: '', failoverError: '', pooledNodeId: '' };
+}
+
+/** For the transaction of a command that will wait for the conversion, and must not be told of an earlier failure. */
+export function retryConversion(tx: Transaction, source: string): void {
+  edit(tx, source, ({ conversionFailedAtMs, ...record }) =>
+    conversionFailedAtMs === undefined ? record : { ...record, error: '' },
+  );
 }
 
 /**

@@ -5,7 +5,16 @@ import { commonSnapshot, type ReplicaState } from '../../../proto/model/replicat
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { command } from '../messages.ts';
-import { generationOf, inspect, runStep, update, withDeadline, type Inspection, type StepContext } from './context.ts';
+import {
+  generationOf,
+  inspect,
+  rethrowNamed,
+  runStep,
+  update,
+  withDeadline,
+  type Inspection,
+  type StepContext,
+} from './context.ts';
 import { withHealth } from './standbys.ts';
 import {
   createdAtMsOf,
@@ -124,6 +133,8 @@ class Round {
     );
     let bytes = 0;
     try {
+      // The transfer may take hours, and the owner is well again already.
+      await update(context, (tx) => sources.forEach((one) => edit(tx, one, (record) => ({ ...record, error: '' }))));
       for (const source of sources) bytes += await this.#send(source, snapshots[source] ?? '', owner, target);
       await update(context, (tx) => this.#record(tx, snapshots, takenAtMs));
     } finally {
@@ -184,7 +195,11 @@ class Round {
     const behind = records.filter((record) => !isUpToDate(record, owner.of(record.id))).map(({ id }) => id);
     await update(this.#context, (tx) => {
       for (const { id } of this.#records(tx.view)) {
-        edit(tx, id, (record) => ({ ...record, isOwnerBehind: behind.includes(id), sourceNodeId: this.#ownerId }));
+        const found = {
+          isOwnerBehind: behind.includes(id),
+          ...(owner.of(id).volume === 'plain' && { pooledNodeId: '' }),
+        };
+        edit(tx, id, (record) => ({ ...record, ...found, sourceNodeId: this.#ownerId }));
         raiseGeneration(tx, id, Math.max(owner.of(id).generation, target.of(id).generation));
       }
     });
@@ -219,7 +234,10 @@ class Round {
       ),
     ).catch((error: unknown) => {
       if (toAppError(error).code === 'failedPrecondition') refusals.set(key, refused + 1);
-      throw error;
+      return rethrowNamed(
+        error,
+        `${what} from ${hostnameOf(this.#start, this.#ownerId)} was cut off, and starts again`,
+      );
     });
     refusals.delete(key);
     return bytes;

@@ -4,8 +4,12 @@ import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
 import type { StandbyStatus } from '../../../proto/gen/tallship/v1/StandbyStatus.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { VolumeProtection } from '../../../proto/gen/tallship/v1/VolumeProtection.ts';
+import type { Replication } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
-import { problemsOf } from '../replication/state.ts';
+import { wantsFailover } from '../replication/fence.ts';
+import { explainBusy, groupOf, isMeantToRun } from '../replication/group.ts';
+import { preparationOf } from '../replication/preparation.ts';
+import { activePromotion, hostnameOf, problemsOf } from '../replication/state.ts';
 import { labelsOfVolume, settingsOf } from './labels.ts';
 
 export function withProtection(copies: readonly VolumeCopy[], view: View, nowMs: number): VolumeCopy[] {
@@ -22,14 +26,28 @@ function protectionOf(name: string, view: View, nowMs: number): VolumeProtection
   const { standbys = [], lastFailover } = record ?? {};
   if (Object.keys(labels).length + standbys.length === 0) return undefined;
   const unused = settingsOf(view, name).copies > 1 ? 'not replicated until a service uses it' : '';
+  const preparation = preparationOf(name, view);
   return {
     labels,
     standbys: standbys
       .map((one) => statusOf(one, view, nowMs))
       .toSorted((a, b) => a.hostname.localeCompare(b.hostname)),
-    error: record === undefined ? unused : problemsOf(record).join('; '),
+    error: record === undefined ? unused : [...describeFailover(record, view), ...problemsOf(record)].join('; '),
     ...(lastFailover && { lastFailover }),
+    ...(preparation && { preparation }),
   };
+}
+
+/** So that nobody promotes by hand what the cluster is about to. */
+function describeFailover(record: Replication, view: View): string[] {
+  const promotion = activePromotion(record);
+  if (promotion !== undefined) return [`failing over to ${hostnameOf(view, promotion.toId)}`];
+  const group = wantsFailover(record.id, view) && record.failoverError === '' ? groupOf(record.id, view) : undefined;
+  if (group?.problem === undefined || explainBusy(group) !== undefined) return [];
+  const when = isMeantToRun(group)
+    ? `the leases of ${hostnameOf(view, group.ownerId)} have expired`
+    : 'a service is started';
+  return [`fails over by itself once ${when}`];
 }
 
 function statusOf(

@@ -4,6 +4,7 @@ import { isEqual, type Service, type VolumeUser } from '../../../proto/model/ind
 import { problemsOfVolumeLabels, settingLabels, type Labels } from '../../../proto/model/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
+import { retryPreparation } from '../replication/preparation.ts';
 import { checkSettings, type Findings } from './check.ts';
 import {
   changedDeclarations,
@@ -82,7 +83,10 @@ export function applyMountLabels(tx: Transaction, services: readonly Service[]):
   const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
   const written = services.filter(({ removing }) => !removing);
   const { changed, errors } = previewSettings(tx.view, written, removed);
-  if (errors.length === 0) for (const [id, settings] of changed) tx.put('VOLUME_SETTINGS', { id, ...settings });
+  for (const [id, settings] of errors.length === 0 ? changed : []) {
+    tx.put('VOLUME_SETTINGS', { id, ...settings });
+    retryPreparation(tx, id);
+  }
   return errors;
 }
 
@@ -111,8 +115,14 @@ export function updateVolumeLabels(tx: Transaction, { name, addLabels, removeLab
   if (!isKnownVolume(name, view))
     throw new AppError('notFound', `no such named volume: ${name}; see \`tsctl volume ls --cluster\``);
   const labelsOf = (other: string): Labels => (other === name ? labels : labelsOfVolume(view, other));
-  const { errors, warnings } = checkSettings(name, { view, users: liveServices(view), labelsOf });
+  const context = { view, users: liveServices(view), labelsOf };
+  const { errors, warnings } = checkSettings(name, context);
   if (errors.length > 0) throw new AppError('invalid', errors.join('\n'));
   tx.put('VOLUME_SETTINGS', { id: name, ...before, labels });
-  return warnings;
+  retryPreparation(tx, name);
+  // A volume fails over only with all the others of its services.
+  const namesOfUsers = context.users.map((user) => namedMountsOf(user, view).map(([one]) => one));
+  const others = new Set(namesOfUsers.filter((names) => names.includes(name)).flat());
+  others.delete(name);
+  return [...warnings, ...[...others].flatMap((other) => checkSettings(other, context).warnings)];
 }

@@ -1,5 +1,6 @@
 import { sleep, untilAborted, type Clock } from '../../../proto/base/index.ts';
 import type { PrefetchStep } from '../../../proto/model/prefetch.ts';
+import { volumeOptionsOf } from '../../../proto/model/replication-options.ts';
 import {
   keptLabel,
   type ReplicaState,
@@ -81,6 +82,8 @@ export class FakePool {
 
   #state(name: string, { volumes }: Agent): ReplicaState {
     const { generation = 0, snapshots = new Map() } = this.replicas.get(name) ?? {};
+    const isCreatedInPool = this.obstacle === undefined && volumeOptionsOf(volumes.find(name)?.labels ?? {}).copies > 1;
+    if (isCreatedInPool && this.#basis(name) === undefined) this.#setBasis(name, '');
     const basis = this.#basis(name);
     const other = volumes.find(name) === undefined ? 'none' : 'plain';
     const volume = basis === undefined ? other : 'pooled';

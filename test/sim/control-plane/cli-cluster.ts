@@ -17,6 +17,8 @@ export interface CliCluster {
   readonly directory: string;
   /** `file` is the command's standard input. */
   readonly tsctl: (line: string, file?: object, signal?: AbortSignal) => Promise<Outcome>;
+  /** Runs a command on a terminal, and types the answer. */
+  readonly answer: (line: string, typed: string) => Promise<Outcome>;
   readonly stop: () => Promise<void>;
 }
 
@@ -56,6 +58,7 @@ export async function attachCli(cluster: SimulatedCluster): Promise<CliCluster> 
     directory,
     tsctl: (line, file = {}, signal = stopped.signal) =>
       runTsctl(line, { env, cwd: directory, stdin: JSON.stringify(file), signal }),
+    answer: (line, stdin) => runTsctl(line, { env, cwd: directory, stdin, interactive: true, signal: stopped.signal }),
     async stop() {
       stopped.abort();
       await ticking;

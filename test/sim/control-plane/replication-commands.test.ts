@@ -1,19 +1,25 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { addReplicationMetrics } from '../../../manager/volumes/settings/index.ts';
+import { listCopies, retainedVolumes, standbyContainers } from '../../../manager/volumes/index.ts';
+import { addReplicationMetrics, withProtection } from '../../../manager/volumes/settings/index.ts';
 import { Scrape } from '../../../proto/base/scrape.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
 import { attachCli } from './cli-cluster.ts';
-import { ReplicatedCluster } from './replicated-cluster.ts';
+import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
 type Run = (line: string, code?: number) => Promise<string>;
 
 async function withCli(cluster: ReplicatedCluster, use: (run: Run) => Promise<void>): Promise<void> {
   const cli = await attachCli(cluster.sim);
-  await use(async (line, expected = 0) => {
-    const { code, out, err } = await cli.tsctl(line);
-    assert.equal(code, expected, out + err);
-    return err + out;
-  }).finally(() => cli.stop());
+  try {
+    await use(async (line, expected = 0) => {
+      const { code, out, err } = await cli.tsctl(line);
+      assert.equal(code, expected, out + err);
+      return err + out;
+    });
+  } finally {
+    await cli.stop();
+  }
 }
 
 async function loseOwner(t: TestContext): Promise<ReplicatedCluster> {
@@ -71,6 +77,71 @@ describe('commands for replicated volumes', { concurrency: true }, () => {
       );
       assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a']]);
     });
+  });
+
+  it('promote asks on a terminal, and only a yes promotes', async (t) => {
+    const cluster = await loseOwner(t);
+    const cli = await attachCli(cluster.sim);
+    try {
+      for (const typed of ['\n', 'no\n']) {
+        const { code, err } = await cli.answer('volume promote data', typed);
+        assert.match(err, /lose the writes after .*Is node1 switched off\? \[y\/N\].*nothing was promoted/s);
+        assert.deepEqual([code === 0, cluster.record().promotion], [false, undefined]);
+      }
+      const { code } = await cli.answer('volume promote data', 'y\n');
+      assert.deepEqual([code, cluster.nodesOf('db')], [0, [2]]);
+    } finally {
+      await cli.stop();
+    }
+  });
+
+  it('volume update warns when it ends the failover of another volume', async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: auto, volumes: ['data', 'files'] });
+    await withCli(cluster, async (run) => {
+      const output = await run('volume update --label-rm tallship.failover files');
+      assert.match(output, /warning: volume data: service db cannot fail over while it also keeps data in files/);
+    });
+  });
+
+  it('prunes keep a replicated volume without a service, and the images of a standby', async (t) => {
+    const { store } = (await ReplicatedCluster.create(t)).sim;
+    const imagesOn = (nodeId: string): string[] => standbyContainers(store.view(), nodeId).map(({ image }) => image);
+    assert.deepEqual([imagesOn('node2'), imagesOn('node3')], [['app'], []]);
+    await store.update((tx) => tx.put('VOLUME_SETTINGS', { id: 'unused', labels: { 'tallship.copies': '2' } }));
+    const volumes = ['unused', 'plain'].map((name) => ({ name, serviceIds: [] }));
+    assert.deepEqual(
+      retainedVolumes(store.view(), 'node1', volumes).map(({ name }) => name),
+      ['unused'],
+    );
+  });
+
+  it('a lost connection is reported by hostname, and does not count as a failed conversion', async (t) => {
+    const cluster = await ReplicatedCluster.create(t);
+    const { steps } = cluster.sim.replicas;
+    const run = steps.run.bind(steps);
+    const cut = t.mock.method(steps, 'run', ((call, signal) =>
+      call.nodeId === 'node1'
+        ? Promise.reject(new AppError('nodeDisconnected', 'node 0jcou is not connected; wait until it is ready'))
+        : run(call, signal)) satisfies typeof run);
+    await cluster.sim.store.update((tx) => tx.patch('REPLICATION', 'data', { pooledNodeId: '' }));
+    await cluster.wait(80);
+    const { error, conversionFailedAtMs } = cluster.record();
+    assert.deepEqual([error, conversionFailedAtMs], ['the leader has no connection to node1', undefined]);
+    cut.mock.restore();
+    await cluster.wait(31);
+    assert.deepEqual([cluster.record().error, cluster.record().pooledNodeId], ['', 'node1']);
+  });
+
+  it('volume ls announces an automatic failover', async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: auto });
+    const errorOf = (): string | undefined => {
+      const view = cluster.sim.store.view();
+      return withProtection(listCopies(view), view, 0).find(({ protection }) => protection)?.protection?.error;
+    };
+    await cluster.wait(10);
+    assert.equal(errorOf(), '');
+    await cluster.power(1, 'off');
+    assert.equal(errorOf(), 'fails over by itself once the leases of node1 have expired');
   });
 
   it('promote with the owner up, and a plain drain, move the volume while its service runs', async (t) => {

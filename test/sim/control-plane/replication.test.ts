@@ -57,10 +57,10 @@ test('a standby is a node on which the service could run, and the record says wh
     cluster.record().shortage,
     /db cannot run on node2, which does not match.*; node3: the kernel has no btrfs/,
   );
-  assert.equal(startsOf(cluster), 1);
+  assert.equal(startsOf(cluster), 2);
   cluster.pool(3).obstacle = undefined;
   await cluster.wait(32);
-  assert.deepEqual([cluster.standbys(), cluster.record().shortage], [['node3'], '']);
+  assert.deepEqual([cluster.standbys(), cluster.record().shortage, startsOf(cluster)], [['node3'], '', 2]);
 });
 
 test('a reboot replaces no copy, a long outage does, and the returning node deletes its own', async (t) => {

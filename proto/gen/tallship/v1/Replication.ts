@@ -64,9 +64,13 @@ export interface ReplicationInput {
    */
   'sourceNodeId'?: (string);
   /**
-   * The tasks were stopped for a conversion that failed then.
+   * When the last conversion failed. `error` says why.
    */
   'conversionFailedAtMs'?: (number | string | Long);
+  /**
+   * The owner in whose pool the volume was last seen.
+   */
+  'pooledNodeId'?: (string);
 }
 
 /**
@@ -125,7 +129,11 @@ export interface Replication {
    */
   'sourceNodeId': (string);
   /**
-   * The tasks were stopped for a conversion that failed then.
+   * When the last conversion failed. `error` says why.
    */
   'conversionFailedAtMs'?: (number);
+  /**
+   * The owner in whose pool the volume was last seen.
+   */
+  'pooledNodeId': (string);
 }

@@ -7,6 +7,10 @@ export interface RetainedImagesRequestInput {
    * Accepts the manager's last known state when there is no quorum, which full disks can cause.
    */
   'allowStale'?: (boolean);
+  /**
+   * Only those that a failover to this node's standby copies needs.
+   */
+  'forStandbys'?: (boolean);
 }
 
 export interface RetainedImagesRequest {
@@ -14,4 +18,8 @@ export interface RetainedImagesRequest {
    * Accepts the manager's last known state when there is no quorum, which full disks can cause.
    */
   'allowStale': (boolean);
+  /**
+   * Only those that a failover to this node's standby copies needs.
+   */
+  'forStandbys': (boolean);
 }

@@ -38,10 +38,6 @@ export interface StartRestoreRequestInput {
    * By service: replaces the `tallship.backup.restore` that the backup has.
    */
   'loadCommands'?: ({[key: string]: string});
-  /**
-   * With `cluster`: volumes, paths, services or stacks whose data is left out.
-   */
-  'skip'?: (string)[];
 }
 
 export interface StartRestoreRequest {
@@ -78,8 +74,4 @@ export interface StartRestoreRequest {
    * By service: replaces the `tallship.backup.restore` that the backup has.
    */
   'loadCommands': ({[key: string]: string});
-  /**
-   * With `cluster`: volumes, paths, services or stacks whose data is left out.
-   */
-  'skip': (string)[];
 }

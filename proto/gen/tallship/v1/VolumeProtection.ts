@@ -3,6 +3,7 @@
 
 import type { StandbyStatusInput as _tallship_v1_StandbyStatusInput, StandbyStatus as _tallship_v1_StandbyStatus } from '../../tallship/v1/StandbyStatus.ts';
 import type { FailoverInput as _tallship_v1_FailoverInput, Failover as _tallship_v1_Failover } from '../../tallship/v1/Failover.ts';
+import type { VolumePreparationInput as _tallship_v1_VolumePreparationInput, VolumePreparation as _tallship_v1_VolumePreparation } from '../../tallship/v1/VolumePreparation.ts';
 
 /**
  * What `volume ls --cluster` shows about the copy that services use.
@@ -15,6 +16,7 @@ export interface VolumeProtectionInput {
    */
   'error'?: (string);
   'lastFailover'?: (_tallship_v1_FailoverInput);
+  'preparation'?: (_tallship_v1_VolumePreparationInput);
 }
 
 /**
@@ -28,4 +30,5 @@ export interface VolumeProtection {
    */
   'error': (string);
   'lastFailover'?: (_tallship_v1_Failover);
+  'preparation'?: (_tallship_v1_VolumePreparation);
 }

@@ -1,0 +1,47 @@
+/** The restarts that a change of a volume's labels causes. The command that made the change waits for them. */
+import type { VolumePreparation } from '../../../proto/gen/tallship/v1/VolumePreparation.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import type { Transaction, View } from '../../store/index.ts';
+import { namedMountsOf } from '../settings/labels.ts';
+import { copyOn } from '../volumes.ts';
+import { awaitsFence } from './fence.ts';
+import { groupOf, wantsCopies } from './group.ts';
+import { retryConversion } from './state.ts';
+
+/** Undefined if no restart is to come, or none until a node or a user has done something else. */
+export function preparationOf(source: string, view: View): VolumePreparation | undefined {
+  const [volume, record] = [view.get('VOLUME', source), view.get('REPLICATION', source)];
+  if (volume === undefined || volume.isUnverified) return undefined;
+  const { ownerNodeId } = volume;
+  const converting = { message: `moving volume ${source} into the pool, with one restart`, hasFailed: false };
+  if (record === undefined)
+    return wantsCopies(source, view) && copyOn(volume, ownerNodeId)?.state === 'COPY_PRESENT' ? converting : undefined;
+  const group = groupOf(source, view);
+  const isStuck = record.cleanups.some(({ nodeId, error }) => nodeId === ownerNodeId && error !== '');
+  if (group === undefined || group.problem !== undefined || isStuck) return undefined;
+  if (record.pooledNodeId === ownerNodeId || !wantsCopies(source, view))
+    return awaitsFence(group, source)
+      ? { message: `restarting to change the failover of volume ${source}`, hasFailed: false }
+      : undefined;
+  // The volumes of a group are converted together.
+  const failed = group.records.find(({ conversionFailedAtMs }) => conversionFailedAtMs !== undefined);
+  return failed ? { message: `volume ${source} is not replicated: ${failed.error}`, hasFailed: true } : converting;
+}
+
+/** That of one of the service's volumes; a failure first. */
+export function preparationFor(service: Service, view: View): VolumePreparation | undefined {
+  const all = sourcesOf(service, view).flatMap((source) => preparationOf(source, view) ?? []);
+  return all.find(({ hasFailed }) => hasFailed) ?? all[0];
+}
+
+export function retryPreparation(tx: Transaction, source: string): void {
+  for (const one of groupOf(source, tx.view)?.sources ?? []) retryConversion(tx, one);
+}
+
+export function retryPreparationFor(tx: Transaction, service: Service): void {
+  for (const source of sourcesOf(service, tx.view)) retryPreparation(tx, source);
+}
+
+function sourcesOf(service: Service, view: View): string[] {
+  return view.count('VOLUME_SETTINGS') === 0 ? [] : namedMountsOf(service, view).map(([name]) => name);
+}
