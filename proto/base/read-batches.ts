@@ -2,21 +2,6 @@ import { finished, type Readable } from 'node:stream';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
 
 const batchBytes = 256 * 1024;
-/** A small heap has only a few megabytes to spare, and each byte is in two buffers. */
-const collectAfterBytes = 1 << 20;
-
-let uncollectedBytes = 0;
-
-/**
- * Streaming allocates buffers but few objects, so V8 sees no reason for a minor collection. The dead buffers would count against the
- * limit of the old generation, and cause a full collection every few megabytes. The launchers pass `--expose-gc` for this.
- */
-function freeBuffers(bytes: number): void {
-  uncollectedBytes += bytes;
-  if (uncollectedBytes < collectAfterBytes) return;
-  uncollectedBytes = 0;
-  globalThis.gc?.({ type: 'minor' });
-}
 
 /**
  * Like iterating over the stream, but joins what arrives within one turn of the event loop. Pipes and TLS deliver 64 KiB or less at a
@@ -44,7 +29,6 @@ export async function* readBatches(source: Readable): AsyncGenerator<Buffer> {
       if (bytes === 0 && outcome?.error) throw outcome.error;
       if (bytes === 0 && outcome !== undefined) return;
       const batch = Buffer.concat(chunks.splice(0));
-      freeBuffers(bytes);
       bytes = 0;
       source.resume();
       yield batch;

@@ -32,6 +32,21 @@ export interface BypassHost {
 export const offerAfterBytes = 256 * 1024;
 /** The sender starts late, because the receiver must read the offer before it listens, and usually connects first. */
 const redial = { firstMs: 50, maxMs: 2000, count: 8 };
+/** A small heap has only a few megabytes to spare, and each byte is in two buffers. */
+const collectAfterBytes = 1 << 20;
+
+let uncollectedBytes = 0;
+
+/**
+ * Streaming allocates buffers but few objects, so V8 sees no reason for a minor collection. The dead buffers would count against the
+ * limit of the old generation, and cause a full collection every few megabytes. The launchers pass `--expose-gc` for this.
+ */
+function freeBuffers(bytes: number): void {
+  uncollectedBytes += bytes;
+  if (uncollectedBytes < collectAfterBytes) return;
+  uncollectedBytes = 0;
+  globalThis.gc?.({ type: 'minor' });
+}
 
 export function withBypass(stream: TunnelStream, host: BypassHost): TunnelStream {
   const bypass = new Bypass(stream, host);
@@ -70,6 +85,7 @@ class Bypass {
   async write(frame: TunnelFrameInput): Promise<void> {
     const { data = '', ...rest } = frame;
     const isLast = frame.end === true || Boolean(frame.error);
+    freeBuffers(data.length);
     if (this.#state === 'ended') return this.#stream.write(frame);
     if (isLast) this.#settled.sender.abort();
     if (this.#outgoing === undefined || frame.error) return this.#relay(frame, Buffer.byteLength(data), isLast);
@@ -109,6 +125,7 @@ class Bypass {
         const { grant, bypass, data, end } = next.value;
         this.#grant ??= grant;
         relayedBytes += data.length;
+        freeBuffers(data.length);
         if (bypass?.offer === true && offered === undefined && (offered = this.#grant) !== undefined)
           this.#connect(offered, 'receiver');
         if (bypass?.switchTo && offered !== undefined) yield* this.#receive(offered, bypass.switchTo, frames);
@@ -141,6 +158,7 @@ class Bypass {
     try {
       for await (const data of readBatches(socket)) {
         bytes += data.length;
+        freeBuffers(data.length);
         yield { data, end: false, error: '' };
       }
     } catch (error) {
