@@ -21,11 +21,11 @@ import { openNetwork, type HostNetwork } from './network/index.ts';
 import { probeCapabilities } from './node-description.ts';
 import { openRuntime, type Runtime } from './runtime/index.ts';
 import { resolveBindSource } from './socket-mounts.ts';
-import { BtrfsPool, openVolumeStore, type VolumeStore } from './volume/index.ts';
+import { BtrfsPool, holdWriters, openVolumeStore, type VolumeStore } from './volume/index.ts';
 import { markTaskVolumes, PruneGuard, retainedImages, retainedVolumes, taskDirectories } from './worker/disk/index.ts';
 import { margins, minimumOf } from './worker/disk/space.ts';
 import { StorageState } from './worker/storage/state.ts';
-import { discardAssignments } from './worker/index.ts';
+import { discardAssignments, followLeftovers, showLeftovers } from './worker/index.ts';
 
 /** The components of a running agent. */
 export interface Agent {
@@ -64,7 +64,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
     ...context,
   });
   // Stopped containers protect their volumes too; only the runtime, which comes later, knows them.
-  let containers: Pick<Runtime, 'list'> | undefined = undefined;
+  let containers: Pick<Runtime, 'list' | 'whileFrozen'> | undefined = undefined;
   const usersOf = (volume: string): string[] => {
     const users = containers?.list().filter(({ status }) => status !== 'removing') ?? [];
     return users.flatMap(({ id, mounts }) => (mounts.some(({ name }) => name === volume) ? [id] : []));
@@ -74,6 +74,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
     ...store,
     directory: config.volumePool,
     hostReserve: (space) => minimumOf(space, config.disk.minFree).bytes * margins.collection,
+    holdWriters: (grown): void => containers && holdWriters({ runtime: containers, volumes, log }, grown),
   });
   const volumes = await openVolumeStore({ ...store, pool, usersOf });
   const lookups = new LookupCounter();
@@ -100,6 +101,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
   containers = runtime;
   attachments.runtime = runtime;
   markTaskVolumes({ volumes, runtime }, (err) => log.warn({ err }, 'cannot record that a task uses a volume'));
+  followLeftovers({ stateDirectory, volumes, runtime, ...context });
   const builder = await openBuilder({
     root: join(stateDirectory, 'build'),
     runDirectory: join(runDirectory, 'build'),
@@ -162,7 +164,7 @@ async function openMembership(
       node = undefined;
       // The same node at another address: its containers keep running.
       await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
-      if (member === undefined) return;
+      if (member === undefined) return showLeftovers(options);
       const inputs = [hostFacts, addresses, membership.renewals];
       node = new ClusterNode(member, { ...options, membership, capabilities, inputs });
       await node.start();

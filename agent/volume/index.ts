@@ -8,3 +8,4 @@ export { SpaceGuard } from './space.ts';
 export { openVolumeStore } from './store.ts';
 export { markKept } from './volume-file.ts';
 export type * from './types.ts';
+export { holdWriters } from './pool/hold-writers.ts';

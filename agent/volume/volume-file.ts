@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path';
-import { settingLabels } from '../../proto/model/replication-options.ts';
+import { withoutSettings } from '../../proto/model/replication-options.ts';
 import { keptLabel } from '../../proto/model/replication-steps.ts';
 import { readJsonIfValid, writeFileAtomic } from '../host/index.ts';
 import type { Volume } from './types.ts';
@@ -33,10 +33,6 @@ export async function updateVolume(directory: string, changes: Partial<VolumeFil
 export function markKept(directory: string, formerName: string): Promise<void> {
   const labels = { ...withoutSettings(readVolume(directory)?.labels ?? {}), [keptLabel]: formerName };
   return updateVolume(directory, { labels });
-}
-
-function withoutSettings(labels: Volume['labels']): Volume['labels'] {
-  return Object.fromEntries(Object.entries(labels).filter(([key]) => !settingLabels.includes(key)));
 }
 
 function volumeOf(directory: string, file: VolumeFile): Volume {

@@ -5,3 +5,4 @@ export { Worker, type WorkerOptions } from './worker.ts';
 export { NodeStorage, type NodeStorageOptions } from './storage/node-storage.ts';
 export { MoveSteps, type MoveStepsOptions } from './move/steps.ts';
 export { ReplicaSteps, type ReplicaStepsOptions } from './replica/steps.ts';
+export { followLeftovers, showLeftovers } from './replica/leftovers.ts';

@@ -7,7 +7,7 @@ import { directoryDriver } from '../directory-driver.ts';
 import { PoolSpace, type PoolSpaceOptions } from './pool-space.ts';
 import type { Pool } from './port.ts';
 
-export interface BtrfsPoolOptions extends Pick<PoolSpaceOptions, 'hostReserve' | 'clock' | 'log'> {
+export interface BtrfsPoolOptions extends Pick<PoolSpaceOptions, 'hostReserve' | 'holdWriters' | 'clock' | 'log'> {
   /** The volume store's directory. */
   readonly root: string;
   /** A directory on btrfs that the user has chosen. */

@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { growthOf } from './plan.ts';
+import { holdWriters } from './hold-writers.ts';
+import { checkPeriodMsOf, growthOf } from './plan.ts';
 
 const mebibyte = 1024 ** 2;
 const capacity = (total: number, free: number) => ({ total: total * mebibyte, free: free * mebibyte });
 
 for (const [name, pool, host, needed, expected] of [
   ['starts with 3 GiB', [0, 0], [100_000, 50_000], 0, 3072],
+  ['starts with a tenth of a 10 GiB disk', [0, 0], [10_240, 4000], 0, 1024],
+  ['starts with what a 10 GiB disk can spare', [0, 0], [10_240, 400], 0, 400],
   ['starts small on a small disk', [0, 0], [1000, 900], 0, 256],
   ['is not created in less than the minimum', [0, 0], [1000, 250], 0, 0],
   ['stays while three quarters of the headroom are free', [4096, 2304], [100_000, 50_000], 0, 0],
@@ -24,3 +27,25 @@ for (const [name, pool, host, needed, expected] of [
     );
   });
 }
+
+test('a pool with less headroom is checked more often', () => {
+  const periodsMs = [1000, 10_240, 100_000].map((total) => checkPeriodMsOf(capacity(4096, 1024), capacity(total, 0)));
+  assert.deepEqual(periodsMs, [20, 64, 192]);
+});
+
+test('only running containers that can write to the pool are held', () => {
+  const containers = [
+    ['writer', 'running', 'pooled', false],
+    ['reader', 'running', 'pooled', true],
+    ['outside', 'running', 'plain', false],
+    ['ended', 'exited', 'pooled', false],
+  ] as const;
+  const frozen: string[] = [];
+  const runtime = {
+    list: () =>
+      containers.map(([id, status, name, readOnly]) => ({ id, status, mounts: [{ type: 'volume', name, readOnly }] })),
+    whileFrozen: async (ids: string[]) => void frozen.push(...ids),
+  };
+  holdWriters({ runtime, volumes: { isPooled: (name) => name === 'pooled' }, log: console }, Promise.resolve());
+  assert.deepEqual(frozen, ['writer']);
+});

@@ -5,7 +5,16 @@ import { Notifier, Reconciler, SerialQueue, type Clock, type Log } from '../../.
 import { isWithin } from '../../../proto/model/content.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { isBtrfs, mountInfo, readTextIfReadable, run, runOrThrow } from '../../host/index.ts';
-import { growthOf, poolBytesMin, reserveOf, stepBytes, type Capacity } from './plan.ts';
+import {
+  checkPeriodMs,
+  checkPeriodMsOf,
+  growthOf,
+  lowMarkOf,
+  poolBytesMin,
+  reserveOf,
+  stepBytes,
+  type Capacity,
+} from './plan.ts';
 import { PoolFile } from './pool-file.ts';
 
 export interface PoolSpaceOptions {
@@ -15,13 +24,14 @@ export interface PoolSpaceOptions {
   readonly isConfigured: boolean;
   /** The bytes that the pool's file leaves free on the host. */
   readonly hostReserve: (space: Space) => number;
+  /** Keeps the containers that write to the pool from running until `grown` resolves. */
+  readonly holdWriters: (grown: Promise<void>) => void;
   /** Whether a volume refers to the pool. */
   readonly isNeeded: () => boolean;
   readonly clock: Clock;
   readonly log: Pick<Log, 'warn'>;
 }
 
-const checkPeriodMs = 250;
 /** A pool that has just been reserved is about to be used. */
 const emptyMsMax = 60_000;
 
@@ -130,7 +140,7 @@ export class PoolSpace {
     const { clock, isNeeded } = this.#options;
     if (this.isMounted ? !this.#isSetUp : this.hasFile) await this.#mount();
     this.#isSetUp = this.isMounted;
-    if (!this.isMounted) return isNeeded() ? checkPeriodMs : undefined;
+    if (!this.isMounted) return isNeeded() ? checkPeriodMs.max : undefined;
     if (clock.now() - this.#usedAtMs > emptyMsMax) {
       this.#usedAtMs = clock.now();
       const isEmpty = [this.volumeRoot, this.snapshotRoot].every((root) => readdirSync(root).length === 0);
@@ -138,7 +148,7 @@ export class PoolSpace {
       if (isEmpty && !this.isMounted) return undefined;
     }
     await this.#grow(0).finally(() => this.#noteFull());
-    return checkPeriodMs;
+    return this.hasFile ? checkPeriodMsOf(capacityOf(this.volumeRoot), this.#host()) : checkPeriodMs.max;
   }
 
   #noteFull(): void {
@@ -161,7 +171,27 @@ export class PoolSpace {
     // An earlier attempt has only extended the file. Extending it again would fill the host for nothing.
     if (size - capacityOf(this.volumeRoot).total >= stepBytes) await this.#file.resize();
     const growth = growthOf(capacityOf(this.volumeRoot), { ...host, free: host.free - holes }, needed);
-    if (growth > 0 || (holes > 0 && holes <= host.free)) await this.#file.grow(growth);
+    if (growth > 0) await this.#growAheadOfWriters(growth, host);
+    else if (holes > 0 && holes <= host.free) await this.#file.grow(0);
+  }
+
+  /** A growth waits for the disk, behind the very writes that need it, so no headroom is always enough. */
+  async #growAheadOfWriters(bytes: number, host: Capacity): Promise<void> {
+    const { clock, holdWriters } = this.#options;
+    const grown = Promise.withResolvers<void>();
+    const watch = (): void => {
+      const pool = capacityOf(this.volumeRoot);
+      if (pool.free < lowMarkOf(pool, host)) holdWriters(grown.promise);
+      else cancel = clock.after(checkPeriodMs.min, watch);
+    };
+    let cancel: (() => void) | undefined;
+    try {
+      watch();
+      await this.#file.grow(bytes);
+    } finally {
+      cancel?.();
+      grown.resolve();
+    }
   }
 
   /** A hole counts as used, because the host may have no block for it. */

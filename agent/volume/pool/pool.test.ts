@@ -92,6 +92,28 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
   );
 
   test(
+    'writers are held until the pool has grown, but only if they have used half of its headroom',
+    { skip },
+    async (t) => {
+      const [host, clock] = [makeHost(t), new VirtualClock()];
+      const freeWhenReleased: Promise<number>[] = [];
+      const pool = join(host.path, 'volumes/.pool');
+      const holdWriters = (grown: Promise<void>): void => void freeWhenReleased.push(grown.then(() => freeOf(pool)));
+      const node = await host.start({ clock, holdWriters });
+      await node.create();
+      for (const [leftMebibytes, holds] of [
+        [85, 0],
+        [20, 1],
+      ] as const) {
+        node.sh(`fallocate -l ${freeOf(pool) - leftMebibytes * mebibyte} file${holds}`);
+        await node.volumes.pool?.reserve(0);
+        assert.equal(freeWhenReleased.length, holds);
+      }
+      assert.ok(((await freeWhenReleased[0]) ?? 0) > 96 * mebibyte);
+    },
+  );
+
+  test(
     'a volume in the pool is backed up, restored, measured, set aside and removed like any other',
     { skip },
     async (t) => {

@@ -79,3 +79,11 @@ test('a volume that was set aside is kept, although no service needs it', async 
   await volumes.setAside('named', 'named-diverged');
   assert.deepEqual(await kept({ retainedVolumes: async () => [] }), ['named-diverged']);
 });
+
+test('a node with a standby copy also keeps the images from registries that a failover needs', async (t) => {
+  const { guard, stateDirectory } = await openHost(t);
+  mkdirSync(join(stateDirectory, 'replicas/data'), { recursive: true });
+  const retainedImages: PruneGuardOptions['retainedImages'] = async (_stale, _signal, forStandbys) =>
+    forStandbys ? ['pulled'] : [];
+  assert.deepEqual([...(await guard({ retainedImages }).keptImages(signal)).keys()], ['pulled']);
+});

@@ -5,6 +5,7 @@ import type { Image, ImageStore } from '../../image/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { Volume } from '../../volume/index.ts';
 import { Marker, type MarkerOptions } from '../move/marker.ts';
+import { replicaNames } from '../replica/replica.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
 import type { RetainedImages, RetainedVolumes } from './retained.ts';
 
@@ -55,8 +56,24 @@ export class PruneGuard {
     }
   }
 
-  /** An image that a registry knows can be pulled again. */
   async keptImages(signal: AbortSignal): Promise<Map<string, string>> {
+    const [standby, local] = await Promise.all([this.#standbyImages(signal), this.#localImages(signal)]);
+    return new Map([...standby, ...local]);
+  }
+
+  /** A failover must not wait for a registry. */
+  async #standbyImages(signal: AbortSignal): Promise<Map<string, string>> {
+    const { images, isMember, retainedImages } = this.#options;
+    if (!isMember() || replicaNames(this.#options).length === 0) return new Map();
+    const ids = await retainedImages(true, signal, true).then(
+      (references) => references.flatMap((reference) => images.resolve(reference)?.id ?? []),
+      () => images.list().flatMap(({ id, clusterUsedMs }) => (clusterUsedMs === undefined ? [] : id)),
+    );
+    return new Map(ids.map((id) => [id, 'a failover to a standby copy on this node may need it']));
+  }
+
+  /** An image that a registry knows can be pulled again. */
+  async #localImages(signal: AbortSignal): Promise<Map<string, string>> {
     const { images, isMember, retainedImages } = this.#options;
     const local = images.list().filter(({ repoDigests }) => repoDigests.length === 0);
     if (!isMember() || local.length === 0) return new Map();

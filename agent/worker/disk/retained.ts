@@ -3,7 +3,11 @@ import type { RetainedVolume } from '../../../proto/gen/tallship/v1/RetainedVolu
 import { AppError, connect, toAppError, type Credentials } from '../../../proto/rpc/index.ts';
 
 /** The images that services, their rollback targets and this node's tasks refer to. Throws when no manager answers. */
-export type RetainedImages = (allowStale: boolean, signal: AbortSignal) => Promise<readonly string[]>;
+export type RetainedImages = (
+  allowStale: boolean,
+  signal: AbortSignal,
+  forStandbys?: boolean,
+) => Promise<readonly string[]>;
 
 /** Those of the volumes that the cluster needs now. Throws when no manager with a quorum answers. */
 export type RetainedVolumes = (volumes: PrunableVolume[], signal: AbortSignal) => Promise<readonly RetainedVolume[]>;
@@ -11,12 +15,14 @@ export type RetainedVolumes = (volumes: PrunableVolume[], signal: AbortSignal) =
 const timeoutMs = 5000;
 
 export function retainedImages(managers: () => readonly string[], credentials: () => Credentials): RetainedImages {
-  const ask: RetainedImages = (allowStale, signal) =>
+  const ask: RetainedImages = (allowStale, signal, forStandbys = false) =>
     askAny(managers(), 'images', async (address) => {
       const client = connect('ImageRetention', { address, credentials: credentials() });
-      return (await client.list({ allowStale }, { timeoutMs, signal }).finally(() => client.close())).references;
+      return (await client.list({ allowStale, forStandbys }, { timeoutMs, signal }).finally(() => client.close()))
+        .references;
     });
-  return (allowStale, signal) => (allowStale ? ask(false, signal).catch(() => ask(true, signal)) : ask(false, signal));
+  return (allowStale, ...rest) =>
+    allowStale ? ask(false, ...rest).catch(() => ask(true, ...rest)) : ask(false, ...rest);
 }
 
 export function retainedVolumes(managers: () => readonly string[], credentials: () => Credentials): RetainedVolumes {

@@ -22,10 +22,18 @@ interface ReplicaRecord {
   /** Oldest first. A snapshot is listed once it is complete and on disk; any other in its directory is a leftover. */
   readonly snapshots: readonly SnapshotRecord[];
   readonly activated?: { readonly generation: number; readonly uuid: string };
+  /** Set from leaving a cluster until a leader looks after the snapshots again: the volume whose removal deletes them. */
+  readonly heldBy?: string | undefined;
 }
 
-export function recordRootOf({ stateDirectory }: Pick<ReplicaOptions, 'stateDirectory'>): string {
+function recordRootOf({ stateDirectory }: Pick<ReplicaOptions, 'stateDirectory'>): string {
   return join(stateDirectory, 'replicas');
+}
+
+export function replicaNames(options: Omit<ReplicaOptions, 'runtime'>): string[] {
+  const { driver, pool } = options.volumes;
+  const roots = [recordRootOf(options), ...(pool === undefined ? [] : [pool.snapshotRoot])];
+  return [...new Set(roots.flatMap((root) => (driver.exists(root) ? driver.list(root) : [])))];
 }
 
 /** What this node has of one replicated volume: a record, snapshots, and perhaps the writable volume. */
@@ -162,10 +170,11 @@ export class Replica {
   }
 
   async prune(keep: readonly string[]): Promise<void> {
-    const { snapshots } = this.record;
+    const { snapshots, heldBy } = this.record;
     const kept = snapshots.filter(({ id }) => keep.includes(id));
     await this.sweep(kept.map(({ id }) => id));
-    if (kept.length < snapshots.length) await this.update({ snapshots: kept });
+    if (kept.length < snapshots.length || heldBy !== undefined)
+      await this.update({ snapshots: kept, heldBy: undefined });
   }
 
   async drop(): Promise<void> {

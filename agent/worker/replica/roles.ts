@@ -39,7 +39,10 @@ export async function demote(replica: Replica, step: RoleStep): Promise<void> {
   await replica.volumes.replace(replica.name, undefined, () => nameToKeep(replica, step));
 }
 
-export async function keep(replica: Replica, { snapshot, keepAs }: RoleStep): Promise<string> {
+export async function keep(
+  replica: Replica,
+  { snapshot, keepAs }: Pick<RoleStep, 'snapshot' | 'keepAs'>,
+): Promise<string> {
   const { name, volumes, pool } = replica;
   if (volumes.find(keepAs)?.labels[keptLabel] === name) return keepAs;
   const staging = volumes.stagingOf(`keep ${name}`);

@@ -7,7 +7,7 @@ import type { Runtime } from '../../runtime/index.ts';
 import { Marker } from '../move/marker.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
 import { Conversion } from './convert.ts';
-import { recordRootOf, Replica, type ReplicaOptions } from './replica.ts';
+import { Replica, replicaNames, type ReplicaOptions } from './replica.ts';
 import { activate, demote, keep } from './roles.ts';
 import { receive, seal, send, takeSnapshots, type Freeze } from './snapshots.ts';
 
@@ -101,7 +101,7 @@ export class ReplicaSteps {
     return { kept: volumes.find(step.keepAs)?.name };
   }
 
-  async #inspect({ names = this.#names() }: StepOf<'inspect'>): Promise<ReplicationReply> {
+  async #inspect({ names = replicaNames(this.#options) }: StepOf<'inspect'>): Promise<ReplicationReply> {
     const { pool } = this.#options.volumes;
     if (pool === undefined) return { replicas: {}, obstacle: noPool };
     const obstacle = await pool.obstacle();
@@ -122,7 +122,7 @@ export class ReplicaSteps {
 
   /** The snapshots of this node's own volumes only make the next transfer shorter. Standby copies stay. */
   async #freeSpace(): Promise<void> {
-    for (const replica of this.#names().map((name) => this.#replica(name))) {
+    for (const replica of replicaNames(this.#options).map((name) => this.#replica(name))) {
       if (replica.subvolume === undefined) continue;
       await this.#lock.run(replica.name, async () => {
         await replica.pool.sync();
@@ -141,12 +141,6 @@ export class ReplicaSteps {
     return name === undefined ? work() : this.#lock.run(name, () => this.#locked(others, work));
   }
 
-  #names(): string[] {
-    const { driver, pool } = this.#options.volumes;
-    const roots = [recordRootOf(this.#options), ...(pool === undefined ? [] : [pool.snapshotRoot])];
-    return [...new Set(roots.flatMap((root) => (driver.exists(root) ? driver.list(root) : [])))];
-  }
-
   #replica(name: string): Replica {
     const { pool } = this.#options.volumes;
     if (pool === undefined) throw new AppError('unsupported', noPool);
@@ -157,5 +151,6 @@ export class ReplicaSteps {
 /** Refuses an older generation, and remembers a newer one before anything is done in its name. */
 async function advance(replica: Replica, generation: number): Promise<void> {
   replica.requireGeneration(generation);
-  if (generation > replica.record.generation) await replica.update({ generation });
+  const { generation: known, heldBy } = replica.record;
+  if (generation > known || heldBy !== undefined) await replica.update({ generation, heldBy: undefined });
 }

@@ -131,7 +131,7 @@ export async function moveVolumesOff(context: Context, node: Node): Promise<void
       for (const one of move.sources) moved.add(one);
     }
   } catch (error) {
-    note(context.io, `the availability of ${node.description.hostname} was not changed`);
+    noteUnchanged(context, node);
     throw error;
   }
 }
@@ -145,10 +145,15 @@ export async function moveReplicatedOff(context: Context, node: Node): Promise<v
     try {
       for (const one of (await moveOff(context, node, source)).sources) tried.add(one);
     } catch (error) {
+      if (context.io.signal.aborted) noteUnchanged(context, node);
       context.io.signal.throwIfAborted();
       note(context.io, `warning: ${toAppError(error).message}`);
     }
   }
+}
+
+function noteUnchanged({ io }: Context, { description }: Node): void {
+  note(io, `the availability of ${description.hostname} was not changed`);
 }
 
 async function moveOff(context: Context, node: Node, source: string): Promise<VolumeMoveStatus> {

@@ -6,15 +6,19 @@ import { generationOf, inspect, runStep, update, type StepContext } from './cont
 import { explainBusy, groupOf, isMeantToRun, stopTasks, wantsCopies, type Group } from './group.ts';
 import { edit, explainHold, hostnameOf, retryConversion } from './state.ts';
 
-/** Each attempt copies the volume, and may stop the services. */
-const retryMs = { running: 3_600_000, stopped: 10_000 };
+/** An attempt that fails only after it has stopped the services is seldom repeated while they run. */
+const retryMs = { afterStop: 3_600_000, running: 60_000, stopped: 10_000 };
 const copyMsMax = 48 * 3_600_000;
 const finalPassMsMax = 10 * 60_000;
 const attemptsMax = 10;
 
 function mayConvert(group: Group, nowMs: number): boolean {
-  const isDue = ({ conversionFailedAtMs: atMs }: Group['records'][number]): boolean =>
-    atMs === undefined || pastTime(atMs, nowMs) + retryMs[isMeantToRun(group) ? 'running' : 'stopped'] <= nowMs;
+  const isDue = ({ conversionFailedAtMs: atMs, wasConversionStopping }: Group['records'][number]): boolean => {
+    const whileRunning = wasConversionStopping ? retryMs.afterStop : retryMs.running;
+    return (
+      atMs === undefined || pastTime(atMs, nowMs) + (isMeantToRun(group) ? whileRunning : retryMs.stopped) <= nowMs
+    );
+  };
   return group.records.every(isDue);
 }
 
@@ -98,13 +102,15 @@ async function convertFinally(context: StepContext, { ownerId, sources }: Group)
 }
 
 export function endConversion(tx: Transaction, source: string, error?: string): void {
-  edit(tx, source, ({ conversionFailedAtMs: _failedAtMs, ...record }) => ({
-    ...record,
-    convertingNodeId: '',
-    error:
-      error === undefined
-        ? ''
-        : `${error}; the next attempt is in an hour, or when its services are stopped or deployed`,
-    ...(error !== undefined && { conversionFailedAtMs: tx.nowMs }),
-  }));
+  edit(tx, source, ({ conversionFailedAtMs: _failedAtMs, ...record }) => {
+    const wasConversionStopping = error !== undefined && record.convertingNodeId !== '';
+    const when = wasConversionStopping ? 'an hour, or when its services are stopped or deployed' : 'a minute';
+    return {
+      ...record,
+      convertingNodeId: '',
+      wasConversionStopping,
+      error: error === undefined ? '' : `${error}; the next attempt is in ${when}`,
+      ...(error !== undefined && { conversionFailedAtMs: tx.nowMs }),
+    };
+  });
 }

@@ -23,6 +23,7 @@ export const data = { name: 'data', generation: 1 };
 export interface NodeOptions {
   readonly clock?: Clock;
   readonly directory?: string;
+  readonly holdWriters?: (grown: Promise<void>) => void;
 }
 
 /** An agent's volumes and replication steps, on a real pool. */
@@ -57,9 +58,10 @@ export class TestNode {
     });
   }
 
-  static async open(stateDirectory: string, { clock = systemClock, directory }: NodeOptions = {}): Promise<TestNode> {
+  static async open(stateDirectory: string, options: NodeOptions = {}): Promise<TestNode> {
+    const { clock = systemClock, directory, holdWriters = () => undefined } = options;
     const common = { root: join(stateDirectory, 'volumes'), clock, log: { warn: () => undefined } };
-    const pool = new BtrfsPool({ ...common, directory, hostReserve: () => 64 * mebibyte });
+    const pool = new BtrfsPool({ ...common, directory, holdWriters, hostReserve: () => 64 * mebibyte });
     return new TestNode(stateDirectory, await openVolumeStore({ ...common, pool }));
   }
 

@@ -71,6 +71,10 @@ export interface ReplicationInput {
    * The owner in whose pool the volume was last seen.
    */
   'pooledNodeId'?: (string);
+  /**
+   * The conversion that failed had stopped the tasks.
+   */
+  'wasConversionStopping'?: (boolean);
 }
 
 /**
@@ -136,4 +140,8 @@ export interface Replication {
    * The owner in whose pool the volume was last seen.
    */
   'pooledNodeId': (string);
+  /**
+   * The conversion that failed had stopped the tasks.
+   */
+  'wasConversionStopping': (boolean);
 }
