@@ -36,8 +36,12 @@ export async function takeSnapshots(
   };
   try {
     // A snapshot is atomic for one subvolume only.
+    const writers = writersOf(replicas);
     if (replicas.length === 1) await take();
-    else await freeze([...new Set(replicas.flatMap((replica) => replica.runningContainers()))], take);
+    else await freeze(writers, take);
+    // A container that has started since was not frozen.
+    if (replicas.length > 1 && writersOf(replicas).some((writer) => !writers.includes(writer)))
+      return await takeSnapshots(replicas, id, freeze);
     const taken = new Map<string, string>();
     for (const [index, replica] of replicas.entries())
       taken.set(replica.name, await accept(replica, id, origins[index]));
@@ -45,6 +49,10 @@ export async function takeSnapshots(
   } finally {
     for (const replica of replicas) await replica.sweep();
   }
+}
+
+function writersOf(replicas: readonly Replica[]): string[] {
+  return [...new Set(replicas.flatMap((replica) => replica.runningContainers()))];
 }
 
 async function accept(replica: Replica, id: string, uuid: string | undefined): Promise<string> {

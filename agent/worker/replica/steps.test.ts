@@ -101,6 +101,14 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
     assert.equal(node.sh('cat row'), 'new\n');
   });
 
+  test('takes the snapshots of several volumes again if a container starts meanwhile', { skip }, async (t) => {
+    const node = await makeHost(t).start();
+    for (const name of ['data', 'logs']) await node.create(name);
+    node.onFreeze = () => node.freezes.length === 1 && node.addContainer('db', 'running');
+    const { snapshots } = await node.run({ type: 'snapshot', volumes: [data, { ...data, name: 'logs' }], id: 's1' });
+    assert.deepEqual([snapshots, node.freezes], [{ data: 's1', logs: 's1' }, [[], ['db']]]);
+  });
+
   test('accepts only a complete stream, and a stalled one does not delay a failover', { skip }, async (t) => {
     const [a, b] = await openPair(t);
     const stream = await streamOf(a, 's1');

@@ -30,6 +30,7 @@ export interface NodeOptions {
 export class TestNode {
   readonly containers: Container[] = [];
   readonly freezes: (readonly string[])[] = [];
+  onFreeze: (() => void) | undefined;
   readonly stateDirectory: string;
   readonly volumes: VolumeStore;
   readonly #steps: ReplicaSteps;
@@ -52,6 +53,7 @@ export class TestNode {
           ),
         whileFrozen: (ids, _options, work) => {
           this.freezes.push(ids);
+          this.onFreeze?.();
           return work(signal);
         },
       },
