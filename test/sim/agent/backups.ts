@@ -4,15 +4,18 @@ import { systemClock } from '../../../proto/base/index.ts';
 import { backupProtocol } from '../../../proto/model/backup-steps.ts';
 import { restoreProtocol } from '../../../proto/model/restore.ts';
 import { stateDirectory } from '../control-plane/disk.ts';
-import type { RunningAgent } from './host.ts';
-import { RestoreSteps, runBackupStep } from './product.ts';
+import { runDirectory, type RunningAgent } from './host.ts';
+
+// Not in `product.ts`, which every test of the control plane loads.
+const { runBackupStep } = await import('../../../agent/backup/steps.ts');
+const { RestoreSteps } = await import('../../../agent/backup/restore/steps.ts');
 
 function unexpected(): never {
   throw new Error('a simulated agent backs up and restores only files');
 }
 
 /** Adds the steps of backups and restores, as `agent/cluster-node.ts` does. */
-export function serveBackups(agent: RunningAgent, node: BackupParts['node'], runDirectory: string): void {
+export function serveBackups(agent: RunningAgent, node: BackupParts['node']): void {
   const { volumes, runtime: fake } = agent;
   const { steps, storage } = agent.node;
   const runtime = Object.assign(fake, {

@@ -11,7 +11,6 @@ import { createLog } from '../machine/modules/log.ts';
 import type { Line } from '../machine/network.ts';
 import { currentProcess, type SimProcess } from '../machine/process.ts';
 import { Violation } from '../violation.ts';
-import { serveBackups } from './backups.ts';
 import { Containers, isHook, type ContainerOptions } from './containers.ts';
 import { FakeKernel } from './kernel.ts';
 import { SimulatedPool } from './pool.ts';
@@ -21,8 +20,10 @@ import { fakeImages, FakeRuntime } from './runtime.ts';
 export interface HostOptions extends ContainerOptions {
   /** `host:port` of all managers. */
   readonly managers: readonly string[];
-  /** Gives it a pool and restic, on which the agent's own steps of replication, backups and restores run. */
+  /** Gives it a pool, on which the agent's own steps of replication run. */
   readonly hasPool?: boolean;
+  /** Called before each agent starts. */
+  readonly onBoot?: (agent: RunningAgent) => void;
 }
 
 /** The parts of a running agent that a test may act on. */
@@ -285,7 +286,7 @@ export class SimulatedHost {
     });
     if (!process.isAlive) return;
     this.#agent = { node, volumes, runtime };
-    if (pool !== undefined) serveBackups(this.#agent, { nodeId: this.nodeId, hostname: this.#hostname }, runDirectory);
+    this.#options.onBoot?.(this.#agent);
     await node.start();
   }
 

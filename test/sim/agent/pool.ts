@@ -31,6 +31,8 @@ export class SimulatedPool implements Pool {
   isFull = false;
   /** The next stream ends early, and neither end gets an error. */
   cutsNextStream = false;
+  /** Called after each new subvolume. */
+  onCreate: (() => void) | undefined;
   /** The files of every snapshot that was ever taken here, by path. */
   readonly taken = new Map<string, Files>();
   readonly #machine: Machine;
@@ -91,6 +93,7 @@ export class SimulatedPool implements Pool {
     await this.#work(`create subvolume ${path}`);
     this.#create(path, origin === undefined ? [] : this.#filesOf(origin.from));
     if (origin !== undefined) this.#commit();
+    this.onCreate?.();
   }
 
   async snapshot(from: string, path: string): Promise<void> {

@@ -5,5 +5,3 @@ installMachine();
 export const { WorkerNode } = await import('../../../agent/worker-node.ts');
 export const { openVolumeStore } = await import('../../../agent/volume/index.ts');
 export const { blankContainer } = await import('../../../agent/runtime/create.ts');
-export const { runBackupStep } = await import('../../../agent/backup/steps.ts');
-export const { RestoreSteps } = await import('../../../agent/backup/restore/steps.ts');

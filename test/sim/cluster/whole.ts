@@ -4,6 +4,7 @@ import { systemClock } from '../../../proto/base/index.ts';
 import { formatCapabilities } from '../../../proto/model/format.ts';
 import { isFinal, isJob, type Service, type Task } from '../../../proto/model/index.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
+import { serveBackups } from '../agent/backups.ts';
 import { SimulatedHost } from '../agent/host.ts';
 import { observeMoveSteps } from '../agent/move-steps.ts';
 import { Machine } from '../machine/machine.ts';
@@ -65,6 +66,7 @@ export class WholeCluster {
     const createHost = (name: string, address: string): SimulatedHost => {
       const host: SimulatedHost = new SimulatedHost({
         hasPool: databases !== undefined,
+        onBoot: (agent) => databases && serveBackups(agent, { nodeId: name, hostname: name }),
         onStart: (task, container) => databases?.onStart(host, task, container),
         machine: new Machine(network, { name, address, role: 'worker', clusterId: 'c' }),
         managers: this.managers.managers.map((manager) => manager.address),

@@ -30,6 +30,8 @@ export class Database {
     this.#files = paths.map((path) => disk.find(path) ?? disk.create(path));
     this.#rows = rows;
     disk.syncNames();
+    // Between the snapshots of two volumes is the worst moment.
+    if (paths.length > 1 && host.pool !== undefined) host.pool.onCreate = () => this.#append();
     this.#write();
   }
 
@@ -41,8 +43,12 @@ export class Database {
     if (!this.isRunning) return;
     const { world } = this.host.machine;
     world.after(world.between(0, pauseMsMax), () => this.#write());
-    if ([...this.host.containers.frozen].some(({ ids }) => ids.includes(this.#containerId))) return;
-    const row = this.#rows.append(this.history.last, world.nowMs);
+    this.#append();
+  }
+
+  #append(): void {
+    if (!this.isRunning || [...this.host.containers.frozen].some(({ ids }) => ids.includes(this.#containerId))) return;
+    const row = this.#rows.append(this.history.last, this.host.machine.world.nowMs);
     this.history.last = row;
     for (const file of this.#files) {
       file.write(file.live.length, Buffer.from(`${row.number}\n`));

@@ -76,8 +76,8 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
   {
     name: 'a backup of two volumes has no freeze',
     file: 'agent/backup/capture.ts',
-    find: "method === 'snapshot' && sources.length === 1 ?",
-    replace: "method === 'snapshot' ?",
+    find: 'writers.length === 0 ? take() : runtime.whileFrozen(writers, { timeoutMs }, take)',
+    replace: 'take()',
   },
   {
     name: 'a download is not synced',

@@ -214,6 +214,7 @@ export class ReplicatedRules implements DatabaseObserver {
 
   #checkStandbys(view: View): void {
     const { hosts } = this.#cluster();
+    const texts = new Map<string, string>();
     for (const { id: source, standbys } of view.list('REPLICATION')) {
       for (const { nodeId, snapshot } of standbys) {
         const host = this.#hostOf(nodeId);
@@ -221,6 +222,10 @@ export class ReplicatedRules implements DatabaseObserver {
         const path = `${host.pool.snapshotRoot}/${source}/${snapshot.id}`;
         const original = new Map(hosts.flatMap(({ pool }) => pool?.taken.get(path) ?? [])).get('_data/rows') ?? '';
         const text = host.machine.disk.read(fileOf(path)) ?? '';
+        const instant = `${nodeId} ${snapshot.takenAtMs}`;
+        if (text === original && (texts.get(instant) ?? text) !== text)
+          this.#break(rules.standby, `the copies of ${snapshot.takenAtMs} on ${nodeId} are from different instants`);
+        texts.set(instant, text);
         const round = `${source} ${snapshot.takenAtMs}`;
         const [lacking] = this.#rounds.has(round) ? [] : missingFrom(text, this.#history.last);
         this.#rounds.add(round);

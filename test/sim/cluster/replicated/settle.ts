@@ -76,7 +76,8 @@ function findLack({ cluster, rules, setup }: Run, view: View): string | undefine
     if (fresh.length !== setup.copies - 1 || standbys.length > fresh.length)
       return `${fresh.length} of the ${standbys.length} standby copies of ${source} are up to date`;
     if (cleanups.length > 0 || (setup.managers >= 3 && problemsOf(record).length > 0)) return `${source} has problems`;
-    if (isFenced !== failsOver(setup)) return `${source} is ${isFenced ? '' : 'not '}fenced`;
+    if (isFenced !== failsOver(setup) && (cluster.isHealed || !isFenced))
+      return `${source} is ${isFenced ? '' : 'not '}fenced`;
     for (const host of cluster.hosts) {
       const { driver } = host.disk;
       const hasCopy = host === rules.current.host || standbys.some(({ nodeId }) => nodeId === host.nodeId);
