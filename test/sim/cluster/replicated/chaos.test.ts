@@ -8,7 +8,8 @@ const { runReplicatedChaos } = await import('./chaos.ts');
 
 describe('replicated volumes in simulated worlds full of trouble', () => {
   const total = new Tally();
-  for (const seed of [2, 3, 4, 6, 9]) {
+  // World 9 has two volumes, and world 12 ends with an automatic failover.
+  for (const seed of [2, 4, 9, 12]) {
     it(`lose only the rows that were reported, and keep those (world ${seed})`, async () => {
       const { violation, tally } = await runReplicatedChaos({ seed });
       if (tally !== undefined) total.addAll(tally);

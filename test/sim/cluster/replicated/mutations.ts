@@ -80,10 +80,10 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     replace: 'take()',
   },
   {
-    name: 'a download is not synced',
+    name: 'a restore switches without its swap',
     file: 'agent/backup/restore/steps.ts',
-    find: "await runOrThrow('sync', ['--file-system', place.incoming]);",
-    replace: '',
+    find: 'const kept = await place.swap(this.#journal(step));',
+    replace: "const kept = '';",
   },
   {
     name: 'a restore deletes what it replaces',

@@ -176,7 +176,7 @@ export class ReplicatedRules implements DatabaseObserver {
     const host = this.#hostOf(item?.nodeId ?? '');
     if (item === undefined || host === undefined) return this.#break(rules.restored, `${id} has no item`);
     const { source } = item.data;
-    const undone = this.#replacedBy.get(/restore (\w+) replaced/.exec(subject)?.[1] ?? '');
+    const [, undone] = [...this.#replacedBy].find(([earlier]) => subject.includes(earlier.slice(0, 12))) ?? [];
     const text = undone?.last.text ?? this.#backedUp(backupId, this.#setup.sources[0] ?? '', view) ?? '';
     this.#count(undone === undefined ? 'restores' : 'restores undone');
     this.#expect(undone === undefined ? rules.restored : rules.replaced, host, source, text);
