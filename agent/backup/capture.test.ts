@@ -206,7 +206,7 @@ for line in sys.stdin: m[0] = ord(line[0]); print(flush=True)`;
       await start('sleep 600', [], { taskId: 'loader' });
       let blocks = 64;
       const run = async (_: unknown, { write }: ResticCall): Promise<void> => {
-        for (let count = 0; count < blocks; count += 1) await write?.(Buffer.alloc(2 ** 16, 'a'));
+        for (let count = 0; count < blocks; count += 1) await sleep(1).then(() => write?.(Buffer.alloc(2 ** 16, 'a')));
       };
       const load = (script: string): Promise<void> =>
         loadDump(
@@ -217,7 +217,7 @@ for line in sys.stdin: m[0] = ord(line[0]); print(flush=True)`;
       await load(`test $(wc -c) = ${2 ** 22}`);
       await assert.rejects(load('cat >/dev/null; echo syntax error >&2; exit 3'), /exited with 3: syntax error/);
       await assert.rejects(load('echo no server; exit 2'), /exited with 2: no server/);
-      blocks = Infinity;
+      blocks = 20_000;
       await assert.rejects(load('head -c 1'), /did not read the whole dump/);
     });
 
