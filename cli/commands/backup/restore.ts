@@ -27,6 +27,7 @@ interface RestoreFlags extends TargetFlags {
   readonly to?: string;
   readonly from?: string;
   readonly load?: readonly string[];
+  readonly skip?: string[];
   readonly dryRun?: boolean;
   readonly force?: boolean;
 }
@@ -37,7 +38,8 @@ const cleanUpPollsMax = 100;
 const firstNodePollsMax = 150;
 
 export function restoreCommand(context: Context): Command {
-  const choosing = ['time', 'backup', 'as', 'to', 'from', 'load'];
+  const choosing = ['time', 'backup', 'as', 'to', 'from', 'load', 'skip'];
+  const collect = (text: string, earlier: string[] = []): string[] => [...earlier, text];
   const command = new Command('restore')
     .description('Restore a volume, a stack or the whole cluster, and keep what that replaces')
     .argument('[volume]', 'volume name, or absolute path of a bind source')
@@ -53,8 +55,9 @@ export function restoreCommand(context: Context): Command {
     .option(
       '--load <service=command>',
       "load the service's dump with this command instead of its saved label (repeatable)",
-      (text: string, earlier: string[] = []) => [...earlier, text],
+      collect,
     )
+    .option('--skip <name>', 'with --cluster: leave out a volume, path, service or stack (repeatable)', collect)
     .option('--dry-run', 'show what would happen')
     .option('-f, --force', 'do not ask for confirmation')
     .addOption(new Option('--undo <id>', 'bring back what a restore has replaced').conflicts(choosing))
@@ -113,7 +116,17 @@ async function start(
 ): Promise<RestoreStatus | undefined> {
   const { io } = context;
   const { stack = '', cluster = false, undo = '', backup = '', as: name = '', to: node = '' } = flags;
-  const request = { ...given, id: newId(), stack, cluster, undo, name, node, loadCommands: loadCommandsOf(flags) };
+  const request = {
+    ...given,
+    id: newId(),
+    stack,
+    cluster,
+    undo,
+    name,
+    node,
+    skip: flags.skip ?? [],
+    loadCommands: loadCommandsOf(flags),
+  };
   const time = flags.time === undefined ? {} : { atMs: take('--time', parseTimestamp(flags.time, Date.now())) };
   if (flags.from !== undefined && !context.hasManager) await createCluster(context, flags);
   const plan = await call(context, (api, options) =>

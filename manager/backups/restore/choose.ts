@@ -25,6 +25,19 @@ export function itemsIn({ items }: BackupRun, { source, stack }: Scope): BackupI
   });
 }
 
+/** Makes the named items count as failed, so that their services are not created either. */
+export function skipping(run: BackupRun, names: readonly string[]): BackupRun {
+  const isNamed = ({ sources, services, stacks }: BackupItem, name: string): boolean =>
+    [...sources.map(({ source }) => source), ...services, ...stacks].includes(name);
+  const unknown = names.find((name) => !run.items.some((item) => isNamed(item, name)));
+  if (unknown !== undefined) throw new AppError('notFound', `--skip: backup ${run.id} has no data of ${unknown}`);
+  const skipped = { snapshotId: '', error: 'it is left out with --skip' };
+  return {
+    ...run,
+    items: run.items.map((item) => (names.some((name) => isNamed(item, name)) ? { ...item, ...skipped } : item)),
+  };
+}
+
 /** Nothing that the restore brings back is newer than this. */
 function timeOf(run: BackupRun, scope: Scope): number {
   const saved = [

@@ -6,7 +6,7 @@ import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../..
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
 import { contentItemsOf, findBackup, findNode, readerOf } from './catalog.ts';
-import { describeScope } from './choose.ts';
+import { describeScope, skipping } from './choose.ts';
 import { clusterChanges } from './cluster.ts';
 import { changeOf, deploymentsOf, prerequisitesOf } from './create.ts';
 import { namesOf } from './objects.ts';
@@ -75,7 +75,13 @@ export class RestoreRequests {
     });
     const view = store.view();
     const node = request.node === '' ? undefined : findNode(view, request.node);
-    const { items, dumps, objects, nodeLabels, warnings } = planRestore({ ...request, view, run, state, node });
+    const { items, dumps, objects, nodeLabels, warnings } = planRestore({
+      ...request,
+      view,
+      run: skipping(run, request.skip),
+      state,
+      node,
+    });
     const digests = objects.services.flatMap(({ task }) => contentOf(task.container));
     const needsAll = request.cluster || contentItemsOf([run], digests).missing.length > 0;
     const runs = needsAll ? await allRuns() : [];
@@ -138,6 +144,7 @@ function problemOf({ id, source, stack, cluster, undo, name, ...request }: Start
   ];
   if (undo !== '' && choices.some(Boolean)) return 'an undo takes no backup, time, name, node, command or repository';
   if (request.backup !== '' && request.atMs !== undefined) return 'choose a backup by its ID or by a time, not both';
+  if (request.skip.length > 0 && !cluster) return '--skip needs --cluster';
   if (name === '') return undefined;
   if (cluster) return 'the cluster has no other name; rehearse its restore on a second cluster';
   if (name === source || name === stack) return '--as needs another name than the original';

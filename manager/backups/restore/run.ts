@@ -7,6 +7,7 @@ import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Store, View } from '../../store/index.ts';
 import { retrySteps, untilStored } from '../../store/jobs.ts';
 import { stateOn } from '../../volumes/inventory.ts';
+import { describeScope } from './choose.ts';
 import { changeOf, createServices, deploymentsOf, type Writer } from './create.ts';
 import { loadersOf, loaderSpec, type Staged } from './loader.ts';
 import { RepositoryReader, type RestoreSteps } from './repository.ts';
@@ -79,14 +80,21 @@ export class RestoreRun {
       if (item.origin !== 'ORIGIN_FILES') return;
       await this.#retrying(() =>
         this.#reader.run(item.nodeId, { type: 'download', ...referenceOf(this.#restore, item) }),
-      );
+      ).catch((error: unknown) => this.#failOn(item.data.source, error));
     });
     // The cluster deletes content that no service has used for an hour, so it comes as late as possible.
     for (const dump of work?.dumps ?? []) {
       await addContent();
-      await this.#retrying(() => this.#load(dump));
+      await this.#retrying(() => this.#load(dump)).catch((error: unknown) => this.#failOn(dump.spec.name, error));
     }
     await addContent();
+  }
+
+  /** One item must not keep a whole cluster down. */
+  #failOn(name: string, error: unknown): never {
+    if (this.#restore.status.subject !== describeScope({ source: '', stack: '' })) throw error;
+    const { code, message } = toAppError(error);
+    throw new AppError(code, `${name}: ${message}; to restore the rest, add --skip ${name}`, error);
   }
 
   /** Each attempt starts on empty directories, because a second load would meet half of the first. */

@@ -285,6 +285,27 @@ test('a cluster comes back on fewer hosts, no service starts before its data, an
   );
 });
 
+test('a cluster can be restored without an item that fails, and its stack later', async (t) => {
+  const old = await start(t);
+  await old.data.deploy('blog', ['posts'], { on: 3 });
+  old.data.agent(3).disk.rows.set('posts', ['post']);
+  await old.backUp();
+  const cluster = await RestoreCluster.start(t, old.bucket);
+  cluster.onStep = (step) => {
+    if (step.type === 'download' && step.item.data.source === 'shop_data')
+      throw new AppError('failedPrecondition', 'damaged');
+  };
+  const whole = { cluster: true, repository };
+  assert.equal((await cluster.restore(whole)).error, 'shop_data: damaged; to restore the rest, add --skip shop_data');
+  await assert.rejects(cluster.begin({ ...whole, skip: ['shop_date'] }), /has no data of shop_date/);
+  assert.match((await cluster.tsctl('--stack shop --skip shop_data')).err, /--skip needs --cluster/);
+  const { error, created } = await cluster.restore({ ...whole, skip: ['shop_data'] });
+  assert.deepEqual([error, created], ['', ['service blog']]);
+  cluster.onStep = () => undefined;
+  await cluster.restore({ stack: 'shop' });
+  assert.deepEqual(seen(cluster), ['node1: new', 'node2: new']);
+});
+
 test("a lost node's copy never takes the place of another replica's", async (t) => {
   const cluster = await RestoreCluster.start(t);
   const { data } = cluster;
