@@ -4,7 +4,7 @@ import { follow, SerialQueue, type Log, type Running } from '../../proto/base/in
 import type { BackupVerification } from '../../proto/gen/tallship/v1/BackupVerification.ts';
 import type { ConfigureBackupsRequest } from '../../proto/gen/tallship/v1/ConfigureBackupsRequest.ts';
 import type { ConfigureBackupsResponse } from '../../proto/gen/tallship/v1/ConfigureBackupsResponse.ts';
-import { problemOfKey } from '../../proto/model/backup-keys.ts';
+import { problemOfKey } from '../../proto/rpc/backup-keys.ts';
 import { problemOfTarget } from '../../proto/model/backup-target.ts';
 import { backupConfigId, isFinished, isRestorable, newestFirst, problemOf } from '../../proto/model/backups.ts';
 import type { BackupRun } from '../../proto/model/backups.ts';

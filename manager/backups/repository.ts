@@ -1,6 +1,6 @@
 /** The leader's access to a repository, through the agents. */
 import { sleep, type Clock } from '../../proto/base/index.ts';
-import { keysFor } from '../../proto/model/backup-keys.ts';
+import { keysFor } from '../../proto/rpc/backup-keys.ts';
 import type { BackupReply, BackupStep, RepositoryAction } from '../../proto/model/backup-steps.ts';
 import { isRestorable, type BackupRun, type Repository } from '../../proto/model/backups.ts';
 import type { Node } from '../../proto/model/index.ts';

@@ -19,7 +19,7 @@ export interface Repository {
   readonly recoveryKey: string;
 }
 
-/** What a node gets for one step. See backup-keys.ts. */
+/** What a node gets for one step. See proto/rpc/backup-keys.ts. */
 export interface RepositoryKeys {
   readonly target: BackupTarget;
   readonly password: string;

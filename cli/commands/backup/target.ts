@@ -1,7 +1,7 @@
 /** Reads a repository's address and credentials. No secret is ever an argument. */
 import type { Command } from 'commander';
 import { decodeText } from '../../../proto/base/text.ts';
-import { problemOfKey } from '../../../proto/model/backup-keys.ts';
+import { problemOfKey } from '../../../proto/rpc/backup-keys.ts';
 import { parseTarget, problemOfTarget, targetForms } from '../../../proto/model/backup-target.ts';
 import type { BackupTarget } from '../../../proto/model/backups.ts';
 import { AppError } from '../../../proto/rpc/error.ts';

@@ -1,5 +1,5 @@
 /** The leader reads a repository through agents, which have restic. */
-import { keysFor } from '../../../proto/model/backup-keys.ts';
+import { keysFor } from '../../../proto/rpc/backup-keys.ts';
 import type { BackupRun, Repository } from '../../../proto/model/backups.ts';
 import { describeTarget, isSaved } from '../../../proto/model/backups.ts';
 import type { StoredObject } from '../../../proto/model/index.ts';

@@ -127,8 +127,8 @@ export class RestoreRun {
       );
     await this.#reader.run(nodeId, { type: 'load', snapshotId, taskId: task.id, command }).catch((error: unknown) => {
       const { code, message } = toAppError(error);
-      const advice = `try another command with --load '${dump.spec.name}=COMMAND'`;
-      throw message.includes('the restore command') ? new AppError(code, `${message}; ${advice}`, error) : error;
+      const advice = `if the command is at fault, give another with --load '${dump.spec.name}=COMMAND'`;
+      throw code === 'failedPrecondition' ? new AppError(code, `${message}; ${advice}`, error) : error;
     });
     await this.#removeLoaders();
     for (const item of items) await this.#call('seal', item);

@@ -6,7 +6,7 @@ import { addBackupMetrics, watchBackups } from '../../../manager/backups/index.t
 import { newId } from '../../../proto/base/index.ts';
 import { Scrape } from '../../../proto/base/scrape.ts';
 import type { BackupEvent } from '../../../proto/gen/tallship/v1/BackupEvent.ts';
-import { deriveKey } from '../../../proto/model/backup-keys.ts';
+import { deriveKey } from '../../../proto/rpc/backup-keys.ts';
 import { backupConfigId, backupProblem, type BackupRun } from '../../../proto/model/backups.ts';
 import { BackupCluster } from './backup-cluster.ts';
 

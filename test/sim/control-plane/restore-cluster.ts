@@ -13,7 +13,7 @@ import { RestoreRequests, startRestorer } from '../../../manager/backups/restore
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { createLog, newId, sleep, type Running } from '../../../proto/base/index.ts';
 import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
-import { deriveKey } from '../../../proto/model/backup-keys.ts';
+import { deriveKey } from '../../../proto/rpc/backup-keys.ts';
 import { backupConfigId, backupItem, type BackupItem, type BackupRun } from '../../../proto/model/backups.ts';
 import { fieldOfStoredKind, type StoredKind } from '../../../proto/model/index.ts';
 import type { RestoreReply, RestoreStatus, RestoreStep } from '../../../proto/model/restore.ts';

@@ -38,6 +38,10 @@ export interface StartRestoreRequestInput {
    * By service: replaces the `tallship.backup.restore` that the backup has.
    */
   'loadCommands'?: ({[key: string]: string});
+  /**
+   * With `cluster`: volumes, paths, services or stacks whose data is left out.
+   */
+  'skip'?: (string)[];
 }
 
 export interface StartRestoreRequest {
@@ -74,4 +78,8 @@ export interface StartRestoreRequest {
    * By service: replaces the `tallship.backup.restore` that the backup has.
    */
   'loadCommands': ({[key: string]: string});
+  /**
+   * With `cluster`: volumes, paths, services or stacks whose data is left out.
+   */
+  'skip': (string)[];
 }

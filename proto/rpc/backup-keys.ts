@@ -1,7 +1,7 @@
 /** The keys that derive from the recovery key, and which node gets which. */
 import { hkdfSync } from 'node:crypto';
-import type { Repository, RepositoryKeys } from './backups.ts';
-import type { Node } from './index.ts';
+import type { Repository, RepositoryKeys } from '../model/backups.ts';
+import type { Node } from '../model/index.ts';
 
 /** `restic` opens the repository. `state` seals the cluster's state and the manifests. The text is what `openssl kdf` prints, without colons. */
 export function deriveKey(recoveryKey: string, purpose: 'restic' | 'state'): string {
