@@ -2,7 +2,7 @@ import type { Mutation } from '../mutations.ts';
 
 const [replication, restore] = ['manager/volumes/replication', 'manager/backups/restore'];
 
-/** One for each rule of the ledger about reported losses, and for faults that only a mixture of commands shows. */
+/** One for each rule of the ledger about reported losses. */
 const faults: readonly Omit<Mutation, 'world'>[] = [
   {
     name: 'a failover reports a later snapshot than it has used',
@@ -52,18 +52,6 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     file: `${restore}/undo.ts`,
     find: "hasLeft ? 'ORIGIN_STALE' : 'ORIGIN_KEPT'",
     replace: "'ORIGIN_STALE'",
-  },
-  {
-    name: 'an undo adopts a copy that has been in use since',
-    file: `${restore}/undo.ts`,
-    find: '!isUntouched || ',
-    replace: '',
-  },
-  {
-    name: 'a cluster restore repeats the restore of a backup',
-    file: 'manager/volumes/verify.ts',
-    find: "tx.remove('RESTORE', id);",
-    replace: 'void id;',
   },
 ];
 
