@@ -161,6 +161,14 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
     detach: chance(0.25),
     ...fields,
   });
+  const away: Command = {
+    kind: 'backup-restore',
+    subject: 'postgres',
+    back: 0,
+    to: 1,
+    isRehearsal: false,
+    detach: false,
+  };
   const undo = (): Command => ({ kind: 'undo', back: pick([0, 0, 0, 1]) });
   const protection: (() => Command[])[] = choicesOf([
     [3, () => [protect(pick([1, 2, 3]), 'manual')]],
@@ -180,6 +188,17 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
     [1, () => [backup, { kind: 'stack-rm-volumes' }, restore({ subject: 'stack' })]],
     [2, () => [backup, restore({ isRehearsal: true })]],
     [1, () => [undo()]],
+    [
+      1,
+      () => [
+        backup,
+        away,
+        { kind: 'remove-stale' },
+        { kind: 'move', ...holder, offset: 2, detach: false },
+        away,
+        { kind: 'undo', back: 1 },
+      ],
+    ],
     [3, () => [{ kind: 'snapshot' }, ...pick(protection)(), { kind: 'restore' }]],
     [1, () => [backup, restore({ detach: true }), { kind: 'snapshot' }, wait, ...any(), { kind: 'restore' }]],
     [1, () => [{ kind: 'power-on' }, wait, { kind: 'prune', ...place(0, 1, 2) }]],

@@ -18,21 +18,17 @@ import {
   stack,
   volumeName,
 } from './commands.ts';
-import type { Checkout, Command, Database, Deploy, Host, Protect, Repertoire, RestoreBackup } from './commands.ts';
+import type { Checkout, Command, Database, Deploy, Host, Protect, Repertoire } from './commands.ts';
+import { flag, LabCli, longTimeoutSeconds, refusalOf, timeoutSeconds, type Refusal } from './lab-cli.ts';
 import { LabHosts } from './lab-hosts.ts';
+import { LabRecovery } from './lab-recovery.ts';
 import { LabReports, parseRows } from './lab-reports.ts';
 import { createLedgers, problemsOf } from './ledger.ts';
 import { hostAt, offeredAdoption, offeredRecovery, olderCopyToForget, serviceInTheWay, type Player } from './play.ts';
 import { composeFile, listenToWriters, locate, preparations, writersImage } from './project.ts';
 
-/** The user interrupts a command that takes longer. */
-const timeoutSeconds = 20;
-/** Backups, restores and promotions are given longer. */
-const longTimeoutSeconds = 60;
 /** How long a database may be silent during recovery before the user steps in again. */
 const silenceMs = 10_000;
-
-type Refusal = string | undefined;
 
 /** Plays commands with `tsctl`. For the basic ones, it uses only what released versions have. */
 export class LabPlayer implements Player {
@@ -40,6 +36,8 @@ export class LabPlayer implements Player {
   readonly #hosts: LabHosts;
   /** Absent with the basic commands. */
   readonly #reports: LabReports | undefined;
+  readonly #cli: LabCli;
+  readonly #recovery: LabRecovery;
   readonly #cluster: Cluster;
   readonly #work: string;
   readonly #release = new Release();
@@ -51,6 +49,8 @@ export class LabPlayer implements Player {
   private constructor(cluster: Cluster, work: string, home: Checkout, repertoire: Repertoire) {
     this.#hosts = new LabHosts(cluster, work);
     this.#reports = repertoire === 'all' ? new LabReports(cluster, this.ledgers) : undefined;
+    this.#cli = new LabCli(cluster);
+    this.#recovery = new LabRecovery(this.#cli, this.#hosts, this.ledgers, this.#reports);
     this.#cluster = cluster;
     this.#work = work;
     this.#home = home;
@@ -96,23 +96,23 @@ export class LabPlayer implements Player {
         this.#release.edit(command);
         return this.#deploy(command, wait);
       case 'scale':
-        return this.#try('service', 'scale', ...wait, `${service}=${command.replicas}`);
+        return this.#cli.try('service', 'scale', ...wait, `${service}=${command.replicas}`);
       case 'update': {
         const order = command.startFirst ? 'start-first' : 'stop-first';
-        return this.#try('service', 'update', ...wait, '--force', '--update-order', order, service);
+        return this.#cli.try('service', 'update', ...wait, '--force', '--update-order', order, service);
       }
       case 'constrain':
-        return this.#try('service', 'update', ...wait, '--constraint-add', `node.hostname==${host}`, service);
+        return this.#cli.try('service', 'update', ...wait, '--constraint-add', `node.hostname==${host}`, service);
       case 'service-rollback':
-        return this.#try('service', 'rollback', ...wait, service);
+        return this.#cli.try('service', 'rollback', ...wait, service);
       case 'stack-rollback':
-        return this.#try('stack', 'rollback', ...wait, stack);
+        return this.#cli.try('stack', 'rollback', ...wait, stack);
       case 'stack-rm':
-        return this.#try('stack', 'rm', stack);
+        return this.#cli.try('stack', 'rm', stack);
       case 'prune':
         return this.#prune(host);
       case 'drain':
-        return this.#try(
+        return this.#cli.try(
           'node',
           'update',
           '--availability',
@@ -127,7 +127,7 @@ export class LabPlayer implements Player {
       case 'remove-stale':
         return this.#removeStale();
       case 'forget':
-        return this.#forget('postgres', this.ledgers.postgres.host);
+        return this.#recovery.forget('postgres', this.ledgers.postgres.host);
       case 'snapshot':
         return this.#hosts.snapshot();
       case 'restore':
@@ -142,23 +142,23 @@ export class LabPlayer implements Player {
       case 'managers':
         return this.#hosts.setManagers(command.count);
       case 'promote':
-        return this.#promote(flag(command.offset > 0, host), command.detach);
+        return this.#recovery.promote(flag(command.offset > 0, host), command.detach);
       case 'destroy':
         if (host === 'h1') return 'the user works on this host';
         await this.#hosts.cut(host, 'destroy');
         for (const database of databases) this.ledgers[database].hostDestroyed(host);
         return undefined;
       case 'backup':
-        return this.#tryFor(longTimeoutSeconds, 'backup', 'run');
+        return this.#cli.tryFor(longTimeoutSeconds, 'backup', 'run');
       case 'backup-restore':
-        return this.#restoreBackup(command);
+        return this.#recovery.restoreBackup(command);
       case 'undo': {
         const undo = this.#reports?.restoreIds.at(-1 - command.back) ?? 'none';
         this.#reports?.expectRestore({ undo });
-        return this.#tryFor(longTimeoutSeconds, 'backup', 'restore', '--undo', undo);
+        return this.#cli.tryFor(longTimeoutSeconds, 'backup', 'restore', '--undo', undo);
       }
       case 'stack-rm-volumes':
-        return this.#removeWithVolumes();
+        return this.#recovery.removeWithVolumes();
       case 'wait':
         return sleep(5000, undefined);
       case 'await-failover':
@@ -178,11 +178,11 @@ export class LabPlayer implements Player {
         const details = [...refusals, tasks, await tsctl(this.#cluster, ['volume', 'ls', '--cluster'])].join('\n');
         throw new lab.TimeoutError(`${[...unchecked].join(' and ')} did not resume\n${details}`);
       }
-      if (await this.#judge()) await this.#tryFor(longTimeoutSeconds, 'backup', 'restore', '--wait');
+      if (await this.#judge()) await this.#cli.tryFor(longTimeoutSeconds, 'backup', 'restore', '--wait');
       refusals.add(await this.#resolveWaits(round));
       await Promise.all([...unchecked].map(async (one) => (await this.#check(one)) && unchecked.delete(one)));
     }
-    await this.#reports?.checkKept(this.#image, await this.#source('sqlite'));
+    await this.#reports?.checkKept(this.#image, await this.#cli.source('sqlite'));
   }
 
   /** Returns whether a restore is still under way. */
@@ -217,18 +217,18 @@ export class LabPlayer implements Player {
       if (round === 0 || database === undefined || status.state !== 'PENDING') continue;
       const { host, destroyed } = this.ledgers[database];
       const source = offeredAdoption(status.message, host);
-      if (source !== undefined) return this.#try('volume', 'adopt', source, host);
+      if (source !== undefined) return this.#cli.try('volume', 'adopt', source, host);
       const older = olderCopyToForget(status.message, this.ledgers[database]);
-      if (older !== undefined) return this.#forget(database, older);
-      const own = await this.#source(database);
-      const lost = (await this.#copies()).find(
+      if (older !== undefined) return this.#recovery.forget(database, older);
+      const own = await this.#cli.source(database);
+      const lost = (await this.#cli.copies()).find(
         (copy) => copy.source === own && copy.status === 'unavailable' && destroyed.has(copy.hostname),
       );
       const recovery = lost && offeredRecovery(status.message);
-      if (recovery === 'promote') return this.#promote([], false);
+      if (recovery === 'promote') return this.#recovery.promote([], false);
       if (recovery === 'restore')
-        return this.#restoreBackup({ subject: database, back: 0, to: 0, isRehearsal: false, detach: false });
-      if (recovery === 'forget') return this.#forget(database, lost?.hostname ?? '');
+        return this.#recovery.restoreBackup({ subject: database, back: 0, to: 0, isRehearsal: false, detach: false });
+      if (recovery === 'forget') return this.#recovery.forget(database, lost?.hostname ?? '');
     }
     const services = await Promise.all(databases.map((database) => this.#services(database)));
     const isStopped = services.some((list) => list.every(({ spec }) => spec.replicas === 0));
@@ -236,7 +236,7 @@ export class LabPlayer implements Player {
     if (!isStopped && round % 2 === 0) return undefined;
     const refusal = await this.#deploy(plainDeploy(this.#home), ['--detach']);
     const service = serviceInTheWay(refusal);
-    return service === undefined ? refusal : this.#try('service', 'rm', service);
+    return service === undefined ? refusal : this.#cli.try('service', 'rm', service);
   }
 
   /** Returns false if the database takes no writes, or its task ends before it can be read. */
@@ -274,8 +274,8 @@ export class LabPlayer implements Player {
   }
 
   async #prune(host: Host): Promise<Refusal> {
-    const refusal = await this.#try('--node', host, 'system', 'prune', '--force', '--volumes');
-    return refusal ?? this.#try('--node', host, 'volume', 'prune', '--force', '--all');
+    const refusal = await this.#cli.try('--node', host, 'system', 'prune', '--force', '--volumes');
+    return refusal ?? this.#cli.try('--node', host, 'volume', 'prune', '--force', '--all');
   }
 
   async #undrain(): Promise<undefined> {
@@ -286,39 +286,25 @@ export class LabPlayer implements Player {
 
   /** After a restore, a move no longer replaces the copy that an earlier one left, so the user removes it as told. */
   async #move(database: Database, host: Host, detach: boolean): Promise<Refusal> {
-    const args = ['volume', 'move', ...flag(detach, '--detach'), await this.#source(database), host];
-    const refusal = await this.#try(...args);
+    const args = ['volume', 'move', ...flag(detach, '--detach'), await this.#cli.source(database), host];
+    const refusal = await this.#cli.try(...args);
     if (refusal?.includes(`${host} already has other data in volume ${volumeName}`) !== true) return refusal;
-    return (await this.#removeCopy(host)) ?? this.#try(...args);
+    return (await this.#removeCopy(host)) ?? this.#cli.try(...args);
   }
 
   /** Trusts the cluster about which copies are stale, as a user would. */
   async #removeStale(): Promise<Refusal> {
-    const stale = (await this.#copies()).filter(({ source, status }) => source === volumeName && status === 'stale');
+    const stale = (await this.#cli.copies()).filter(
+      ({ source, status }) => source === volumeName && status === 'stale',
+    );
     let refusal: Refusal = 'no copy is stale';
     for (const { hostname } of stale) refusal = await this.#removeCopy(hostname);
     return refusal;
   }
 
   async #removeCopy(host: string): Promise<Refusal> {
-    const refusal = await this.#try('--node', host, 'volume', 'rm', volumeName);
+    const refusal = await this.#cli.try('--node', host, 'volume', 'rm', volumeName);
     if (refusal === undefined) this.ledgers.postgres.staleRemoved(host);
-    return refusal;
-  }
-
-  async #forget(database: Database, host: string): Promise<Refusal> {
-    const source = await this.#source(database);
-    return this.ledgers[database].giveUp(() => this.#try('volume', 'forget', source, host));
-  }
-
-  /** The command also deletes what was set aside from the stack's volumes, and names each. It may fail halfway. */
-  async #removeWithVolumes(): Promise<Refusal> {
-    const { postgres } = this.ledgers;
-    let refusal: Refusal;
-    await postgres.giveUp(
-      async () => void (refusal = await this.#tryFor(longTimeoutSeconds, 'stack', 'rm', '--volumes', stack)),
-    );
-    for (const host of hosts) if (await this.#hosts.isOn(host)) postgres.keptDeleted(host);
     return refusal;
   }
 
@@ -329,65 +315,16 @@ export class LabPlayer implements Player {
     }
     const { addLabels, removeLabels } = labelChangesOf(command);
     const added = Object.entries(addLabels).flatMap(([key, value]) => ['--label-add', `${key}=${value}`]);
-    return this.#try('volume', 'update', ...added, ...removeLabels.flatMap((key) => ['--label-rm', key]), volumeName);
-  }
-
-  /** The user confirms that the owner's host is off only if it is. */
-  async #promote(node: readonly string[], detach: boolean): Promise<Refusal> {
-    const { host, destroyed } = this.ledgers.postgres;
-    const isOff = destroyed.has(host) || !(await this.#hosts.isOn(host));
-    await this.#hosts.untilNoticed();
-    const args = ['volume', 'promote', ...flag(isOff, '--host-is-off'), volumeName, ...node];
-    return this.#tryFor(detach ? 3 : longTimeoutSeconds, ...args);
-  }
-
-  /** A rehearsal of the stack would start writers that report to the same ledgers, so only PostgreSQL's volume is rehearsed then. */
-  async #restoreBackup({ subject, back, to, isRehearsal, detach }: Omit<RestoreBackup, 'kind'>): Promise<Refusal> {
-    const database = subject === 'stack' ? 'postgres' : subject;
-    const scope = subject === 'stack' && !isRehearsal ? ['--stack', stack] : [await this.#source(database)];
-    const run = back === 0 ? undefined : (await this.#reports?.backups())?.[back];
-    const time = run === undefined ? [] : ['--time', new Date(run.finishedAtMs).toISOString()];
-    const node = to === 0 ? [] : ['--to', hostAt(this.ledgers, { database, offset: to })];
-    const name = `${database === 'sqlite' ? '/etc/tallship/' : ''}trial${Date.now()}`;
-    if (!detach) await this.#hosts.untilNoticed();
-    this.#reports?.expectRestore({ isRehearsal });
-    const args = ['backup', 'restore', ...scope, ...time, ...node, ...(isRehearsal ? ['--as', name] : [])];
-    return this.#tryFor(detach ? 3 : longTimeoutSeconds, ...args);
+    return this.#cli.try(
+      'volume',
+      'update',
+      ...added,
+      ...removeLabels.flatMap((key) => ['--label-rm', key]),
+      volumeName,
+    );
   }
 
   async #services(database: Database): Promise<Service[]> {
     return (await listServices(this.#cluster)).filter(({ spec }) => databaseOf(spec.name) === database);
   }
-
-  async #source(database: Database): Promise<string> {
-    if (database === 'postgres') return volumeName;
-    return (await this.#copies()).find(({ source }) => source.endsWith('/data'))?.source ?? 'none';
-  }
-
-  async #copies(): Promise<{ source: string; hostname: string; status: string }[]> {
-    const [, ...lines] = (await tsctl(this.#cluster, ['volume', 'ls', '--cluster'])).trim().split('\n');
-    return lines
-      .map((line) => line.split(/\s+/))
-      .map(([source = '', hostname = '', status = '']) => ({ source, hostname, status }));
-  }
-
-  #try(...args: string[]): Promise<Refusal> {
-    return this.#tryFor(timeoutSeconds, ...args);
-  }
-
-  #tryFor(seconds: number, ...args: string[]): Promise<Refusal> {
-    const options = { timeoutMs: waitLimitMs };
-    return lab
-      .execResult(this.#cluster.lab, 'h1', ['timeout', `${seconds}`, 'tsctl', ...args], options)
-      .then(refusalOf);
-  }
-}
-
-function flag(isSet: boolean, name: string): string[] {
-  return isSet ? [name] : [];
-}
-
-function refusalOf({ code, stderr }: lab.RunResult): Refusal {
-  if (/unknown (option|command)/.test(stderr)) throw new Error(stderr);
-  return code === 0 ? undefined : `exit code ${code}: ${stderr.trim().replaceAll('\n', ' | ').slice(-400)}`;
 }

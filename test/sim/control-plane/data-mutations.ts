@@ -53,6 +53,12 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     find: "hasLeft ? 'ORIGIN_STALE' : 'ORIGIN_KEPT'",
     replace: "'ORIGIN_STALE'",
   },
+  {
+    name: 'an undo adopts a copy that has been in use since',
+    file: `${restore}/undo.ts`,
+    find: '!isUntouched || ',
+    replace: '',
+  },
 ];
 
 export const dataMutations = faults.map((fault): Mutation => ({

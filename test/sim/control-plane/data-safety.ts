@@ -2,14 +2,12 @@ import { planChanges } from '../../../manager/api/change.ts';
 import { submitDeployment } from '../../../manager/api/deployments.ts';
 import { parseChange } from '../../../manager/api/object-change.ts';
 import { servicesOfStack } from '../../../manager/api/stack-history.ts';
-import { promoteVolume } from '../../../manager/api/volume-replication.ts';
-import { adoptVolume, forgetVolume, moveVolume, updateVolume } from '../../../manager/api/volumes.ts';
+import { forgetVolume, moveVolume, updateVolume } from '../../../manager/api/volumes.ts';
 import { isRestoring } from '../../../manager/backups/restore/index.ts';
 import { listCopies } from '../../../manager/volumes/index.ts';
 import type { Availability } from '../../../proto/gen/tallship/v1/Availability.ts';
 import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
@@ -26,18 +24,9 @@ import {
   stack,
   volumeName,
 } from '../../data-safety/commands.ts';
-import type { Command, Database, Deploy, Host, RestoreBackup } from '../../data-safety/commands.ts';
+import type { Command, Database, Deploy, Host } from '../../data-safety/commands.ts';
 import type { Ledgers } from '../../data-safety/ledger.ts';
-import {
-  describeOutcome,
-  hostAt,
-  offeredAdoption,
-  offeredRecovery,
-  olderCopyToForget,
-  play,
-  serviceInTheWay,
-  type Player,
-} from '../../data-safety/play.ts';
+import { describeOutcome, hostAt, play, serviceInTheWay, type Player } from '../../data-safety/play.ts';
 import { hostOf } from '../../data-safety/reports.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
@@ -47,6 +36,7 @@ import { SimulatedCluster } from './cluster.ts';
 import { raft } from './data-backups.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { hostnameOf, SimulatedHosts } from './data-hosts.ts';
+import { refusalOf, SimulatedRecovery } from './data-recovery.ts';
 import { SimulatedWriters, sources, writePeriodMs } from './data-writers.ts';
 
 const sequencesPerRun = 5;
@@ -57,6 +47,7 @@ class SimulatedPlayer implements Player {
   readonly hosts: SimulatedHosts;
   readonly #sim: SimulatedCluster;
   readonly #writers: SimulatedWriters;
+  readonly #recovery: SimulatedRecovery;
   readonly #release = new Release();
   #requests = 0;
 
@@ -64,6 +55,7 @@ class SimulatedPlayer implements Player {
     this.#sim = sim;
     this.hosts = new SimulatedHosts(sim);
     this.#writers = new SimulatedWriters(sim);
+    this.#recovery = new SimulatedRecovery(sim, this.hosts, this.#writers);
     this.ledgers = this.#writers.ledgers;
   }
 
@@ -93,7 +85,7 @@ class SimulatedPlayer implements Player {
         await this.#sim.clock.advance(writePeriodMs);
         return this.#writers.check();
       }
-      await this.#followOffers();
+      await this.#recovery.followOffers();
       // A new, empty database needs a node without a stale copy.
       if (this.ledgers.postgres.isGivenUp) await this.#perform({ kind: 'remove-stale' });
       if (round % 3 === 0) refusal = await refusalOf(this.#deploy(plainDeploy('ci')));
@@ -101,7 +93,7 @@ class SimulatedPlayer implements Player {
     }
     const view = this.#sim.store.view();
     const copies = listCopies(view).map(({ source, hostname, status }) => `${source} ${hostname} ${status}`);
-    const waits = this.#waits().map(({ service, message }) => `${service}: ${message}`);
+    const waits = this.#recovery.waits().map(({ service, message }) => `${service}: ${message}`);
     throw new Error(
       ['a database did not resume', `the last deploy: ${refusal ?? 'done'}`, ...waits, ...copies].join('\n'),
     );
@@ -151,7 +143,7 @@ class SimulatedPlayer implements Player {
         }
         return undefined;
       case 'forget':
-        return this.#forget('postgres', this.#agent(this.ledgers.postgres.host).nodeId);
+        return this.#recovery.forget('postgres', this.#agent(this.ledgers.postgres.host).nodeId);
       case 'snapshot':
         return this.hosts.snapshot();
       case 'restore':
@@ -169,27 +161,28 @@ class SimulatedPlayer implements Player {
       case 'managers':
         return this.hosts.setManagers(command.count);
       case 'promote':
-        await this.#promote(command.offset === 0 ? '' : agent.nodeId);
+        await this.#recovery.promote(command.offset === 0 ? '' : agent.nodeId);
         return (
-          command.detach || this.#until(() => store.view().get('REPLICATION', volumeName)?.promotion?.error !== '')
+          command.detach ||
+          this.#recovery.until(() => store.view().get('REPLICATION', volumeName)?.promotion?.error !== '')
         );
       case 'destroy':
         this.hosts.destroy(host);
         return databases.forEach((database) => this.ledgers[database].hostDestroyed(host));
       case 'backup':
         // As the leader does.
-        await this.#until(() => !isRestoring(store.view()));
+        await this.#recovery.until(() => !isRestoring(store.view()));
         return this.hosts.backups.backUp();
       case 'backup-restore':
-        return this.#restoreBackup(command);
+        return this.#recovery.restoreBackup(command);
       case 'undo':
-        return this.#restore({ undo: [...this.#writers.restores.keys()].at(-1 - command.back) ?? 'none' });
+        return this.#recovery.restore({ undo: [...this.#writers.restores.keys()].at(-1 - command.back) ?? 'none' });
       case 'stack-rm-volumes':
         return this.ledgers.postgres.giveUp(() => this.#removeWithVolumes());
       case 'wait':
         return undefined;
       case 'await-failover':
-        if (await this.#until(() => this.#writers.servers('postgres').length > 0)) return undefined;
+        if (await this.#recovery.until(() => this.#writers.servers('postgres').length > 0)) return undefined;
         throw new AppError('timeout', store.view().get('REPLICATION', volumeName)?.failoverError ?? 'no copies');
     }
   }
@@ -240,12 +233,6 @@ class SimulatedPlayer implements Player {
     await this.#change(availability(agent, 'DRAIN'));
   }
 
-  async #forget(database: Database, node: string): Promise<void> {
-    const request = { source: sources[database], node };
-    const refusal = await this.ledgers[database].giveUp(() => refusalOf(forgetVolume(this.#sim.store, request)));
-    if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
-  }
-
   #removeServices(services: readonly Service[]): Promise<void> {
     const present = services.filter(({ removing }) => !removing);
     return this.#change(...present.map(({ id }) => ({ action: 'DELETE' as const, object: { service: { id } } })));
@@ -255,7 +242,7 @@ class SimulatedPlayer implements Player {
   async #removeWithVolumes(): Promise<undefined> {
     const { store } = this.#sim;
     await this.#removeServices(this.#services());
-    await this.#until(() =>
+    await this.#recovery.until(() =>
       store
         .view()
         .list('SERVICE')
@@ -271,80 +258,6 @@ class SimulatedPlayer implements Player {
         if (status === 'missing' || status === 'reserved')
           await refusalOf(forgetVolume(store, { source, node: nodeId }));
     }
-  }
-
-  /** The user confirms that the owner's host is off only if it is, and waits until the cluster has noticed. */
-  async #promote(node: string): Promise<void> {
-    const { store, agents } = this.#sim;
-    const ownerId = store.view().get('VOLUME', volumeName)?.ownerNodeId ?? '';
-    const isConfirmed = !agents.some(({ nodeId, isOn }) => nodeId === ownerId && isOn);
-    if (isConfirmed) await this.#untilNoticed();
-    const id = `p${(this.#requests += 1)}`;
-    const { phase } = await promoteVolume(store, { id, source: volumeName, node, isConfirmed, dryRun: false });
-    if (phase === 'PROMOTION_UNCONFIRMED') throw new AppError('failedPrecondition', 'the host is not off');
-  }
-
-  async #restoreBackup({ subject, back, to, isRehearsal, detach }: RestoreBackup): Promise<void> {
-    const database = subject === 'stack' ? 'postgres' : subject;
-    const atMs = back === 0 ? undefined : this.hosts.backups.times.at(-1 - back);
-    const node = to === 0 ? '' : this.#agent(hostAt(this.ledgers, { database, offset: to })).nodeId;
-    const scope = subject === 'stack' ? { stack } : { source: sources[subject] };
-    const name = isRehearsal ? `${subject === 'sqlite' ? '/srv/' : ''}trial${this.#requests}` : '';
-    if (!detach) await this.#untilNoticed();
-    await this.#restore({ ...scope, ...(atMs !== undefined && { atMs }), node, name }, detach);
-  }
-
-  async #restore(fields: StartRestoreRequestInput, detach = false): Promise<void> {
-    const { requests } = this.hosts.backups;
-    const id = `r${(this.#requests += 1)}x`;
-    const request = decode('StartRestoreRequest', encode('StartRestoreRequest', { id, ...fields }));
-    await requests.start(request, 'user', new AbortController().signal);
-    // A rehearsal excuses no loss.
-    if (request.name === '') this.#writers.restores.set(id, request.undo);
-    if (detach) return;
-    await this.#until(() => !isRestoring(this.#sim.store.view()));
-    if (requests.get(id).error !== '') throw new AppError('failedPrecondition', requests.get(id).error);
-  }
-
-  #untilNoticed(): Promise<boolean> {
-    const { store, agents } = this.#sim;
-    return this.#until(() =>
-      agents.every(({ nodeId, isOn }) => isOn || store.view().get('NODE', nodeId)?.status.state === 'DOWN'),
-    );
-  }
-
-  /** Gives up after a minute. */
-  async #until(holds: () => boolean): Promise<boolean> {
-    for (let seconds = 0; seconds < 60 && !holds(); seconds += 1) await this.#sim.clock.advance(1000);
-    return holds();
-  }
-
-  async #followOffers(): Promise<void> {
-    const { store } = this.#sim;
-    for (const { service, message } of this.#waits()) {
-      const database = databaseOf(service);
-      if (database === undefined) continue;
-      const { host, destroyed } = this.ledgers[database];
-      const source = offeredAdoption(message, hostnameOf(host));
-      const older = olderCopyToForget(message, this.ledgers[database]);
-      const lost = listCopies(store.view()).find(
-        (copy) =>
-          copy.source === sources[database] && copy.status === 'unavailable' && destroyed.has(hostOf(copy.hostname)),
-      );
-      const recovery = lost && offeredRecovery(message);
-      if (source !== undefined) await refusalOf(adoptVolume(store, { source, node: this.#agent(host).nodeId }));
-      else if (older !== undefined) await refusalOf(this.#forget(database, older));
-      else if (recovery === 'promote') await refusalOf(this.#promote(''));
-      else if (recovery === 'restore') await refusalOf(this.#restore({ source: sources[database] }));
-      else if (recovery === 'forget') await refusalOf(this.#forget(database, lost?.nodeId ?? ''));
-    }
-  }
-
-  #waits(): { service: string; message: string }[] {
-    const tasks = this.#sim.store.view().list('TASK');
-    return tasks
-      .filter(({ status }) => status.state === 'PENDING')
-      .map(({ serviceName, status }) => ({ service: serviceName, message: status.message }));
   }
 
   #services(): Service[] {
@@ -364,16 +277,6 @@ class SimulatedPlayer implements Player {
 
 function availability({ nodeId }: SimulatedHost, value: Availability): ChangeInput {
   return { action: 'UPDATE', object: { node: { id: nodeId, spec: { role: 'WORKER', availability: value } } } };
-}
-
-async function refusalOf(command: Promise<unknown>): Promise<string | undefined> {
-  try {
-    await command;
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof AppError) || error.code === 'internal') throw error;
-    return error.message;
-  }
 }
 
 /** Plays a few sequences on one cluster. Seed N has the commands of the lab's seeds 5N to 5N + 4. Every fourth has only the basic ones. */

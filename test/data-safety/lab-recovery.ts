@@ -1,0 +1,61 @@
+import { hosts, stack, volumeName } from './commands.ts';
+import type { Database, RestoreBackup } from './commands.ts';
+import { flag, type LabCli, longTimeoutSeconds, type Refusal } from './lab-cli.ts';
+import type { LabHosts } from './lab-hosts.ts';
+import type { LabReports } from './lab-reports.ts';
+import type { Ledgers } from './ledger.ts';
+import { hostAt } from './play.ts';
+
+/** The commands by which a user gets data back, or gives it up. */
+export class LabRecovery {
+  readonly #cli: LabCli;
+  readonly #hosts: LabHosts;
+  readonly #ledgers: Ledgers;
+  readonly #reports: LabReports | undefined;
+
+  constructor(cli: LabCli, labHosts: LabHosts, ledgers: Ledgers, reports: LabReports | undefined) {
+    this.#cli = cli;
+    this.#hosts = labHosts;
+    this.#ledgers = ledgers;
+    this.#reports = reports;
+  }
+
+  async forget(database: Database, host: string): Promise<Refusal> {
+    const source = await this.#cli.source(database);
+    return this.#ledgers[database].giveUp(() => this.#cli.try('volume', 'forget', source, host));
+  }
+
+  /** The command also deletes what was set aside from the stack's volumes, and names each. It may fail halfway. */
+  async removeWithVolumes(): Promise<Refusal> {
+    const { postgres } = this.#ledgers;
+    let refusal: Refusal;
+    await postgres.giveUp(
+      async () => void (refusal = await this.#cli.tryFor(longTimeoutSeconds, 'stack', 'rm', '--volumes', stack)),
+    );
+    for (const host of hosts) if (await this.#hosts.isOn(host)) postgres.keptDeleted(host);
+    return refusal;
+  }
+
+  /** The user confirms that the owner's host is off only if it is. */
+  async promote(node: readonly string[], detach: boolean): Promise<Refusal> {
+    const { host, destroyed } = this.#ledgers.postgres;
+    const isOff = destroyed.has(host) || !(await this.#hosts.isOn(host));
+    await this.#hosts.untilNoticed();
+    const args = ['volume', 'promote', ...flag(isOff, '--host-is-off'), volumeName, ...node];
+    return this.#cli.tryFor(detach ? 3 : longTimeoutSeconds, ...args);
+  }
+
+  /** A rehearsal of the stack would start writers that report to the same ledgers, so only PostgreSQL's volume is rehearsed then. */
+  async restoreBackup({ subject, back, to, isRehearsal, detach }: Omit<RestoreBackup, 'kind'>): Promise<Refusal> {
+    const database = subject === 'stack' ? 'postgres' : subject;
+    const scope = subject === 'stack' && !isRehearsal ? ['--stack', stack] : [await this.#cli.source(database)];
+    const run = back === 0 ? undefined : (await this.#reports?.backups())?.[back];
+    const time = run === undefined ? [] : ['--time', new Date(run.finishedAtMs).toISOString()];
+    const node = to === 0 ? [] : ['--to', hostAt(this.#ledgers, { database, offset: to })];
+    const name = `${database === 'sqlite' ? '/etc/tallship/' : ''}trial${Date.now()}`;
+    if (!detach) await this.#hosts.untilNoticed();
+    this.#reports?.expectRestore({ isRehearsal });
+    const args = ['backup', 'restore', ...scope, ...time, ...node, ...(isRehearsal ? ['--as', name] : [])];
+    return this.#cli.tryFor(detach ? 3 : longTimeoutSeconds, ...args);
+  }
+}
