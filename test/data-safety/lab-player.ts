@@ -24,7 +24,15 @@ import { LabHosts } from './lab-hosts.ts';
 import { LabRecovery } from './lab-recovery.ts';
 import { LabReports, parseRows } from './lab-reports.ts';
 import { createLedgers, problemsOf } from './ledger.ts';
-import { hostAt, offeredAdoption, offeredRecovery, olderCopyToForget, serviceInTheWay, type Player } from './play.ts';
+import {
+  hostAt,
+  isGone,
+  offeredAdoption,
+  offeredRecovery,
+  olderCopyToForget,
+  serviceInTheWay,
+  type Player,
+} from './play.ts';
 import { composeFile, listenToWriters, locate, preparations, writersImage } from './project.ts';
 
 /** How long a database may be silent during recovery before the user steps in again. */
@@ -215,15 +223,14 @@ export class LabPlayer implements Player {
     for (const { status, serviceName } of await listTasks(this.#cluster)) {
       const database = databaseOf(serviceName);
       if (round === 0 || database === undefined || status.state !== 'PENDING') continue;
-      const { host, destroyed } = this.ledgers[database];
+      const ledger = this.ledgers[database];
+      const { host } = ledger;
       const source = offeredAdoption(status.message, host);
       if (source !== undefined) return this.#cli.try('volume', 'adopt', source, host);
-      const older = olderCopyToForget(status.message, this.ledgers[database]);
+      const older = olderCopyToForget(status.message, ledger);
       if (older !== undefined) return this.#recovery.forget(database, older);
       const own = await this.#cli.source(database);
-      const lost = (await this.#cli.copies()).find(
-        (copy) => copy.source === own && copy.status === 'unavailable' && destroyed.has(copy.hostname),
-      );
+      const lost = (await this.#cli.copies()).find((copy) => copy.source === own && isGone(copy, ledger));
       const recovery = lost && offeredRecovery(status.message);
       if (recovery === 'promote') return this.#recovery.promote([], false);
       if (recovery === 'restore')

@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import type { Tally } from '../sim/tally.ts';
 import { describeCommand, hosts, type Command, type Host, type Place } from './commands.ts';
 import { problemsOf, type Ledger, type Ledgers } from './ledger.ts';
+import { hostOf } from './reports.ts';
 
 /** Carries out commands on a cluster, in the lab or in the simulation. */
 export interface Player {
@@ -43,7 +44,12 @@ export function hostAt(ledgers: Ledgers, { database, offset }: Place): Host {
   return hosts[(hosts.indexOf(ledgers[database].host) + offset) % hosts.length] ?? 'h1';
 }
 
-/** The first way out that a message offers to a task whose data was destroyed with its host. */
+/** Whether a listed copy is gone for a reason that the user knows: its host was destroyed, or a cluster restore has undone its removal. */
+export function isGone({ status, hostname }: { status: string; hostname: string }, ledger: Ledger): boolean {
+  return status === 'missing' ? ledger.isGivenUp : status === 'unavailable' && ledger.destroyed.has(hostOf(hostname));
+}
+
+/** The first way out that a message offers to a task whose data is gone. */
 export function offeredRecovery(message: string): 'promote' | 'restore' | 'forget' | undefined {
   return (['promote', 'restore', 'forget'] as const).find((verb) => new RegExp(`\`tsctl \\w+ ${verb} `).test(message));
 }
@@ -51,7 +57,7 @@ export function offeredRecovery(message: string): 'promote' | 'restore' | 'forge
 /** The source that a waiting task's message offers to adopt on this host. */
 export function offeredAdoption(message: string, hostname: string): string | undefined {
   const offers = [...message.matchAll(/`tsctl volume adopt (\S+) (\S+)`/g)];
-  return offers.find(([, , node]) => node === hostname || node === 'NODE')?.[1];
+  return offers.find(([, , node]) => node === hostname || (node === 'NODE' && message.includes('choose one')))?.[1];
 }
 
 /** A cluster restore can bring back the record of a copy older than one that was given up or destroyed. Returns the host of that copy. */

@@ -38,13 +38,14 @@ export class SimulatedHosts {
     return this.#sim.agents[hosts.indexOf(host)] ?? assert.fail();
   }
 
-  /** Only the number of voters matters to the leader's components. */
+  /** The leader's components count the voters, and have a manager's agent read the backups. */
   async setManagers(count: number): Promise<void> {
     await this.#sim.store.update((tx) => {
       for (const [at, { nodeId, address }] of this.#sim.agents.entries()) {
         const { manager: _, ...node } = tx.get('NODE', nodeId) ?? assert.fail();
         const manager = { raftId: at + 1, address, voter: true, leader: false, reachability: 'REACHABLE' } as const;
-        tx.update('NODE', at < count ? { ...node, manager } : node);
+        const spec = { ...node.spec, role: at < count ? 'MANAGER' : 'WORKER' } as const;
+        tx.update('NODE', { ...node, spec, ...(at < count && { manager }) });
       }
     });
   }
@@ -121,6 +122,7 @@ export class SimulatedHosts {
     await rm(directory, { recursive: true });
     // The simulated leader has no agent.
     await store.update((tx) => tx.remove('NODE', manager.nodeId));
+    await this.setManagers(1);
     // The snapshot lists tasks as running that have since ended, so they rightly get a container again.
     for (const { containers } of agents) containers.history.clear();
     this.#lead();

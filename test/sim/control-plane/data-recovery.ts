@@ -6,8 +6,7 @@ import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/St
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { databaseOf, stack, volumeName } from '../../data-safety/commands.ts';
 import type { Database, RestoreBackup } from '../../data-safety/commands.ts';
-import { hostAt, offeredAdoption, offeredRecovery, olderCopyToForget } from '../../data-safety/play.ts';
-import { hostOf } from '../../data-safety/reports.ts';
+import { hostAt, isGone, offeredAdoption, offeredRecovery, olderCopyToForget } from '../../data-safety/play.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { hostnameOf, type SimulatedHosts } from './data-hosts.ts';
 import { type SimulatedWriters, sources } from './data-writers.ts';
@@ -84,13 +83,11 @@ export class SimulatedRecovery {
     for (const { service, message } of this.waits()) {
       const database = databaseOf(service);
       if (database === undefined) continue;
-      const { host, destroyed } = this.#writers.ledgers[database];
+      const ledger = this.#writers.ledgers[database];
+      const { host } = ledger;
       const source = offeredAdoption(message, hostnameOf(host));
-      const older = olderCopyToForget(message, this.#writers.ledgers[database]);
-      const lost = listCopies(store.view()).find(
-        (copy) =>
-          copy.source === sources[database] && copy.status === 'unavailable' && destroyed.has(hostOf(copy.hostname)),
-      );
+      const older = olderCopyToForget(message, ledger);
+      const lost = listCopies(store.view()).find((copy) => copy.source === sources[database] && isGone(copy, ledger));
       const recovery = lost && offeredRecovery(message);
       if (source !== undefined) await refusalOf(adoptVolume(store, { source, node: this.#hosts.agent(host).nodeId }));
       else if (older !== undefined) await refusalOf(this.forget(database, older));

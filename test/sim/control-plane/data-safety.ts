@@ -131,7 +131,7 @@ class SimulatedPlayer implements Player {
       case 'drain':
         return this.#drain(agent, command.moveVolumes);
       case 'undrain':
-        return this.#change(...this.#sim.agents.map((one) => availability(one, 'ACTIVE')));
+        return this.#change(...this.#sim.agents.map((one) => this.#availability(one, 'ACTIVE')));
       case 'move':
         return this.#move(sources[command.database], agent);
       case 'remove-stale':
@@ -230,7 +230,7 @@ class SimulatedPlayer implements Player {
       await this.#move(sources[database], this.#agent(hostAt(this.ledgers, { database, offset: 1 })));
       await this.#sim.clock.advance(3000);
     }
-    await this.#change(availability(agent, 'DRAIN'));
+    await this.#change(this.#availability(agent, 'DRAIN'));
   }
 
   #removeServices(services: readonly Service[]): Promise<void> {
@@ -260,6 +260,11 @@ class SimulatedPlayer implements Player {
     }
   }
 
+  #availability({ nodeId: id }: SimulatedHost, availability: Availability): ChangeInput {
+    const spec = { ...this.#sim.store.view().get('NODE', id)?.spec, availability };
+    return { action: 'UPDATE', object: { node: { id, spec } } };
+  }
+
   #services(): Service[] {
     return servicesOfStack(this.#sim.store.view(), stack).filter(({ removing }) => !removing);
   }
@@ -275,15 +280,12 @@ class SimulatedPlayer implements Player {
   }
 }
 
-function availability({ nodeId }: SimulatedHost, value: Availability): ChangeInput {
-  return { action: 'UPDATE', object: { node: { id: nodeId, spec: { role: 'WORKER', availability: value } } } };
-}
-
 /** Plays a few sequences on one cluster. Seed N has the commands of the lab's seeds 5N to 5N + 4. Every fourth has only the basic ones. */
 export async function runDataSafety({ seed, listener }: ChaosOptions): Promise<Outcome> {
   const sim = await SimulatedCluster.start({ seed, nodes: hosts.length, listener });
   await new DataCluster(sim).upgrade();
   const player = new SimulatedPlayer(sim);
+  await player.hosts.setManagers(1);
   await player.recoverAndCheck();
   await player.run({ kind: 'snapshot' });
   const tally = new Tally();
