@@ -55,6 +55,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
   },
   {
     name: 'an undo adopts a copy that has been in use since',
+    seed: 18,
     file: `${restore}/undo.ts`,
     find: '!isUntouched || ',
     replace: '',
