@@ -11,6 +11,7 @@ interface Row {
 
 /** The history of the database from one rewind to the next. */
 interface Branch {
+  readonly rewind?: Rewind;
   readonly sinceMs: number;
   readonly rows: Map<number, Row>;
   /** Rows from after the reported time. The number of the next row shows which of them the copy has anyway. */
@@ -37,7 +38,7 @@ export interface Rewind {
 /** The rows that a rewind took from the database. */
 export interface Loss {
   readonly rewind: Rewind;
-  readonly rows: Row[];
+  rows: readonly Row[];
   /** The user has removed a stale copy on the keeper, which may have been this one. */
   mayBeRemoved: boolean;
 }
@@ -87,6 +88,10 @@ export class Ledger {
       if (other !== undefined)
         this.#fail(`${writer} on ${host} runs on a copy that lacks row ${number} of ${other.writer}`);
       for (const row of doubtful) if (row.number < number) rows.set(row.number, row);
+      // The latest rewind did not take those, so its keeper may have had nothing to keep.
+      const loss = this.losses.at(-1);
+      if (doubtful.length > 0 && loss !== undefined && loss.rewind === this.#branch.rewind)
+        loss.rows = loss.rows.filter((row) => rows.get(row.number) !== row);
       this.#branch.doubtful = [];
       rows.set(number, { number, writer, atMs });
     });
@@ -214,7 +219,7 @@ export class Ledger {
       this.losses.push({ rewind, rows: lost, mayBeRemoved: false });
     this.#ended.set(id, before);
     const sinceMs = Math.min(rewind.atMs, latestMs);
-    this.#begin({ sinceMs, rows, doubtful: [...late, ...base.doubtful], isGivenUp });
+    this.#begin({ rewind, sinceMs, rows, doubtful: [...late, ...base.doubtful], isGivenUp });
   }
 
   #begin(branch: Branch): void {
