@@ -27,7 +27,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
   },
   {
     name: 'prune deletes kept data',
-    seed: 6,
+    seed: 8,
     file: 'agent/worker/disk/prune-guard.ts',
     find: 'if (origin !== undefined) kept.set(',
     replace: 'if (origin === name) kept.set(',
@@ -48,7 +48,7 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
   },
   {
     name: 'an undo leaves the restored data in place',
-    seed: 3,
+    seed: 6,
     file: `${restore}/undo.ts`,
     find: "hasLeft ? 'ORIGIN_STALE' : 'ORIGIN_KEPT'",
     replace: "'ORIGIN_STALE'",
