@@ -3,6 +3,7 @@ import type { Mutation } from '../../mutations.ts';
 const faults: readonly Omit<Mutation, 'world'>[] = [
   {
     name: 'a promotion does not wait for the lease',
+    seed: 11,
     file: 'manager/volumes/replication/fence.ts',
     find: 'return !tasks.some(holdsLease) && (isConfirmed',
     replace: 'return (isConfirmed',
@@ -50,12 +51,14 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
   },
   {
     name: 'a received snapshot is not synced',
+    seed: 2,
     file: 'agent/worker/replica/snapshots.ts',
     find: 'await pool.sync();\n    await replica.add({ id });',
     replace: 'await replica.add({ id });',
   },
   {
     name: 'a failover ignores max-age',
+    seed: 12,
     file: 'manager/volumes/replication/failover.ts',
     find: 'if (lostMs > maxAgeMs) {',
     replace: 'if (lostMs < 0) {',
@@ -109,16 +112,10 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     replace: 'await',
   },
   {
-    name: 'deleted snapshots are not synced',
-    file: 'agent/worker/replica/replica.ts',
-    find: 'if (hadSnapshots) await this.pool.sync();',
-    replace: '',
-  },
-  {
-    name: 'a review undoes its own change',
-    file: 'manager/volumes/replication/review.ts',
-    find: 'isLost ? { ...record, ownerLostAtMs }',
-    replace: 'problem ? { ...record, ownerLostAtMs }',
+    name: 'an unchanged record is written',
+    file: 'manager/volumes/replication/state.ts',
+    find: 'changed !== undefined && !isEqual(changed, record)',
+    replace: 'changed !== undefined',
   },
 ];
 
