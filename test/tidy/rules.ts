@@ -19,7 +19,8 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   manager: [
     ['raft/core', 'legacy'],
     ['raft', 'store'],
-    ['orchestrator', 'allocator', 'scheduler', 'volumes', 'deployments', 'dispatcher', 'ca', 'bus', 'notifications'],
+    ['orchestrator', 'allocator', 'scheduler', 'volumes', 'dispatcher', 'ca', 'bus', 'notifications'],
+    ['deployments'],
     ['backups'],
     ['api'],
   ],

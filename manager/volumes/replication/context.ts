@@ -58,9 +58,9 @@ export function runStep(
 
 /** A tunnel knows no hostnames, and a node that is ready can be reconnecting. */
 export function rethrowNamed(error: unknown, message: string): never {
-  const { reason, message: own } = toAppError(error);
-  const isCut = reason === 'nodeDisconnected' || own.endsWith('the connection to a node was lost');
-  throw isCut ? new AppError('unavailable', message, error) : error;
+  const { code, reason, message: cause } = toAppError(error);
+  if (code !== 'unavailable') throw error;
+  throw new AppError(code, reason === 'nodeDisconnected' ? message : `${message}: ${cause}`, error);
 }
 
 export interface Inspection extends ReplicationReply {

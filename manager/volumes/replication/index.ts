@@ -1,8 +1,6 @@
 export type { ReplicationPorts } from './context.ts';
 export { eventsOf } from './events.ts';
 export { preparationFor, retryPreparationFor } from './preparation.ts';
-export { prefetch, standbyContainers, standbyNeeds } from './prefetch.ts';
+export { standbyContainers, standbyNeeds } from './prefetch.ts';
 export { applyPromoteRequest } from './promote.ts';
 export { startReplicator } from './replicator.ts';
-export { explainHold, keptName, noteMoved, noteReplaced, problemsOf, raiseGeneration } from './state.ts';
-export { copySnapshot } from './sync.ts';
