@@ -42,9 +42,9 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
   {
     name: 'a rehearsal replaces the original',
     seed: 6,
-    file: `${restore}/requests.ts`,
-    find: 'planRestore({ ...request, ',
-    replace: "planRestore({ ...request, name: '', ",
+    file: `${restore}/plan.ts`,
+    find: 'new Planner(input)',
+    replace: "new Planner({ ...input, name: '' })",
   },
   {
     name: 'an undo leaves the restored data in place',
