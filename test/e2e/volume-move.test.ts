@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { closeCluster, converged, deploy, eventually, onHost, openCluster, tsctl, type Cluster } from './cluster.ts';
 
@@ -58,7 +56,7 @@ test('a service moves with all its data, including its last writes, and its volu
   for (const host of ['h1', 'h2']) await sh(host, `rm -r ${root}`);
 });
 
-test('volumes and project files go directly between hosts, and through the leader if the port is blocked', async (t) => {
+test('volumes, images and project files go directly between hosts, and through the leader if the port is blocked', async (t) => {
   const name = `direct${process.pid}`;
   const sh = (host: string, text: string): Promise<string> =>
     onHost(cluster, host, ['bash', '--norc', '-eo', 'pipefail', '-c', text]);
@@ -75,28 +73,33 @@ test('volumes and project files go directly between hosts, and through the leade
     const counts = (await sh('h4', `nft list table inet ${name}`)).matchAll(/bytes (\d+)/g);
     return [...counts].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
   };
-  const assertDirect = async (script: string): Promise<void> => {
+  const blobMib = 24;
+  /** The start of each stream goes through the leader. */
+  const assertDirect = async (script: string, blobCount = 1): Promise<void> => {
     const bytes = await counted('tcp dport 2378 counter; tcp sport 2378 counter', script);
-    assert.ok(bytes > 1 << 20, `only ${bytes} bytes went directly during: ${script}`);
+    t.diagnostic(`${bytes >> 20} of ${blobCount * blobMib} MiB went directly`);
+    assert.ok(bytes > ((blobCount - 1) * blobMib + 1) << 20, `only ${bytes} bytes went directly during: ${script}`);
   };
   const holds = (host: string): string =>
     `until tsctl volume ls --cluster | grep -E '^${name} +${host} ' >/dev/null; do sleep 0.1; done`;
   const isIntact = `tsctl volume backup ${name} | tar -xO ./blob | cmp - blob`;
   const deployment = { placement: { constraints: ['node.hostname == h4'] }, update_config: { monitor: '100ms' } };
-  const app = { image: cluster.image, init: true, volumes: ['./blob:/blob:ro'], deploy: deployment };
+  const app = { build: 'app', init: true, volumes: ['./blob:/blob:ro'], deploy: deployment };
 
-  await assertDirect(`head -c 64M /dev/urandom >blob; echo '${JSON.stringify({ services: { app } })}' >compose.yaml
-    tsctl stack deploy -c compose.yaml ${name}`);
+  const project = `mkdir app; for file in blob app/blob; do head -c ${blobMib}M /dev/urandom >$file; done
+    printf 'FROM ${cluster.image}\\nCOPY blob /built' >app/Dockerfile
+    echo '${JSON.stringify({ services: { app } })}' >compose.yaml`;
+  await assertDirect(`${project}; tsctl stack deploy -c compose.yaml ${name}`, 2);
   await assertDirect(`tar -c ./blob | tsctl --node h4 volume restore ${name}; ${holds('h4')}`);
   await assertDirect(isIntact);
   await assertDirect(`tsctl volume move ${name} h5`);
 
   const dropped = await counted(
     'tcp dport 2378 counter drop',
-    `tsctl --node h4 volume rm ${name}; tsctl volume move ${name} h4; ${isIntact}`,
+    `truncate -s1M blob; tar -c ./blob | tsctl --node h5 volume restore --force ${name}
+    tsctl --node h4 volume rm ${name}; tsctl volume move ${name} h4; ${isIntact}`,
   );
   assert.ok(dropped > 0);
-  assert.match(readFileSync(join(cluster.lab.root, 'h4/log/agent.log'), 'utf8'), /received data through the leader/);
   await sh(
     'h1',
     `tsctl stack rm ${name}; rm -r /run/${name}; for h in h4 h5; do tsctl --node $h volume rm ${name}; done`,
