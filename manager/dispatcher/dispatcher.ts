@@ -163,8 +163,10 @@ export class Dispatcher implements Running {
   /** A byte stream to a node's own API (empty address), or to `task:<task id>:<port>`. */
   async openTunnel(nodeId: string, address: string): Promise<NodeTunnel> {
     const session = this.#sessions.get(nodeId);
-    if (session === undefined)
-      throw new AppError('nodeDisconnected', `node ${nodeId} is not connected; wait until it is ready`);
+    if (session === undefined) {
+      const name = this.#options.store.view().get('NODE', nodeId)?.description.hostname || nodeId;
+      throw new AppError('nodeDisconnected', `node ${name} is not connected; wait until it is ready`);
+    }
     const tunnel = await this.#tunnels.open(nodeId, (tunnelId) => session.write({ tunnel: { tunnelId, address } }));
     return { ...tunnel, ...this.#endpointOf(nodeId) };
   }

@@ -48,7 +48,7 @@ export function explainChoices(loss: Loss): string {
   const found = recoveriesOf(loss);
   const manual = `restore a backup on another node and run ${command('volume', 'adopt', source, 'NODE')}`;
   const forget = `give up the data with ${command('volume', 'forget', source, hostname)}`;
-  const failover = replication?.failoverError ? `; no automatic failover: ${replication.failoverError}` : '';
+  const failover = replication?.failoverError ? `; ${replication.failoverError}` : '';
   return [...(found.length > 0 ? found : [manual]), forget].join(', or ') + failover;
 }
 
