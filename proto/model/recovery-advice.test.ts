@@ -10,7 +10,10 @@ test('the choices for lost data name each copy and the backups, the least lossy 
     return decode('BackupRun', encode('BackupRun', { manifestId: 'm', items }));
   };
   const standbys = [{ hostname: 'h2', snapshot: { takenAtMs: lostAtMs - 12_000 } }, { hostname: 'h3' }];
-  const replication = decode('Replication', encode('Replication', { standbys, failoverError: 'no automatic failover: it is too old' }));
+  const replication = decode(
+    'Replication',
+    encode('Replication', { standbys, failoverError: 'no automatic failover: it is too old' }),
+  );
   const runs = [run(0, 'a'), run(7 * 3_600_000, 'b'), run(lostAtMs, '')];
   assert.deepEqual(explainChoices({ source: 'db', hostname: 'h1', lostAtMs, replication, runs }).split(/, or |; /), [
     'start on the copy on h2 (12s old at the failure) with `tsctl volume promote db h2`',
