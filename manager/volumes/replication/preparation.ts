@@ -13,7 +13,10 @@ export function preparationOf(source: string, view: View): VolumePreparation | u
   const [volume, record] = [view.get('VOLUME', source), view.get('REPLICATION', source)];
   if (volume === undefined || volume.isUnverified) return undefined;
   const { ownerNodeId } = volume;
-  const converting = { message: `moving volume ${source} into the pool, with one restart`, hasFailed: false };
+  const converting = {
+    message: `preparing volume ${source} for copies; existing data takes one restart`,
+    hasFailed: false,
+  };
   if (record === undefined)
     return wantsCopies(source, view) && copyOn(volume, ownerNodeId)?.state === 'COPY_PRESENT' ? converting : undefined;
   const group = groupOf(source, view);

@@ -57,7 +57,10 @@ describe("a change of a volume's labels", { concurrency: true }, () => {
       });
       await new Promise<void>((resolve) => clock.after(20_000, resolve));
     };
-    assert.match(await deploy(cli, two), /shop_db: moving volume shop_data into the pool, with one restart/);
+    assert.match(
+      await deploy(cli, two),
+      /shop_db: preparing volume shop_data for copies; existing data takes one restart/,
+    );
     await assertStarts(cli, 2);
     for (const labels of [{ ...two, 'tallship.copies.interval': '5s' }, {}, two]) await deploy(cli, labels);
     await assertStarts(cli, 2);
@@ -94,7 +97,7 @@ describe("a change of a volume's labels", { concurrency: true }, () => {
       await run(cli, `service create --no-resolve-image --name ${name} --mount src=${name}-data,dst=/data app`);
     assert.match(
       await run(cli, 'volume update --label-add tallship.copies=2 a-data'),
-      /moving volume a-data into the pool/,
+      /preparing volume a-data for copies/,
     );
     await assertStarts(cli, 2, 'a');
     await run(cli, 'service update --mount-add src=b-data,dst=/data,volume-label=tallship.copies=2 b');
