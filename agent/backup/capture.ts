@@ -6,7 +6,7 @@ import { isWithin } from '../../proto/model/content.ts';
 import { describeSource, isBindSource } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Runtime } from '../runtime/index.ts';
-import { SpaceGuard, type VolumeStore } from '../volume/index.ts';
+import { backupUserPrefix, SpaceGuard, type VolumeStore } from '../volume/index.ts';
 import { minimumOf } from '../worker/disk/space.ts';
 import { withStaging } from './staging.ts';
 import { TreeCopy } from './tree-copy.ts';
@@ -114,7 +114,7 @@ class Capture {
     let path = source;
     if (!isBindSource(source)) {
       // Being a user also keeps the volume from being removed.
-      const user = `backup-${randomUUID()}`;
+      const user = backupUserPrefix + randomUUID();
       volumes.inspect(source);
       this.#releases.push(() => volumes.release(user));
       path = await volumes.mount(source, user);

@@ -5,6 +5,9 @@ import { isMounted, mountDevice, unmountDevice } from './device.ts';
 import { deviceOf } from './options.ts';
 import type { Volume } from './types.ts';
 
+/** Begins the name under which a backup uses a volume. The other users are containers. */
+export const backupUserPrefix = 'backup-';
+
 /**
  * Which containers have which volumes mounted. A volume on a device is mounted for its first user and unmounted after its last;
  * the users are saved, because containers outlive the agent.

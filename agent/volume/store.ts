@@ -9,7 +9,7 @@ import { databaseIn } from './databases.ts';
 import { unmountDevice } from './device.ts';
 import { directoryDriver } from './directory-driver.ts';
 import type { StorageDriver } from './driver.ts';
-import { VolumeMounts } from './mounts.ts';
+import { backupUserPrefix, VolumeMounts } from './mounts.ts';
 import { checkName, checkOptions, deviceOf, differs, diskOf, limitOf } from './options.ts';
 import type { Pool } from './pool/port.ts';
 import { Staging } from './staging.ts';
@@ -171,7 +171,12 @@ class LocalVolumes implements VolumeStore {
         return;
       }
       const users = this.users(name);
-      if (users.length > 0) throw new AppError('conflict', `remove ${name}: volume is in use - [${users.join(', ')}]`);
+      if (users.length > 0) {
+        const detail = users.every((user) => user.startsWith(backupUserPrefix))
+          ? 'a backup is reading it; repeat the command when that has ended'
+          : `[${users.join(', ')}]`;
+        throw new AppError('conflict', `remove ${name}: volume is in use - ${detail}`);
+      }
       const volume = this.inspect(name);
       this.#forget(volume);
       // If the device is unexpectedly still mounted, its data must not be deleted.

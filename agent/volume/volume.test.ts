@@ -46,6 +46,9 @@ test('refuses to remove a volume that a container has, running or not', async ()
   containers = { data: ['c2'] };
   await assert.rejects(store.remove('data'), /in use - \[c2\]/);
   containers = {};
+  await store.mount('data', 'backup-1');
+  await assert.rejects(store.remove('data'), /in use - a backup is reading it; repeat the command/);
+  await store.release('backup-1');
   await store.remove('data');
   assert.deepEqual(readdirSync(root), []);
   await store.remove('data');
