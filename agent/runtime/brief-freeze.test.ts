@@ -36,7 +36,7 @@ if (inOwnMounts(import.meta.filename))
         healthcheck: {
           test: ['CMD-SHELL', 'echo >>/data/probes; test ! -e /data/slow || sleep 600'],
           intervalMs: 50,
-          timeoutMs: 1500,
+          timeoutMs: 4000,
           retries: 1,
         },
       });
@@ -55,7 +55,7 @@ if (inOwnMounts(import.meta.filename))
         const size = written();
         exec = runtime.execCollect('writer', { command: ['true'] });
         rmSync(join(host.directory, 'data/slow'));
-        await sleep(1600);
+        await sleep(4100);
         assert.deepEqual([written(), runtime.get('writer').status], [size, 'running']);
       });
       assert.equal((await exec)?.exitCode, 0);

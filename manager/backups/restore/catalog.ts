@@ -8,7 +8,7 @@ import type { Node } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { readyNodes } from '../repository.ts';
-import { candidatesOf, describeScope, itemsIn } from './choose.ts';
+import { candidatesOf, describeScope, explainPassedOver, itemsIn } from './choose.ts';
 import { savedServices } from './objects.ts';
 import { RepositoryReader, SavedState, type ReaderPorts } from './repository.ts';
 import { isUp } from './state.ts';
@@ -66,7 +66,7 @@ export async function findBackup(options: CatalogOptions): Promise<Found> {
     const warnings = candidates.incomplete
       .filter(({ startedAtMs }) => startedAtMs > run.startedAtMs)
       .slice(0, 1)
-      .map(({ id }) => `backup ${id} is newer, but lacks some of the data; choose it with --backup`);
+      .map((newer) => explainPassedOver(newer, request));
     const [other] = newestFirst(eligible).filter(({ clusterId }) => clusterId !== run.clusterId);
     if (other !== undefined && request.repository !== undefined)
       warnings.push(`the repository also has backups of another cluster, such as ${other.id}`);

@@ -47,9 +47,17 @@ function timeOf(run: BackupRun, scope: Scope): number {
   return Math.max(run.startedAtMs, ...saved.map(({ capturedAtMs }) => capturedAtMs));
 }
 
-function isWhole(run: BackupRun, scope: Scope): boolean {
+function failedItems(run: BackupRun, scope: Scope): BackupItem[] {
   const isNeeded = ({ kind }: BackupItem): boolean => kind === 'BACKUP_STATE' && scope.source === '';
-  return [...itemsIn(run, scope), ...run.items.filter(isNeeded)].every(({ error }) => error === '');
+  return [...itemsIn(run, scope), ...run.items.filter(isNeeded)].filter(({ error }) => error !== '');
+}
+
+/** What a user needs to choose between a newer partial backup and an older complete one. */
+export function explainPassedOver(run: BackupRun, scope: Scope): string {
+  const id = run.id.slice(0, 12);
+  const names = failedItems(run, scope).map(({ name }) => name);
+  const time = new Date(run.startedAtMs).toISOString();
+  return `backup ${id} is newer (${time}), but lacks ${names.join(', ')}; restore the rest from it with --backup ${id}`;
 }
 
 export interface Candidates {
@@ -78,7 +86,7 @@ export function candidatesOf(all: readonly BackupRun[], choice: Choice): Candida
     const time = new Date(oldest === undefined ? 0 : timeOf(oldest, choice)).toISOString();
     throw new AppError('notFound', `no backup of ${describeScope(choice)} is that old; the oldest is from ${time}`);
   }
-  const runs = timely.filter((run) => isWhole(run, choice));
+  const runs = timely.filter((run) => failedItems(run, choice).length === 0);
   if (runs.length > 0) return { runs, incomplete: timely.filter((run) => !runs.includes(run)) };
   const advice = `restore what the newest one has with --backup ${newest.id}`;
   throw new AppError('failedPrecondition', `no backup has all of ${describeScope(choice)}; ${advice}`);

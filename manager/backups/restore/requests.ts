@@ -184,7 +184,8 @@ function findRestore(view: View, reference: string): Restore {
 function requireNone(view: View): void {
   const { subject } = view.list('RESTORE').find(isUnderway)?.status ?? {};
   if (subject === undefined) return;
-  const advice = 'follow it with `tsctl backup restore --wait`, or end it with --cancel';
+  const advice =
+    'follow it with `tsctl backup restore --wait`, or end it with --cancel; only one restore runs at a time';
   throw new AppError('failedPrecondition', `${subject} is being restored; ${advice}`);
 }
 

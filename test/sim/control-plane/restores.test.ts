@@ -79,7 +79,11 @@ test('a time chooses the newest whole backup before it, and an ID chooses exactl
   assert.equal((await plan({ atMs: second.startedAtMs - 1 })).backupId, first.id);
   assert.equal((await plan({ stack: '', source: 'shop_data' })).backupId, partial.id);
   const { backupId, warnings } = await plan({});
-  assert.deepEqual([backupId, warnings.join().includes(`${partial.id} is newer`)], [second.id, true]);
+  assert.equal(backupId, second.id);
+  assert.match(
+    warnings.join(),
+    new RegExp(`${partial.id.slice(0, 12)} is newer \\(\\S+Z\\), but lacks \\S+; restore the rest`),
+  );
   assert.match(
     (await plan({ backup: partial.id.slice(0, 12) })).warnings.join(),
     /does not have \/srv\/files: the disk/,
