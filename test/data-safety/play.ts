@@ -46,7 +46,8 @@ export function hostAt(ledgers: Ledgers, { database, offset }: Place): Host {
 
 /** Whether a listed copy is gone for a reason that the user knows: its host was destroyed, or a cluster restore has undone its removal. */
 export function isGone({ status, hostname }: { status: string; hostname: string }, ledger: Ledger): boolean {
-  return status === 'missing' ? ledger.isGivenUp : status === 'unavailable' && ledger.destroyed.has(hostOf(hostname));
+  const isDestroyed = ledger.destroyed.has(hostOf(hostname));
+  return status === 'missing' ? ledger.isGivenUp || isDestroyed : status === 'unavailable' && isDestroyed;
 }
 
 /** The first way out that a message offers to a task whose data is gone. */
