@@ -2,6 +2,7 @@
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import { contentOf } from '../../../proto/model/content.ts';
 import { describeSource, isBindSource, isHostPath, normalizeSource } from '../../../proto/model/index.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
 import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../../../proto/model/restore.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
@@ -109,6 +110,9 @@ export class RestoreRequests {
       stoppedServices: [...objects.stoppedServices],
       dependencies: [...objects.dependencies],
     };
+    const removal = command('stack', 'rm', '--volumes', request.name);
+    const isRehearsal = request.stack !== '' && request.name !== '';
+    const advice = isRehearsal ? [`the copy is backed up like any stack, until you run ${removal}`] : [];
     const status = {
       subject: describeScope(request) + (request.name && ` as ${request.name}`),
       backupId: run.id,
@@ -116,7 +120,7 @@ export class RestoreRequests {
       items: [...items],
       created: namesOf(objects),
       stacks: deploymentsOf(objects, '', '').map(({ stack }) => stack),
-      warnings: [...found.warnings, ...warnings, ...lacking, ...(cluster?.warnings ?? [])],
+      warnings: [...found.warnings, ...warnings, ...lacking, ...advice, ...(cluster?.warnings ?? [])],
     };
     return { restore: complete(request.id, { repository, work, status }, view), builds };
   }
