@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -34,7 +34,7 @@ if (inOwnMounts(import.meta.filename))
         mounts: [{ type: 'bind', source: join(host.directory, 'data'), target: '/data' }],
         // While `slow` exists, a probe runs into its timeout.
         healthcheck: {
-          test: ['CMD-SHELL', 'echo >>/data/probes; test ! -e /data/slow || sleep 600'],
+          test: ['CMD-SHELL', 'test ! -e /data/slow || { touch /data/hung; sleep 600; }'],
           intervalMs: 50,
           timeoutMs: 4000,
           retries: 1,
@@ -47,9 +47,8 @@ if (inOwnMounts(import.meta.filename))
     after(() => host.destroy(runtime));
 
     it('stops the processes, delays an exec, and fails no health check', async () => {
-      await runtime.execCollect('writer', { command: ['touch', '/data/slow'] });
-      const probes = (): number => readFileSync(join(host.directory, 'data/probes'), { flag: 'a+' }).length;
-      for (const count = probes(); probes() === count;) await sleep(5);
+      writeFileSync(join(host.directory, 'data/slow'), '');
+      while (!existsSync(join(host.directory, 'data/hung'))) await sleep(5);
       let exec: Promise<{ exitCode: number }> | undefined;
       await runtime.whileFrozen(['writer'], { timeoutMs: 60_000 }, async () => {
         const size = written();
