@@ -1,4 +1,5 @@
 import { constants, fstatSync, openSync, statfsSync } from 'node:fs';
+import { readBootId } from './boot-id.ts';
 import { Descriptor } from './descriptors.ts';
 import { hasErrorCode } from './errors.ts';
 import { checked, libc } from './libc.ts';
@@ -14,8 +15,11 @@ const getInfo = { request: 0x81f8943c, bytes: 504, flags: 288, uuid: 296, receiv
 
 export interface Subvolume {
   readonly uuid: string;
-  /** The last committed transaction that changed a file. A snapshot starts with its origin's. */
-  readonly changeId: number;
+  /**
+   * The boot, and the last committed transaction that changed a file. A snapshot starts with its origin's. The transaction alone would
+   * miss the writes that btrfs replays from its log after a power failure.
+   */
+  readonly changeId: string;
   /** `btrfs receive` has finished: it is read-only, and has the sender's UUID. */
   readonly isReceived: boolean;
 }
@@ -35,7 +39,7 @@ export function subvolumeAt(path: string): Subvolume | undefined {
     const isReadOnly = (info.readBigUInt64LE(getInfo.flags) & 1n) !== 0n;
     return {
       uuid: uuidAt(getInfo.uuid),
-      changeId: Number(info.readBigUInt64LE(getInfo.ctransid)),
+      changeId: `${readBootId()} ${info.readBigUInt64LE(getInfo.ctransid)}`,
       isReceived: isReadOnly && /[^0]/.test(uuidAt(getInfo.receivedUuid)),
     };
   } catch (error) {

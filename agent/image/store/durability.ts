@@ -1,10 +1,9 @@
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '../../../proto/base/index.ts';
-import { runOrThrow } from '../../host/index.ts';
+import { readBootId, runOrThrow } from '../../host/index.ts';
 import type { ImageLog } from '../types.ts';
 
-const bootIdPath = '/proc/sys/kernel/random/boot_id';
 /** A sync covers the whole file system, so operations are batched. */
 const syncDelayMs = 3_000;
 
@@ -17,7 +16,7 @@ export class Durability {
   readonly #root: string;
   readonly #marker: string;
   readonly #log: ImageLog;
-  readonly #bootId = readFileSync(bootIdPath, 'utf8').trim();
+  readonly #bootId = readBootId();
   #running = 0;
   /** Incremented by every write. A sync covers only what was written before it began. */
   #generation = 0;

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { test, type TestContext } from 'node:test';
@@ -66,6 +68,32 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
       },
     );
   }
+
+  test('keeps and sends writes that only the log of btrfs had at a power failure', { skip }, async (t) => {
+    const before = makeHost(t);
+    const owner = await before.start();
+    await owner.create();
+    owner.sh('echo one >row');
+    await owner.snapshot('s1');
+    owner.sh('echo two | dd of=row oflag=append conv=notrunc,fsync');
+    // What the disk holds now is what a power failure would leave.
+    const [returned, resumed] = [makeHost(t), makeHost(t)];
+    for (const { path } of [returned, resumed])
+      execFileSync('rsync', ['-aSx', '--exclude=lost+found', `${before.path}/`, path]);
+    await owner.volumes.close();
+    const bootId = '/proc/sys/kernel/random/boot_id';
+    writeFileSync(join(before.path, 'boot-id'), randomUUID());
+    execFileSync('mount', ['--bind', join(before.path, 'boot-id'), bootId]);
+    try {
+      const node = await returned.start();
+      assert.deepEqual(await node.run({ type: 'demote', ...role(2, 's1') }), { kept: 'data-kept' });
+      assert.equal(node.sh('cat row', 'data-kept'), 'one\ntwo\n');
+      await node.volumes.close();
+      assert.equal(await (await resumed.start()).snapshot('s2'), 's2');
+    } finally {
+      execFileSync('umount', [bootId]);
+    }
+  });
 
   test('takes a snapshot only after a change, and freezes only for several volumes', { skip }, async (t) => {
     const node = await makeHost(t).start();

@@ -86,7 +86,7 @@ export class SimulatedPool implements Pool {
   inspect(path: string): Subvolume | undefined {
     const { uuid, receivedUuid } = this.#identityOf(path) ?? {};
     if (uuid === undefined) return undefined;
-    return { uuid, changeId: this.#changeIds.get(uuid) ?? 0, isReceived: receivedUuid !== undefined };
+    return { uuid, changeId: String(this.#changeIds.get(uuid) ?? 0), isReceived: receivedUuid !== undefined };
   }
 
   async create(path: string, origin?: { readonly from: string }): Promise<void> {
