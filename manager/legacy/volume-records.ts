@@ -12,7 +12,11 @@ interface VolumeJson
   readonly copies: (Omit<CopyInput, 'state'> & { readonly state: string })[];
 }
 
-interface MoveJson extends Omit<VolumeMove, 'version' | 'createdAtMs' | 'updatedAtMs' | 'anonymous' | 'phase'> {
+/** No volume is replicated while a manager is older. */
+interface MoveJson extends Omit<
+  VolumeMove,
+  'version' | 'createdAtMs' | 'updatedAtMs' | 'anonymous' | 'phase' | 'replicated' | 'activated'
+> {
   readonly anonymous: AnonymousSlots;
   readonly phase: string;
 }
@@ -60,7 +64,14 @@ export const volumeCodecs: RecordCodecs = {
       anonymous: packAnonymous(json.anonymous),
       phase: valueNamed(phaseNames, json.phase),
     }),
-    toJson: ({ version: _version, createdAtMs: _createdAtMs, updatedAtMs: _updatedAtMs, ...move }): MoveJson => ({
+    toJson: ({
+      version: _version,
+      createdAtMs: _createdAtMs,
+      updatedAtMs: _updatedAtMs,
+      replicated: _replicated,
+      activated: _activated,
+      ...move
+    }): MoveJson => ({
       ...move,
       anonymous: unpackAnonymous(move.anonymous),
       phase: phaseNames[move.phase],
