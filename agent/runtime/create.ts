@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { join, normalize } from 'node:path';
 import { discardVolumes, commitVolumes, nameVolumes, inheritedVolumes } from './anonymous-volumes.ts';
 import { commandOf, writeSecretFiles } from './bundle.ts';
@@ -8,6 +7,7 @@ import type { Image, RootOptions } from '../image/types.ts';
 import type { ContainerConfig } from './config.ts';
 import { makeDirectories } from './container-files.ts';
 import type { Container } from './container.ts';
+import { newContainerId } from './container-id.ts';
 import { timestamp } from './context.ts';
 import type { Context } from './context.ts';
 import { withDefaults } from './host-defaults.ts';
@@ -29,7 +29,7 @@ export async function createContainer(context: Context, request: ContainerConfig
   const limits = possibleLimits(merged.limits ?? {}, context.facts);
   const config = { taskId: '', ...merged, limits, log: context.logs.settle(merged.log ?? {}) };
   const [path = '', ...args] = commandOf({ ...config, init: false }, undefined);
-  const id = randomBytes(32).toString('hex');
+  const id = newContainerId();
   const name = request.name === '' ? makeName((taken) => context.containers.isClaimed(taken)) : request.name;
   const entry = new ContainerEntry({
     ...blankContainer,

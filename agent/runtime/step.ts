@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -6,6 +5,7 @@ import type { StepMount, StepNetwork, StepRequest, StepRunner } from '../build/t
 import { killGroup, spawnPiped } from '../host/index.ts';
 import { specText } from './bundle.ts';
 import type { ContainerConfig, NetworkConfig } from './config.ts';
+import { newContainerId } from './container-id.ts';
 import type { Context } from './context.ts';
 import { blankContainer } from './create.ts';
 import { deleteContainer } from './monitor.ts';
@@ -24,7 +24,7 @@ const buildNetwork = 'bridge';
  */
 export function stepRunner(context: Context): StepRunner {
   return async (request) => {
-    const id = randomBytes(32).toString('hex');
+    const id = newContainerId();
     const [name, config] = [`build-${request.id}`, configOf(request)];
     const entry = new ContainerEntry({
       ...blankContainer,
