@@ -30,7 +30,7 @@ async function pair(first: Work, second: Work): Promise<number> {
 interface Copy {
   readonly cwd: string;
   sh(this: void, script: string): string;
-  /** `scanning` stands in for the source's scan. */
+  /** `scanning` replaces the source's scan. */
   copy(this: void, pass: CopyPass, scanning?: Work): Promise<number>;
 }
 

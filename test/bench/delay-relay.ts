@@ -1,4 +1,4 @@
-/** `delay-relay.ts DEVICE MS`: creates a TUN device that returns every packet after a delay. It stands in for netem. */
+/** `delay-relay.ts DEVICE MS`: creates a TUN device that returns every packet after a delay. It works without netem. */
 import { constants, openSync, readSync, writeSync } from 'node:fs';
 import { hasErrorCode } from '../../agent/host/errors.ts';
 import { checked, libc } from '../../agent/host/libc.ts';

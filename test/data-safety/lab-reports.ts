@@ -82,15 +82,15 @@ export class LabReports {
   }
 
   async #read(database: Database, { rewind }: Loss, image: string, path: string): Promise<Map<string, Rows>> {
-    const { keeper, keptAs } = rewind;
+    const { keptOn, keptAs } = rewind;
     const list = database === 'postgres' ? `tsctl volume ls --quiet | grep ^${volumeName}` : `ls -d ${path}*`;
-    const { stdout } = await lab.execResult(this.#cluster.lab, keeper, ['sh', '-c', list]);
+    const { stdout } = await lab.execResult(this.#cluster.lab, keptOn, ['sh', '-c', list]);
     const names = stdout.split('\n').filter(Boolean);
     const copies = new Map<string, Rows>();
     for (const name of names.includes(keptAs) ? [keptAs] : names) {
       const run = ['tsctl', 'run', '--rm', '--network', 'none', '-v', `${name}:/kept:ro`, image, `read-${database}`];
-      const result = await lab.execResult(this.#cluster.lab, keeper, run, { timeoutMs: waitLimitMs });
-      if (result.code !== 0 && name === keptAs) throw new Error(`cannot read ${name} on ${keeper}: ${result.stderr}`);
+      const result = await lab.execResult(this.#cluster.lab, keptOn, run, { timeoutMs: waitLimitMs });
+      if (result.code !== 0 && name === keptAs) throw new Error(`cannot read ${name} on ${keptOn}: ${result.stderr}`);
       copies.set(name, parseRows(result.stdout.trim().split('\n')));
     }
     return copies;

@@ -31,7 +31,7 @@ export interface Rewind {
   readonly lostMs?: number;
   readonly host: string;
   /** The host that keeps the previous data, and the name of that copy unless it merely became stale. */
-  readonly keeper: string;
+  readonly keptOn: string;
   readonly keptAs: string;
 }
 
@@ -39,7 +39,7 @@ export interface Rewind {
 export interface Loss {
   readonly rewind: Rewind;
   rows: readonly Row[];
-  /** The user has removed a stale copy on the keeper, which may have been this one. */
+  /** The user has removed a stale copy on that host, which may have been this one. */
   mayBeRemoved: boolean;
 }
 
@@ -88,7 +88,7 @@ export class Ledger {
       if (other !== undefined)
         this.#fail(`${writer} on ${host} runs on a copy that lacks row ${number} of ${other.writer}`);
       for (const row of doubtful) if (row.number < number) rows.set(row.number, row);
-      // The latest rewind did not take those, so its keeper may have had nothing to keep.
+      // The latest rewind did not take those, so its host may have had nothing to keep.
       const loss = this.losses.at(-1);
       if (doubtful.length > 0 && loss !== undefined && loss.rewind === this.#branch.rewind)
         loss.rows = loss.rows.filter((row) => rows.get(row.number) !== row);
@@ -134,14 +134,14 @@ export class Ledger {
   /** The host has lost all its copies. */
   keptDeleted(host: Host): void {
     this.#enqueue((atMs) => {
-      this.losses = this.losses.filter(({ rewind }) => rewind.keeper !== host);
+      this.losses = this.losses.filter(({ rewind }) => rewind.keptOn !== host);
       this.#clearedAtMs.set(host, atMs);
     });
   }
 
   staleRemoved(host: string): void {
     this.#enqueue(() => {
-      for (const loss of this.losses) loss.mayBeRemoved ||= loss.rewind.keeper === host;
+      for (const loss of this.losses) loss.mayBeRemoved ||= loss.rewind.keptOn === host;
     });
   }
 
@@ -169,14 +169,14 @@ export class Ledger {
     };
   }
 
-  /** Checks the keeper's copies, by name. A copy has another name until its host has set it aside, or if that was overtaken. */
-  expectKept({ rewind: { id, keeper, keptAs }, rows, mayBeRemoved }: Loss, copies: ReadonlyMap<string, Rows>): void {
+  /** Checks the keptOn's copies, by name. A copy has another name until its host has set it aside, or if that was overtaken. */
+  expectKept({ rewind: { id, keptOn, keptAs }, rows, mayBeRemoved }: Loss, copies: ReadonlyMap<string, Rows>): void {
     const named = copies.get(keptAs);
     if (named === undefined && mayBeRemoved) return;
     const lost = rows.filter(({ number, writer }) => this.#branch.rows.get(number)?.writer !== writer);
     const hasAll = (copy: Rows): boolean => lost.every((row) => has(copy, row));
     if (lost.length > 0 && !(named === undefined ? [...copies.values()] : [named]).some(hasAll))
-      this.#fail(`${keeper} has not kept the ${lost.length} rows that ${id} took in ${keptAs || 'a stale copy'}`);
+      this.#fail(`${keptOn} has not kept the ${lost.length} rows that ${id} took in ${keptAs || 'a stale copy'}`);
   }
 
   #enqueue(judge: (atMs: number) => void): void {
@@ -215,7 +215,7 @@ export class Ledger {
       this.#fail(`${id} lost rows from after the ${lostMs} ms that it reported`);
     this.losses = this.losses.filter((loss) => !('undo' in to && loss.rewind.id === to.undo));
     const lastMs = lost.reduce((latest, { atMs }) => Math.max(latest, atMs), -Infinity);
-    if (lost.length > 0 && (this.#clearedAtMs.get(rewind.keeper) ?? -Infinity) < lastMs)
+    if (lost.length > 0 && (this.#clearedAtMs.get(rewind.keptOn) ?? -Infinity) < lastMs)
       this.losses.push({ rewind, rows: lost, mayBeRemoved: false });
     this.#ended.set(id, before);
     const sinceMs = Math.min(rewind.atMs, latestMs);

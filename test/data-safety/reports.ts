@@ -10,7 +10,7 @@ export function hostOf(hostname: string): string {
 
 export function rewindOfFailover(failover: Failover): Rewind {
   const { atMs, from, to, snapshotAtMs, lostMs, divergedVolume } = failover;
-  const places = { host: hostOf(to), keeper: hostOf(from), keptAs: divergedVolume };
+  const places = { host: hostOf(to), keptOn: hostOf(from), keptAs: divergedVolume };
   const id = `the failover at ${Math.floor(atMs)}`;
   return { id, sinceMs: atMs, atMs, to: { timeMs: snapshotAtMs }, lostMs, ...places };
 }
@@ -19,6 +19,6 @@ export function rewindOfRestore(
   { hostname, previousHostname, kept }: RestoreItem,
   rest: Pick<Rewind, 'id' | 'sinceMs' | 'atMs' | 'to'>,
 ): Rewind {
-  const keeper = previousHostname || hostname;
-  return { ...rest, host: hostOf(hostname), keeper: hostOf(keeper), keptAs: keeper === hostname ? kept : '' };
+  const keptOn = previousHostname || hostname;
+  return { ...rest, host: hostOf(hostname), keptOn: hostOf(keptOn), keptAs: keptOn === hostname ? kept : '' };
 }

@@ -39,7 +39,7 @@ export class SimulatedWriters {
       const ledger = this.ledgers[database];
       for (const { host, directory } of this.servers(database))
         ledger.expectRows()(new Map(rowsIn(this.#agent(host), directory).entries()), 'ok');
-      for (const loss of ledger.losses) ledger.expectKept(loss, this.#copiesOn(loss.rewind.keeper, sources[database]));
+      for (const loss of ledger.losses) ledger.expectKept(loss, this.#copiesOn(loss.rewind.keptOn, sources[database]));
     }
   }
 
