@@ -136,13 +136,13 @@ function lazyPage(changes: Change[]): Page {
 }
 
 function encodeChanges(changes: readonly Change[]): Buffer {
-  const lists: Record<List, object[]> = { endpoints: [], services: [], nodes: [], published: [] };
+  const lists: Partial<Record<List, object[]>> = {};
   const readyIds: string[] = [];
   const removedIds: string[] = [];
   for (const [id, entry] of changes) {
     if (entry === undefined) removedIds.push(id);
     else if (entry === 'ready') readyIds.push(id);
-    else lists[entry.list].push(entry.item);
+    else (lists[entry.list] ??= []).push(entry.item);
   }
   return encodeFeedPage({ ...lists, removedIds, readyIds });
 }

@@ -6,6 +6,7 @@ import type { HeartbeatInput as _tallship_v1_HeartbeatInput, Heartbeat as _talls
 import type { TaskReportInput as _tallship_v1_TaskReportInput, TaskReport as _tallship_v1_TaskReport } from '../../tallship/v1/TaskReport.ts';
 import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDescription as _tallship_v1_NodeDescription } from '../../tallship/v1/NodeDescription.ts';
 import type { AttachmentRequestsInput as _tallship_v1_AttachmentRequestsInput, AttachmentRequests as _tallship_v1_AttachmentRequests } from '../../tallship/v1/AttachmentRequests.ts';
+import type { ProxyStatusInput as _tallship_v1_ProxyStatusInput, ProxyStatus as _tallship_v1_ProxyStatus } from '../../tallship/v1/ProxyStatus.ts';
 import type { ContentReportInput as _tallship_v1_ContentReportInput, ContentReport as _tallship_v1_ContentReport } from '../../tallship/v1/ContentReport.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -25,6 +26,7 @@ export interface AgentMessageInput {
    * Sent at the start of each session, and after each change.
    */
   'attachments'?: (_tallship_v1_AttachmentRequestsInput);
+  'proxy'?: (_tallship_v1_ProxyStatusInput);
   'content'?: (_tallship_v1_ContentReportInput);
 }
 
@@ -44,5 +46,6 @@ export interface AgentMessage {
    * Sent at the start of each session, and after each change.
    */
   'attachments'?: (_tallship_v1_AttachmentRequests);
+  'proxy'?: (_tallship_v1_ProxyStatus);
   'content'?: (_tallship_v1_ContentReport);
 }

@@ -5,6 +5,11 @@ import type { NetworkEndpointInput as _tallship_v1_NetworkEndpointInput, Network
 import type { NetworkServiceInput as _tallship_v1_NetworkServiceInput, NetworkService as _tallship_v1_NetworkService } from '../../tallship/v1/NetworkService.ts';
 import type { NodeAddressInput as _tallship_v1_NodeAddressInput, NodeAddress as _tallship_v1_NodeAddress } from '../../tallship/v1/NodeAddress.ts';
 import type { PublishedServiceInput as _tallship_v1_PublishedServiceInput, PublishedService as _tallship_v1_PublishedService } from '../../tallship/v1/PublishedService.ts';
+import type { ProxySettingsInput as _tallship_v1_ProxySettingsInput, ProxySettings as _tallship_v1_ProxySettings } from '../../tallship/v1/ProxySettings.ts';
+import type { IngressServiceInput as _tallship_v1_IngressServiceInput, IngressService as _tallship_v1_IngressService } from '../../tallship/v1/IngressService.ts';
+import type { IngressServerInput as _tallship_v1_IngressServerInput, IngressServer as _tallship_v1_IngressServer } from '../../tallship/v1/IngressServer.ts';
+import type { IngressCertificateInput as _tallship_v1_IngressCertificateInput, IngressCertificate as _tallship_v1_IngressCertificate } from '../../tallship/v1/IngressCertificate.ts';
+import type { IngressChallengeInput as _tallship_v1_IngressChallengeInput, IngressChallenge as _tallship_v1_IngressChallenge } from '../../tallship/v1/IngressChallenge.ts';
 
 export interface FeedPageInput {
   'endpoints'?: (_tallship_v1_NetworkEndpointInput)[];
@@ -16,6 +21,14 @@ export interface FeedPageInput {
    * Known endpoints that are now `ready` and not `starting`, and otherwise unchanged.
    */
   'readyIds'?: (string)[];
+  /**
+   * Only in the feed `ingress`. The fields are those of IngressConfig.
+   */
+  'proxySettings'?: (_tallship_v1_ProxySettingsInput)[];
+  'ingressServices'?: (_tallship_v1_IngressServiceInput)[];
+  'ingressServers'?: (_tallship_v1_IngressServerInput)[];
+  'certificates'?: (_tallship_v1_IngressCertificateInput)[];
+  'challenges'?: (_tallship_v1_IngressChallengeInput)[];
 }
 
 export interface FeedPage {
@@ -28,4 +41,12 @@ export interface FeedPage {
    * Known endpoints that are now `ready` and not `starting`, and otherwise unchanged.
    */
   'readyIds': (string)[];
+  /**
+   * Only in the feed `ingress`. The fields are those of IngressConfig.
+   */
+  'proxySettings': (_tallship_v1_ProxySettings)[];
+  'ingressServices': (_tallship_v1_IngressService)[];
+  'ingressServers': (_tallship_v1_IngressServer)[];
+  'certificates': (_tallship_v1_IngressCertificate)[];
+  'challenges': (_tallship_v1_IngressChallenge)[];
 }
