@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { addAbortListener, once } from 'node:events';
 import { copyFileSync, existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -11,6 +11,8 @@ const kernel = '/var/cache/tallship-test/guest';
 const libraries = join(kernel, 'usr/lib/x86_64-linux-gnu');
 
 export const skip = skipUnless(existsSync(kernel), 'the guest kernel is missing: run test/guest/install-kernel');
+
+const limitMs = 400_000;
 
 const quote = (word: string): string => `'${word.replaceAll("'", String.raw`'\''`)}'`;
 
@@ -36,9 +38,15 @@ export async function runInGuest(args: readonly string[], signal: AbortSignal): 
       `KERNEL=${kernel}`,
     ],
     // The kernel signals its whole process group when it halts.
-    { cwd: libraries, env: { LD_LIBRARY_PATH: libraries }, detached: true, signal, stdio: ['ignore', 'pipe', 'pipe'] },
+    { cwd: libraries, env: { LD_LIBRARY_PATH: libraries }, detached: true, stdio: ['ignore', 'pipe', 'pipe'] },
   );
+  const limit = AbortSignal.timeout(limitMs);
+  // A stalled kernel ignores SIGTERM, and each process of the guest is also one of the host.
+  using _kill = addAbortListener(AbortSignal.any([signal, limit]), () => process.kill(-Number(guest.pid), 'SIGKILL'));
   const [stdout, stderr] = await Promise.all([text(guest.stdout), text(guest.stderr), once(guest, 'close')]);
-  assert.equal(read('status'), '0\n', `${read('output')}\nconsole:\n${stdout}${stderr}`);
+  const report = `${read('output')}\nconsole:\n${stdout}${stderr}`;
+  if (limit.aborted)
+    throw new DOMException(`the guest did not halt within ${limitMs / 1000} s:\n${report}`, 'TimeoutError');
+  assert.equal(read('status'), '0\n', report);
   return read('output');
 }
