@@ -1,4 +1,4 @@
-import { closestWord } from '../values/closest-word.ts';
+import { closestWord } from '../../proto/base/closest-word.ts';
 import { schemaKeys, validate, type SchemaError } from '../schema/validate.ts';
 import { limits } from './limits.ts';
 import { sections } from './normalize.ts';

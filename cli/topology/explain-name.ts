@@ -1,5 +1,5 @@
 import type { ResolverTest, Service } from '../../proto/model/index.ts';
-import { closestWord } from '../values/closest-word.ts';
+import { closestWord } from '../../proto/base/closest-word.ts';
 import { attachedNetworks, observationOf, shortName, type Topology } from './model.ts';
 import { findContainers, type TraceEndpoint } from './trace-path.ts';
 import { noHealthyTask, type Workloads } from './workloads.ts';

@@ -1,6 +1,6 @@
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
-import { closestWord } from '../values/closest-word.ts';
+import { closestWord } from '../../proto/base/closest-word.ts';
 import { Agents } from './agents.ts';
 import { collectTopology, collectWorkloads } from './collect.ts';
 import { hasFailed, type TraceReport } from './draw-trace.ts';

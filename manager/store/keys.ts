@@ -6,6 +6,7 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
+import { domainOf } from '../../proto/model/routes.ts';
 import { countersOf } from '../../proto/model/task-counts.ts';
 
 /**
@@ -32,6 +33,7 @@ const lookupKeys: KeysOfKind = {
     ...(service.removing ? [] : referencesOf(service).map((id) => joinKey('uses', id))),
     ...(isGlobal(service.spec.mode) ? [joinKey('global')] : []),
     ...(optionsOf(service).oneOff && !service.removing ? [joinKey('one-off')] : []),
+    ...domainKeys(service),
   ],
   CREDENTIAL: ({ details }) => [joinKey('fingerprint', details.fingerprint)],
   REVISION: ({ stack, summary }) => [joinKey('stack', stack, String(summary.revision).padStart(10, '0'))],
@@ -76,6 +78,11 @@ function referencesOf(service: Service): string[] {
   const { container, networks } = service.spec.task;
   const files = [...container.secrets, ...container.configs].map((file) => file.source);
   return [...new Set([...networks.map((attachment) => attachment.network), ...files])];
+}
+
+function domainKeys(service: Service): string[] {
+  const routes = domainOf(service)?.routes;
+  return routes === undefined ? [] : [joinKey('routed'), ...new Set(routes.map(({ host }) => joinKey('host', host)))];
 }
 
 /** Ports that every node answers on belong to one service; both those asked for and those the allocator chose. */

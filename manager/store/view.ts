@@ -101,6 +101,11 @@ export class View {
     return this.lookup('SERVICE', 'global');
   }
 
+  /** Services that have a domain, or this one. `activeRoutes` tells which of their routes are served. */
+  routedServices(host?: string): Service[] {
+    return host === undefined ? this.lookup('SERVICE', 'routed') : this.lookup('SERVICE', 'host', host);
+  }
+
   /** Services whose present spec names this network, secret or config by id; not those that are being removed. */
   servicesUsing(id: string): Service[] {
     return this.lookup('SERVICE', 'uses', id);

@@ -3,6 +3,7 @@ import type { OutagePolicy } from '../gen/tallship/v1/OutagePolicy.ts';
 import type { ServiceOptions } from '../gen/tallship/v1/ServiceOptions.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { normalizeSource } from './data-source.ts';
+import { domainLabel, parseDomainLabels } from './domain-labels.ts';
 import type { Task } from './objects.ts';
 
 export const outagePolicyLabel = 'tallship.outage-policy';
@@ -43,7 +44,8 @@ export function parseOptions(labels: Task['labels']): ServiceOptions | undefined
   const { [outagePolicyLabel]: policy, [scheduleLabel]: cron, [disposableLabel]: disposable } = labels;
   const compose = labels[behaviorLabel] === 'compose';
   const oneOff = oneOffLabel in labels;
-  if ((policy ?? cron ?? disposable) === undefined && !compose && !oneOff) return undefined;
+  const domain = domainLabel in labels && !oneOff ? parseDomainLabels(labels).options : undefined;
+  if ((policy ?? cron ?? disposable ?? domain) === undefined && !compose && !oneOff) return undefined;
   const [, timezone = 'UTC', pattern = cron] = /^CRON_TZ=(\S+)\s+(.+)$/.exec(cron ?? '') ?? [];
   const mounts = disposable === 'true' ? [] : (disposable?.split(',') ?? []);
   return {
@@ -53,6 +55,7 @@ export function parseOptions(labels: Task['labels']): ServiceOptions | undefined
     disposableMounts: mounts.map((item) => normalizeSource(item.trim())),
     compose,
     oneOff,
+    ...(domain && { domain }),
   };
 }
 

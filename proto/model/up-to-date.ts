@@ -23,12 +23,14 @@ function runtimePart(spec: TaskSpec): unknown {
   return { ...rest, container: { ...runtime, mounts } };
 }
 
+export function hasSameRuntime(a: TaskSpec, b: TaskSpec): boolean {
+  return a === b || isEqual(runtimePart(a), runtimePart(b));
+}
+
 /** Whether a task does what its service asks for now. Scaling writes the spec anew but leaves the tasks, so their content decides. */
 export function isUpToDate(task: Task, service: Service): boolean {
   // Newer than the service: whoever asks has read the service first.
   if (task.specVersion >= service.specVersion) return true;
   if (isFenced(task) !== isFenced(service.spec)) return false;
-  return (
-    isEqual(runtimePart(task.spec), runtimePart(service.spec.task)) && isEqual(task.hostPorts, hostPortsOf(service))
-  );
+  return hasSameRuntime(task.spec, service.spec.task) && isEqual(task.hostPorts, hostPortsOf(service));
 }

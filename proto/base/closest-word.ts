@@ -1,6 +1,9 @@
 /** The candidate of which `word` is most likely a misspelling; the first among equals. */
-export function closestWord(word: string, candidates: readonly string[]): string | undefined {
-  const editsMax = Math.min(10, Math.ceil(word.length / 3));
+export function closestWord(
+  word: string,
+  candidates: readonly string[],
+  editsMax = Math.min(10, Math.ceil(word.length / 3)),
+): string | undefined {
   return candidates
     .map((candidate) => ({ candidate, edits: editDistance(candidate, word.slice(0, 100)) }))
     .filter(({ edits }) => edits <= editsMax)
