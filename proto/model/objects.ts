@@ -47,6 +47,7 @@ export const fieldOfStoredKind = {
   NOTIFY_TARGET: 'notifyTarget',
   PROBLEM: 'problem',
   RESTORE: 'restore',
+  INGRESS_SETTINGS: 'ingressSettings',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

@@ -25,6 +25,7 @@ import type { RestoreInput as _tallship_v1_RestoreInput, Restore as _tallship_v1
 import type { NotifyTargetInput as _tallship_v1_NotifyTargetInput, NotifyTarget as _tallship_v1_NotifyTarget } from '../../tallship/v1/NotifyTarget.ts';
 import type { ProblemInput as _tallship_v1_ProblemInput, Problem as _tallship_v1_Problem } from '../../tallship/v1/Problem.ts';
 import type { VolumeSettingsInput as _tallship_v1_VolumeSettingsInput, VolumeSettings as _tallship_v1_VolumeSettings } from '../../tallship/v1/VolumeSettings.ts';
+import type { IngressSettingsInput as _tallship_v1_IngressSettingsInput, IngressSettings as _tallship_v1_IngressSettings } from '../../tallship/v1/IngressSettings.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -57,6 +58,7 @@ export interface ObjectInput {
   'notifyTarget'?: (_tallship_v1_NotifyTargetInput);
   'problem'?: (_tallship_v1_ProblemInput);
   'volumeSettings'?: (_tallship_v1_VolumeSettingsInput);
+  'ingressSettings'?: (_tallship_v1_IngressSettingsInput);
 }
 
 /**
@@ -90,4 +92,5 @@ export interface Object {
   'notifyTarget'?: (_tallship_v1_NotifyTarget);
   'problem'?: (_tallship_v1_Problem);
   'volumeSettings'?: (_tallship_v1_VolumeSettings);
+  'ingressSettings'?: (_tallship_v1_IngressSettings);
 }

@@ -3,6 +3,7 @@
 
 import type { OutagePolicyInput as _tallship_v1_OutagePolicyInput, OutagePolicy as _tallship_v1_OutagePolicy } from '../../tallship/v1/OutagePolicy.ts';
 import type { JobScheduleInput as _tallship_v1_JobScheduleInput, JobSchedule as _tallship_v1_JobSchedule } from '../../tallship/v1/JobSchedule.ts';
+import type { DomainOptionsInput as _tallship_v1_DomainOptionsInput, DomainOptions as _tallship_v1_DomainOptions } from '../../tallship/v1/DomainOptions.ts';
 
 /**
  * The `tallship.*` labels of a service or task, parsed. Users set the labels, which older nodes and Docker's clients preserve.
@@ -23,6 +24,7 @@ export interface ServiceOptionsInput {
    * A job from `stack run`: it runs at most once, and is removed when it has ended.
    */
   'oneOff'?: (boolean);
+  'domain'?: (_tallship_v1_DomainOptionsInput);
 }
 
 /**
@@ -44,4 +46,5 @@ export interface ServiceOptions {
    * A job from `stack run`: it runs at most once, and is removed when it has ended.
    */
   'oneOff': (boolean);
+  'domain'?: (_tallship_v1_DomainOptions);
 }

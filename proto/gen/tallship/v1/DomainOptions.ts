@@ -1,0 +1,41 @@
+// @ts-nocheck
+// Original file: ingress-settings.proto
+
+import type { DomainRouteInput as _tallship_v1_DomainRouteInput, DomainRoute as _tallship_v1_DomainRoute } from '../../tallship/v1/DomainRoute.ts';
+import type { HttpsModeInput as _tallship_v1_HttpsModeInput, HttpsMode as _tallship_v1_HttpsMode } from '../../tallship/v1/HttpsMode.ts';
+
+/**
+ * The `tallship.domain*` labels of a service, parsed.
+ */
+export interface DomainOptionsInput {
+  'routes'?: (_tallship_v1_DomainRouteInput)[];
+  /**
+   * 0 if no label sets it.
+   */
+  'port'?: (number);
+  'https'?: (_tallship_v1_HttpsModeInput);
+  'sticky'?: (boolean);
+  'accessLog'?: (boolean);
+  /**
+   * The service receives paths without the route's prefix.
+   */
+  'stripPrefix'?: (boolean);
+}
+
+/**
+ * The `tallship.domain*` labels of a service, parsed.
+ */
+export interface DomainOptions {
+  'routes': (_tallship_v1_DomainRoute)[];
+  /**
+   * 0 if no label sets it.
+   */
+  'port': (number);
+  'https': (_tallship_v1_HttpsMode);
+  'sticky': (boolean);
+  'accessLog': (boolean);
+  /**
+   * The service receives paths without the route's prefix.
+   */
+  'stripPrefix': (boolean);
+}

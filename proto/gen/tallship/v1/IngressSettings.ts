@@ -1,0 +1,27 @@
+// @ts-nocheck
+// Original file: ingress-settings.proto
+
+import type { IngressSpecInput as _tallship_v1_IngressSpecInput, IngressSpec as _tallship_v1_IngressSpec } from '../../tallship/v1/IngressSpec.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * Stored once, from the first `ingress configure` on.
+ */
+export interface IngressSettingsInput {
+  'id'?: (string);
+  'version'?: (number | string | Long);
+  'createdAtMs'?: (number | string | Long);
+  'updatedAtMs'?: (number | string | Long);
+  'spec'?: (_tallship_v1_IngressSpecInput);
+}
+
+/**
+ * Stored once, from the first `ingress configure` on.
+ */
+export interface IngressSettings {
+  'id': (string);
+  'version': (number);
+  'createdAtMs': (number);
+  'updatedAtMs': (number);
+  'spec': (_tallship_v1_IngressSpec);
+}
