@@ -1,0 +1,55 @@
+/** The lines of HAProxy's configuration that measure and log requests. */
+
+export const latencyTable = 'request-latencies';
+/** In the directory to which the worker is chrooted. */
+export const logSocketName = 'log.sock';
+/** Holds the lines while the agent is busy or restarts. */
+const ringBytes = 4 * 1024 * 1024;
+const lineBytesMax = 4096;
+
+export function requestSections({ hasAccessLog }: { readonly hasAccessLog: boolean }): string[] {
+  const table = [`backend ${latencyTable}`, '  stick-table type string len 80 size 1m store conn_cnt'];
+  const ring = [
+    'ring access-log',
+    '  format raw',
+    `  maxlen ${lineBytesMax}`,
+    `  size ${ringBytes}`,
+    '  timeout connect 1s',
+    '  timeout server 1h',
+    `  server agent unix@/${logSocketName}`,
+  ];
+  return hasAccessLog ? [...table, ...ring] : table;
+}
+
+/** A line starts with the service's ID and the time. The query is left out, because it often holds a token. */
+export function frontendLogRules(hasAccessLog: boolean): string[] {
+  if (!hasAccessLog) return [];
+  const request = '%ci %HM %[var(txn.log_host)]%HPO %ST bytes=%B ms=%Ta';
+  const format = `%b %[date(0,ms)] ${request} task=%[var(txn.log_task)] end=%ts agent="%[var(txn.log_agent)]"`;
+  return [
+    `  log ring@access-log len ${lineBytesMax} format raw local0`,
+    `  log-format '${format}'`,
+    '  http-request set-log-level silent',
+  ];
+}
+
+/** For the backend of a service. `tasksMap` is the file that maps `<backend>/<server>` to a task's ID. */
+export function requestRules({ accessLog, tasksMap }: { accessLog: boolean; tasksMap: string }): string[] {
+  // HAProxy has no histogram, so a table counts the responses by the first digit and the length of their milliseconds.
+  const latency = [
+    '  http-request set-var(txn.start_ms) date(0,ms)',
+    '  http-response set-var(txn.ms) date(0,ms),sub(txn.start_ms)',
+    '  http-response set-var(txn.digits) var(txn.ms),length',
+    '  http-response set-var(txn.digit) var(txn.ms),lower,bytes(0,1)',
+    `  http-response track-sc2 be_name,concat(/,txn.digit),concat(/,txn.digits) table ${latencyTable}`,
+  ];
+  if (!accessLog) return latency;
+  return [
+    ...latency,
+    '  http-request set-log-level info',
+    '  http-request set-var(txn.log_host) req.hdr(host)',
+    '  http-request set-var(txn.log_agent) req.fhdr(user-agent),bytes(0,200),json(ascii)',
+    '  http-after-response set-var(txn.log_slot) srv_name',
+    `  http-after-response set-var(txn.log_task) be_name,concat(/,txn.log_slot),map(${tasksMap})`,
+  ];
+}
