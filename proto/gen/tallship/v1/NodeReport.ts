@@ -6,6 +6,7 @@ import type { DnsFailureInput as _tallship_v1_DnsFailureInput, DnsFailure as _ta
 import type { PathSampleInput as _tallship_v1_PathSampleInput, PathSample as _tallship_v1_PathSample } from '../../tallship/v1/PathSample.ts';
 import type { NodeStatsInput as _tallship_v1_NodeStatsInput, NodeStats as _tallship_v1_NodeStats } from '../../tallship/v1/NodeStats.ts';
 import type { ContainerStatsInput as _tallship_v1_ContainerStatsInput, ContainerStats as _tallship_v1_ContainerStats } from '../../tallship/v1/ContainerStats.ts';
+import type { RequestStatsInput as _tallship_v1_RequestStatsInput, RequestStats as _tallship_v1_RequestStats } from '../../tallship/v1/RequestStats.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -55,6 +56,10 @@ export interface NodeReportInput {
    */
   'stats'?: (_tallship_v1_NodeStatsInput);
   'containers'?: (_tallship_v1_ContainerStatsInput)[];
+  /**
+   * From an ingress node, for each service that got requests.
+   */
+  'requests'?: (_tallship_v1_RequestStatsInput)[];
 }
 
 /**
@@ -104,4 +109,8 @@ export interface NodeReport {
    */
   'stats'?: (_tallship_v1_NodeStats);
   'containers': (_tallship_v1_ContainerStats)[];
+  /**
+   * From an ingress node, for each service that got requests.
+   */
+  'requests': (_tallship_v1_RequestStats)[];
 }

@@ -67,6 +67,10 @@ export interface TaskInput {
    */
   'crashes'?: (number);
   /**
+   * Set while the task is a canary: the share of the requests that the canaries of its service get together.
+   */
+  'canaryPercent'?: (number);
+  /**
    * The node's generic resources that the scheduler assigned to this task.
    */
   'genericResources'?: (_tallship_v1_GenericResourceInput)[];
@@ -136,6 +140,10 @@ export interface Task {
    * Consecutive early failures of the slot's earlier tasks. Cleared once this one has run stably.
    */
   'crashes'?: (number);
+  /**
+   * Set while the task is a canary: the share of the requests that the canaries of its service get together.
+   */
+  'canaryPercent'?: (number);
   /**
    * The node's generic resources that the scheduler assigned to this task.
    */

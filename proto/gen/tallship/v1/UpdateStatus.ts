@@ -2,6 +2,7 @@
 // Original file: objects.proto
 
 import type { UpdateStateInput as _tallship_v1_UpdateStateInput, UpdateState as _tallship_v1_UpdateState } from '../../tallship/v1/UpdateState.ts';
+import type { CanaryStatusInput as _tallship_v1_CanaryStatusInput, CanaryStatus as _tallship_v1_CanaryStatus } from '../../tallship/v1/CanaryStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface UpdateStatusInput {
@@ -21,6 +22,7 @@ export interface UpdateStatusInput {
    * Why the service rolled itself back. It outlasts `message`, and is absent in a rollback that a user asked for.
    */
   'failure'?: (string);
+  'canary'?: (_tallship_v1_CanaryStatusInput);
 }
 
 export interface UpdateStatus {
@@ -40,4 +42,5 @@ export interface UpdateStatus {
    * Why the service rolled itself back. It outlasts `message`, and is absent in a rollback that a user asked for.
    */
   'failure'?: (string);
+  'canary'?: (_tallship_v1_CanaryStatus);
 }
