@@ -1,0 +1,168 @@
+/** One attempt to get a domain's certificate: the DNS check, and then the order. */
+import { randomBytes } from 'node:crypto';
+import { sleep, type Clock, type Log } from '../../proto/base/index.ts';
+import type { HttpChallenge } from '../../proto/gen/tallship/v1/HttpChallenge.ts';
+import { certificateId, isPublicAuthority, type Issuance } from '../../proto/model/certificates.ts';
+import { ingressSettingsId, ingressSettingsOf, isIngressNode } from '../../proto/model/ingress-settings.ts';
+import { oneLine } from '../../proto/base/one-line.ts';
+import type { Store, Transaction, View } from '../store/index.ts';
+import { AuthorityError, type Authority } from './authority.ts';
+import { checkDns } from './dns-check.ts';
+import type { DnsVerdict, Probe } from './dns-verdict.ts';
+import { completeOrder } from './order.ts';
+import { parseCertificate, type ParsedCertificate } from './parse.ts';
+import { afterFailure, attemptTimeMs, checkDelayMs, renewalTimeMs } from './plan.ts';
+
+export interface AttemptPorts {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly proxies: {
+    /** Resolves once every connected ingress node serves the state of that version of the store. */
+    applied(version: number, signal: AbortSignal): Promise<void>;
+    isAnyServing(): boolean;
+  };
+}
+
+/** A node that hangs, or whose proxy fails, holds up an attempt for no longer than this. */
+const publishMsMax = 10_000;
+const servingPollMs = 200;
+const errorLengthMax = 1000;
+
+/** Stores the challenge of the DNS check. The back-off of another directory does not apply. */
+export function beginIssuance(tx: Transaction, host: string, directory: string): void {
+  const random = (): string => randomBytes(16).toString('hex');
+  const token = random();
+  const forced = tx.get('ISSUANCE', host)?.forced ?? false;
+  tx.put('ISSUANCE', { id: host, directory, forced, challenges: [{ token, response: `${token}.${random()}` }] });
+}
+
+export class Attempt {
+  readonly #ports: AttemptPorts;
+  readonly #authority: Authority;
+  readonly #issuance: Issuance;
+  readonly #signal: AbortSignal;
+
+  constructor(ports: AttemptPorts, authority: Authority, issuance: Issuance, signal: AbortSignal) {
+    this.#ports = ports;
+    this.#authority = authority;
+    this.#issuance = issuance;
+    this.#signal = signal;
+  }
+
+  /** Returns the delay until the next one. */
+  async run(): Promise<number> {
+    const { store, clock, log } = this.#ports;
+    const issuance = this.#issuance;
+    const settingsAtMs = store.view().get('INGRESS_SETTINGS', ingressSettingsId)?.updatedAtMs ?? 0;
+    const waitMs = (doubt: string): number => attemptTimeMs(issuance, doubt, settingsAtMs, clock.now()) - clock.now();
+    // DNS was right, so checking it again cannot shorten the back-off.
+    if (issuance.doubt === '' && waitMs('') > 0) return waitMs('');
+    const verdict = await this.#check();
+    this.#signal.throwIfAborted();
+    const doubt = oneLine(verdict.doubt, errorLengthMax);
+    const recheckMs = checkDelayMs(issuance, clock.now());
+    if (verdict.isWrong) {
+      // The authority's Retry-After needs its reason.
+      if (issuance.error !== doubt && issuance.retryAfterMs <= clock.now()) await this.#patch({ error: doubt, doubt });
+      return recheckMs;
+    }
+    if (waitMs(doubt) > 0) return Math.min(waitMs(doubt), recheckMs);
+    if (doubt !== '') log.warn({ domain: issuance.id, doubt }, 'ordering a certificate although DNS is unconfirmed');
+    await this.#order().then(
+      (certificate) => this.#succeed(certificate),
+      (error: unknown) => this.#fail(error, doubt),
+    );
+    return 0;
+  }
+
+  async #check(): Promise<DnsVerdict> {
+    const { store, clock, proxies } = this.#ports;
+    const { id: host, challenges, version, directory } = this.#issuance;
+    const [challenge] = challenges;
+    await this.#untilServed(version);
+    if (!proxies.isAnyServing())
+      return { isWrong: true, doubt: 'no ingress node runs its proxy; see `tsctl ingress inspect`' };
+    if (challenge === undefined || ingressSettingsOf(store.view()).skipDnsCheck) return { isWrong: false, doubt: '' };
+    const nodeAt = (address: string): Probe['node'] => nodeWithAddress(store.view(), address);
+    const usesHostsFile = !isPublicAuthority(directory);
+    return checkDns({ host, challenge, usesHostsFile, nodeAt, clock, signal: this.#signal });
+  }
+
+  async #order(): Promise<ParsedCertificate> {
+    const { clock } = this.#ports;
+    const { id: host, challenges } = this.#issuance;
+    const { chain, key } = await completeOrder(this.#issuance, {
+      connection: await this.#authority.connect(this.#signal),
+      clock,
+      signal: this.#signal,
+      save: async (order) => void (await this.#patch(order)),
+      publish: async (challenge: HttpChallenge) =>
+        this.#untilServed(await this.#patch({ challenges: [...challenges.slice(0, 1), challenge] })),
+    });
+    try {
+      const certificate = parseCertificate(chain, key, clock.now());
+      if (!certificate.names.includes(host)) throw new Error(`it is not for ${host}`);
+      return certificate;
+    } catch (error) {
+      const text = `the authority sent an unusable certificate: ${messageOf(error)}`;
+      throw new AuthorityError({ text, isRefusal: true });
+    }
+  }
+
+  async #succeed({ startsAtMs, isAlone: _, ...certificate }: ParsedCertificate): Promise<void> {
+    const { id: host, directory } = this.#issuance;
+    await this.#ports.store.update((tx) => {
+      const renewAtMs = renewalTimeMs(startsAtMs, certificate.expiresAtMs, tx.nowMs);
+      tx.put('CERTIFICATE', { ...certificate, id: certificateId('acme', host), directory, renewAtMs });
+      tx.remove('ISSUANCE', host);
+    });
+    this.#ports.log.info({ domain: host, issuer: certificate.issuer }, 'obtained a certificate');
+  }
+
+  async #fail(error: unknown, doubt: string): Promise<void> {
+    this.#signal.throwIfAborted();
+    const failure = error instanceof AuthorityError ? error.failure : { text: messageOf(error), isRefusal: false };
+    const text = oneLine(failure.text, errorLengthMax);
+    const { id: host } = this.#issuance;
+    await this.#ports.store.update((tx) => {
+      const issuance = tx.get('ISSUANCE', host);
+      if (issuance !== undefined)
+        tx.patch('ISSUANCE', host, afterFailure(issuance, { ...failure, text }, doubt, tx.nowMs));
+    });
+    this.#ports.log.warn({ domain: host, error: text }, 'cannot obtain a certificate');
+  }
+
+  #patch(fields: Partial<Issuance>): Promise<number> {
+    return this.#ports.store.update((tx) => tx.patch('ISSUANCE', this.#issuance.id, fields));
+  }
+
+  /** No proxy serves yet just after the first domain is deployed, and none is connected just after an election. */
+  async #untilServed(version: number): Promise<void> {
+    const { clock, proxies } = this.#ports;
+    const timeout = new AbortController();
+    const cancel = clock.after(publishMsMax, () => timeout.abort());
+    const signal = AbortSignal.any([this.#signal, timeout.signal]);
+    try {
+      while (!proxies.isAnyServing()) await sleep(clock, servingPollMs, signal);
+      await proxies.applied(version, signal);
+    } catch (error) {
+      if (!timeout.signal.aborted) throw error;
+    } finally {
+      cancel();
+    }
+  }
+}
+
+function nodeWithAddress(view: View, address: string): Probe['node'] {
+  const owners = view
+    .list('NODE')
+    .filter(({ status, description }) => status.address === address || description.addresses.includes(address));
+  const ingress = owners.find((node) => isIngressNode(node, ingressSettingsOf(view)));
+  const node = ingress ?? owners[0];
+  return node && { name: node.description.hostname, isIngress: ingress !== undefined };
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,157 @@
+/** Connects acme-client to an ACME server (RFC 8555). */
+import type * as Acme from 'acme-client';
+import { SerialQueue, type Clock } from '../../proto/base/index.ts';
+import type { IngressSpec } from '../../proto/gen/tallship/v1/IngressSpec.ts';
+import { readBody, Transport } from '../../proto/http/transport.ts';
+import { acmeDirectoryOf } from '../../proto/model/ingress-settings.ts';
+import type { Store } from '../store/index.ts';
+import type { Failure } from './plan.ts';
+
+const responseBytesMax = 256 * 1024;
+const requestMsMax = 60_000;
+/** The longest of Let's Encrypt's limits is a week. */
+const retryAfterMsMax = 8 * 24 * 3600_000;
+const errorPrefix = 'urn:ietf:params:acme:error:';
+
+export class AuthorityError extends Error {
+  readonly failure: Failure;
+
+  constructor(failure: Failure) {
+    super(failure.text);
+    this.failure = failure;
+  }
+}
+
+export async function loadAcme(): Promise<Pick<typeof Acme, 'Client' | 'crypto'>> {
+  // Its X.509 library needs this polyfill.
+  await import('reflect-metadata');
+  return import('acme-client');
+}
+
+export interface Connection {
+  readonly client: Acme.Client;
+  /** The time in the Retry-After header of the latest response. */
+  retryAfterMs(): number | undefined;
+}
+
+/** One authority with one set of settings. All domains share its account and its sockets. */
+export class Authority {
+  readonly directory: string;
+  readonly #settings: IngressSpec;
+  readonly #store: Store;
+  readonly #clock: Clock;
+  readonly #transport: Transport;
+  readonly #registration = new SerialQueue();
+  #accountUrl: string | undefined;
+
+  constructor(settings: IngressSpec, store: Store, clock: Clock) {
+    this.directory = acmeDirectoryOf(settings);
+    this.#settings = settings;
+    this.#store = store;
+    this.#clock = clock;
+    this.#transport = new Transport({ caCertificates: settings.acmeCa || undefined }, true);
+  }
+
+  /** Registering a key again finds its account and updates the contact, so only the key is stored. */
+  connect(signal: AbortSignal): Promise<Connection> {
+    return this.#registration.run(async () => {
+      const { acmeEmail, acmeEabId: kid, acmeEabKey: hmacKey } = this.#settings;
+      const { Client } = await loadAcme();
+      const accountKey = await this.#accountKey();
+      const accountUrl = this.#accountUrl;
+      const client = new Client({
+        directoryUrl: this.directory,
+        accountKey,
+        externalAccountBinding: { kid, hmacKey },
+        ...(accountUrl !== undefined && { accountUrl }),
+      });
+      let retryAfterMs: number | undefined;
+      // The library's own requests share global settings, cannot be aborted, sleep through Retry-After, and lose the error's type.
+      const http: object = Reflect.get(client, 'http');
+      Reflect.set(http, 'request', async (url: string, method: string, options?: { data?: object }) => {
+        const response = await this.#request(url, method, options?.data, signal);
+        retryAfterMs = parseRetryAfter(response.headers['retry-after'], this.#clock.now());
+        this.#requireSuccess(response, retryAfterMs);
+        return response;
+      });
+      if (accountUrl === undefined) {
+        await client.createAccount({ termsOfServiceAgreed: true, contact: acmeEmail ? [`mailto:${acmeEmail}`] : [] });
+        this.#accountUrl = client.getAccountUrl();
+      }
+      return { client, retryAfterMs: () => retryAfterMs };
+    });
+  }
+
+  close(): void {
+    this.#transport.close();
+  }
+
+  async #accountKey(): Promise<string> {
+    const stored = this.#store.view().get('ACME_ACCOUNT', this.directory);
+    if (stored !== undefined) return stored.key;
+    const key = String(await (await loadAcme()).crypto.createPrivateEcdsaKey());
+    await this.#store.update((tx) => tx.create('ACME_ACCOUNT', { id: this.directory, key }));
+    return key;
+  }
+
+  async #request(url: string, method: string, data: object | undefined, signal: AbortSignal): Promise<Response> {
+    const timeout = new AbortController();
+    const cancel = this.#clock.after(requestMsMax, () => timeout.abort());
+    try {
+      const { status, headers, body } = await this.#transport.send({
+        method: method.toUpperCase(),
+        url: new URL(url),
+        signal: AbortSignal.any([signal, timeout.signal]),
+        ...(data && { headers: { 'content-type': 'application/jose+json' }, body: Buffer.from(JSON.stringify(data)) }),
+      });
+      const text = String(await readBody(body, responseBytesMax));
+      const isJson = text !== '' && headers['content-type']?.includes('json') === true;
+      return { status, headers, data: isJson ? JSON.parse(text) : text };
+    } catch (error) {
+      const cause = timeout.signal.aborted ? 'it did not respond in time' : describeError(error);
+      throw new AuthorityError({ text: `cannot reach ${this.directory}: ${cause}`, isRefusal: false });
+    } finally {
+      cancel();
+    }
+  }
+
+  #requireSuccess({ status, data }: Response, retryAfterMs: number | undefined): void {
+    if (status < 400) return;
+    const { type, detail } = problemOf(data);
+    // The library repeats such a request.
+    if (type === 'badNonce') return;
+    const isForgotten = type === 'accountDoesNotExist';
+    if (isForgotten) this.#accountUrl = undefined;
+    const isBusy = status >= 500 || (status === 429 && retryAfterMs !== undefined);
+    const text = `${new URL(this.directory).host} answered ${type || `HTTP ${status}`}${detail && `: ${detail}`}`;
+    throw new AuthorityError({ text, isRefusal: !isBusy && !isForgotten, retryAfterMs });
+  }
+}
+
+interface Response {
+  readonly status: number;
+  readonly headers: { readonly 'retry-after'?: string | undefined };
+  readonly data: unknown;
+}
+
+/** Of an RFC 7807 document; empty for anything else. */
+export function problemOf(data: unknown): { type: string; detail: string } {
+  const field = (name: string): string => {
+    const value: unknown = typeof data === 'object' && data !== null ? Reflect.get(data, name) : undefined;
+    return typeof value === 'string' ? value : '';
+  };
+  return { type: field('type').replace(errorPrefix, ''), detail: field('detail') };
+}
+
+/** The header has seconds or a date (RFC 9110 section 10.2.3). */
+export function parseRetryAfter(header: string | undefined, nowMs: number): number | undefined {
+  const atMs = /^\d+$/.test(header ?? '') ? nowMs + Number(header) * 1000 : Date.parse(header ?? '');
+  return atMs > nowMs ? Math.min(atMs, nowMs + retryAfterMsMax) : undefined;
+}
+
+function describeError(error: unknown): string {
+  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+  if (/CERT|_VERIFY_/.test(code))
+    return `its certificate is not trusted (${code}); give its root to \`tsctl ingress configure --acme-ca\``;
+  return (error instanceof Error && error.message) || code;
+}

@@ -1,0 +1,118 @@
+/** Does what the authority will do: resolves a domain, and asks its addresses for a challenge. */
+import { lookup, Resolver } from 'node:dns/promises';
+import type { IncomingMessage } from 'node:http';
+import type { Clock } from '../../proto/base/index.ts';
+import type { HttpChallenge } from '../../proto/gen/tallship/v1/HttpChallenge.ts';
+import { readBody } from '../../proto/http/transport.ts';
+import { judgeProbes, type DnsVerdict, type Probe } from './dns-verdict.ts';
+
+export interface DnsCheckOptions {
+  readonly host: string;
+  readonly challenge: HttpChallenge;
+  /** A private authority may well see the same hosts file as the leader. */
+  readonly usesHostsFile: boolean;
+  readonly nodeAt: (address: string) => Probe['node'];
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+const probeMsMax = 5000;
+const addressesMax = 32;
+const reasons: Readonly<Record<string, string>> = {
+  ECONNREFUSED: 'connection refused',
+  ECONNRESET: 'connection reset',
+  EHOSTUNREACH: 'no route to host',
+  ABORT_ERR: 'timed out',
+};
+
+export async function checkDns(options: DnsCheckOptions): Promise<DnsVerdict> {
+  const { host, usesHostsFile, signal } = options;
+  // Unlike getaddrinfo, it takes no thread from the pool that writes the Raft log.
+  const resolver = new Resolver({ timeout: 2000, tries: 2 });
+  const nameServers = new Resolver({ timeout: 2000, tries: 1 });
+  const cancel = (): void => [resolver, nameServers].forEach((one) => one.cancel());
+  signal.addEventListener('abort', cancel);
+  try {
+    const found = await addressesOf(resolver, host);
+    const listed = usesHostsFile && !found?.length ? await lookup(host, { all: true }).catch(() => []) : [];
+    const addresses = listed.length > 0 ? listed.map(({ address }) => address) : found;
+    if (addresses === undefined) return { isWrong: false, doubt: `the leader's DNS server cannot resolve ${host}` };
+    const verdict = await probeAll(addresses, options);
+    if (verdict.doubt === '' || signal.aborted) return verdict;
+    // A cache keeps a corrected record, or its absence, for up to hours. The authority asks the zone's own servers.
+    const current = await authoritativeAddresses(resolver, nameServers, host);
+    return current.length === 0 || current.join() === addresses.join() ? verdict : await probeAll(current, options);
+  } finally {
+    signal.removeEventListener('abort', cancel);
+  }
+}
+
+/** Undefined if DNS itself fails. */
+async function addressesOf(resolver: Resolver, host: string): Promise<string[] | undefined> {
+  const answers = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)]);
+  const addresses = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value.toSorted() : []));
+  const isCertain = answers.every(
+    (one) => one.status === 'fulfilled' || ['ENOTFOUND', 'ENODATA'].includes(codeOf(one.reason)),
+  );
+  return addresses.length > 0 || isCertain ? addresses : undefined;
+}
+
+async function authoritativeAddresses(resolver: Resolver, nameServers: Resolver, host: string): Promise<string[]> {
+  for (let zone = host; zone.includes('.'); zone = zone.slice(zone.indexOf('.') + 1)) {
+    const names = await resolver.resolveNs(zone).catch(() => []);
+    if (names.length === 0) continue;
+    const servers = await Promise.all(names.slice(0, 2).map((name) => resolver.resolve4(name).catch(() => [])));
+    if (servers.flat().length === 0) break;
+    nameServers.setServers(servers.flat().slice(0, 2));
+    return (await addressesOf(nameServers, host)) ?? [];
+  }
+  return [];
+}
+
+async function probeAll(addresses: readonly string[], options: DnsCheckOptions): Promise<DnsVerdict> {
+  const probes = addresses.slice(0, addressesMax).map(async (address) => {
+    const answer = await probe(address, options);
+    return { ...answer, address, node: options.nodeAt(address) };
+  });
+  return judgeProbes(options.host, await Promise.all(probes));
+}
+
+async function probe(address: string, options: DnsCheckOptions): Promise<Pick<Probe, 'outcome' | 'detail'>> {
+  const { host, challenge, clock } = options;
+  const path = `/.well-known/acme-challenge/${challenge.token}`;
+  const timeout = new AbortController();
+  const cancel = clock.after(probeMsMax, () => timeout.abort());
+  const signal = AbortSignal.any([options.signal, timeout.signal]);
+  // Not through an HTTP proxy, which would choose the address. Authorities do not verify certificates here either.
+  const request = { host: address, servername: host, headers: { host }, path, signal, rejectUnauthorized: false };
+  const get = (module: 'node:http' | 'node:https'): Promise<IncomingMessage> =>
+    new Promise((resolve, reject) => {
+      process
+        .getBuiltinModule(module)
+        .get({ ...request, agent: false }, resolve)
+        .on('error', reject);
+    });
+  try {
+    let response = await get('node:http');
+    // A load balancer may redirect everything to HTTPS.
+    if (response.headers.location?.replace(':443/', '/') === `https://${host}${path}`) {
+      response.destroy();
+      response = await get('node:https');
+    }
+    const body = String(await readBody(response, 1024).catch(() => ''));
+    const isServed = response.statusCode === 200 && body.trim() === challenge.response;
+    return { outcome: isServed ? 'served' : 'other', detail: `HTTP ${response.statusCode}` };
+  } catch (error) {
+    const code = codeOf(error);
+    if (['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(code))
+      return { outcome: 'untested', detail: 'network unreachable' };
+    return { outcome: 'silent', detail: reasons[code] ?? code };
+  } finally {
+    cancel();
+    timeout.abort();
+  }
+}
+
+function codeOf(error: unknown): string {
+  return error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
+}

@@ -1,0 +1,146 @@
+import { follow, Reconciler, type Running } from '../../proto/base/index.ts';
+import {
+  certificateId,
+  certificateName,
+  isHttpsHost,
+  servedCertificate,
+  sourceOf,
+  whyUnavailable,
+} from '../../proto/model/certificates.ts';
+import { acmeDirectoryOf, ingressSettingsOf } from '../../proto/model/ingress-settings.ts';
+import { domainOf } from '../../proto/model/routes.ts';
+import type { Service } from '../../proto/model/index.ts';
+import { clusterVersion, type Batch, type View } from '../store/index.ts';
+import { Attempt, beginIssuance, type AttemptPorts } from './attempt.ts';
+import { Authority } from './authority.ts';
+import { planDomain, type DomainFacts } from './plan.ts';
+
+/** Timers do not follow a change of the date. */
+const sleepMsMax = 3600_000;
+
+/** Obtains, renews and drops ACME certificates. Runs on the leader, for one term. */
+export function startIssuer(ports: AttemptPorts): Running {
+  const issuer = new Issuer(ports);
+  const following = follow({
+    source: ports.store.watch(),
+    clock: ports.clock,
+    follower: issuer,
+    onError: (error) => ports.log.warn({ err: error }, 'cannot start on certificates; retrying'),
+  });
+  return {
+    async stop() {
+      await following.stop();
+      await issuer.reset();
+    },
+  };
+}
+
+/** Each domain has its own reconciler, so none waits for another. */
+class Issuer {
+  readonly #ports: AttemptPorts;
+  readonly #domains = new Map<string, Reconciler>();
+  readonly #changed = new Set<string>();
+  #authority: Authority | undefined;
+  /** Interrupts the attempts, which then continue their stored orders. */
+  #isStale = true;
+
+  constructor(ports: AttemptPorts) {
+    this.#ports = ports;
+  }
+
+  observe({ overflow, events }: Batch): void {
+    this.#isStale ||= overflow;
+    for (const { kind, object, previous } of events) {
+      if (kind === 'SERVICE') for (const host of [...hostsOf(object), ...hostsOf(previous)]) this.#changed.add(host);
+      else if (kind === 'ISSUANCE') this.#changed.add(object.id);
+      else if (kind === 'CERTIFICATE' && sourceOf(object) === 'acme') this.#changed.add(certificateName(object));
+      else if (kind === 'CLUSTER') this.#isStale ||= object.formatVersion !== previous?.formatVersion;
+      else this.#isStale ||= kind === 'CERTIFICATE' || kind === 'INGRESS_SETTINGS';
+    }
+  }
+
+  async work(): Promise<undefined> {
+    if (this.#isStale) {
+      await this.reset();
+      this.#isStale = false;
+      for (const host of knownHosts(this.#ports.store.view())) this.#changed.add(host);
+    }
+    if (clusterVersion(this.#ports.store.view()) >= 3)
+      for (const host of this.#changed) this.#reconcilerOf(host).markDirty();
+    this.#changed.clear();
+  }
+
+  async reset(): Promise<void> {
+    await Promise.all([...this.#domains.values()].map((reconciler) => reconciler.stop()));
+    this.#domains.clear();
+    this.#authority?.close();
+    this.#authority = undefined;
+  }
+
+  #reconcilerOf(host: string): Reconciler {
+    const { clock, log } = this.#ports;
+    const reconciler =
+      this.#domains.get(host) ??
+      new Reconciler({
+        clock,
+        reconcile: async (signal) => Math.min((await this.#reconcile(host, signal)) ?? Infinity, sleepMsMax),
+        onError: (error) => log.warn({ err: error, domain: host }, 'cannot store a certificate attempt; retrying'),
+      });
+    this.#domains.set(host, reconciler);
+    return reconciler;
+  }
+
+  /** Each write comes back as a change, which starts the next step. */
+  async #reconcile(host: string, signal: AbortSignal): Promise<number | undefined> {
+    const { store, clock } = this.#ports;
+    const view = store.view();
+    const facts = factsOf(view, host);
+    const step = planDomain(facts, clock.now());
+    switch (step.type) {
+      case 'wait':
+        return step.untilMs - clock.now();
+      case 'obtain': {
+        const settings = ingressSettingsOf(view);
+        this.#authority ??= new Authority(settings, store, clock);
+        // The change of the settings is about to be observed.
+        if (this.#authority.directory !== facts.directory) return undefined;
+        return new Attempt(this.#ports, this.#authority, step.issuance, signal).run();
+      }
+      case 'begin':
+        await store.update((tx) => beginIssuance(tx, host, facts.directory));
+        break;
+      case 'removeIssuance':
+        await store.update((tx) => tx.get('ISSUANCE', host) === facts.issuance && tx.remove('ISSUANCE', host));
+        break;
+      case 'removeCertificate':
+        await store.update((tx) => tx.remove('CERTIFICATE', certificateId('acme', host)));
+        break;
+      case 'forget':
+        void this.#domains.get(host)?.stop();
+        this.#domains.delete(host);
+    }
+    return undefined;
+  }
+}
+
+function factsOf(view: View, host: string): DomainFacts {
+  const directory = acmeDirectoryOf(ingressSettingsOf(view));
+  const certificate = view.get('CERTIFICATE', certificateId('acme', host));
+  const isWanted =
+    isHttpsHost(view, host) &&
+    servedCertificate(view, host) === certificate &&
+    whyUnavailable(host, directory) === undefined;
+  return { isWanted, directory, certificate, issuance: view.get('ISSUANCE', host) };
+}
+
+function hostsOf(service: Service | undefined): string[] {
+  return (service && domainOf(service)?.routes.map(({ host }) => host)) ?? [];
+}
+
+function knownHosts(view: View): string[] {
+  return [
+    ...view.routedServices().flatMap(hostsOf),
+    ...view.list('ISSUANCE').map(({ id }) => id),
+    ...view.withIdPrefix('CERTIFICATE', 'acme/').map(certificateName),
+  ];
+}

@@ -1,0 +1,90 @@
+/** Takes one ACME order from wherever it stands to its certificate. */
+import type { Order } from 'acme-client';
+import { Backoff, sleep, type Clock } from '../../proto/base/index.ts';
+import type { HttpChallenge } from '../../proto/gen/tallship/v1/HttpChallenge.ts';
+import type { Issuance } from '../../proto/model/certificates.ts';
+import { AuthorityError, loadAcme, problemOf, type Connection } from './authority.ts';
+
+export interface OrderPorts {
+  readonly connection: Connection;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Stores the order, so that a later attempt or leader continues it and no certificate is issued twice. */
+  readonly save: (order: Pick<Issuance, 'orderUrl' | 'orderKey'>) => Promise<void>;
+  /** Resolves once the ingress nodes serve it. */
+  readonly publish: (challenge: HttpChallenge) => Promise<void>;
+}
+
+const pollBackoff = { firstMs: 250, maxMs: 5000 };
+const pollMsMax = 120_000;
+
+export async function completeOrder(issuance: Issuance, ports: OrderPorts): Promise<{ chain: string; key: string }> {
+  const { client } = ports.connection;
+  const { crypto } = await loadAcme();
+  let key = issuance.orderKey;
+  let order = await findOrder(issuance, ports);
+  if (order === undefined) {
+    key = String(await crypto.createPrivateEcdsaKey());
+    order = await client.createOrder({ identifiers: [{ type: 'dns', value: issuance.id }] });
+    await ports.save({ orderUrl: order.url, orderKey: key });
+  }
+  if (order.status === 'pending') {
+    await answerChallenges(order, ports);
+    order = await waitWhile('pending', order, ports);
+  }
+  if (order.status === 'ready') {
+    const [, request] = await crypto.createCsr({ altNames: [issuance.id] }, key);
+    order = await client.finalizeOrder(order, request);
+  }
+  order = await waitWhile('processing', order, ports);
+  if (order.status !== 'valid') throw await refusalOf(order, ports);
+  return { chain: await client.getCertificate(order), key };
+}
+
+async function findOrder({ orderUrl: url }: Issuance, { connection }: OrderPorts): Promise<Order | undefined> {
+  if (url === '') return undefined;
+  try {
+    const blank = { status: 'pending' as const, identifiers: [], authorizations: [], finalize: '' };
+    const order = await connection.client.getOrder({ ...blank, url });
+    return order.status === 'invalid' ? undefined : order;
+  } catch (error) {
+    // The authority has forgotten it.
+    if (error instanceof AuthorityError && error.failure.isRefusal) return undefined;
+    throw error;
+  }
+}
+
+async function answerChallenges(order: Order, { connection: { client }, publish }: OrderPorts): Promise<void> {
+  for (const { status, challenges } of await client.getAuthorizations(order)) {
+    if (status !== 'pending') continue;
+    const challenge = challenges.find(({ type }) => type === 'http-01');
+    // RFC 8555 section 8.3 requires this of the token, which ends up in the proxy's configuration.
+    if (challenge === undefined || !/^[\w-]{1,200}$/.test(challenge.token))
+      throw new AuthorityError({ text: 'the authority offers no valid HTTP-01 challenge', isRefusal: true });
+    await publish({ token: challenge.token, response: await client.getChallengeKeyAuthorization(challenge) });
+    if (challenge.status === 'pending') await client.completeChallenge(challenge);
+  }
+}
+
+async function waitWhile(status: Order['status'], first: Order, ports: OrderPorts): Promise<Order> {
+  const { connection, clock, signal } = ports;
+  const backoff = new Backoff(pollBackoff);
+  const deadlineMs = clock.now() + pollMsMax;
+  let order = first;
+  while (order.status === status) {
+    const retryAfterMs = connection.retryAfterMs();
+    const atMs = Math.max(retryAfterMs ?? 0, clock.now() + backoff.next());
+    if (atMs > deadlineMs)
+      throw new AuthorityError({ text: `the order is still ${status}`, isRefusal: false, retryAfterMs });
+    await sleep(clock, atMs - clock.now(), signal);
+    order = await connection.client.getOrder(order);
+  }
+  return order;
+}
+
+async function refusalOf(order: Order, { connection }: OrderPorts): Promise<AuthorityError> {
+  const challenges = (await connection.client.getAuthorizations(order)).flatMap((one) => one.challenges);
+  const { detail } = problemOf(challenges.find(({ error }) => error !== undefined)?.error ?? order.error);
+  const text = `the authority refused the order: ${detail || `it is ${order.status}`}`;
+  return new AuthorityError({ text, isRefusal: true });
+}

@@ -1,0 +1,93 @@
+/** Decides what to do about one domain's ACME certificate, and when. */
+import { backoffMs, type BackoffOptions } from '../../proto/base/backoff.ts';
+import { pastTime } from '../../proto/base/clock.ts';
+import type { Certificate, Issuance } from '../../proto/model/certificates.ts';
+
+export interface DomainFacts {
+  /** It is routed with HTTPS, the authority can certify it, and no certificate of the user's covers it. */
+  readonly isWanted: boolean;
+  readonly directory: string;
+  readonly certificate: Certificate | undefined;
+  readonly issuance: Issuance | undefined;
+}
+
+export type Step =
+  | { readonly type: 'begin' | 'removeIssuance' | 'removeCertificate' | 'forget' }
+  | { readonly type: 'obtain'; readonly issuance: Issuance }
+  | { readonly type: 'wait'; readonly untilMs: number };
+
+export interface Failure {
+  readonly text: string;
+  /** The authority said no, as opposed to being unreachable or busy. */
+  readonly isRefusal: boolean;
+  readonly retryAfterMs?: number | undefined;
+}
+
+const minuteMs = 60_000;
+const failureBackoff: BackoffOptions = { firstMs: 5000, maxMs: 15 * minuteMs };
+/** Let's Encrypt allows five failed validations of a name in an hour. */
+const refusalBackoff: BackoffOptions = { firstMs: 2 * minuteMs, maxMs: 6 * 60 * minuteMs };
+/** These two keep DNS answers that alternate within the same limit. */
+const promptRefusalsMax = 3;
+const earlyRetryMs = 15 * minuteMs;
+
+export function planDomain(facts: DomainFacts, nowMs: number): Step {
+  const { isWanted, directory, certificate, issuance } = facts;
+  const isCurrent = issuance?.directory === directory && issuance.challenges.length > 0;
+  if (isWanted && (issuance?.forced === true || isDue(certificate, directory, nowMs)))
+    return isCurrent ? { type: 'obtain', issuance } : { type: 'begin' };
+  if (issuance !== undefined) {
+    // Removing and redeploying a stack must not reset the back-off.
+    const untilMs = isWanted ? 0 : Math.max(issuance.nextAttemptAtMs, issuance.retryAfterMs);
+    return untilMs > nowMs ? { type: 'wait', untilMs } : { type: 'removeIssuance' };
+  }
+  if (certificate === undefined) return { type: 'forget' };
+  if (isWanted) return { type: 'wait', untilMs: certificate.renewAtMs };
+  return nowMs < certificate.expiresAtMs
+    ? { type: 'wait', untilMs: certificate.expiresAtMs }
+    : { type: 'removeCertificate' };
+}
+
+export function isDue(certificate: Certificate | undefined, directory: string, nowMs: number): boolean {
+  if (certificate === undefined || nowMs >= certificate.renewAtMs) return true;
+  // Trying a new domain against a staging directory must not take trusted certificates from the others.
+  return certificate.directory !== directory && !directory.includes('staging');
+}
+
+/** After two thirds of the lifetime. Some authorities backdate, which would make a short-lived certificate due at once. */
+export function renewalTimeMs(startsAtMs: number, expiresAtMs: number, nowMs: number): number {
+  return Math.round(expiresAtMs - (expiresAtMs - Math.max(startsAtMs, nowMs)) / 3);
+}
+
+/**
+ * When the authority may be asked. `doubt` is what the latest DNS check left open: if that has changed since the last attempt, or the
+ * settings have, the cause of the failure may be gone.
+ */
+export function attemptTimeMs(issuance: Issuance, doubt: string, settingsAtMs: number, nowMs: number): number {
+  const { failedAtMs, nextAttemptAtMs, retryAfterMs, refusals } = issuance;
+  if (pastTime(failedAtMs, nowMs) !== failedAtMs) return 0;
+  if (pastTime(settingsAtMs, nowMs) > failedAtMs) return retryAfterMs;
+  const earlyMs = refusals < promptRefusalsMax ? 0 : failedAtMs + earlyRetryMs;
+  return Math.max(retryAfterMs, doubt === issuance.doubt ? nextAttemptAtMs : Math.min(nextAttemptAtMs, earlyMs));
+}
+
+/** Frequent at first, while someone is probably editing the records. */
+export function checkDelayMs({ createdAtMs }: Issuance, nowMs: number): number {
+  return Math.min(Math.max((nowMs - createdAtMs) / 10, 2000), minuteMs);
+}
+
+export function afterFailure(issuance: Issuance, failure: Failure, doubt: string, nowMs: number): Partial<Issuance> {
+  const { failures, refusals, challenges } = issuance;
+  const { text, isRefusal, retryAfterMs = 0 } = failure;
+  const common = { doubt, failedAtMs: nowMs, failures: failures + 1, retryAfterMs };
+  if (!isRefusal) return { ...common, error: text, nextAttemptAtMs: nowMs + backoffMs(failureBackoff, failures) };
+  return {
+    ...common,
+    error: doubt === '' ? text : `${doubt}; ${text}`,
+    refusals: refusals + 1,
+    nextAttemptAtMs: nowMs + backoffMs(refusalBackoff, refusals),
+    challenges: challenges.slice(0, 1),
+    orderUrl: '',
+    orderKey: '',
+  };
+}
