@@ -93,6 +93,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
         listener,
         services,
         admitClients({
+          certificates: services.Certificates,
           control: services.Control,
           telemetry: services.Telemetry,
           notifications: services.Notifications,

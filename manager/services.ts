@@ -10,6 +10,7 @@ import {
   type LeaderClient,
 } from './api/index.ts';
 import { backupsService, type BackupsServiceOptions } from './api/backups.ts';
+import { certificatesService } from './api/certificates.ts';
 import { restoresService, type RestoresServiceOptions } from './api/restores.ts';
 import { stateEncryption } from './api/state-encryption.ts';
 import { volumeReplication } from './api/volume-replication.ts';
@@ -47,7 +48,10 @@ export function createServices({
   restores,
 }: ServicesOptions): Implementations &
   Required<
-    Pick<Implementations, 'Control' | 'Telemetry' | 'Notifications' | 'Backups' | 'Restores' | 'VolumeReplication'>
+    Pick<
+      Implementations,
+      'Certificates' | 'Control' | 'Telemetry' | 'Notifications' | 'Backups' | 'Restores' | 'VolumeReplication'
+    >
   > {
   const clusterMetrics = new ClusterMetrics(store, raft);
   const control = createControl({
@@ -65,6 +69,7 @@ export function createServices({
     Control: forwardToLeader(control, leader, store),
     Telemetry: telemetryService(store, bus),
     Notifications: notificationsService(store, raft, leader),
+    Certificates: certificatesService(store, raft, leader),
     Backups: backupsService({ store, raft, leader, backups }),
     VolumeReplication: volumeReplication(store, leader),
     Restores: restoresService({ store, raft, leader, restores }),

@@ -10,6 +10,7 @@ import { readOnlyControl } from './read-only.ts';
 import { find } from './resolve.ts';
 
 export interface ClientAccessOptions {
+  readonly certificates: Implementation<'Certificates'>;
   readonly control: Implementation<'Control'>;
   readonly telemetry: Implementation<'Telemetry'>;
   readonly notifications: Implementation<'Notifications'>;
@@ -25,6 +26,7 @@ export interface ClientAccessOptions {
  * connection enforces the role, because the leader may run a version that knows no roles.
  */
 export function admitClients({
+  certificates,
   control,
   telemetry,
   notifications,
@@ -55,6 +57,12 @@ export function admitClients({
     const isAdmin = credential.role === 'admin';
     const findNode = (reference: string): Node => find(store.view(), 'NODE', reference);
     const services = {
+      Certificates: guard(
+        'Certificates',
+        isAdmin
+          ? certificates
+          : { ListCertificates: certificates.ListCertificates, WatchCertificates: certificates.WatchCertificates },
+      ),
       Control: guard('Control', isAdmin ? control : readOnlyControl(control, findNode)),
       Telemetry: guard('Telemetry', telemetry),
       Notifications: guard('Notifications', isAdmin ? notifications : readOnlyNotifications(notifications)),

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { oneLine } from '../../proto/base/one-line.ts';
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
 import type { Transaction } from '../store/index.ts';
@@ -71,10 +72,4 @@ function asText({ object, title, cause, command }: Description): Description {
     cause: oneLine(cause, lengthMax.cause),
     command: oneLine(command, lengthMax.command),
   };
-}
-
-/** Replaces control characters, with which a container's output could forge a line of the message. */
-export function oneLine(text: string, length: number): string {
-  const characters = Array.from(text.replace(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]+/gu, ' ').trim());
-  return characters.length > length ? `${characters.slice(0, length - 1).join('')}…` : characters.join('');
 }

@@ -35,6 +35,7 @@ const lookupKeys: KeysOfKind = {
     ...(optionsOf(service).oneOff && !service.removing ? [joinKey('one-off')] : []),
     ...domainKeys(service),
   ],
+  CERTIFICATE: ({ names }) => names.map((name) => joinKey('name', name)),
   CREDENTIAL: ({ details }) => [joinKey('fingerprint', details.fingerprint)],
   REVISION: ({ stack, summary }) => [joinKey('stack', stack, String(summary.revision).padStart(10, '0'))],
   DEPLOYMENT: ({ status }) => [

@@ -48,6 +48,9 @@ export const fieldOfStoredKind = {
   PROBLEM: 'problem',
   RESTORE: 'restore',
   INGRESS_SETTINGS: 'ingressSettings',
+  CERTIFICATE: 'certificate',
+  ISSUANCE: 'issuance',
+  ACME_ACCOUNT: 'acmeAccount',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

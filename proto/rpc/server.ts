@@ -95,6 +95,7 @@ const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefi
   Backups: ['manager', 'operator'],
   Restores: ['manager', 'operator'],
   CertificateAuthority: undefined,
+  Certificates: ['manager', 'operator'],
   Control: ['manager', 'operator'],
   Dispatcher: ['manager', 'worker'],
   RaftTransport: ['manager'],

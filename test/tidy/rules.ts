@@ -20,7 +20,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['raft/core', 'legacy'],
     ['raft', 'store'],
     ['orchestrator', 'allocator', 'scheduler', 'volumes', 'dispatcher', 'ca', 'bus', 'notifications'],
-    ['deployments'],
+    ['deployments', 'certificates'],
     ['backups'],
     ['api'],
   ],

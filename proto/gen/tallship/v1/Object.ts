@@ -26,6 +26,9 @@ import type { NotifyTargetInput as _tallship_v1_NotifyTargetInput, NotifyTarget 
 import type { ProblemInput as _tallship_v1_ProblemInput, Problem as _tallship_v1_Problem } from '../../tallship/v1/Problem.ts';
 import type { VolumeSettingsInput as _tallship_v1_VolumeSettingsInput, VolumeSettings as _tallship_v1_VolumeSettings } from '../../tallship/v1/VolumeSettings.ts';
 import type { IngressSettingsInput as _tallship_v1_IngressSettingsInput, IngressSettings as _tallship_v1_IngressSettings } from '../../tallship/v1/IngressSettings.ts';
+import type { CertificateInput as _tallship_v1_CertificateInput, Certificate as _tallship_v1_Certificate } from '../../tallship/v1/Certificate.ts';
+import type { IssuanceInput as _tallship_v1_IssuanceInput, Issuance as _tallship_v1_Issuance } from '../../tallship/v1/Issuance.ts';
+import type { AcmeAccountInput as _tallship_v1_AcmeAccountInput, AcmeAccount as _tallship_v1_AcmeAccount } from '../../tallship/v1/AcmeAccount.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -59,6 +62,9 @@ export interface ObjectInput {
   'problem'?: (_tallship_v1_ProblemInput);
   'volumeSettings'?: (_tallship_v1_VolumeSettingsInput);
   'ingressSettings'?: (_tallship_v1_IngressSettingsInput);
+  'certificate'?: (_tallship_v1_CertificateInput);
+  'issuance'?: (_tallship_v1_IssuanceInput);
+  'acmeAccount'?: (_tallship_v1_AcmeAccountInput);
 }
 
 /**
@@ -93,4 +99,7 @@ export interface Object {
   'problem'?: (_tallship_v1_Problem);
   'volumeSettings'?: (_tallship_v1_VolumeSettings);
   'ingressSettings'?: (_tallship_v1_IngressSettings);
+  'certificate'?: (_tallship_v1_Certificate);
+  'issuance'?: (_tallship_v1_Issuance);
+  'acmeAccount'?: (_tallship_v1_AcmeAccount);
 }

@@ -1,0 +1,28 @@
+// @ts-nocheck
+// Original file: certificates.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+export interface CertificateEventInput {
+  'name'?: (string);
+  /**
+   * `issued`, `renewed`, `failed`, `added` or `removed`.
+   */
+  'action'?: (string);
+  'message'?: (string);
+  'version'?: (number | string | Long);
+  'atMs'?: (number | string | Long);
+  'actor'?: (string);
+}
+
+export interface CertificateEvent {
+  'name': (string);
+  /**
+   * `issued`, `renewed`, `failed`, `added` or `removed`.
+   */
+  'action': (string);
+  'message': (string);
+  'version': (number);
+  'atMs': (number);
+  'actor': (string);
+}

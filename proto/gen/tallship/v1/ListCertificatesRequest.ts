@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: certificates.proto
+
+
+export interface ListCertificatesRequestInput {
+}
+
+export interface ListCertificatesRequest {
+}

@@ -1,0 +1,19 @@
+// @ts-nocheck
+// Original file: certificates.proto
+
+
+export interface RemoveCertificateRequestInput {
+  'name'?: (string);
+  /**
+   * Remove it even if a domain is then left without one.
+   */
+  'force'?: (boolean);
+}
+
+export interface RemoveCertificateRequest {
+  'name': (string);
+  /**
+   * Remove it even if a domain is then left without one.
+   */
+  'force': (boolean);
+}

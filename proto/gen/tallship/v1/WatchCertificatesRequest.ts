@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: certificates.proto
+
+
+export interface WatchCertificatesRequestInput {
+}
+
+export interface WatchCertificatesRequest {
+}
