@@ -86,17 +86,31 @@ export async function createSigningRequest(): Promise<{ key: string; signingRequ
 }
 
 /** A self-signed certificate, which is worth nothing until a cluster records it as a client credential. */
-export async function createClientCertificate(nowMs: number, lifetimeMs: number): Promise<KeyAndCertificate> {
+export function createClientCertificate(nowMs: number, lifetimeMs: number): Promise<KeyAndCertificate> {
+  return createSelfSigned('tallship-client', 'clientAuth', nowMs, lifetimeMs);
+}
+
+/** What a server presents for a name that has no certificate. No client trusts it. */
+export function createPlaceholderCertificate(nowMs: number): Promise<KeyAndCertificate> {
+  return createSelfSigned('Tallship has no certificate for this name', 'serverAuth', nowMs, rootLifetimeMs);
+}
+
+async function createSelfSigned(
+  name: string,
+  usage: 'clientAuth' | 'serverAuth',
+  nowMs: number,
+  lifetimeMs: number,
+): Promise<KeyAndCertificate> {
   const x509 = await library();
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(),
-    name: 'CN=tallship-client',
+    name: `CN=${name}`,
     notBefore: new Date(nowMs - clockSkewMs),
     notAfter: new Date(nowMs + lifetimeMs),
     signingAlgorithm: algorithm,
     keys,
-    extensions: [new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth])],
+    extensions: [new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage[usage]])],
   });
   return { key: await exportKey(keys.privateKey), certificate: certificate.toString('pem') };
 }

@@ -1,0 +1,32 @@
+import { join } from 'node:path';
+
+const names = {
+  config: 'haproxy.cfg',
+  /** HAProxy's standard output and error. */
+  output: 'haproxy.log',
+  pid: 'haproxy.pid',
+  masterSocket: 'master.sock',
+  workerSocket: 'worker.sock',
+  /** Workers are chrooted here. */
+  root: 'root',
+  routesMap: 'routes.map',
+  wildcardsMap: 'wildcards.map',
+  challengesMap: 'challenges.map',
+  /** `<service ID>/<slot>` to the ID of the last task in that slot. */
+  tasksMap: 'tasks.map',
+  trustedList: 'trusted.list',
+  certificateList: 'certificates.list',
+  certificates: 'certificates',
+  placeholder: 'placeholder.pem',
+} as const;
+
+export type ProxyFiles = Readonly<Record<keyof typeof names, string>>;
+
+export function proxyFiles(runDirectory: string): ProxyFiles {
+  return Object.fromEntries(Object.entries(names).map(([key, name]) => [key, join(runDirectory, name)])) as ProxyFiles;
+}
+
+/** By position in the configuration, so that no ID becomes part of a path. */
+export function certificateFile(files: ProxyFiles, index: number): string {
+  return join(files.certificates, `${index}.pem`);
+}

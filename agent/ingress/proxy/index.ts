@@ -1,0 +1,2 @@
+export { proxyFiles } from './files.ts';
+export { Proxy, type ProxyOptions } from './proxy.ts';

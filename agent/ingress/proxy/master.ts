@@ -1,0 +1,175 @@
+import { closeSync, openSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import type { Clock } from '../../../proto/base/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import {
+  changeLink,
+  Descriptor,
+  hasIpv6,
+  inNamespace,
+  KernelError,
+  Netlink,
+  openSocket,
+  processEnd,
+  readTextIfReadable,
+  replaceFileSync,
+  run,
+  settlesWithin,
+  signalProcess,
+  spawnProcess,
+} from '../../host/index.ts';
+import type { ProxyFiles } from './files.ts';
+import { ports } from './render.ts';
+
+const program = 'haproxy';
+const checkTimeoutMs = 120_000;
+const terminateTimeoutMs = 5000;
+const loopbackIndex = 1;
+/** Gives up on unacknowledged data after 6 s. Unlike TCP_USER_TIMEOUT, it spares a task that is slow to read an upload. */
+const retransmissionsMax = 4;
+
+interface Listener {
+  /** The environment variable through which the configuration refers to it. */
+  readonly variable: string;
+  readonly address: string;
+  readonly port: number;
+  readonly namespace: string | undefined;
+}
+
+/** HAProxy's master process. It has a session of its own, and so outlives the agent. */
+export class Master {
+  readonly pid: number;
+  readonly ended: Promise<unknown>;
+  readonly #files: ProxyFiles;
+  #hasEnded = false;
+
+  private constructor(files: ProxyFiles, pid: number, ended: Promise<unknown>) {
+    this.#files = files;
+    this.pid = pid;
+    this.ended = ended.then(() => (this.#hasEnded = true));
+  }
+
+  /** The one that an earlier agent started, if it still runs. */
+  static find(files: ProxyFiles): Master | undefined {
+    const pid = Number(readTextIfReadable(files.pid));
+    const isOurs = readTextIfReadable(`/proc/${pid}/cmdline`)?.split('\0').includes(files.masterSocket) === true;
+    return isOurs ? new Master(files, pid, processEnd(pid)) : undefined;
+  }
+
+  /**
+   * Starts HAProxy in `namespace`. The public sockets are opened here, in the host's namespace: the master holds them across
+   * reloads, and, without SO_REUSEPORT, never shares a port with another HAProxy.
+   */
+  static async start(files: ProxyFiles, namespace: string): Promise<Master> {
+    await prepareNamespace(namespace);
+    using output = new Descriptor(openSync(files.output, 'a', 0o600));
+    truncateSync(files.output);
+    const listeners = listenersOf(namespace);
+    const sockets: number[] = [];
+    try {
+      for (const listener of listeners) sockets.push(bind(listener));
+      const { pid, exited } = spawnProcess(program, ['-W', '-S', files.masterSocket, '-f', files.config], {
+        newSession: true,
+        cwd: '/',
+        networkNamespace: namespace,
+        env: environment(listeners, (_, index) => `fd@${3 + index}`),
+        descriptors: Object.fromEntries([output.fd, output.fd, ...sockets].map((fd, index) => [1 + index, fd])),
+      });
+      replaceFileSync(files.pid, String(pid));
+      return new Master(files, pid, exited);
+    } finally {
+      for (const socket of sockets) closeSync(socket);
+    }
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  runsIn(namespace: string): boolean {
+    return statSync(`/proc/${this.pid}/ns/net`, { throwIfNoEntry: false })?.ino === statSync(namespace).ino;
+  }
+
+  /** Makes it read the configuration again and start a new worker. */
+  reload(): void {
+    signalProcess(this.pid, 'SIGUSR2');
+  }
+
+  /** The alerts that it has printed since the last call. Emptying the file also keeps it from growing. */
+  takeAlerts(): string {
+    const output = readTextIfReadable(this.#files.output) ?? '';
+    if (output !== '') truncateSync(this.#files.output);
+    return alertsIn(output);
+  }
+
+  /** Closes all connections. */
+  async terminate(clock: Clock): Promise<void> {
+    if (this.#hasEnded) return;
+    signalProcess(this.pid, 'SIGTERM');
+    if (await settlesWithin(clock, this.ended, terminateTimeoutMs)) return;
+    // Workers exit when their master is gone.
+    signalProcess(this.pid, 'SIGKILL');
+    await settlesWithin(clock, this.ended, terminateTimeoutMs);
+  }
+}
+
+/** HAProxy's objection to the configuration on disk, if any. */
+export async function checkConfig(files: ProxyFiles): Promise<string | undefined> {
+  const env = environment(listenersOf(undefined), ({ address, port }) => `${address}:${port}`);
+  const result = await run(program, ['-c', '-f', files.config], { env, timeoutMs: checkTimeoutMs }).catch(
+    (error: unknown) => {
+      if (!(error instanceof KernelError && error.errno === 'ENOENT')) throw error;
+      throw new AppError('failedPrecondition', 'HAProxy is not installed on this node; install the package haproxy');
+    },
+  );
+  if (result.code === 0) return undefined;
+  return alertsIn(result.stderr + result.stdout) || `${program} -c failed (${result.code ?? result.signal})`;
+}
+
+function listenersOf(namespace: string | undefined): Listener[] {
+  return Object.entries(ports).flatMap(([scheme, port]) => [
+    ...['0.0.0.0', ...(hasIpv6() ? ['::'] : [])].map((address) => ({
+      variable: `PUBLIC_${scheme.toUpperCase()}`,
+      address,
+      port,
+      namespace: undefined,
+    })),
+    { variable: `HANDOVER_${scheme.toUpperCase()}`, address: '127.0.0.1', port, namespace },
+  ]);
+}
+
+function environment(
+  listeners: readonly Listener[],
+  addressOf: (listener: Listener, index: number) => string,
+): Record<string, string | undefined> {
+  const env: Record<string, string | undefined> = { PATH: process.env['PATH'] };
+  for (const [index, listener] of listeners.entries())
+    env[listener.variable] = [env[listener.variable] ?? [], addressOf(listener, index)].flat().join();
+  return env;
+}
+
+/** HAProxy calls `listen` itself, with its own backlog. */
+function bind({ namespace, address, port }: Listener): number {
+  try {
+    return openSocket({ namespace, protocol: 'tcp', address, port }).descriptor;
+  } catch (error) {
+    if (!(error instanceof KernelError && error.errno === 'EADDRINUSE')) throw error;
+    throw new AppError(
+      'portTaken',
+      `port ${port} is in use on this node; "ss -ltnp sport = :${port}" shows by which program`,
+    );
+  }
+}
+
+async function prepareNamespace(namespace: string): Promise<void> {
+  using netlink = Netlink.open(namespace);
+  await netlink.applyAll([changeLink(loopbackIndex, { up: true }, 'lo')]);
+  inNamespace(namespace, () => writeFileSync('/proc/sys/net/ipv4/tcp_retries2', String(retransmissionsMax)));
+}
+
+function alertsIn(output: string): string {
+  const alerts = [...output.matchAll(/^\[ALERT\].*?\) : (?:config : )?(.*(?:\n[^[\n].*)*)/gm)];
+  return alerts
+    .slice(0, 3)
+    .map(([, text = '']) => text.replaceAll('\n', ' '))
+    .join('; ');
+}

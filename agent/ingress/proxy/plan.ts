@@ -1,0 +1,87 @@
+import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
+import type { IngressServer } from '../../../proto/gen/tallship/v1/IngressServer.ts';
+import type { ProxyFiles } from './files.ts';
+
+/** A `server` of a worker. Tasks take turns in these, because HAProxy 2.4 cannot add a server with health checks at runtime. */
+export interface Slot {
+  /** `<service ID>/s<number>`. */
+  readonly name: string;
+  /** `address:port`. */
+  readonly target: string;
+  readonly isEnabled: boolean;
+  readonly weight: number;
+  /** Connections that carry a request, a WebSocket or an event stream. */
+  readonly usedConnections: number;
+}
+
+export interface WorkerState {
+  readonly slots: readonly Slot[];
+  /** Task IDs by slot name. */
+  readonly tasks: ReadonlyMap<string, string>;
+  /** Responses by path. */
+  readonly challenges: ReadonlyMap<string, string>;
+}
+
+export const challengePath = '/.well-known/acme-challenge/';
+const slotsMin = 8;
+
+/** Leaves room for a successor of every task. */
+export function slotCount(servers: number): number {
+  return Math.max(slotsMin, 2 * servers + 2);
+}
+
+export function targetOf({ address, port }: Pick<IngressServer, 'address' | 'port'>): string {
+  return `${address}:${port}`;
+}
+
+export function serviceOf(slotName: string): string {
+  return slotName.slice(0, slotName.indexOf('/'));
+}
+
+export function challengesOf({ challenges }: IngressConfig): Map<string, string> {
+  return new Map(challenges.map(({ token, response }) => [challengePath + token, response]));
+}
+
+/** The runtime commands that give a worker the servers and challenges of `config`; undefined if it has too few free slots. */
+export function planCommands(config: IngressConfig, worker: WorkerState, files: ProxyFiles): string[] | undefined {
+  const wanted = new Map(
+    config.servers.map((server) => [`${server.serviceId} ${server.id} ${targetOf(server)}`, server]),
+  );
+  const changes: string[] = [];
+  const removals: string[] = [];
+  for (const { name, target, weight } of worker.slots.filter(({ isEnabled }) => isEnabled)) {
+    const key = `${serviceOf(name)} ${worker.tasks.get(name)} ${target}`;
+    const server = wanted.get(key);
+    wanted.delete(key);
+    // Maintenance also closes the pooled connections, and overrides sticky cookies.
+    if (server === undefined) removals.push(`set server ${name} state maint`);
+    else if (server.weight !== weight) changes.push(`set server ${name} weight ${server.weight}`);
+  }
+  const unused = worker.slots.filter(({ isEnabled, usedConnections }) => !isEnabled && usedConnections === 0);
+  const free = Map.groupBy(unused, ({ name }) => serviceOf(name));
+  for (const { id, serviceId, address, port, weight } of wanted.values()) {
+    const name = free.get(serviceId)?.shift()?.name;
+    if (name === undefined) return undefined;
+    changes.push(
+      setEntry(files.tasksMap, worker.tasks, name, id),
+      `set server ${name} addr ${address} port ${port}`,
+      `set server ${name} weight ${weight}`,
+      `set server ${name} state ready`,
+    );
+  }
+  // Removals come last, so that a service is never without a server in between.
+  return [...changes, ...removals, ...planMap(files.challengesMap, worker.challenges, challengesOf(config))];
+}
+
+function planMap(file: string, present: ReadonlyMap<string, string>, wanted: ReadonlyMap<string, string>): string[] {
+  const changed = [...wanted].filter(([key, value]) => present.get(key) !== value);
+  const removed = [...present.keys()].filter((key) => !wanted.has(key));
+  return [
+    ...changed.map(([key, value]) => setEntry(file, present, key, value)),
+    ...removed.map((key) => `del map ${file} ${key}`),
+  ];
+}
+
+function setEntry(file: string, present: ReadonlyMap<string, string>, key: string, value: string): string {
+  return `${present.has(key) ? 'set' : 'add'} map ${file} ${key} ${value}`;
+}

@@ -1,0 +1,242 @@
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { SerialQueue, sleep, type Clock, type Log } from '../../../proto/base/index.ts';
+import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
+import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
+import { isEqual } from '../../../proto/model/index.ts';
+import { createPlaceholderCertificate } from '../../../proto/rpc/certificates.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { digestOf, pollUntil, replaceFileSync, signalProcess } from '../../host/index.ts';
+import { certificateFile, proxyFiles, type ProxyFiles } from './files.ts';
+import { checkConfig, Master } from './master.ts';
+import { planCommands, serviceOf, targetOf } from './plan.ts';
+import { render } from './render.ts';
+import { busySlots, describeWorker, listWorkers, readWorker, runCommands } from './runtime-api.ts';
+import { usableConfig, type UsableConfig } from './usable-config.ts';
+
+export interface ProxyOptions {
+  /** Holds private keys and Unix sockets, so it should be on a tmpfs and have a short path. */
+  readonly runDirectory: string;
+  /** The network namespace from which tasks are reached. */
+  readonly namespacePath: string;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** The status has changed. If HAProxy has died, the next `apply` starts it. */
+  readonly onChange: () => void;
+  /** Awaited after each start, adoption and reload, and before a reload. */
+  readonly onWorker?: () => Promise<void>;
+}
+
+const workerStart = { periodMs: 20, timeoutMs: 60_000 };
+/** Less than the leader waits for the acknowledgement. */
+const drain = { periodMs: 50, timeoutMs: 10_000 };
+export const oldWorkersMax = 32;
+
+/** Supervises this node's HAProxy. It keeps no record of its own: each `apply` compares with what the worker reports. */
+export class Proxy {
+  readonly #options: ProxyOptions;
+  readonly #files: ProxyFiles;
+  readonly #queue = new SerialQueue();
+  #master: Master | undefined;
+  #announcedWorker: number | undefined;
+  /** `<service ID> <address>:<port>` of the servers that get requests. */
+  #targets = new Set<string>();
+  /** HAProxy's objections, by the digest of the certificate and key. */
+  readonly #badCertificates = new Map<string, string>();
+  #status: ProxyStatus = { serving: false, error: '', refused: {} };
+  #isStopped = false;
+
+  constructor(options: ProxyOptions) {
+    this.#options = options;
+    this.#files = proxyFiles(options.runDirectory);
+  }
+
+  status(): ProxyStatus {
+    return this.#status;
+  }
+
+  /** Resolves when new requests follow `config`. After a failure, a running HAProxy keeps its earlier configuration. */
+  apply(config: IngressConfig): Promise<void> {
+    return this.#queue.run(async () => {
+      try {
+        const { refused } = await this.#converge(config);
+        this.#report({ serving: this.#master?.hasEnded === false, error: '', refused });
+      } catch (error) {
+        this.#report({ ...this.#status, serving: this.#master?.hasEnded === false, error: toAppError(error).message });
+        throw error;
+      }
+    });
+  }
+
+  /** Resolves when no worker has a request in flight to a removed server, or after 10 s. */
+  async drained(signal?: AbortSignal): Promise<void> {
+    await pollUntil(this.#options.clock, drain, async () => {
+      signal?.throwIfAborted();
+      // The master does not answer during a reload.
+      return this.#master?.hasEnded !== false || (await this.#isDrained().catch(() => false));
+    });
+  }
+
+  /** Leaves HAProxy running. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#queue.settled();
+  }
+
+  /** Ends HAProxy once its requests have finished, and deletes its files. */
+  remove(): Promise<void> {
+    return this.#queue.run(async () => {
+      this.#master ??= Master.find(this.#files);
+      this.#targets = new Set();
+      await this.drained();
+      await this.#terminate();
+      rmSync(this.#options.runDirectory, { recursive: true, force: true });
+      this.#report({ serving: false, error: '', refused: {} });
+    });
+  }
+
+  async #converge(wanted: IngressConfig): Promise<UsableConfig> {
+    const running = await this.#runningWorker();
+    for (;;) {
+      const usable = this.#usable(wanted);
+      const { config } = usable;
+      const fingerprint = fingerprintOf(config, this.#files);
+      const isCurrent = running?.fingerprint === fingerprint;
+      const commands = isCurrent ? planCommands(config, await readWorker(this.#files), this.#files) : undefined;
+      if (commands !== undefined) await runCommands(this.#files, commands);
+      else if (await this.#writeAndCheck(config, fingerprint)) await this.#startWorker(running?.pid);
+      else continue;
+      this.#targets = new Set(config.servers.map((server) => `${server.serviceId} ${targetOf(server)}`));
+      await this.#reviewWorkers();
+      return usable;
+    }
+  }
+
+  /** Adopts a running HAProxy, unless it is of no use. */
+  async #runningWorker(): Promise<{ pid: number; fingerprint: string } | undefined> {
+    if (this.#master?.hasEnded !== false) this.#watch(Master.find(this.#files));
+    const master = this.#master;
+    if (master === undefined) return undefined;
+    const worker = master.runsIn(this.#options.namespacePath) ? await this.#awaitWorker(master, undefined) : undefined;
+    if (worker === undefined) await this.#terminate();
+    master.takeAlerts();
+    return worker;
+  }
+
+  #usable(wanted: IngressConfig): UsableConfig {
+    const { config, refused } = usableConfig(wanted);
+    const certificates = config.certificates.filter(({ id, chain, key }) => {
+      const objection = this.#badCertificates.size === 0 ? undefined : this.#badCertificates.get(digestOf(chain + key));
+      if (objection !== undefined) refused[id] = objection;
+      return objection === undefined;
+    });
+    return { config: { ...config, certificates }, refused };
+  }
+
+  /** False if HAProxy objects to a certificate, which is then marked as bad. A running worker does not read these files. */
+  async #writeAndCheck(config: IngressConfig, fingerprint: string): Promise<boolean> {
+    const files = this.#files;
+    mkdirSync(this.#options.runDirectory, { recursive: true, mode: 0o700 });
+    rmSync(files.certificates, { recursive: true, force: true });
+    mkdirSync(files.certificates, { mode: 0o700 });
+    mkdirSync(files.root, { recursive: true, mode: 0o755 });
+    if (!existsSync(files.placeholder)) {
+      const { certificate, key } = await createPlaceholderCertificate(this.#options.clock.now());
+      replaceFileSync(files.placeholder, `${certificate}\n${key}`);
+    }
+    for (const [path, content] of render(config, files, fingerprint)) writeFileSync(path, content, { mode: 0o600 });
+    const objection = await checkConfig(files);
+    if (objection === undefined) return true;
+    const bad = config.certificates.find((_, index) => objection.includes(certificateFile(files, index)));
+    if (bad === undefined) throw new AppError('internal', `HAProxy rejects its configuration: ${objection}`);
+    this.#badCertificates.set(
+      digestOf(bad.chain + bad.key),
+      `HAProxy cannot load it: ${certificateObjection(objection)}`,
+    );
+    return false;
+  }
+
+  async #startWorker(previous: number | undefined): Promise<void> {
+    if (previous !== undefined) await this.#options.onWorker?.();
+    const master = this.#master ?? (await Master.start(this.#files, this.#options.namespacePath));
+    if (master === this.#master) master.reload();
+    else this.#watch(master);
+    if ((await this.#awaitWorker(master, previous)) !== undefined) return;
+    const action = previous === undefined ? 'start' : 'reload';
+    throw new AppError('unavailable', `HAProxy did not ${action}: ${master.takeAlerts() || 'it gave no reason'}`);
+  }
+
+  /** The current worker, once it has replaced `previous`; undefined if HAProxy exits or does not get there in time. */
+  async #awaitWorker(
+    master: Master,
+    previous: number | undefined,
+  ): Promise<{ pid: number; fingerprint: string } | undefined> {
+    const read = async (): Promise<{ pid: number; fingerprint: string } | undefined> => {
+      const { current: pid } = await listWorkers(this.#files);
+      if (pid === undefined || pid === previous) return undefined;
+      if (previous !== undefined && (await describeWorker(this.#files, previous)).accepts) return undefined;
+      const { fingerprint, accepts } = await describeWorker(this.#files, pid);
+      return accepts ? { pid, fingerprint } : undefined;
+    };
+    const { clock } = this.#options;
+    for (const endMs = clock.now() + workerStart.timeoutMs; !master.hasEnded && clock.now() < endMs;) {
+      const worker = await read().catch(() => undefined);
+      if (worker !== undefined) return worker;
+      await sleep(clock, workerStart.periodMs);
+    }
+    return undefined;
+  }
+
+  async #reviewWorkers(): Promise<void> {
+    const { current, old } = await listWorkers(this.#files);
+    for (const pid of old.slice(0, -oldWorkersMax)) signalProcess(pid, 'SIGTERM');
+    if (current === this.#announcedWorker) return;
+    await this.#options.onWorker?.();
+    this.#announcedWorker = current;
+  }
+
+  async #isDrained(): Promise<boolean> {
+    const { current, old } = await listWorkers(this.#files);
+    for (const pid of current === undefined ? old : [current, ...old]) {
+      const busy = await busySlots(this.#files, pid);
+      if (busy.some(({ name, target }) => !this.#targets.has(`${serviceOf(name)} ${target}`))) return false;
+    }
+    return true;
+  }
+
+  #watch(master: Master | undefined): void {
+    this.#master = master;
+    void master?.ended.then(() => {
+      // A failed start is reported by `apply`.
+      if (this.#master !== master || this.#isStopped || !this.#status.serving) return;
+      const error = `HAProxy exited: ${master.takeAlerts() || 'it gave no reason'}`;
+      this.#options.log.warn(error);
+      this.#report({ ...this.#status, serving: false, error });
+    });
+  }
+
+  async #terminate(): Promise<void> {
+    const master = this.#master;
+    this.#master = undefined;
+    await master?.terminate(this.#options.clock);
+  }
+
+  #report(status: ProxyStatus): void {
+    if (isEqual(status, this.#status)) return;
+    this.#status = status;
+    if (!this.#isStopped) this.#options.onChange();
+  }
+}
+
+/** Changes with everything that needs a reload, including the rules themselves after an upgrade. */
+function fingerprintOf(config: IngressConfig, files: ProxyFiles): string {
+  return digestOf(JSON.stringify([...render({ ...config, servers: [], challenges: [] }, files, '')]));
+}
+
+/** Without the paths and line numbers around it. */
+function certificateObjection(alerts: string): string {
+  const [first = ''] = alerts.split('; ');
+  return first
+    .replace(/^.* : /, '')
+    .replaceAll(/ ?'\/[^']*'/g, '')
+    .trim();
+}

@@ -1,0 +1,121 @@
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { ProxyFiles } from './files.ts';
+import type { Slot, WorkerState } from './plan.ts';
+import { streamsTable } from './render.ts';
+
+/* HAProxy's command sockets; see sections 9.3 and 9.4 of its management guide. */
+
+const idleTimeoutMs = 10_000;
+/** A line must fit into HAProxy's buffer of 16 KiB. */
+const commandsPerLine = 10;
+const forcedMaintenance = 0x01;
+
+export interface Workers {
+  readonly current: number | undefined;
+  /** Oldest first. */
+  readonly old: readonly number[];
+}
+
+async function ask(path: string, command: string): Promise<string> {
+  const socket = connect(path);
+  socket.setTimeout(idleTimeoutMs, () => socket.destroy(new Error('timed out')));
+  socket.end(`${command}\n`);
+  return await text(socket).catch((error: Error) => {
+    throw new AppError('unavailable', `HAProxy does not answer: ${error.message}`, error);
+  });
+}
+
+/** Reaches old workers too. The answer for one that has exited contains no rows. */
+function askWorker(files: ProxyFiles, pid: number, command: string): Promise<string> {
+  return ask(files.masterSocket, `@!${pid} ${command}`);
+}
+
+export async function listWorkers(files: ProxyFiles): Promise<Workers> {
+  const sections = (await ask(files.masterSocket, 'show proc')).split(/^# /m);
+  const workersIn = (title: string): number[] =>
+    rowsOf(sections.find((section) => section.startsWith(title)) ?? '')
+      .slice(1)
+      .sort((a, b) => Number(b.at(-3)) - Number(a.at(-3)))
+      .map(([pid]) => Number(pid));
+  if (!sections.some((section) => section.startsWith('workers')))
+    throw new AppError('unavailable', 'HAProxy did not list its workers');
+  return { current: workersIn('workers')[0], old: workersIn('old workers') };
+}
+
+export async function describeWorker(
+  files: ProxyFiles,
+  pid: number,
+): Promise<{ fingerprint: string; accepts: boolean }> {
+  const info = await askWorker(files, pid, 'show info');
+  return { fingerprint: /^description: (\S+)/m.exec(info)?.[1] ?? '', accepts: /^Stopping: 0/m.test(info) };
+}
+
+export async function readWorker(files: ProxyFiles): Promise<WorkerState> {
+  const readMap = async (file: string): Promise<Map<string, string>> =>
+    new Map(rowsOf(await ask(files.workerSocket, `show map ${file}`)).map(([, key = '', value = '']) => [key, value]));
+  const [states, connections, tasks, challenges] = await Promise.all([
+    ask(files.workerSocket, 'show servers state'),
+    ask(files.workerSocket, 'show servers conn'),
+    readMap(files.tasksMap),
+    readMap(files.challengesMap),
+  ]);
+  const used = new Map(parseConnections(connections).map((slot) => [slot.name, slot.usedConnections]));
+  const slots = rowsOf(states).map((row): Slot => {
+    const [, backend, , server, address, , adminState, weight] = row;
+    const name = `${backend}/${server}`;
+    const isEnabled = (Number(adminState) & forcedMaintenance) === 0;
+    return {
+      name,
+      target: `${address}:${row[18]}`,
+      isEnabled,
+      weight: Number(weight),
+      usedConnections: used.get(name) ?? 0,
+    };
+  });
+  return { slots: slots.filter(isSlot), tasks, challenges };
+}
+
+type SlotUse = Pick<Slot, 'name' | 'target' | 'usedConnections'>;
+
+/** The slots of a worker that have a request in flight, other than WebSockets and event streams. */
+export async function busySlots(files: ProxyFiles, pid: number): Promise<SlotUse[]> {
+  const slots = parseConnections(await askWorker(files, pid, 'show servers conn'));
+  const table = await askWorker(files, pid, `show table ${streamsTable}`);
+  const streams = new Map(
+    [...table.matchAll(/key=(\S+) .*conn_cur=(\d+)/g)].map(([, key, count]) => [key, Number(count)]),
+  );
+  return slots.filter(({ name, usedConnections }) => usedConnections > (streams.get(name) ?? 0));
+}
+
+/** Runs commands on the current worker, in order. */
+export async function runCommands(files: ProxyFiles, commands: readonly string[]): Promise<void> {
+  for (let start = 0; start < commands.length; start += commandsPerLine) {
+    const answer = await ask(files.workerSocket, commands.slice(start, start + commandsPerLine).join(';'));
+    // Only a change of address has an answer when it succeeds.
+    const failure = answer
+      .split('\n')
+      .find((line) => line !== '' && !/changed from|no need to change|nothing changed/.test(line));
+    if (failure !== undefined) throw new AppError('internal', `HAProxy rejected a change: ${failure}`);
+  }
+}
+
+function parseConnections(answer: string): SlotUse[] {
+  return rowsOf(answer)
+    .map(([name = '', , address, port, , , used]) => ({
+      name,
+      target: `${address}:${port}`,
+      usedConnections: Number(used),
+    }))
+    .filter(isSlot);
+}
+
+function isSlot({ name }: SlotUse): boolean {
+  return /\/s\d+$/.test(name);
+}
+
+function rowsOf(answer: string): string[][] {
+  const lines = answer.split('\n').map((line) => line.trim());
+  return lines.filter((line) => line !== '' && !line.startsWith('#')).map((line) => line.split(/\s+/));
+}
