@@ -30,5 +30,8 @@ export type Action =
   | { readonly type: 'task'; readonly id: string; readonly endpoints: readonly NewEndpoint[] }
   /** The task cannot get its addresses yet. */
   | { readonly type: 'wait'; readonly id: string; readonly message: string }
+  | { readonly type: 'proxy'; readonly endpoint: Omit<NewEndpoint, 'aliases'> & Record<'id' | 'nodeId', string> }
+  /** Ends an endpoint's quarantine by using it again. */
+  | { readonly type: 'reclaim'; readonly endpointId: string }
   | { readonly type: 'release'; readonly endpointId: string }
   | { readonly type: 'free'; readonly endpointId: string };

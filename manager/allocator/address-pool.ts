@@ -62,6 +62,10 @@ export class AddressPool {
     if (offset !== undefined) this.#offsets.release(offset);
   }
 
+  get size(): number {
+    return this.#offsets.size;
+  }
+
   get usedCount(): number {
     return this.#offsets.usedCount;
   }

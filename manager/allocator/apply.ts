@@ -33,8 +33,12 @@ export function applyAction(tx: Transaction, action: Action, nowMs: number): voi
       tx.patch('TASK', task.id, { status: { ...task.status, atMs: nowMs, message: action.message, blocked: true } });
       return;
     }
+    case 'proxy':
+      tx.create('ENDPOINT', action.endpoint);
+      return;
+    case 'reclaim':
     case 'release':
-      tx.patch('ENDPOINT', action.endpointId, { released: true });
+      tx.patch('ENDPOINT', action.endpointId, { released: action.type === 'release' });
       return;
     case 'free':
       tx.remove('ENDPOINT', action.endpointId);

@@ -11,10 +11,14 @@ import {
   type Network,
   type Service,
 } from '../../proto/model/index.ts';
+import { ingressNetworkOf, runsProxy } from '../../proto/model/ingress-nodes.ts';
+import { ingressSettingsOf } from '../../proto/model/ingress-settings.ts';
+import { domainOf } from '../../proto/model/routes.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { meshSubnet } from './mesh.ts';
 import { isCoordinated, NetworkAddresses } from './network-addresses.ts';
 import { PortRegistry } from './port-registry.ts';
+import { proxyShareMax } from './proxy-endpoints.ts';
 import { chooseSubnets, subnetContext } from './subnets.ts';
 
 /** Predicts what the allocator could not allocate, on views that are never stored. */
@@ -101,11 +105,14 @@ function addressProblem(view: View, service: Service, networkId: string, address
 export function capacityProblems(before: View, after: View): string[] {
   return after.list('NETWORK').flatMap((network) => {
     const capacity = capacityOf(network);
-    const needed = addressesNeeded(after, network.id);
-    if (needed <= capacity || needed <= addressesNeeded(before, network.id)) return [];
+    const neededIn = (view: View): number => addressesNeeded(view, network.id) + proxiesOn(view, network.id, capacity);
+    const needed = neededIn(after);
+    if (needed <= capacity || needed <= neededIn(before)) return [];
+    const users =
+      proxiesOn(after, network.id, capacity) > 0 ? 'tasks, virtual IPs and ingress nodes' : 'tasks and virtual IPs';
     const subnets = network.subnets.map(({ cidr }) => cidr).join(', ');
     return [
-      `network ${network.spec.name} needs ${needed} addresses for its tasks and virtual IPs, but has ${capacity} in ${subnets}; use a network with a larger subnet`,
+      `network ${network.spec.name} needs ${needed} addresses for its ${users}, but has ${capacity} in ${subnets}; use a network with a larger subnet`,
     ];
   });
 }
@@ -117,6 +124,17 @@ function capacityOf({ subnets }: Network): number {
     return cidr?.family === 4 ? [Number(sizeOf(cidr)) - 3] : [];
   });
   return sizes.length === 0 ? Infinity : sizes.reduce((sum, size) => sum + size, 0);
+}
+
+function proxiesOn(view: View, networkId: string, capacity: number): number {
+  const isRouted = (service: Service): boolean =>
+    domainOf(service) !== undefined && ingressNetworkOf(service.spec.task, view) === networkId;
+  if (!view.servicesUsing(networkId).some(isRouted)) return 0;
+  const settings = ingressSettingsOf(view);
+  return Math.min(
+    view.list('NODE').filter((node) => runsProxy(node, settings)).length,
+    Math.floor(capacity * proxyShareMax),
+  );
 }
 
 /** Jobs release their addresses, so they can take turns. */

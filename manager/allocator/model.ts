@@ -19,6 +19,7 @@ import { PortRegistry } from './port-registry.ts';
 const vniFirst = 4096;
 const vniLast = 2 ** 24 - 1;
 const nodeNumberLast = 65_534;
+const proxyInputs: ReadonlySet<string> = new Set(['SERVICE', 'NODE', 'NETWORK', 'INGRESS_SETTINGS']);
 
 /** Indexes all allocations, so that a new one takes constant time, and tracks the pending work. */
 export class AllocatorModel implements Model {
@@ -49,6 +50,8 @@ export class AllocatorModel implements Model {
     ended: new Set<string>(),
     /** Nodes that may be down or removed, whose standalone containers then lose their endpoints. */
     goneNodes: new Set<string>(),
+    /** The endpoints of ingress nodes. With `waits`, they depend on an address becoming free or a task ending. */
+    proxies: { isStale: true, waits: false },
   };
 
   static *build(view: View): Steps<AllocatorModel> {
@@ -67,6 +70,8 @@ export class AllocatorModel implements Model {
 
   observe(event: ChangeEvent): void {
     const isGone = event.action === 'removed';
+    const { proxies } = this.todo;
+    proxies.isStale ||= proxyInputs.has(event.kind) || (proxies.waits && event.kind === 'ENDPOINT');
     switch (event.kind) {
       case 'NETWORK':
         return this.#network(isGone ? undefined : event.object, event.previous);
@@ -153,10 +158,10 @@ export class AllocatorModel implements Model {
     this.networks.get(endpoint.networkId)?.reserve(endpoint);
     this.macs.add(endpoint.mac);
     if (endpoint.released) this.quarantine.set(endpoint.id, endpoint.networkId);
-    else if (endpoint.containerName !== '') {
+    else {
       // A node that returns gets its endpoints back from the quarantine.
       this.quarantine.delete(endpoint.id);
-      this.todo.goneNodes.add(endpoint.nodeId);
+      if (endpoint.containerName !== '') this.todo.goneNodes.add(endpoint.nodeId);
     }
   }
 

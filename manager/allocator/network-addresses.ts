@@ -26,6 +26,11 @@ export class NetworkAddresses {
     return this.#pools.map((pool) => pool.subnet);
   }
 
+  /** The number of IPv4 addresses, without the gateways'. */
+  get size(): number {
+    return this.#pools.reduce((sum, pool) => sum + (pool.family === 4 ? pool.size - 1 : 0), 0);
+  }
+
   /** One address of each of the network's families, as requested or else a free one; or an error message. */
   take(request: EndpointAddresses = { ipv4: '', ipv6: '' }): EndpointAddresses | string {
     const conflict = this.#conflictOf(request.ipv4) ?? this.#conflictOf(request.ipv6);

@@ -45,6 +45,10 @@ export class NumberPool {
     this.#outside.delete(number);
   }
 
+  get size(): number {
+    return this.#last - this.#first + 1;
+  }
+
   get usedCount(): number {
     return this.#used.size;
   }

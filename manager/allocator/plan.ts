@@ -16,6 +16,7 @@ import type { Action, NewEndpoint } from './action.ts';
 import { meshSubnet, nthAddress, planMeshMove } from './mesh.ts';
 import type { AllocatorModel } from './model.ts';
 import { isCoordinated, type EndpointAddresses } from './network-addresses.ts';
+import { planProxyEndpoints } from './proxy-endpoints.ts';
 import { chooseSubnets, subnetContext } from './subnets.ts';
 
 /** The network version that every node which needs the network has programmed; Infinity when no node needs it. */
@@ -52,6 +53,8 @@ export function planAllocation(input: AllocatorInput): Action[] {
   input.model.meshSubnet = mesh;
   return [
     ...(known === undefined ? planMeshMove(input.view, mesh) : []),
+    // Before the quarantine is reviewed, from which it may take endpoints back.
+    ...planProxyEndpoints(input.view, input.model, () => newMac(input.model, input.random)),
     ...planFreeing(input),
     ...drain(todo.ended, (id) => planRelease(id, input), passActionsMax),
     ...drain(todo.goneNodes, (id) => planNodeRelease(id, input)),

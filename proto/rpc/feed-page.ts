@@ -3,8 +3,11 @@ import type { FeedPage, FeedPageInput } from '../gen/tallship/v1/FeedPage.ts';
 import type { NetworkEndpoint } from '../gen/tallship/v1/NetworkEndpoint.ts';
 import { decode, encode } from './protocol.ts';
 
-/** The feed of all nodes' addresses. Every other feed is named by a network id, or `meshNetworkId`. */
+/** The feed of all nodes' addresses. Other feeds are named by a network id, or `meshNetworkId`. */
 export const nodesFeed = 'nodes';
+/** The feed of what the proxies serve. Heartbeats acknowledge it twice: when it is applied, and when its removed servers are drained. */
+export const ingressFeed = 'ingress';
+export const ingressDrained = 'ingress-drained';
 
 export function encodeFeedPage(page: FeedPageInput): Buffer {
   // Copied, because the result is a view of a 16 KiB chunk however small it is.

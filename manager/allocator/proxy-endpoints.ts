@@ -1,0 +1,78 @@
+import { proxyEndpointId, proxyEndpointPrefix, ingressNetworkOf, runsProxy } from '../../proto/model/ingress-nodes.ts';
+import { ingressSettingsOf } from '../../proto/model/ingress-settings.ts';
+import { compareTaskStates, isFinal, type Endpoint } from '../../proto/model/index.ts';
+import type { View } from '../store/index.ts';
+import type { Action } from './action.ts';
+import type { AllocatorModel } from './model.ts';
+
+/** Ingress nodes leave the rest of a network's addresses to its tasks. */
+export const proxyShareMax = 1 / 2;
+
+/**
+ * Gives each ingress node an endpoint in the network of each routed service. A node keeps its endpoints while it is down, so that it
+ * can serve again after a reboot without asking a manager.
+ */
+export function planProxyEndpoints(view: View, model: AllocatorModel, newMac: () => string): Action[] {
+  const { proxies } = model.todo;
+  if (!proxies.isStale) return [];
+  const present = view.withIdPrefix('ENDPOINT', proxyEndpointPrefix());
+  const { current, former } = routedNetworks(view);
+  for (const networkId of new Set(present.flatMap(({ networkId, released }) => (released ? [] : networkId))))
+    if (!current.has(networkId) && hasStoppingTasks(view, networkId)) former.add(networkId);
+  const networkIds = current.union(former);
+  const settings = ingressSettingsOf(view);
+  const nodes = networkIds.size === 0 ? [] : view.list('NODE').filter((node) => runsProxy(node, settings));
+  const nodeIds = new Set(nodes.map(({ id }) => id));
+  proxies.isStale = false;
+  proxies.waits = networkIds.size > current.size;
+
+  const actions: Action[] = [];
+  const held = new Map<string, number>();
+  for (const endpoint of present) {
+    const { id: endpointId, networkId, nodeId, released } = endpoint;
+    const isNeeded = networkIds.has(networkId) && nodeIds.has(nodeId);
+    // A service that asks for the address gets it, and the proxy another once it is free.
+    const isKept = isNeeded && !isAskedFor(endpoint, model);
+    proxies.waits ||= isNeeded && !isKept;
+    if (isKept) held.set(networkId, (held.get(networkId) ?? 0) + 1);
+    if (isKept && released) model.quarantine.delete(endpointId);
+    if (isKept === released) actions.push({ type: isKept ? 'reclaim' : 'release', endpointId });
+  }
+  for (const networkId of networkIds) {
+    const addresses = model.networks.get(networkId);
+    let count = held.get(networkId) ?? 0;
+    for (const nodeId of nodeIds) {
+      const id = proxyEndpointId(nodeId, networkId);
+      if (view.get('ENDPOINT', id) !== undefined) continue;
+      const taken = addresses !== undefined && ++count <= addresses.size * proxyShareMax ? addresses.take() : '';
+      if (typeof taken === 'string') proxies.waits = true;
+      else actions.push({ type: 'proxy', endpoint: { id, nodeId, networkId, mac: newMac(), ...taken } });
+    }
+  }
+  return actions;
+}
+
+/** During an update, tasks may still run on a network that their service has left. */
+function routedNetworks(view: View): Record<'current' | 'former', Set<string>> {
+  const services = view.routedServices();
+  const tasks = services.flatMap(({ id }) => view.tasksOfService(id)).filter(({ status }) => !isFinal(status.state));
+  return {
+    current: new Set(services.flatMap(({ spec }) => ingressNetworkOf(spec.task, view) ?? [])),
+    former: new Set(tasks.flatMap(({ spec }) => ingressNetworkOf(spec, view) ?? [])),
+  };
+}
+
+/** They may still finish requests and close WebSockets. */
+function hasStoppingTasks(view: View, networkId: string): boolean {
+  return view.endpointsOfNetwork(networkId).some(({ taskId }) => {
+    const task = view.get('TASK', taskId);
+    if (task === undefined || isFinal(task.status.state)) return false;
+    return (
+      compareTaskStates(task.desiredState, 'RUNNING') > 0 || view.get('SERVICE', task.serviceId)?.removing !== false
+    );
+  });
+}
+
+function isAskedFor({ ipv4, ipv6 }: Endpoint, model: AllocatorModel): boolean {
+  return model.isStatic(ipv4) || model.isStatic(ipv6);
+}
