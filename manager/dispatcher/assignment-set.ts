@@ -9,6 +9,7 @@ import {
   type Secret,
   type Task,
 } from '../../proto/model/index.ts';
+import { proxyEndpointPrefix } from '../../proto/model/ingress-nodes.ts';
 import { isAdoptable } from '../../proto/model/outage.ts';
 import type { View } from '../store/index.ts';
 
@@ -49,7 +50,9 @@ export function assignmentSetOf(
     live.flatMap((task) => task.spec.container[kind].map((file) => file.source));
   const networks = [
     ...live.flatMap((task) => task.spec.networks.map((attachment) => attachment.network)),
-    ...view.attachmentsOfNode(nodeId).flatMap(({ released, networkId }) => (released ? [] : networkId)),
+    ...[...view.attachmentsOfNode(nodeId), ...view.withIdPrefix('ENDPOINT', proxyEndpointPrefix(nodeId))].flatMap(
+      ({ released, networkId }) => (released ? [] : networkId),
+    ),
   ];
   const endpoints = live.flatMap((task) => task.endpointIds);
   const occupied = new Set(live.filter((task) => compareTaskStates(task.desiredState, 'RUNNING') > 0).map(slotOf));

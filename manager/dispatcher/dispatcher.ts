@@ -19,6 +19,8 @@ import { Liveness } from './liveness.ts';
 import { NetworkStateCache } from './network-state-cache.ts';
 import { IngressState } from './ingress-state.ts';
 import { refuseUnencryptedAgent } from './node-encryption.ts';
+import { ProxyFeed } from './proxy-feed.ts';
+import { ProxyNodes } from './proxy-nodes.ts';
 import { isHostAlive } from './reachable.ts';
 import { sessionTiming } from './session-timing.ts';
 import { SessionIndex } from './session-index.ts';
@@ -81,6 +83,7 @@ export class Dispatcher implements Running {
     },
   };
 
+  readonly ingress: ProxyNodes;
   readonly #options: DispatcherOptions;
   readonly #sessions: SessionIndex;
   readonly #broadcaster: Broadcaster;
@@ -94,6 +97,7 @@ export class Dispatcher implements Running {
   readonly #running: Running;
   #cache = new NetworkStateCache();
   #ingress = new IngressState();
+  #proxies = new ProxyFeed();
   #needsRebuild = true;
   /** Sessions wait for the first build of the feeds. */
   readonly #built = Promise.withResolvers<void>();
@@ -110,6 +114,13 @@ export class Dispatcher implements Running {
     this.#options = options;
     this.#sessions = new SessionIndex(() => store.view());
     this.#broadcaster = new Broadcaster(clock, (feed) => this.#sessions.usersOf(feed.name));
+    this.ingress = new ProxyNodes({
+      store,
+      clock,
+      sessions: this.#sessions,
+      proxies: () => this.#proxies,
+      upTo: () => this.#version,
+    });
     const watcher = store.watch();
     const { view } = watcher;
     const periodMs = (): number => sessionTiming(store.view()).heartbeatPeriodMs;
@@ -197,6 +208,7 @@ export class Dispatcher implements Running {
     const cache = await runInSlices(NetworkStateCache.build(view));
     this.#ingress = await runInSlices(IngressState.build(view));
     this.#cache = cache;
+    this.#proxies = ProxyFeed.build(view);
     this.#version = view.version;
     this.#needsRebuild = false;
     this.#attachments.updateBridges(view);
@@ -212,8 +224,14 @@ export class Dispatcher implements Running {
     const events = this.#events.filter((event) => event.version > this.#version);
     this.#events = [];
     const affected = new AffectedObjects();
-    for (const event of events) affected.note(event, view, this.#cache);
+    for (const event of events) {
+      affected.note(event, view, this.#cache);
+      this.#proxies.note(event, view);
+    }
     const feeds = affected.update(view, this.#cache, this.#ingress);
+    const hadRoutes = this.#proxies.hasRoutes;
+    if (this.#proxies.update(view)) feeds.push(this.#proxies.feed);
+    affected.allNodes ||= this.#proxies.hasRoutes !== hadRoutes;
     // The view may be newer than the events, and its version would promise changes that the feeds lack.
     this.#version = events.at(-1)?.version ?? this.#version;
     for (const feed of feeds) feed.version = this.#version;
@@ -229,8 +247,8 @@ export class Dispatcher implements Running {
       session.end(new AppError('unavailable', 'the heartbeat period changed'));
   }
 
-  #sessionsAffectedBy({ managers, nodes, dependencies }: AffectedObjects): Iterable<AgentSession> {
-    if (managers) return this.#sessions.values();
+  #sessionsAffectedBy({ allNodes, nodes, dependencies }: AffectedObjects): Iterable<AgentSession> {
+    if (allNodes) return this.#sessions.values();
     const users = [...dependencies].flatMap((id) => [...this.#sessions.usersOf(id)]);
     return new Set([...[...nodes].flatMap((id) => this.#sessions.get(id) ?? []), ...users]);
   }
@@ -264,6 +282,7 @@ export class Dispatcher implements Running {
       ingress: () => this.#ingress,
       isHeld: (task) => this.#drains.isHeld(task, view()),
       network: (id) => this.#cache.feed(id),
+      proxy: () => (this.ingress.includes(nodeId) ? this.#proxies.feed : undefined),
       onMore: () => this.#broadcaster.requeue(session),
       onUse: (id, isUsed) => this.#sessions.setUse(session, id, isUsed),
     };
@@ -284,6 +303,7 @@ export class Dispatcher implements Running {
     } finally {
       session.end(new AppError('cancelled', 'the session has ended'));
       if (this.#sessions.delete(session)) this.#content.disconnect(nodeId);
+      if (session.proxyStatus !== undefined) this.ingress.changes.notify();
     }
   }
 
@@ -354,6 +374,10 @@ export class Dispatcher implements Running {
     if (message.attachments !== undefined && this.#sessions.get(nodeId) === session) {
       this.#attachments.request(session, message.attachments);
     }
+    if (message.proxy !== undefined) {
+      session.proxyStatus = message.proxy;
+      this.ingress.changes.notify();
+    }
     if (message.heartbeat !== undefined) {
       session.acknowledge(message.heartbeat.networks);
       session.answerHeartbeat();
@@ -372,8 +396,8 @@ export class Dispatcher implements Running {
 
   /** Releases delayed stops until none is left; see Drains. */
   #reviewDrains(): number | undefined {
-    const mesh = { version: this.#ingress.published.version, upTo: this.#version };
-    const nodeIds = this.#drains.review(this.#options.store.view(), (id) => this.acknowledgedVersion(id), mesh);
+    const feeds = { mesh: this.#ingress.published.version, ingress: this.#proxies.feed.version, upTo: this.#version };
+    const nodeIds = this.#drains.review(this.#options.store.view(), (id) => this.acknowledgedVersion(id), feeds);
     const sessions = [...nodeIds].flatMap((id) => this.#sessions.get(id) ?? []);
     if (sessions.length > 0) this.#broadcaster.add([], sessions);
     return this.#drains.isEmpty ? undefined : drainReviewMs;

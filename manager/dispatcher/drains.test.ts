@@ -21,7 +21,11 @@ test('a task behind a published port hears of its stop when no host leads to it 
   assert.ok(drains.isHeld(task, view));
   let acknowledged = 3;
   const review = (version: number, upTo: number): string[] => [
-    ...drains.review(view, (id) => (id === meshNetworkId ? acknowledged : Infinity), { version, upTo }),
+    ...drains.review(view, (id) => (id === meshNetworkId ? acknowledged : Infinity), {
+      mesh: version,
+      ingress: 0,
+      upTo,
+    }),
   ];
   assert.deepEqual(review(3, task.version - 1), [], 'the published ports are still those with the task');
   assert.deepEqual(review(4, task.version), []);

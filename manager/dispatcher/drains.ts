@@ -1,11 +1,15 @@
 import { compareTaskStates, isFinal, isGlobal, meshNetworkId, type Task } from '../../proto/model/index.ts';
+import { domainOf } from '../../proto/model/routes.ts';
+import { ingressDrained } from '../../proto/rpc/feed-page.ts';
 import type { View } from '../store/index.ts';
 
 /** A silent host is marked down long before this. It covers a host that sends heartbeats but never acknowledges. */
 const holdMsMax = 15_000;
 
-export interface MeshVersion {
-  readonly version: number;
+/** The newest versions of the published ports and of the proxies' feed, and the store version up to which they are current. */
+export interface FeedVersions {
+  readonly mesh: number;
+  readonly ingress: number;
   readonly upTo: number;
 }
 
@@ -15,13 +19,14 @@ interface Drain {
   /** The store's version at which the task's stop was requested. */
   readonly version: number;
   readonly networkIds: readonly string[];
-  /** The first version of the published ports without the task; undefined until there is one. */
-  meshVersion: number | undefined;
+  readonly isRouted: boolean;
+  /** The first versions without the task; undefined until there are some. */
+  feeds: FeedVersions | undefined;
   isOver: boolean;
 }
 
 /**
- * Keeps a serving task alive until no host sends it new connections. The network state marks the task as not ready at once;
+ * Keeps a serving task alive until no host sends it new connections, and no proxy has a request with it. The network state marks the task as not ready at once;
  * its own agent is sent the stop only when the others have acknowledged that, so that no request hits a closed port.
  */
 export class Drains {
@@ -44,7 +49,9 @@ export class Drains {
     const { nodeId, version } = task;
     const untilMs = this.#now() + holdMsMax;
     if (this.isEmpty) this.#onFirst();
-    this.#drains.set(task.id, { nodeId, version, networkIds, meshVersion: undefined, untilMs, isOver: false });
+    const service = view.get('SERVICE', task.serviceId);
+    const isRouted = service !== undefined && domainOf(service) !== undefined;
+    this.#drains.set(task.id, { nodeId, version, networkIds, isRouted, feeds: undefined, untilMs, isOver: false });
     return true;
   }
 
@@ -52,11 +59,8 @@ export class Drains {
     return this.#drains.size === 0;
   }
 
-  /**
-   * Ends the drains that are acknowledged or have timed out, and returns their nodes. `mesh` is the newest version of the
-   * published ports, and the store version up to which it is current.
-   */
-  review(view: View, acknowledgedVersion: (networkId: string) => number, mesh: MeshVersion): Set<string> {
+  /** Ends the drains that are acknowledged or have timed out, and returns their nodes. */
+  review(view: View, acknowledgedVersion: (networkId: string) => number, feeds: FeedVersions): Set<string> {
     const versions = new Map<string, number>();
     const isAcknowledgedAt = (networkId: string, version: number): boolean => {
       const acknowledged = versions.get(networkId) ?? acknowledgedVersion(networkId);
@@ -71,10 +75,11 @@ export class Drains {
         continue;
       }
       if (drain.isOver) continue;
-      if (mesh.upTo >= drain.version) drain.meshVersion ??= mesh.version;
+      if (feeds.upTo >= drain.version) drain.feeds ??= feeds;
       const isAcknowledged =
-        drain.meshVersion !== undefined &&
-        isAcknowledgedAt(meshNetworkId, drain.meshVersion) &&
+        drain.feeds !== undefined &&
+        isAcknowledgedAt(meshNetworkId, drain.feeds.mesh) &&
+        (!drain.isRouted || isAcknowledgedAt(ingressDrained, drain.feeds.ingress)) &&
         drain.networkIds.every((id) => isAcknowledgedAt(id, drain.version));
       if (!isAcknowledged && drain.untilMs > this.#now()) continue;
       drain.isOver = true;

@@ -1,4 +1,5 @@
 import { compareTaskStates, isFinal, type Endpoint, type Node, type Task } from '../../proto/model/index.ts';
+import { isProxyEndpoint } from '../../proto/model/ingress-nodes.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
 import type { Feed } from './feed.ts';
 import type { NetworkStateCache } from './network-state-cache.ts';
@@ -17,7 +18,8 @@ export class AffectedObjects {
   readonly nodes = new Set<string>();
   /** Networks, secrets and configs. */
   readonly dependencies = new Set<string>();
-  managers = false;
+  /** Every node is affected: the managers or the choice of ingress nodes have changed. */
+  allNodes = false;
   networks = false;
   /** The heartbeat period has changed. */
   heartbeats = false;
@@ -45,6 +47,9 @@ export class AffectedObjects {
         if (action === 'removed') cache.forgetNetwork(object.id);
         else cache.addNetwork(object.id, event.version);
         this.dependencies.add(object.id);
+        return;
+      case 'INGRESS_SETTINGS':
+        this.allNodes = true;
         return;
       case 'SECRET':
       case 'CONFIG':
@@ -81,14 +86,14 @@ export class AffectedObjects {
 
   #endpoint(endpoint: Endpoint, action: ChangeEvent['action'], cache: NetworkStateCache): void {
     this.endpoints.add(endpoint.id);
-    if (endpoint.containerName !== '') this.nodes.add(endpoint.nodeId);
+    if (endpoint.containerName !== '' || isProxyEndpoint(endpoint)) this.nodes.add(endpoint.nodeId);
     if (endpoint.released || action === 'removed') cache.removeEndpoint(endpoint);
   }
 
   #node(node: Node, previous: Node | undefined, view: View): void {
     this.nodes.add(node.id);
     this.nodeAddresses.add(node.id);
-    if (node.manager?.address !== previous?.manager?.address) this.managers = true;
+    if (node.manager?.address !== previous?.manager?.address) this.allNodes = true;
     if (node.status.state === previous?.status.state) return;
     for (const task of view.tasksOfNode(node.id)) {
       for (const id of task.endpointIds) this.endpoints.add(id);

@@ -10,6 +10,8 @@ export interface Feeds {
   readonly published: Feed;
   /** The networks that the node has a task in. */
   readonly networks: readonly Feed[];
+  /** Only for ingress nodes. */
+  readonly ingress?: Feed | undefined;
 }
 
 interface Position {
@@ -33,17 +35,17 @@ export class FeedSender {
     this.#initialDigests = digests;
   }
 
-  forget(networkId: string): void {
-    this.#positions.delete(networkId);
+  forget(feed: string): void {
+    this.#positions.delete(feed);
   }
 
-  next({ nodes, published, networks }: Feeds): AssignmentsInput {
+  next({ nodes, published, networks, ingress }: Feeds): AssignmentsInput {
     this.#bytes = 0;
     this.hasMore = false;
     const feeds = [
       // Never split: the tasks in the same message need the node's own entry.
       ...[nodes, published].flatMap((feed) => this.#updateOf(feed, Infinity)),
-      ...networks.flatMap((feed) => this.#updateOf(feed, messageBytesTarget)),
+      ...[...networks, ...(ingress ? [ingress] : [])].flatMap((feed) => this.#updateOf(feed, messageBytesTarget)),
     ];
     this.#initialDigests = undefined;
     return feeds.length === 0 ? {} : { feeds };

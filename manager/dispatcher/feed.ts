@@ -3,8 +3,8 @@ import type { FeedPage } from '../../proto/gen/tallship/v1/FeedPage.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { asReady, encodeFeedPage } from '../../proto/rpc/feed-page.ts';
 
-type List = Exclude<keyof FeedPage, 'removedIds' | 'readyIds'>;
-type Item<L extends List = List> = FeedPage[L][number];
+export type List = Exclude<keyof FeedPage, 'removedIds' | 'readyIds'>;
+export type Item<L extends List = List> = FeedPage[L][number];
 
 interface Entry {
   readonly list: List;

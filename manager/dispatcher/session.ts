@@ -3,12 +3,14 @@ import type { AssignmentsInput } from '../../proto/gen/tallship/v1/Assignments.t
 import type { FeedDigests } from '../../proto/gen/tallship/v1/FeedDigests.ts';
 import type { ManagerMessageInput } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
+import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
 import { isEqual, type Task } from '../../proto/model/index.ts';
 import { needsLease } from '../../proto/model/outage.ts';
+import { ingressDrained, ingressFeed } from '../../proto/rpc/feed-page.ts';
 import type { Duplex } from '../../proto/rpc/index.ts';
 import { nodeForAgent, type View } from '../store/index.ts';
 import { diffAssignmentSets, assignmentSetOf, emptyAssignmentSet, type AssignmentSet } from './assignment-set.ts';
-import { FeedSender } from './feed-sender.ts';
+import { FeedSender, type Feeds } from './feed-sender.ts';
 import type { Feed } from './feed.ts';
 import type { IngressState } from './ingress-state.ts';
 import { LegacySender } from '../legacy/legacy-sender.ts';
@@ -21,7 +23,9 @@ export interface Sources {
   readonly view: () => View;
   readonly ingress: () => IngressState;
   readonly network: (networkId: string) => Feed | undefined;
-  /** The node has started or stopped using a network, secret or config. */
+  /** Undefined unless this is an ingress node. */
+  readonly proxy: () => Feed | undefined;
+  /** The node has started or stopped using a network, secret, config or the feed `ingress`. */
   readonly onUse: (id: string, isUsed: boolean) => void;
   /** The last message was full; `flush` sends the next. */
   readonly onMore: () => void;
@@ -37,6 +41,7 @@ export class AgentSession {
   /** When the agent last sent a message, and was last asked to advance its generation. See HostClaims. */
   heardAtMs = 0;
   advancedAtMs = 0;
+  proxyStatus: ProxyStatus | undefined;
   readonly #feeds: FeedSender | LegacySender;
   readonly #stream: AgentStream;
   readonly #sources: Sources;
@@ -136,7 +141,9 @@ export class AgentSession {
     this.#hasOwnChanges = false;
     const { nodes, published } = this.#sources.ingress();
     const networks = [...this.#assignments.networks.keys()].flatMap((id) => this.#sources.network(id) ?? []);
-    const changes = { ...message.assignments, ...this.#feeds.next({ nodes, published, networks }) };
+    const ingress = this.usedIds.has(ingressFeed) ? this.#sources.proxy() : undefined;
+    const feeds: Feeds = { nodes, published, networks, ingress };
+    const changes = { ...message.assignments, ...this.#feeds.next(feeds) };
     if (Object.keys(changes).length > 0) {
       this.#sequence += 1;
       message.assignments = { ...changes, complete: this.#sequence === 1, sequence: this.#sequence };
@@ -180,11 +187,18 @@ export class AgentSession {
 
   #assignmentChanges(view: View): AssignmentsInput | undefined {
     const assignments = assignmentSetOf(view, this.nodeId, this.#sources.isHeld, this.#assignments);
-    const changes = diffAssignmentSets(this.#assignments, assignments);
+    let changes = diffAssignmentSets(this.#assignments, assignments);
+    const runsProxy = this.#sources.proxy() !== undefined;
+    if (!runsProxy && this.usedIds.has(ingressFeed)) {
+      changes = { ...changes, ingressRemoved: true };
+      this.#feeds.forget(ingressFeed);
+      this.proxyStatus = undefined;
+    }
     const used = new Set([
       ...assignments.networks.keys(),
       ...assignments.secrets.keys(),
       ...assignments.configs.keys(),
+      ...(runsProxy ? [ingressFeed, ingressDrained] : []),
     ]);
     for (const id of used.symmetricDifference(this.usedIds)) this.#sources.onUse(id, used.has(id));
     for (const id of changes?.removedNetworkIds ?? []) this.#feeds.forget(id);

@@ -1,0 +1,79 @@
+import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
+import type { FeedPage } from '../../proto/gen/tallship/v1/FeedPage.ts';
+import type { FeedUpdate } from '../../proto/gen/tallship/v1/FeedUpdate.ts';
+import type { IngressConfig } from '../../proto/gen/tallship/v1/IngressConfig.ts';
+import type { Network } from '../../proto/model/index.ts';
+import { decodeFeedPage, ingressFeed } from '../../proto/rpc/feed-page.ts';
+
+/** What this node is to serve. */
+export interface DesiredIngress {
+  /** Of the feed; 0 for the copy on disk. */
+  readonly version: number;
+  readonly config: IngressConfig;
+  /** The networks that the node is assigned, for its proxy or for tasks. */
+  readonly networks: readonly Network[];
+}
+
+/** The agent's copy of the feed `ingress`. */
+export class ConfigReplica {
+  /** Undefined until a leader has said whether this is an ingress node. */
+  desired: DesiredIngress | 'none' | undefined;
+  #digest: number | undefined;
+  #partial: FeedUpdate[] = [];
+  readonly #networks = new Map<string, Network>();
+
+  /** For `Hello.feeds`. */
+  digests(): Record<string, number> {
+    return this.#digest === undefined ? {} : { [ingressFeed]: this.#digest };
+  }
+
+  /** Returns whether `desired` has changed. */
+  receive({ complete, feeds, networks, removedNetworkIds, ingressRemoved }: Assignments): boolean {
+    const before = this.desired;
+    const updates = feeds.filter(({ feed }) => feed === ingressFeed);
+    if (complete) this.#networks.clear();
+    for (const network of networks) this.#networks.set(network.id, network);
+    for (const id of removedNetworkIds) this.#networks.delete(id);
+    if (complete || ingressRemoved === true) this.#partial = [];
+    if (ingressRemoved === true || (complete && updates.length === 0))
+      [this.desired, this.#digest] = ['none', undefined];
+    for (const update of updates) this.#merge(update);
+    if (typeof this.desired === 'object' && networks.length + removedNetworkIds.length > 0)
+      this.desired = { ...this.desired, networks: [...this.#networks.values()] };
+    return this.desired !== before;
+  }
+
+  #merge(update: FeedUpdate): void {
+    this.#partial.push(update);
+    if (update.partial) return;
+    let config = typeof this.desired === 'object' ? this.desired.config : emptyConfig;
+    for (const { reset, pages } of this.#partial.splice(0))
+      config = pages.map((page) => decodeFeedPage(page)).reduce(withPage, reset ? emptyConfig : config);
+    this.desired = { version: update.version, config, networks: [...this.#networks.values()] };
+    this.#digest = update.digest;
+  }
+}
+
+const emptyConfig: IngressConfig = {
+  settings: { trustedBalancers: [], proxyProtocol: false },
+  services: [],
+  servers: [],
+  certificates: [],
+  challenges: [],
+};
+
+/** The lists are sorted by ID, so that every node renders the same configuration. */
+function withPage(config: IngressConfig, page: FeedPage): IngressConfig {
+  const merge = <T>(known: readonly T[], changed: readonly T[], idOf: (item: T) => string): T[] => {
+    const items = new Map([...known, ...changed].map((item) => [idOf(item), item]));
+    for (const id of page.removedIds) items.delete(id);
+    return [...items.values()].toSorted((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
+  };
+  return {
+    settings: page.proxySettings[0] ?? config.settings,
+    services: merge(config.services, page.ingressServices, ({ id }) => id),
+    servers: merge(config.servers, page.ingressServers, ({ id }) => id),
+    certificates: merge(config.certificates, page.certificates, ({ id }) => id),
+    challenges: merge(config.challenges, page.challenges, ({ token }) => token),
+  };
+}
