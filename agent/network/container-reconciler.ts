@@ -9,7 +9,9 @@ import type { StateChange } from './model.ts';
 import { attempted, kernelChanges, startReconciler } from './reconciling.ts';
 import { addressesOf, type EndpointRecord, type SandboxRecord } from './records.ts';
 
-export interface ContainerReconcilerOptions extends Omit<BalancerOptions, 'namespace'> {
+export interface ContainerReconcilerOptions extends Omit<BalancerOptions, 'namespace' | 'nameServer'> {
+  /** Without one, the namespace gets no nftables rules, and so tracks no connections. */
+  readonly nameServer: BalancerOptions['nameServer'] | undefined;
   /** Restores the container's interfaces, addresses and routes. */
   readonly repair: () => Promise<void>;
 }
@@ -30,7 +32,7 @@ export class ContainerReconciler {
   readonly fallback: Ipv6Fallback;
   readonly #context: Context;
   readonly #sandbox: SandboxRecord;
-  readonly #balancer: Balancer;
+  readonly #balancer: Balancer | undefined;
   readonly #services: Reconciler;
   readonly #repairs: Reconciler;
   /** By network ID: addresses that have a new MAC address, while the container may have cached the old one. */
@@ -44,14 +46,19 @@ export class ContainerReconciler {
     const record = model.changes.sandbox.filter((change) => change.containerId === containerId);
     this.#context = context;
     this.#sandbox = sandbox;
+    const { nameServer } = options;
     try {
-      setContainerTimeouts(sandbox);
+      if (nameServer !== undefined) setContainerTimeouts(sandbox);
     } catch (error) {
       context.report('failed to set conntrack timeouts in a container', { error });
     }
-    this.#balancer = new Balancer(clock, { ...options, namespace: sandbox.path });
+    this.#balancer = nameServer && new Balancer(clock, { ...options, nameServer, namespace: sandbox.path });
     this.#services = startReconciler(context, 'failed to update service backends in a container', {
-      inputs: [this.#balancer.drift, record, model.changes.state.filter((change) => this.#receive(change))],
+      inputs: [
+        ...(this.#balancer ? [this.#balancer.drift] : []),
+        record,
+        model.changes.state.filter((change) => this.#receive(change)),
+      ],
       reconcile: (signal) => this.#applyServices(signal),
     });
     this.fallback = new Ipv6Fallback(context, containerId, record);
@@ -109,7 +116,7 @@ export class ContainerReconciler {
         report('failed to flush stale neighbour entries in a container', { error }),
       );
     }
-    if (!signal.aborted) await this.#balancer.apply(services);
+    if (!signal.aborted) await this.#balancer?.apply(services);
   }
 }
 

@@ -11,7 +11,7 @@ import {
   type NetworkRecord,
   type SubnetRecord,
 } from './records.ts';
-import type { AttachmentRequest, Endpoint, SandboxRequest } from './types.ts';
+import { proxySandboxId, type AttachmentRequest, type Endpoint, type SandboxRequest } from './types.ts';
 
 /** Chooses the addresses and port name of an endpoint. It is synchronous, so that two containers never get the same. */
 export class EndpointAllocator {
@@ -54,7 +54,7 @@ export class EndpointAllocator {
       gatewayIpv4: gatewayOf(network, 'ipv4'),
       gatewayIpv6: gatewayOf(network, 'ipv6'),
       aliases: attachment.aliases,
-      dnsNames: [...new Set(names.filter((name) => name !== ''))],
+      dnsNames: request.containerId === proxySandboxId ? [] : [...new Set(names.filter((name) => name !== ''))],
     };
     const port = network.driver === 'macvlan' ? '' : `tsv${randomBytes(6).toString('hex').slice(0, 11)}`;
     return { endpoint, port, attachment };

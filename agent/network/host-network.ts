@@ -250,6 +250,16 @@ export class HostNetwork implements ContainerNetwork {
     return this.#sandboxes.sandbox(containerId);
   }
 
+  /** Whether the sandbox and its namespace exist. */
+  isAlive(containerId: string): boolean {
+    return this.#sandboxes.isAlive(containerId);
+  }
+
+  /** Where a sandbox's own namespace is, once it has been set up. */
+  namespacePath(containerId: string): string {
+    return join(this.#context.namespaces, containerId);
+  }
+
   /**
    * Sets the service whose published ports a container serves, or none. Resolves once the host routes them accordingly, which must
    * be before other nodes learn of the container, and before it is stopped.

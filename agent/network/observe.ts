@@ -43,7 +43,11 @@ async function readKernel(context: Context): Promise<Observation> {
   const own = [...model.sandboxes.values()].filter(({ request }) => request.mode === 'networks');
   const [kernel, containers, publishedPorts] = await Promise.all([
     host.observe(),
-    Promise.all(own.map((sandbox) => observeContainer(sandbox, model.virtualServices(sandbox.endpoints)))),
+    Promise.all(
+      own.map((sandbox) =>
+        observeContainer(sandbox, sandbox.nameServer ? model.virtualServices(sandbox.endpoints) : []),
+      ),
+    ),
     firewall.observe(),
   ]);
   const networks = await Promise.all(

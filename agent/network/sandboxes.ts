@@ -21,6 +21,7 @@ import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts'
 import { hostsText, mergeSettings, resolvConfText, type ResolverSettings } from './resolver-files.ts';
 import { setSysctls } from './sysctl.ts';
 import type { AttachmentRequest, Endpoint, ForwardServer, NameServers, Sandbox, SandboxRequest } from './types.ts';
+import { proxySandboxId } from './types.ts';
 
 const nameServerAddress = '127.0.0.11';
 const defaultSysctls = {
@@ -96,7 +97,8 @@ export class Sandboxes {
       if (present !== undefined) return present.endpoint;
       this.#refuseOverlap(before, attachment);
       const attachments = [...before.endpoints.map((record) => record.attachment), attachment];
-      if (!attachments.some(({ network }) => isGatewayName(network)) || attachment.network === gatewayNetworkName)
+      const hasGateway = attachments.some(({ network }) => isGatewayName(network));
+      if (containerId !== proxySandboxId && (!hasGateway || attachment.network === gatewayNetworkName))
         await this.#prepareGateway(attachments);
       const added = this.#choose(before.request, [attachment], before.endpoints);
       const after = { ...before, endpoints: [...before.endpoints, ...added] };
@@ -148,6 +150,11 @@ export class Sandboxes {
   sandbox(containerId: string): Sandbox | undefined {
     const record = this.#context.model.sandboxes.get(containerId);
     return record === undefined ? undefined : this.#view(record);
+  }
+
+  isAlive(containerId: string): boolean {
+    const record = this.#context.model.sandboxes.get(containerId);
+    return record !== undefined && isAlive(record);
   }
 
   /** Sets the service whose published ports the container serves; `undefined` for none. */
@@ -314,7 +321,10 @@ export class Sandboxes {
   ): EndpointRecord[] {
     const open = attachments.filter((attachment) => this.#isOpenOverlay(attachment));
     const wanted = [...present.map(({ attachment }) => attachment), ...attachments];
-    const needsGateway = open.length > 0 && !wanted.some(({ network }) => isGatewayName(network));
+    const needsGateway =
+      request.containerId !== proxySandboxId &&
+      open.length > 0 &&
+      !wanted.some(({ network }) => isGatewayName(network));
     const gatewayPriority = Math.max(0, ...open.map((attachment) => attachment.gatewayPriority ?? 0));
     const gateways = needsGateway
       ? [{ network: this.#context.networks.gatewayNameFor(wanted), aliases: [], gatewayPriority }]
@@ -336,18 +346,22 @@ export class Sandboxes {
     return endpoints.filter((record) => gone.includes(record) || isGatewayName(record.endpoint.networkName));
   }
 
-  async #startNameServer(record: SandboxRecord, { isNew = false } = {}): Promise<SandboxRecord> {
+  /** Starts the name server and the reconciler. */
+  async #startServices(record: SandboxRecord, { isNew = false } = {}): Promise<SandboxRecord> {
     const { containerId } = record.request;
-    const nameServer = await this.#options.nameServers.start({
-      containerId,
-      namespace: record.path,
-      names: this.#nameTables.sourceFor(containerId),
-      forwardTo: () => this.forwardTo(this.#context.model.sandboxes.get(containerId) ?? record),
-      ...(record.nameServer === undefined ? {} : { previous: record.nameServer }),
-    });
+    const nameServer =
+      containerId === proxySandboxId
+        ? undefined
+        : await this.#options.nameServers.start({
+            containerId,
+            namespace: record.path,
+            names: this.#nameTables.sourceFor(containerId),
+            forwardTo: () => this.forwardTo(this.#context.model.sandboxes.get(containerId) ?? record),
+            ...(record.nameServer === undefined ? {} : { previous: record.nameServer }),
+          });
     const options = { isNew, nameServer, offset: this.#nextOffset++, repair: () => this.#repair(containerId) };
     this.#reconcilers.set(containerId, new ContainerReconciler(this.#context, record, options));
-    return { ...record, nameServer };
+    return nameServer === undefined ? record : { ...record, nameServer };
   }
 
   /** A container that has only internal networks must not reach the outside through DNS either. */
@@ -371,7 +385,7 @@ export class Sandboxes {
       this.#context.report('a published port is in use by another process', { container: containerId, error });
     }
     if (record.endpoints.length === 0) return;
-    await this.#context.model.saveSandbox(await this.#startNameServer(record));
+    await this.#context.model.saveSandbox(await this.#startServices(record));
     await attempted(this.#reconcilers.get(containerId)?.applied());
   }
 
@@ -402,10 +416,10 @@ export class Sandboxes {
   /** Saves a record whose interfaces exist, and waits until the kernel has everything that follows from it. */
   async #commit(reserved: SandboxRecord, options?: { isNew: boolean }): Promise<SandboxRecord> {
     const { model, firewall } = this.#context;
-    const { path, endpoints, nameServer, request } = reserved;
+    const { path, endpoints, request } = reserved;
     await setRoutes(path, defaultRoutes(endpoints));
-    const needsNameServer = nameServer === undefined && endpoints.length > 0;
-    const record = needsNameServer ? await this.#startNameServer(reserved, options) : reserved;
+    const isStarted = reserved.nameServer !== undefined || this.#reconcilers.has(request.containerId);
+    const record = isStarted || endpoints.length === 0 ? reserved : await this.#startServices(reserved, options);
     await model.saveSandbox(record);
     await this.#reconcilers.get(request.containerId)?.applied();
     if (model.isExposed(record)) await firewall.applied();
@@ -414,7 +428,7 @@ export class Sandboxes {
 
   async #revert(before: SandboxRecord, added: readonly EndpointRecord[]): Promise<void> {
     const { containerId } = before.request;
-    if (before.nameServer === undefined) {
+    if (before.nameServer === undefined && before.endpoints.length === 0) {
       this.#options.nameServers.stop(containerId);
       this.#stopReconciler(containerId);
     }

@@ -3,6 +3,9 @@
 import type { Input } from '../../proto/base/index.ts';
 import type { IdMap } from '../host/index.ts';
 
+/** The sandbox of the ingress proxy. It has only the overlays that it is connected to: no gateway, DNS, names or load balancing. */
+export const proxySandboxId = 'ingress-proxy';
+
 export interface AttachmentRequest {
   /** Name or id of the network on this host. */
   readonly network: string;

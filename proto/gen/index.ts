@@ -241,6 +241,7 @@ import type * as RotateKeysRequest_ from './tallship/v1/RotateKeysRequest.ts';
 import type * as RotateKeysResponse_ from './tallship/v1/RotateKeysResponse.ts';
 import type * as RotateTokenRequest_ from './tallship/v1/RotateTokenRequest.ts';
 import type * as S3Target_ from './tallship/v1/S3Target.ts';
+import type * as SavedIngress_ from './tallship/v1/SavedIngress.ts';
 import type * as Secret_ from './tallship/v1/Secret.ts';
 import type * as Service_ from './tallship/v1/Service.ts';
 import type * as ServiceDependency_ from './tallship/v1/ServiceDependency.ts';
@@ -555,6 +556,7 @@ export interface MessageTypes {
   RotateKeysResponse: { input: RotateKeysResponse_.RotateKeysResponseInput; output: RotateKeysResponse_.RotateKeysResponse };
   RotateTokenRequest: { input: RotateTokenRequest_.RotateTokenRequestInput; output: RotateTokenRequest_.RotateTokenRequest };
   S3Target: { input: S3Target_.S3TargetInput; output: S3Target_.S3Target };
+  SavedIngress: { input: SavedIngress_.SavedIngressInput; output: SavedIngress_.SavedIngress };
   Secret: { input: Secret_.SecretInput; output: Secret_.Secret };
   Service: { input: Service_.ServiceInput; output: Service_.Service };
   ServiceDependency: { input: ServiceDependency_.ServiceDependencyInput; output: ServiceDependency_.ServiceDependency };

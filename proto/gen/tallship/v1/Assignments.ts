@@ -46,6 +46,10 @@ export interface AssignmentsInput {
    * If the complete assignments have any, feeds replace `nodes`, `removed_node_ids`, `published` and GetNetworkState for the session.
    */
   'feeds'?: (_tallship_v1_FeedUpdateInput)[];
+  /**
+   * The feed `ingress` has ended: the node is to remove its proxy. Complete assignments without that feed say the same.
+   */
+  'ingressRemoved'?: (boolean);
 }
 
 /**
@@ -83,4 +87,8 @@ export interface Assignments {
    * If the complete assignments have any, feeds replace `nodes`, `removed_node_ids`, `published` and GetNetworkState for the session.
    */
   'feeds': (_tallship_v1_FeedUpdate)[];
+  /**
+   * The feed `ingress` has ended: the node is to remove its proxy. Complete assignments without that feed say the same.
+   */
+  'ingressRemoved'?: (boolean);
 }

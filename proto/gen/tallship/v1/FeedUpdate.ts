@@ -8,7 +8,7 @@ import type { Long } from '@grpc/proto-loader';
  */
 export interface FeedUpdateInput {
   /**
-   * `nodes`, `mesh` (the published ports), or the id of a network that the node has a task in.
+   * `nodes`, `mesh` (the published ports), `ingress` (only for ingress nodes), or the id of a network that the node has a task in.
    */
   'feed'?: (string);
   /**
@@ -35,7 +35,7 @@ export interface FeedUpdateInput {
  */
 export interface FeedUpdate {
   /**
-   * `nodes`, `mesh` (the published ports), or the id of a network that the node has a task in.
+   * `nodes`, `mesh` (the published ports), `ingress` (only for ingress nodes), or the id of a network that the node has a task in.
    */
   'feed': (string);
   /**

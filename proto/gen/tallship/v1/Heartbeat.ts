@@ -6,7 +6,8 @@ import type { NetworkVersionInput as _tallship_v1_NetworkVersionInput, NetworkVe
 export interface HeartbeatInput {
   /**
    * Network versions programmed in this host's kernel. Address reuse and connection draining wait for them.
-   * `mesh` stands for the published ports.
+   * `mesh` stands for the published ports, `ingress` for the proxy's configuration, and `ingress-drained` for the newest
+   * configuration whose removed servers have no requests left.
    */
   'networks'?: (_tallship_v1_NetworkVersionInput)[];
 }
@@ -14,7 +15,8 @@ export interface HeartbeatInput {
 export interface Heartbeat {
   /**
    * Network versions programmed in this host's kernel. Address reuse and connection draining wait for them.
-   * `mesh` stands for the published ports.
+   * `mesh` stands for the published ports, `ingress` for the proxy's configuration, and `ingress-drained` for the newest
+   * configuration whose removed servers have no requests left.
    */
   'networks': (_tallship_v1_NetworkVersion)[];
 }

@@ -22,6 +22,10 @@ export interface IngressServiceInput {
    * Empty outside of a stack.
    */
   'stack'?: (string);
+  /**
+   * One of its tasks is a canary.
+   */
+  'canary'?: (boolean);
 }
 
 /**
@@ -43,4 +47,8 @@ export interface IngressService {
    * Empty outside of a stack.
    */
   'stack': (string);
+  /**
+   * One of its tasks is a canary.
+   */
+  'canary': (boolean);
 }
