@@ -1,6 +1,7 @@
 import type { KnownKind, ObjectOfKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
+import { claimRoutes } from '../routes/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { DataPreview } from '../volumes/index.ts';
 import { applyMountLabels } from '../volumes/settings/index.ts';
@@ -37,6 +38,7 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
   const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : []));
   const specs = services.filter(({ removing }) => !removing).map(({ spec }) => spec);
   const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
+  refuse(claimRoutes(tx, services));
   refuse(new DataPreview(tx.view, specs).errors(removed));
   refuse(applyMountLabels(tx, services));
   dropHistoryOfEmptyStacks(tx, services);

@@ -8,6 +8,7 @@ import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import { createCredential, createToken, listCredentials, revokeCredential } from '../ca/index.ts';
 import type { RaftNode } from '../raft/index.ts';
+import { findDuplicateRoutes } from '../routes/index.ts';
 import { planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { anonymousHolders, changeWarnings, listCopies, reasonsToStay } from '../volumes/index.ts';
@@ -27,7 +28,7 @@ import { joinTunnel, type OpenTunnel } from './tunnel.ts';
 import { adoptVolume, forgetVolume, moveVolume, planVolumes, updateVolume } from './volumes.ts';
 import { watchDeployment } from './watch-deployment.ts';
 import { watchObjects } from './watch.ts';
-import { parseChange } from './object-change.ts';
+import { parseChange, refuse } from './object-change.ts';
 
 const changesMax = 10_000;
 
@@ -86,6 +87,8 @@ function objectMethods({ store, raft, openTunnel }: ControlOptions) {
       let changed: Changed[] = [];
       await store.update((tx) => {
         changed = planChanges(tx, requests, raft.status());
+        const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' && tx.get(kind, object.id)) || []);
+        refuse(findDuplicateRoutes(tx.view, services));
       }, actorOf(context));
       const view = store.view();
       const status = raft.status();

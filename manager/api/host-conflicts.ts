@@ -246,11 +246,11 @@ function eligibleNodes({ nodes }: Context, { task }: ServiceSpec): Node[] {
   return nodes.filter((node) => node.spec.availability !== 'DRAIN' && lackingPlacement(node, task) === undefined);
 }
 
-function namesOf(nodes: readonly Node[]): string {
+export function namesOf(nodes: readonly Node[]): string {
   return shortList([...new Set(nodes.map(({ description }) => description.hostname))]);
 }
 
-function shortList(names: readonly string[]): string {
+export function shortList(names: readonly string[]): string {
   const more = names.length - namesShownMax;
   return names.toSorted().slice(0, namesShownMax).join(', ') + (more > 0 ? ` and ${more} more` : '');
 }

@@ -2,17 +2,19 @@ import type { Change } from '../../proto/gen/tallship/v1/Change.ts';
 import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isEqual } from '../../proto/model/index.ts';
+import { isEqual, optionsOf, type Service } from '../../proto/model/index.ts';
 import { manualScaleWarnings } from '../../proto/model/kept-scale.ts';
 import { AppError, toAppError } from '../../proto/rpc/index.ts';
 import { allocationProblems, capacityProblems } from '../allocator/index.ts';
 import { deployChanges } from '../deployments/index.ts';
 import type { RaftNode } from '../raft/index.ts';
+import { findDuplicateRoutes } from '../routes/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { DataPreview, followProjectData, leftBehind } from '../volumes/index.ts';
 import { planChanges } from './change.ts';
 import { requireUpgraded } from './feature-gate.ts';
 import { checkHosts, definesVolume } from './host-conflicts.ts';
+import { checkIngressHosts } from './ingress-hosts.ts';
 import { parseChange, type AnyObjectChange } from './object-change.ts';
 import { rehearse, rehearseChanges } from './rehearse.ts';
 import { find } from './resolve.ts';
@@ -37,6 +39,7 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
     removed,
     externalVolumes: desired.externalVolumes,
   });
+  const ingress = await checkIngressHosts(options.openTunnel, { before, after });
   const stored = servicesOfStack(before, stack).map(({ spec }) => spec.name);
   const known = new Set([...desired.services.map(({ name }) => name), ...desired.inactiveServices, ...removed]);
   const left = leftBehind(before, desired.services, {
@@ -47,6 +50,7 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
   const problems = [
     ...allocationProblems(before, after),
     ...capacityProblems(before, after),
+    ...findDuplicateRoutes(before, writtenServices(before, after)),
     ...new DataPreview(before, desired.services).plan().errors,
     ...left.errors,
   ];
@@ -55,11 +59,12 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
     ...errors,
     ...problems.map(invalid),
     ...hosts.errors,
+    ...ingress.errors,
   ]);
   const deployed = revisionsOf(before, stack).findLast(({ summary }) => summary.action !== 'untracked');
   const storedOf = (name: string): ServiceSpec | undefined => before.byName('SERVICE', name)?.spec;
   return [
-    ...hosts.warnings,
+    ...new Set([...hosts.warnings, ...ingress.warnings]),
     ...left.warnings,
     ...manualScaleWarnings(desired.services, storedOf, deployed?.services ?? []),
   ];
@@ -87,13 +92,20 @@ export async function checkChanges(options: CheckOptions, changes: readonly AnyO
   refuseAll(left.errors.map(invalid));
   if (!changes.some((change) => mayClaim(before, change))) return left.warnings;
   const after = rehearse(before, [(tx) => planChanges(tx, changes, options.raft.status())]);
-  const specs = after
-    .list('SERVICE')
-    .filter(({ id, specVersion }) => before.get('SERVICE', id)?.specVersion !== specVersion)
-    .map(({ spec }) => spec);
+  const specs = writtenServices(before, after).flatMap(({ spec, removing }) => (removing ? [] : spec));
   const hosts = await checkHosts(before, options.openTunnel, { specs, removed, externalVolumes: [] });
-  refuseAll([...allocationProblems(before, after).map(invalid), ...hosts.errors]);
+  const ingress = await checkIngressHosts(options.openTunnel, { before, after });
+  refuseAll([...allocationProblems(before, after).map(invalid), ...hosts.errors, ...ingress.errors]);
   return left.warnings;
+}
+
+/** Those that are gone afterwards are marked as being removed. */
+function writtenServices(before: View, after: View): Service[] {
+  const gone = before.list('SERVICE').filter(({ id }) => after.get('SERVICE', id) === undefined);
+  return [
+    ...after.list('SERVICE').filter(({ id, specVersion }) => before.get('SERVICE', id)?.specVersion !== specVersion),
+    ...gone.map((service) => ({ ...service, removing: true })),
+  ];
 }
 
 function specAfter(view: View, change: AnyObjectChange): ServiceSpec | undefined {
@@ -113,9 +125,11 @@ function mayClaim(view: View, change: AnyObjectChange): boolean {
   return !isEqual(claimsOf(spec), claimsOf(change.action === 'ROLLBACK' ? previousSpec : change.object.spec));
 }
 
-function claimsOf({ ports, task }: ServiceSpec): unknown[] {
+function claimsOf(spec: ServiceSpec): unknown[] {
+  const { ports, task } = spec;
   return [
     ...ports,
+    ...(optionsOf(spec).domain === undefined ? [] : ['domain']),
     ...task.networks.filter(({ ipv4, ipv6 }) => ipv4 !== '' || ipv6 !== ''),
     ...task.container.mounts.filter(definesVolume),
   ];

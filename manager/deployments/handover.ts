@@ -1,19 +1,22 @@
 import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
-import { isEqual, isGlobal, mountsOf, type Service } from '../../proto/model/index.ts';
+import { withoutDomainLabels } from '../../proto/model/domain-labels.ts';
+import { isEqual, isGlobal, mountsOf, optionsOf, type Service } from '../../proto/model/index.ts';
+import { ingressPorts } from '../../proto/model/ingress-settings.ts';
+import { portOfSpec, withDomainPort } from '../../proto/model/routes.ts';
 import type { View } from '../store/index.ts';
 import { keepScaleLabel } from '../../proto/model/kept-scale.ts';
 
 const noNode = 'node.id==none';
 
-/** A spec that runs no task and holds no port. A global service cannot be scaled, so it gets a constraint that no node meets. */
+/** A spec that runs no task and holds no port or domain. A global service cannot be scaled, so it gets a constraint that no node meets. */
 export function stopped(spec: ServiceSpec): ServiceSpec {
   // The next deploy must not keep this count.
-  const { [keepScaleLabel]: _, ...labels } = spec.labels;
+  const { [keepScaleLabel]: _, ...labels } = withoutDomainLabels(spec.labels);
   if (!isGlobal(spec.mode)) return { ...spec, labels, ports: [], replicas: 0 };
   const placement = { ...spec.task.placement, constraints: [noNode] };
-  return { ...spec, ports: [], task: { ...spec.task, placement } };
+  return { ...spec, labels: withoutDomainLabels(spec.labels), ports: [], task: { ...spec.task, placement } };
 }
 
 function isStopped({ mode, replicas, task }: ServiceSpec): boolean {
@@ -50,7 +53,7 @@ export class Handovers {
   /** Call it once for each group, in order. */
   before(group: readonly ServiceSpec[]): Handover {
     const live = new Map(this.#services.filter(({ removing }) => !removing).map((one) => [one.spec.name, one]));
-    const ports = new Set(group.flatMap((spec) => gained(spec, live.get(spec.name)?.spec, portsOf)));
+    const ports = new Set(group.flatMap((spec) => gained(spec, live.get(spec.name)?.spec, neededPortsOf)));
     const running = group.filter((spec) => !isStopped(spec));
     const resources = new Set(
       running.flatMap((spec) => {
@@ -79,7 +82,8 @@ export class Handovers {
     const kept = portsOf(this.#wanted.get(name) ?? original);
     const moving = new Set(held.map(portKey).filter((key) => !kept.includes(key)));
     if (moving.size === 0) return { specs: [], conditions: [] };
-    const interim = { ...spec, ports: spec.ports.filter((port) => !moving.has(portKey(port))) };
+    const labels = withDomainPort(spec.labels, portOfSpec(spec));
+    const interim = { ...spec, labels, ports: spec.ports.filter((port) => !moving.has(portKey(port))) };
     return { specs: this.#write(id, spec, interim), conditions: [{ id, name, until: 'UNTIL_PORTS_RELEASED' }] };
   }
 
@@ -109,6 +113,10 @@ function portKey({ publishedPort, protocol }: PublishedPort): string {
 
 function portsOf({ ports }: ServiceSpec): string[] {
   return ports.filter(({ publishedPort }) => publishedPort !== 0).map(portKey);
+}
+
+function neededPortsOf(spec: ServiceSpec): string[] {
+  return [...portsOf(spec), ...(optionsOf(spec).domain ? ingressPorts.map((port) => `${port}/TCP`) : [])];
 }
 
 /** What a service holds until its tasks have ended: the data that it writes to, and its fixed addresses. */

@@ -6,6 +6,7 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
+import { ingressPortsOf } from '../../proto/model/ingress-settings.ts';
 import { domainOf } from '../../proto/model/routes.ts';
 import { countersOf } from '../../proto/model/task-counts.ts';
 
@@ -34,6 +35,7 @@ const lookupKeys: KeysOfKind = {
     ...(isGlobal(service.spec.mode) ? [joinKey('global')] : []),
     ...(optionsOf(service).oneOff && !service.removing ? [joinKey('one-off')] : []),
     ...domainKeys(service),
+    ...(ingressPortsOf(service.spec).length > 0 && !service.removing ? [joinKey('ingress-port')] : []),
   ],
   CERTIFICATE: ({ names }) => names.map((name) => joinKey('name', name)),
   CREDENTIAL: ({ details }) => [joinKey('fingerprint', details.fingerprint)],

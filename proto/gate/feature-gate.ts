@@ -1,4 +1,5 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
+import { domainLabel } from '../model/domain-labels.ts';
 import { parseEncryptedOption } from '../model/encryption.ts';
 import { isOlderThan, versionOf } from '../model/format.ts';
 import type { Node, Task } from '../model/objects.ts';
@@ -36,6 +37,7 @@ export function featuresOfChange({ object, ...change }: ChangeInput): Feature[] 
   // Labels and driver options have no mark.
   const mounts = change.action === 'DELETE' ? [] : (object?.service?.spec?.task?.container?.mounts ?? []);
   const labels = mounts.flatMap(({ volumeLabels }) => Object.keys(pickVolumeLabels(volumeLabels ?? {})));
+  if (change.action !== 'DELETE' && domainLabel in (object?.service?.spec?.labels ?? {})) labels.push(domainLabel);
   features.push(...labels.map((name) => ({ name, version: 3 })));
   const isEncrypted = isCreated && parseEncryptedOption(object?.network?.spec?.driverOptions) === true;
   return isEncrypted ? [{ name: 'encrypted networks', version: 2 }, ...features] : features;

@@ -3,6 +3,7 @@ import type { DomainOptions } from '../gen/tallship/v1/DomainOptions.ts';
 import type { DomainRoute } from '../gen/tallship/v1/DomainRoute.ts';
 import type { HttpsMode } from '../gen/tallship/v1/HttpsMode.ts';
 import { closestWord } from '../base/closest-word.ts';
+import { canaryLabels, parseCanary, problemsOfCanaryLabels } from './canary.ts';
 import { formatRoute, parseRoute } from './domain-name.ts';
 
 type Labels = Readonly<Record<string, string>>;
@@ -10,7 +11,8 @@ type Labels = Readonly<Record<string, string>>;
 export const domainLabel = 'tallship.domain';
 export const domainPortLabel = `${domainLabel}.port`;
 
-const known = ['', '.port', '.https', '.sticky', '.access-log', '.strip-prefix'].map((name) => domainLabel + name);
+const suffixes = ['', '.port', '.https', '.sticky', '.access-log', '.strip-prefix'];
+const known = [...suffixes.map((suffix) => domainLabel + suffix), ...canaryLabels];
 const routesMax = 100;
 
 const booleans: ReadonlyMap<string, boolean> = new Map([
@@ -65,6 +67,8 @@ export function parseDomainLabels(labels: Labels): DomainLabels {
   };
   const flag = (suffix: string): boolean => read(suffix, '"true" or "false"', (word) => booleans.get(word)) ?? false;
   const https = read('.https', '"redirect", "optional" or "off"', (word) => httpsModes.get(word)) ?? 'HTTPS_REDIRECT';
+  const canary = parseCanary(labels);
+  problems.push(...problemsOfCanaryLabels(labels));
   const options: DomainOptions = {
     routes: parseRoutes(text, https, problems),
     port: read('.port', 'the port on which the container listens, from 1 to 65535', parsePort) ?? 0,
@@ -72,6 +76,7 @@ export function parseDomainLabels(labels: Labels): DomainLabels {
     sticky: flag('.sticky'),
     accessLog: flag('.access-log'),
     stripPrefix: flag('.strip-prefix'),
+    ...(canary && { canary }),
   };
   if (options.stripPrefix && problems.length === 0 && options.routes.every(({ path }) => path === ''))
     problems.push(`label ${domainLabel}.strip-prefix needs a domain with a path, such as example.org/api`);

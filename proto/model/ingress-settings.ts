@@ -1,5 +1,6 @@
 import type { IngressSettings } from '../gen/tallship/v1/IngressSettings.ts';
 import type { IngressSpec } from '../gen/tallship/v1/IngressSpec.ts';
+import type { PublishedPort } from '../gen/tallship/v1/PublishedPort.ts';
 import { unmetConstraints } from './constraint.ts';
 import type { Node } from './objects.ts';
 
@@ -32,4 +33,9 @@ export function acmeDirectoryOf({ acmeDirectory }: Pick<IngressSpec, 'acmeDirect
 /** A drained node stays one, because DNS records still point at it. The node may be down, or too old to run the proxy. */
 export function isIngressNode(node: Node, { constraints }: Pick<IngressSpec, 'constraints'>): boolean {
   return unmetConstraints(node, constraints).length === 0;
+}
+
+/** The published ports that the proxy needs too. */
+export function ingressPortsOf({ ports }: { readonly ports: readonly PublishedPort[] }): PublishedPort[] {
+  return ports.filter(({ protocol, publishedPort }) => protocol === 'TCP' && ingressPorts.includes(publishedPort));
 }

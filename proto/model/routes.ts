@@ -2,7 +2,8 @@
 import type { DomainOptions } from '../gen/tallship/v1/DomainOptions.ts';
 import type { DomainRoute } from '../gen/tallship/v1/DomainRoute.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
-import { formatRoute } from './domain-name.ts';
+import { domainPortLabel } from './domain-labels.ts';
+import { coversHost, formatRoute } from './domain-name.ts';
 import type { Service, Task } from './objects.ts';
 import { isJob } from './service-mode.ts';
 import { optionsOf } from './service-options.ts';
@@ -44,6 +45,28 @@ export function portOfTask({ spec, previousSpec }: Service, task: Task): number 
   return (
     portOfSpec(isPrevious ? previousSpec : { labels: task.labels, ports: [], task: task.spec }) ?? portOfSpec(spec)
   );
+}
+
+/** Labels that state the port, for a task or an interim spec, which lack the published ports that it may come from. */
+export function withDomainPort(labels: Task['labels'], port: number | undefined): Task['labels'] {
+  return port === undefined ? labels : { ...labels, [domainPortLabel]: String(port) };
+}
+
+/** A task waits for the port that it was created with, so it must be replaced if that was a mistake. */
+export function awaitsOtherPort(task: Task, { spec }: Service): boolean {
+  const port = task.options?.domain?.port;
+  return port !== undefined && port !== 0 && task.status.goodSinceMs === 0 && port !== portOfSpec(spec);
+}
+
+/** As the proxy chooses: an exact host before a wildcard, and then the longest prefix of whole segments. */
+export function matchRoute<Route extends DomainRoute>(
+  routes: readonly Route[],
+  host: string,
+  path: string,
+): Route | undefined {
+  return routes
+    .filter((route) => coversHost(route.host, host) && `${path}/`.startsWith(`${route.path}/`))
+    .toSorted((a, b) => Number(b.host === host) - Number(a.host === host) || b.path.length - a.path.length)[0];
 }
 
 /** Services outside of stacks count as one owner. */

@@ -6,7 +6,7 @@ import { isFenced } from './outage.ts';
 import { withoutVolumeSettings } from './replication-options.ts';
 
 /** Ports that each task takes on its own node, and keeps as long as it runs. */
-export function hostPortsOf(service: Service): PublishedPort[] {
+export function hostPortsOf(service: Pick<Service, 'spec'>): PublishedPort[] {
   return service.spec.ports.filter((port) => port.mode === 'HOST');
 }
 

@@ -1,4 +1,5 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { withoutDomainLabels } from '../../../proto/model/domain-labels.ts';
 import { oneOffLabel, scheduleLabel } from '../../../proto/model/service-options.ts';
 import { imageLabel, stackLabel } from '../../../proto/model/stack.ts';
 import { withDefaults } from '../../client/defaults.ts';
@@ -33,7 +34,7 @@ export function oneOffSpec({ name, labels, task }: ServiceSpec, options: OneOffO
   const overridden = new Set(options.env.map(nameOf));
   return withDefaults('ServiceSpec', {
     labels: {
-      ...pick(labels, (key) => key.startsWith('tallship.') && key !== scheduleLabel),
+      ...pick(withoutDomainLabels(labels), (key) => key.startsWith('tallship.') && key !== scheduleLabel),
       [oneOffLabel]: options.stack,
     },
     mode: 'REPLICATED_JOB',

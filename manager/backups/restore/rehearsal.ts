@@ -6,6 +6,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import type { BackupSource } from '../../../proto/model/backups.ts';
 import { isWithin, managedPathOf } from '../../../proto/model/content.ts';
 import { isDockerSocket } from '../../../proto/model/docker-socket.ts';
+import { domainLabel, withoutDomainLabels } from '../../../proto/model/domain-labels.ts';
 import { isBindSource, isHostPath, normalizeSource } from '../../../proto/model/index.ts';
 import { settingLabels, type Labels } from '../../../proto/model/replication-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
@@ -88,7 +89,9 @@ export class Rehearsal {
   }
 
   #labels(labels: Labels): Record<string, string> {
-    const kept = Object.fromEntries(Object.entries(labels).filter(([key]) => !routingLabel.test(key)));
+    const kept = Object.fromEntries(
+      Object.entries(withoutDomainLabels(labels)).filter(([key]) => !routingLabel.test(key)),
+    );
     return stackLabel in labels ? { ...kept, [stackLabel]: this.#name } : kept;
   }
 
@@ -113,6 +116,7 @@ export class Rehearsal {
     const name = this.nameOf(spec.name);
     const lacks = (what: string): void => void this.warnings.push(`service ${name} does not get ${what}`);
     if (spec.ports.length > 0) lacks('its published ports');
+    if (domainLabel in spec.labels) lacks('its domains');
     if (container.devices.length > 0) lacks(`the devices ${container.devices.join(', ')}`);
     if (Object.keys({ ...spec.labels, ...container.labels }).some((key) => routingLabel.test(key)))
       lacks('its labels for Traefik or Caddy');

@@ -1,0 +1,1 @@
+export { claimRoutes, findDuplicateRoutes } from './claims.ts';

@@ -1,0 +1,76 @@
+/** Pure. Why a service cannot have its domains, or the ports that domains need. */
+import type { IngressSpec } from '../../proto/gen/tallship/v1/IngressSpec.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { domainLabel, domainPortLabel, isDomainLabel, parseDomainLabels } from '../../proto/model/domain-labels.ts';
+import { formatRoute } from '../../proto/model/domain-name.ts';
+import { isJob, lackingPlacement, optionsOf, type Node, type Service } from '../../proto/model/index.ts';
+import { ingressPortsOf, isIngressNode } from '../../proto/model/ingress-settings.ts';
+import { activeRoutes, declaredPorts, ownerOf, portOfSpec } from '../../proto/model/routes.ts';
+import { problemsOfCanary } from '../../proto/model/validate-canary.ts';
+
+/** What is wrong whatever other services do. `drivers` are those of the service's networks. */
+export function problemsOfDomain(spec: ServiceSpec, drivers: readonly string[]): string[] {
+  // An earlier `tsctl stack run` copies the service's labels.
+  if (optionsOf(spec).oneOff) return [];
+  const { options, problems } = parseDomainLabels(spec.labels);
+  const misplaced = Object.keys(spec.task.container.labels)
+    .filter(isDomainLabel)
+    .map((key) => `${key} has no effect as a container label; use deploy.labels or --label`);
+  if (options === undefined || problems.length > 0) return [...problems, ...misplaced];
+  if (isJob(spec.mode)) return [`a job cannot have the label ${domainLabel}, because it does not keep running`];
+  return [...misplaced, ...problemsOfNetwork(spec, drivers), ...problemsOfPort(spec), ...problemsOfCanary(spec)];
+}
+
+function problemsOfNetwork({ task }: ServiceSpec, drivers: readonly string[]): string[] {
+  if (drivers.includes('overlay')) return [];
+  const owner = /^service:(.+)/.exec(task.container.networkMode)?.[1];
+  return owner === undefined
+    ? ['a domain needs an overlay network, through which the proxy reaches the tasks; attach the service to one']
+    : [`it uses the network of ${owner}, so put the label ${domainLabel} on that service`];
+}
+
+function problemsOfPort(spec: ServiceSpec): string[] {
+  if (portOfSpec(spec) !== undefined) return [];
+  const ports = declaredPorts(spec);
+  const cause = ports.length === 0 ? 'it declares no TCP port' : `it declares the ports ${ports.join(', ')}`;
+  return [`${cause}; set the label ${domainPortLabel} to the one on which it serves HTTP`];
+}
+
+/** `others` must include the services that have one of the hosts. */
+export function foreignDomains(spec: ServiceSpec, others: readonly Service[]): string[] {
+  const hosts = new Set(optionsOf(spec).domain?.routes.map(({ host }) => host));
+  const taken = activeRoutes(others).filter(
+    ({ host, service }) => hosts.has(host) && ownerOf(service.spec) !== ownerOf(spec),
+  );
+  return taken.map(({ host, service }) => {
+    const stack = ownerOf(service.spec);
+    const owner = stack === '' ? `service ${service.spec.name}` : `stack ${stack} (service ${service.spec.name})`;
+    return `domain ${host} belongs to ${owner}; remove it there first, or choose another`;
+  });
+}
+
+/** The routes that another service of the same stack has too. */
+export function duplicateRoutes(spec: ServiceSpec, others: readonly Service[]): string[] {
+  const own = new Set(optionsOf(spec).domain?.routes.map(formatRoute));
+  return activeRoutes(others)
+    .filter((route) => own.has(formatRoute(route)) && ownerOf(route.service.spec) === ownerOf(spec))
+    .map(
+      (route) =>
+        `${formatRoute(route)} is also routed to service ${route.service.spec.name}; give one of them another domain or a path, ` +
+        'or deploy with --prune if that service is no longer in the file',
+    );
+}
+
+/** Such as `80/tcp`, or `80/tcp on h1` for a port of mode host. Undefined if the service leaves the ingress nodes' ports free. */
+export function takenIngressPort(
+  spec: ServiceSpec,
+  nodes: readonly Node[],
+  settings: Pick<IngressSpec, 'constraints'>,
+): string | undefined {
+  const ports = ingressPortsOf(spec);
+  const [port] = [...ports.filter(({ mode }) => mode === 'INGRESS'), ...ports];
+  if (port === undefined) return undefined;
+  if (port.mode === 'INGRESS') return `${port.publishedPort}/tcp`;
+  const shared = nodes.find((node) => isIngressNode(node, settings) && lackingPlacement(node, spec.task) === undefined);
+  return shared && `${port.publishedPort}/tcp on ${shared.description.hostname}`;
+}
