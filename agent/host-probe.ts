@@ -44,11 +44,20 @@ async function findListeners(ports: ReadonlySet<number>, { runtime, tasks }: Pro
     if (publisher?.config.taskId) continue;
     const [name, cgroups] = await Promise.all([readText(`/proc/${pid}/comm`), readText(`/proc/${pid}/cgroup`)]);
     const container = publisher ?? containers.find(({ id }) => cgroups.includes(id));
+    if (container === undefined && name.trim() === 'haproxy' && (await hasOtherNetwork(pid))) continue;
     const serviceName = tasks.find(({ id }) => id === container?.config.taskId)?.serviceName ?? '';
     const owner = serviceName ? `service ${serviceName}` : container && `container ${container.name}`;
     listeners.push({ ...socket, serviceName, owner: owner ?? name.trim().replace(/\p{C}/gu, '?') });
   }
   return listeners;
+}
+
+/** Tells the agent's ingress proxy, which stops with the last domain, from an HAProxy of the host's own. */
+async function hasOtherNetwork(pid: string | undefined): Promise<boolean> {
+  const [its, own] = await Promise.all(
+    [pid, 'thread-self'].map((one) => readlink(`/proc/${one}/ns/net`).catch(() => '')),
+  );
+  return its !== own;
 }
 
 /** The format is described in proc_net_tcp in the kernel's documentation. A kernel may have no IPv6. */

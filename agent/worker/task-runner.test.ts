@@ -82,6 +82,7 @@ function run(
     prepare: async () => ({ name: 'web.1.t1', image: 'web' }),
     admit: async () => undefined,
     serve: async () => undefined,
+    listeners: () => assert.fail('the task has no domain'),
     reload: () => assert.fail('no reload was requested'),
     onStatus: (changed) => {
       states.push(changed.status.state);

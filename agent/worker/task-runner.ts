@@ -1,11 +1,12 @@
 import { Backoff, SerialQueue, sleep, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
-import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
+import { compareTaskStates, isFinal, type Listener, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
 import { cannotRun, outOfMemoryCause, summarizeProbe, unhealthyCause } from './failure-cause.ts';
 import type { Fence } from './fence.ts';
 import { execHooks, removeInitContainer, runInitContainers, type HookRuntime } from './hooks.ts';
+import { judgePort } from './port-wait.ts';
 import { needsReload } from './reload.ts';
 import { joinSiblings, namespaceOwners } from './siblings.ts';
 import type { PendingHooks } from './task-store.ts';
@@ -17,6 +18,7 @@ export type BackendRole = 'ready' | 'fallback' | 'none';
 
 /** How often a task that has not been healthy yet reports its check's output. Each change is a write to the Raft log. */
 const checkReports = { firstMs: 2000, maxMs: 600_000 };
+const portChecks = { firstMs: 50, maxMs: 1000 };
 /** An entrypoint may still be installing the check's program. */
 const installMs = 10_000;
 
@@ -35,6 +37,8 @@ export interface TaskPorts {
   ) => Promise<void>;
   /** Adds the container to the backends of its published ports, or removes it. */
   readonly serve: (task: Task, role: BackendRole) => Promise<void>;
+  /** The TCP ports that are open in a network namespace. Throws if it is gone. */
+  readonly listeners: (namespace: string) => readonly Listener[];
   /** See `reloadContainer`. */
   readonly reload: (task: Task) => Promise<void>;
   /** Resolves when the process has ended, long before the runtime has cleaned up after it. */
@@ -163,6 +167,48 @@ export class TaskRunner {
       const container = this.#ports.runtime.find(id);
       if (signal.aborted || container === undefined || !isLive(container)) return;
       this.observe(container);
+    }
+  }
+
+  /** The port of its domain, until the task has been ready once. */
+  #awaitedPort(): number {
+    return this.#wasHealthy ? 0 : (this.#task.options?.domain?.port ?? 0);
+  }
+
+  /** Reports why not. */
+  #isListening(container: Container): boolean {
+    const port = this.#awaitedPort();
+    if (port === 0 || container.sandboxPath === '') return true;
+    let listeners: readonly Listener[];
+    try {
+      listeners = this.#ports.listeners(container.sandboxPath);
+    } catch {
+      // The container has just exited.
+      return false;
+    }
+    const wait = judgePort(port, listeners, this.#ports.clock.now() - Date.parse(container.startedAt));
+    if (wait === undefined) return true;
+    const { status } = this.#task;
+    const { id: containerId, pid } = container;
+    if (wait.isOverdue || status.state === 'RUNNING') {
+      if (wait.reason !== status.error)
+        this.#set('RUNNING', { ...this.#started(container), error: wait.reason, checkFailure: 'CHECK_FAILS' });
+    } else if (wait.reason !== status.message) this.#set('STARTING', { containerId, pid, message: wait.reason });
+    return false;
+  }
+
+  /** The kernel has no event for a new listener. */
+  async #followPort(id: string, ended: AbortSignal): Promise<void> {
+    if (this.#awaitedPort() === 0) return;
+    const signal = AbortSignal.any([ended, this.#detached.signal, this.#shutdown.signal]);
+    const backoff = new Backoff(portChecks);
+    // Its other published ports need not wait.
+    if (!signal.aborted) await this.#ports.serve(this.#task, 'fallback');
+    while (this.#awaitedPort() !== 0) {
+      await sleep(this.#ports.clock, backoff.next(), signal).catch(() => undefined);
+      const container = this.#ports.runtime.find(id);
+      if (signal.aborted || container === undefined || !isLive(container)) return;
+      if ((container.health?.status ?? 'healthy') === 'healthy') await this.#markRunning(container);
     }
   }
 
@@ -333,6 +379,7 @@ export class TaskRunner {
     const ended = new AbortController();
     for (const id of namespaceOwners(container.config)) void this.#followOwner(id, ended.signal);
     void this.#followCheck(container.id, ended.signal);
+    void this.#followPort(container.id, ended.signal);
     const { exitCode, error } = await runtime.wait(container.id);
     ended.abort();
     signal.removeEventListener('abort', stop);
@@ -357,7 +404,7 @@ export class TaskRunner {
 
   /** The host must route to the container before other nodes learn that it is ready. */
   async #markRunning(container: Container): Promise<void> {
-    if (this.#shutdown.signal.aborted) return;
+    if (this.#shutdown.signal.aborted || !this.#isListening(container)) return;
     this.#wasHealthy = true;
     await this.#ports.serve(this.#task, 'ready');
     if (!this.#shutdown.signal.aborted) this.#set('RUNNING', this.#started(container));

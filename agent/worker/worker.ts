@@ -6,6 +6,7 @@ import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Content } from '../content/index.ts';
 import { parseRegistryAuth } from '../image/index.ts';
 import { processEnd } from '../host/index.ts';
+import { listenersIn } from '../network/index.ts';
 import type { ContainerConfig, Runtime, WriterVolumes } from '../runtime/index.ts';
 import { containerConfigOf, containerNameOf, type TaskContext } from './container-config.ts';
 import { LogShipper, type LogShipperPorts } from './log-shipper.ts';
@@ -137,6 +138,7 @@ export class Worker {
         this.#options.storage.verify(wanted);
       },
       serve: (changed, role) => this.#serve(changed, role),
+      listeners: listenersIn,
       reload: (changed) => reloadContainer(changed, this.#options.runtime, this.#taskContext()),
       processEnd: this.#options.processEnd ?? processEnd,
       pendingHooks: this.#store.pendingHooks(task.id),

@@ -1,0 +1,31 @@
+/** Pure. A task with a domain counts as running only once it listens, so that an update never stops its predecessor too early. */
+import { domainPortLabel } from '../../proto/model/domain-labels.ts';
+import type { Listener } from '../../proto/model/index.ts';
+
+/** After this long the task counts as failing its check. It is left running, and becomes healthy if it listens later. */
+const startMsMax = 90_000;
+/** A server may listen on localhost while it initializes, as the images of some databases do. */
+const loopbackMsMax = 15_000;
+const portsShownMax = 5;
+
+export interface PortWait {
+  readonly reason: string;
+  readonly isOverdue: boolean;
+}
+
+/** Undefined if the proxy can connect. */
+export function judgePort(port: number, listeners: readonly Listener[], ranMs: number): PortWait | undefined {
+  const open = listeners.filter(({ loopback }) => !loopback).map((listener) => listener.port);
+  if (open.includes(port)) return undefined;
+  if (listeners.some((listener) => listener.port === port)) {
+    const reason = `it listens on port ${port} only at localhost, which its domain cannot reach; make it listen on 0.0.0.0`;
+    return { reason, isOverdue: ranMs >= loopbackMsMax };
+  }
+  const others = open.toSorted((a, b) => a - b).slice(0, portsShownMax);
+  const advice = others.length === 0 ? '' : `; it listens on ${others.join(', ')}, so check ${domainPortLabel}`;
+  const isOverdue = ranMs >= startMsMax;
+  return {
+    reason: `${isOverdue ? 'nothing listens' : 'waiting for it to listen'} on port ${port}${advice}`,
+    isOverdue,
+  };
+}
