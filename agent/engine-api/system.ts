@@ -212,8 +212,13 @@ async function login({ images }: ApiContext, exchange: Exchange): Promise<void> 
 
 async function describeRemote({ images }: ApiContext, exchange: Exchange): Promise<void> {
   const auth = parseRegistryAuth(exchange.header('x-registry-auth'));
-  const { mediaType, digest, size, platforms } = await fromRegistry(
-    images.describeRemote(familiarName(exchange.parameter('name')), defined({ auth })),
+  const { mediaType, digest, size, platforms, config } = await fromRegistry(
+    images.describeRemote(
+      familiarName(exchange.parameter('name')),
+      defined({ auth, withConfig: exchange.flag('config') }),
+    ),
   );
-  exchange.send(200, { Descriptor: { mediaType, digest, size }, Platforms: platforms });
+  // Not in Docker's API. Read-only clients get here too, so the environment and the command are left out.
+  const Config = config && { ExposedPorts: config.ExposedPorts, Volumes: config.Volumes };
+  exchange.send(200, { Descriptor: { mediaType, digest, size }, Platforms: platforms, Config });
 }

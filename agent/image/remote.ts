@@ -1,13 +1,21 @@
 import { canonicalRegistry, dockerHub, findByRegistry } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { parseManifest } from './manifest.ts';
+import { choosePlatform, parseConfig, parseManifest, type Index, type Manifest } from './manifest.ts';
 import { defaultRegistryOf, defaultTag, locate, normalize, parseReference } from './reference.ts';
 import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
 import { withRetry } from './registry/retry.ts';
-import { readBody } from '../host/index.ts';
+import { hostPlatform, readBody } from '../host/index.ts';
 import { withErrorContext, type StoreContext } from './store/context.ts';
-import type { Platform, RegistryAuth, RegistrySettings, RemoteImage, TransferOptions } from './types.ts';
+import type {
+  DescribeOptions,
+  ImageConfig,
+  Platform,
+  RegistryAuth,
+  RegistrySettings,
+  RemoteImage,
+  TransferOptions,
+} from './types.ts';
 
 /** Runs a read-only query against a registry, with retries. */
 
@@ -67,7 +75,7 @@ export async function listVersions(store: StoreContext, text: string, options: T
 export async function describeRemote(
   store: StoreContext,
   text: string,
-  options: TransferOptions,
+  options: DescribeOptions,
 ): Promise<RemoteImage> {
   const reference = normalize(parseReference(text), store.registries);
   const { registry, repository } = locate(reference, store.registries);
@@ -82,9 +90,31 @@ export async function describeRemote(
               platform === undefined || platform.os === 'unknown' ? [] : toPlatform(platform),
             )
           : [await platformOf(client, repository, manifest.config.digest)];
-      return { digest, mediaType: manifest.mediaType ?? mediaType, size: body.length, platforms };
+      const config = options.withConfig ? await configOf(client, repository, manifest, options) : undefined;
+      return {
+        digest,
+        mediaType: manifest.mediaType ?? mediaType,
+        size: body.length,
+        platforms,
+        ...(config && { config }),
+      };
     }),
   );
+}
+
+/** Of this host's platform, or else of any. */
+async function configOf(
+  client: RegistryClient,
+  repository: string,
+  top: Manifest | Index,
+  { signal }: TransferOptions,
+): Promise<ImageConfig['config']> {
+  const chosen = 'manifests' in top ? (choosePlatform(top, hostPlatform) ?? top.manifests[0]) : undefined;
+  const remote = chosen && (await client.fetchManifest(repository, chosen.digest, signal));
+  const manifest = remote === undefined ? top : parseManifest(remote.body, 'its manifest');
+  if ('manifests' in manifest) throw new AppError('unsupported', 'its index points to no image');
+  const { body } = await client.openBlob(repository, manifest.config.digest, 0);
+  return parseConfig(await readBody(body, 8 << 20), 'its configuration').config;
 }
 
 async function platformOf(client: RegistryClient, repository: string, config: string): Promise<Platform> {

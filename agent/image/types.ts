@@ -249,6 +249,12 @@ export interface RemoteImage {
   /** Bytes of the manifest. */
   readonly size: number;
   readonly platforms: readonly Platform[];
+  readonly config?: ImageConfig['config'];
+}
+
+export interface DescribeOptions extends TransferOptions {
+  /** Also fetch the configuration. */
+  readonly withConfig?: boolean;
 }
 
 /** An image made of the layers of another, with a configuration of its own. */
@@ -338,7 +344,7 @@ export interface ImageStore {
   /** All tags of a repository, as full references. */
   listVersions(repository: string, options?: TransferOptions): Promise<readonly string[]>;
   /** Describes a remote image without pulling it. */
-  describeRemote(reference: string, options?: TransferOptions): Promise<RemoteImage>;
+  describeRemote(reference: string, options?: DescribeOptions): Promise<RemoteImage>;
   /** Writes one archive that both `docker load` and OCI tools read, ends the stream, and resolves to the manifests' digests. */
   save(references: readonly string[], output: NodeJS.WritableStream): Promise<readonly string[]>;
   /** Loads a Docker or OCI archive, plain or compressed, and returns the names or IDs of its images. */

@@ -10,6 +10,7 @@ import { defaultWait, waitForServices } from '../../converge/wait.ts';
 import { print } from '../../base/io.ts';
 import { addFlags, applyFlags, take } from '../shared/flags.ts';
 import { registryAuthOf } from '../image/credentials.ts';
+import { applyDomainDefaults } from './domain-defaults.ts';
 import { emptyPolicy, flagsOn, windowsFlags } from './flags.ts';
 import { pinTask, withPinFlag, type PinFlags } from './pin-image.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
@@ -97,6 +98,10 @@ export function createCommand(context: Context): Command {
     applyFlags(spec, flagsOn('create'), self);
     spec.task.container.image = image;
     await pinTask(context, spec.task, flags);
+    const unordered = (['update', 'rollback'] as const).filter(
+      (name) => self.getOptionValue(`${name}Order`) === undefined,
+    );
+    await applyDomainDefaults(context, spec, { ...flags, unordered });
     addRegistryAuth(context, spec, flags);
     const service = await createService(await context.control(), spec);
     print(context.io, service.id);

@@ -1,4 +1,6 @@
 import type { Listener, Service, Task } from '../../../proto/model/index.ts';
+import { domainPortLabel } from '../../../proto/model/domain-labels.ts';
+import { portOfSpec } from '../../../proto/model/routes.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
@@ -58,7 +60,8 @@ export async function findPortProblems(
 }
 
 function targetsOf({ spec }: Pick<Service, 'spec'>): number[] {
-  return [...new Set(spec.ports.filter(({ protocol }) => protocol === 'TCP').map(({ targetPort }) => targetPort))];
+  const published = spec.ports.filter(({ protocol }) => protocol === 'TCP').map(({ targetPort }) => targetPort);
+  return [...new Set(published.concat(portOfSpec(spec) ?? []))];
 }
 
 export function portProblemOf(
@@ -78,8 +81,9 @@ export function portProblemOf(
   const isCertain = ageMs >= startMsMax;
   const others = open.length > 0 ? `; it listens on ${portsText(open)}` : '';
   const logs = `see \`tsctl service logs ${service.spec.name}\``;
+  const isDomain = closed.every((port) => String(port) === service.spec.labels[domainPortLabel]);
   const advice = open.some((port) => !targets.includes(port))
-    ? `correct the container port in \`ports\`, or ${logs}`
+    ? `correct ${isDomain ? `the label ${domainPortLabel}` : 'the container port in `ports`'}, or ${logs}`
     : logs;
   const subject = `nothing listens on container ${portsText(closed)}`;
   return {

@@ -39,14 +39,18 @@ export async function resolveImage(context: Context, image: string, flags: PinFl
   return unresolved;
 }
 
-async function queryRegistry(context: Context, image: string): Promise<ResolvedImage> {
+/** Asks the image's registry through the connected node. */
+export async function queryImage<Answer>(context: Context, image: string, query = ''): Promise<Answer> {
   const headers = authHeader(context.io, image);
   // The Engine API reads a `docker.io/` prefix as the agent's default registry, but nodes pull such a name from Docker Hub.
   const name = registryOf(image) === dockerHub.name ? image.replace(/^[^/]+/, dockerHub.apiHost) : image;
+  return (await context.engine()).json<Answer>('GET', `/distribution/${name}/json${query}`, { headers });
+}
+
+async function queryRegistry(context: Context, image: string): Promise<ResolvedImage> {
   const isPinned = image.includes('@');
   try {
-    const engine = await context.engine();
-    const found = await engine.json<DistributionInspect>('GET', `/distribution/${name}/json`, { headers });
+    const found = await queryImage<DistributionInspect>(context, image);
     return {
       image: isPinned ? image : `${image}@${found.Descriptor.digest}`,
       platforms: nodePlatforms(found.Platforms ?? []),

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isEqual, isGlobal, type Service } from '../../../proto/model/index.ts';
+import { isEqual, isGlobal, optionsOf, type Service } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { objectOfKind, type Control } from '../../client/control.ts';
 import { withNames } from '../../../proto/model/stack.ts';
@@ -10,6 +10,7 @@ import { defaultWait } from '../../converge/wait.ts';
 import { print } from '../../base/io.ts';
 import { addRegistryAuth, follow, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from './create.ts';
 import { addFlags, applyFlags, take } from '../shared/flags.ts';
+import { applyDomainDefaults } from './domain-defaults.ts';
 import { flagsOn, windowsFlags } from './flags.ts';
 import { applyResolvedImage, resolveImage, withPinFlag, type PinFlags } from './pin-image.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
@@ -31,9 +32,12 @@ export function updateCommand(context: Context): Command {
       const image = flags.image === undefined ? undefined : await resolveImage(context, flags.image, flags);
       const service = flags.rollback
         ? await rollBack(control, reference)
-        : await editService(control, reference, (spec) => {
+        : await editService(control, reference, async (spec) => {
+            const hadDomain = optionsOf(spec).domain !== undefined;
             applyFlags(spec, flagsOn('update'), self);
             if (image !== undefined) applyResolvedImage(spec.task, image);
+            // A stored order may be the user's choice.
+            if (!hadDomain) await applyDomainDefaults(context, spec, { ...flags, unordered: [] });
             addRegistryAuth(context, spec, flags);
           });
       print(context.io, service.spec.name);
@@ -94,21 +98,25 @@ function setReplicas(spec: ServiceSpec, count: number): void {
  * Edits the latest spec. Conflicts are expected, because other components write to the same object. The edit is reapplied only if the
  * spec has changed, and not after a lost response.
  */
-async function editService(control: Control, reference: string, edit: (spec: ServiceSpec) => void): Promise<Service> {
+async function editService(
+  control: Control,
+  reference: string,
+  edit: (spec: ServiceSpec) => void | Promise<void>,
+): Promise<Service> {
   let service = await control.get('SERVICE', reference);
   const names = await referenceNames(control, service.spec);
-  const edited = ({ spec }: Service): ServiceSpec => {
+  const edited = async ({ spec }: Service): Promise<ServiceSpec> => {
     const copy = structuredClone(withNames(spec, names));
-    edit(copy);
+    await edit(copy);
     return copy;
   };
-  let wanted = edited(service);
+  let wanted = await edited(service);
   const [updated] = await control.change(async (again) => {
     if (again) {
       const before = service.specVersion;
       service = await control.get('SERVICE', service.id);
       if (isEqual(withNames(service.spec, names), wanted)) return [];
-      if (service.specVersion !== before) wanted = edited(service);
+      if (service.specVersion !== before) wanted = await edited(service);
     }
     return [{ action: 'UPDATE', object: { service: { id: service.id, version: service.version, spec: wanted } } }];
   });

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isGlobal, type Service } from '../../../proto/model/index.ts';
 import { keepScaleLabel } from '../../../proto/model/kept-scale.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
@@ -18,6 +19,7 @@ import { note, print } from '../../base/io.ts';
 import { callIfSupported, noRehearsal } from '../../legacy/managers.ts';
 import { shareNetworks } from '../network/stack-networks.ts';
 import type { WaitFlags } from '../service/create.ts';
+import { applyDomainDefaults } from '../service/domain-defaults.ts';
 import { parseCount } from '../../values/quantity.ts';
 import { take } from '../shared/flags.ts';
 import { repeated } from '../shared/repeated.ts';
@@ -74,6 +76,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   });
   await adaptToCluster(context.io, control, project, { ...specs, services: all });
   const stored = (await loadStack(control, project.name)).services;
+  await Promise.all(specs.services.map((spec) => completeDomain(context, project, spec, stored, flags)));
   if (flags.forceRecreate)
     forceRecreation(
       specs,
@@ -99,6 +102,22 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
   await planVolumes(context, project.name, specs.services, dryRun);
   return { project, specs, inactiveServices, planned };
+}
+
+function completeDomain(
+  context: Context,
+  project: Project,
+  spec: ServiceSpec,
+  stored: readonly Service[],
+  flags: PlanFlags,
+): Promise<void> {
+  const source = project.services.find((one) => one.spec.name === spec.name);
+  return applyDomainDefaults(context, spec, {
+    resolveImage: flags.resolveImage,
+    unordered: (['update', 'rollback'] as const).filter((name) => source?.spec[name]?.order === undefined),
+    deployed: stored.find((one) => one.spec.name === spec.name)?.spec,
+    isUnbuilt: flags.dryRun === true && source?.build !== undefined,
+  });
 }
 
 function selectedPart(project: Project, { service, deps = true }: PlanFlags): Project {

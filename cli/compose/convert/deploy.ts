@@ -63,6 +63,7 @@ export function convertDeployment(service: Fields, conversion: Conversion): Depl
 
 function policyOf(fields: Fields): UpdatePolicyInput {
   const monitorMs = fields.parsed('monitor', parseDuration);
+  const order = fields.choice('order', { 'stop-first': 'STOP_FIRST', 'start-first': 'START_FIRST' } as const);
   const failures = { pause: 'FAILURE_PAUSE', continue: 'FAILURE_CONTINUE', rollback: 'FAILURE_ROLLBACK' } as const;
   return {
     parallelism: fields.parsed('parallelism', parseCount) ?? 1,
@@ -70,8 +71,8 @@ function policyOf(fields: Fields): UpdatePolicyInput {
     failureAction: fields.choice('failure_action', failures) ?? 'FAILURE_PAUSE',
     ...(monitorMs === undefined ? {} : { monitorMs }),
     maxFailureRatio: fields.parsed('max_failure_ratio', parseRatio) ?? 0,
-    order:
-      fields.choice('order', { 'stop-first': 'STOP_FIRST', 'start-first': 'START_FIRST' } as const) ?? 'STOP_FIRST',
+    // The default depends on the service and its image.
+    ...(order && { order }),
   };
 }
 

@@ -10,6 +10,7 @@ import { convertCommands } from './commands.ts';
 import { convertContainer } from './container.ts';
 import { convertDeployment } from './deploy.ts';
 import { convertDevices } from './devices.ts';
+import { convertDomain } from './domain.ts';
 import { convertReferences, type DataDefinitions } from './files.ts';
 import { convertImage } from './image.ts';
 import { convertMounts, type Volumes } from './mounts.ts';
@@ -57,9 +58,10 @@ export function convertService(
     configs: convertReferences(fields, 'config', sections.configs, conversion),
   };
   const { attachments, canPublish } = convertAttachments(fields, { key, ...relations }, sections.networks, conversion);
+  const labels = convertDomain(fields, { service: deployment.labels, container: container.labels ?? {} });
   const spec = {
     name: serviceName(key, conversion),
-    labels: { [behaviorLabel]: 'compose', ...deployment.labels, [stackLabel]: conversion.stack },
+    labels: { [behaviorLabel]: 'compose', ...labels.service, [stackLabel]: conversion.stack },
     mode: deployment.mode,
     replicas: deployment.replicas,
     update: deployment.update,
@@ -67,7 +69,7 @@ export function convertService(
     endpointMode: deployment.endpointMode,
     ports: convertPorts(fields, canPublish, conversion),
     task: {
-      container,
+      container: { ...container, labels: labels.container },
       limits: deployment.limits,
       reservations: deployment.reservations,
       restart: deployment.restart,

@@ -1,0 +1,110 @@
+/** What a service with a domain gets unless the user says otherwise: the port that its image exposes, and the order start-first. */
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { writableMountsOf } from '../../../proto/model/data-mounts.ts';
+import { domainPortLabel } from '../../../proto/model/domain-labels.ts';
+import { hostPortsOf, isJob, normalizeSource, optionsOf } from '../../../proto/model/index.ts';
+import { isFenced } from '../../../proto/model/outage.ts';
+import { declaredPorts, portOfSpec, tcpPortsOf } from '../../../proto/model/routes.ts';
+import { imageLabel } from '../../../proto/model/stack.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { ifFound } from '../../base/if-found.ts';
+import { note } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { queryImage, type PinFlags } from './pin-image.ts';
+
+export interface ImageConfig {
+  readonly ExposedPorts?: Readonly<Record<string, unknown>> | null;
+  readonly Volumes?: Readonly<Record<string, unknown>> | null;
+}
+
+export interface DomainDefaults extends PinFlags {
+  /** The policies for which the user gave no order. */
+  readonly unordered: readonly ('update' | 'rollback')[];
+  /** It stands in for an image that cannot be read. */
+  readonly deployed?: ServiceSpec | undefined;
+  /** In a dry run, the image may not exist yet. */
+  readonly isUnbuilt?: boolean;
+}
+
+/** Completes a spec in place, after its image has been resolved. */
+export async function applyDomainDefaults(context: Context, spec: ServiceSpec, options: DomainDefaults): Promise<void> {
+  if (optionsOf(spec).domain === undefined || isJob(spec.mode)) return;
+  const lacksPort = portOfSpec(spec) === undefined && declaredPorts(spec).length === 0;
+  const unordered = canRunTwice(spec, []) ? options.unordered : [];
+  if (!lacksPort && unordered.length === 0) return;
+  const image = await readImage(context, spec, options).catch((error: unknown) => {
+    if (context.io.signal.aborted) throw error;
+    return standInFor(context, spec, options, toAppError(error).message);
+  });
+  if (lacksPort) spec.labels[domainPortLabel] = String(onlyPort(spec, image));
+  if (image === undefined || !canRunTwice(spec, Object.keys(image.Volumes ?? {}))) return;
+  for (const policy of unordered.flatMap((name) => spec[name] ?? [])) policy.order = 'START_FIRST';
+}
+
+/** Whether an old and a new task can run side by side. `volumes` are the paths that the image declares. */
+export function canRunTwice(spec: ServiceSpec, volumes: readonly string[]): boolean {
+  const { name, labels, task } = spec;
+  const { mounts, volumesFrom, devices } = task.container;
+  const { disposable, disposableMounts } = optionsOf(spec);
+  const anonymous = [
+    ...mounts.filter(({ type, source }) => type === 'VOLUME' && source === '').map(({ target }) => target),
+    ...volumes.filter((path) => !mounts.some(({ target }) => normalizeSource(target) === normalizeSource(path))),
+  ];
+  const written = writableMountsOf({ serviceId: '', serviceName: name, labels, slot: 1, spec: task });
+  const hasData =
+    written.some(({ access }) => access !== 'shared') ||
+    volumesFrom.some((entry) => !entry.endsWith(':ro')) ||
+    (!disposable && anonymous.some((path) => !disposableMounts.includes(normalizeSource(path))));
+  const holdsOneOfAKind =
+    hostPortsOf({ spec }).some(({ publishedPort }) => publishedPort !== 0) ||
+    task.networks.some(({ ipv4, ipv6, mac }) => ipv4 + ipv6 + mac !== '') ||
+    devices.length + task.reservations.generic.length > 0;
+  return !hasData && !holdsOneOfAKind && !isFenced(spec);
+}
+
+async function readImage(context: Context, { task }: ServiceSpec, { resolveImage }: PinFlags): Promise<ImageConfig> {
+  const { image, labels } = task.container;
+  const engine = await context.engine();
+  const local = await ifFound(
+    engine.json<{ Config: ImageConfig }>('GET', `/images/${labels[imageLabel] ?? image}/json`),
+  );
+  if (local !== undefined) return local.Config;
+  if (imageLabel in labels) throw new AppError('notFound', 'it was built on another node');
+  if (!resolveImage) throw new AppError('notFound', 'it is not on this node, and the registry is not to be asked');
+  const { Config } = await queryImage<{ Config?: ImageConfig }>(context, image, '?config=1');
+  if (Config === undefined) throw new AppError('unsupported', 'this node must be upgraded');
+  return Config;
+}
+
+function standInFor(
+  { io }: Context,
+  { name, task }: ServiceSpec,
+  { deployed, isUnbuilt = false }: DomainDefaults,
+  reason: string,
+): ImageConfig | undefined {
+  const nameOf = (image: string): string => image.split('@', 1).join('');
+  const port = deployed && portOfSpec(deployed);
+  if (deployed && port !== undefined && nameOf(deployed.task.container.image) === nameOf(task.container.image))
+    return { ExposedPorts: { [port]: {} }, Volumes: deployed.update.order === 'START_FIRST' ? {} : { '/': {} } };
+  if (isUnbuilt) {
+    note(io, `note: service ${name}: its image is not built yet, so the plan assumes that it exposes port 80`);
+    return { ExposedPorts: { 80: {} } };
+  }
+  note(
+    io,
+    `warning: service ${name}: its domain gets no port or update order from image ${task.container.image}: ${reason}`,
+  );
+  return undefined;
+}
+
+function onlyPort({ name }: ServiceSpec, image: ImageConfig | undefined): number {
+  const ports = [...new Set(tcpPortsOf(Object.keys(image?.ExposedPorts ?? {})))];
+  const [port] = ports;
+  if (port !== undefined && ports.length === 1) return port;
+  const found = ports.length === 0 ? 'exposes no TCP port' : `exposes the ports ${ports.join(', ')}`;
+  const cause = image === undefined ? 'its image cannot be read' : `its image ${found}`;
+  throw new AppError(
+    'invalid',
+    `service ${name}: ${cause}; set the label ${domainPortLabel} to the port on which it serves HTTP`,
+  );
+}
