@@ -19,6 +19,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   manager: [
     ['raft/core', 'legacy'],
     ['raft', 'store'],
+    ['routes'],
     ['orchestrator', 'allocator', 'scheduler', 'volumes', 'dispatcher', 'ca', 'bus', 'notifications'],
     ['deployments', 'certificates'],
     ['backups'],

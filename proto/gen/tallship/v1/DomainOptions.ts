@@ -3,6 +3,7 @@
 
 import type { DomainRouteInput as _tallship_v1_DomainRouteInput, DomainRoute as _tallship_v1_DomainRoute } from '../../tallship/v1/DomainRoute.ts';
 import type { HttpsModeInput as _tallship_v1_HttpsModeInput, HttpsMode as _tallship_v1_HttpsMode } from '../../tallship/v1/HttpsMode.ts';
+import type { CanaryPolicyInput as _tallship_v1_CanaryPolicyInput, CanaryPolicy as _tallship_v1_CanaryPolicy } from '../../tallship/v1/CanaryPolicy.ts';
 
 /**
  * The `tallship.domain*` labels of a service, parsed.
@@ -20,6 +21,7 @@ export interface DomainOptionsInput {
    * The service receives paths without the route's prefix.
    */
   'stripPrefix'?: (boolean);
+  'canary'?: (_tallship_v1_CanaryPolicyInput);
 }
 
 /**
@@ -38,4 +40,5 @@ export interface DomainOptions {
    * The service receives paths without the route's prefix.
    */
   'stripPrefix': (boolean);
+  'canary'?: (_tallship_v1_CanaryPolicy);
 }

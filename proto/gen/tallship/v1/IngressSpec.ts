@@ -8,7 +8,7 @@ export interface IngressSpecInput {
    */
   'acmeDirectory'?: (string);
   /**
-   * PEM: the roots that the directory's own TLS certificate is checked against. Empty for the system's.
+   * PEM: further roots that the directory's own TLS certificate may come from.
    */
   'acmeCa'?: (string);
   'acmeEmail'?: (string);
@@ -41,7 +41,7 @@ export interface IngressSpec {
    */
   'acmeDirectory': (string);
   /**
-   * PEM: the roots that the directory's own TLS certificate is checked against. Empty for the system's.
+   * PEM: further roots that the directory's own TLS certificate may come from.
    */
   'acmeCa': (string);
   'acmeEmail': (string);
