@@ -14,6 +14,7 @@ import { Keyring, StateEncryption } from './encryption/index.ts';
 import { openImageStore, TarReader, type ImageStore, type RegistrySettings } from './image/index.ts';
 import { subordinateIds } from './host/index.ts';
 import { watchHostFacts } from './host-facts.ts';
+import { discardIngress } from './ingress/index.ts';
 import { openLogs } from './logs/index.ts';
 import { Membership } from './membership/index.ts';
 import type { MetricsSources } from './metrics/index.ts';
@@ -145,7 +146,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
 
 /** Runs a `ClusterNode` while the host is a member of a cluster. */
 async function openMembership(
-  options: Omit<ClusterNodeOptions, 'membership' | 'capabilities' | 'inputs'>,
+  options: Omit<ClusterNodeOptions, 'membership' | 'keyring' | 'capabilities' | 'inputs'>,
 ): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'node' | 'stop'>> {
   const directory = join(options.stateDirectory, 'agent');
   let node: ClusterNode | undefined;
@@ -166,7 +167,7 @@ async function openMembership(
       await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
       if (member === undefined) return showLeftovers(options);
       const inputs = [hostFacts, addresses, membership.renewals];
-      node = new ClusterNode(member, { ...options, membership, capabilities, inputs });
+      node = new ClusterNode(member, { ...options, membership, keyring, capabilities, inputs });
       await node.start();
     },
     onCopyLeaves() {
@@ -180,7 +181,10 @@ async function openMembership(
     ...options,
     keyring,
     membership,
-    onDiscard: () => discardAssignments({ ...options, directory }),
+    async onDiscard() {
+      await discardIngress({ ...options, keyring });
+      await discardAssignments({ ...options, directory });
+    },
     connect: () => connect('StateEncryption', { address: `unix:${membership.managerSocket}` }),
   });
   return {

@@ -9,7 +9,9 @@ import { sweepStaging } from './backup/index.ts';
 import type { RestoreSteps } from './backup/restore/steps.ts';
 import { snapshotOf } from './backup/state.ts';
 import type { Content } from './content/index.ts';
+import type { Keyring } from './encryption/index.ts';
 import type { ImageStore } from './image/index.ts';
+import { IngressLink } from './ingress/index.ts';
 import type { Member, Membership } from './membership/index.ts';
 import type { HostNetwork } from './network/index.ts';
 import { describeNode } from './node-description.ts';
@@ -32,6 +34,7 @@ export interface ClusterNodeOptions extends DiskOptions, TelemetryOptions {
   /** What the node's description depends on. */
   readonly inputs: readonly Input[];
   readonly membership: Membership;
+  readonly keyring: Keyring;
   readonly runtime: Runtime;
   readonly images: ImageStore;
   readonly volumes: VolumeStore;
@@ -49,6 +52,7 @@ export class ClusterNode {
   readonly #workerNode: WorkerNode;
   readonly #session: Session;
   readonly #bus: Bus;
+  readonly #ingress: IngressLink;
   readonly #telemetry: NodeTelemetry;
   readonly #diskMonitor: DiskMonitor;
   #busAddresses: readonly string[] = [];
@@ -63,6 +67,7 @@ export class ClusterNode {
     this.#member = member;
     const spreadMs = (): number => this.#session.reconnectSpreadMs;
     this.#bus = openBus({ ...options, name: `agent ${nodeId}`, credentials, spreadMs });
+    this.#ingress = new IngressLink(options);
     this.#workerNode = new WorkerNode({
       ...options,
       managers,
@@ -75,10 +80,12 @@ export class ClusterNode {
         },
       },
       hello: () => this.#hello(),
+      acknowledged: () => this.#ingress.acknowledged(),
       onMessage: (message) => this.#handleMessage(message),
       onConnected: (client) => {
         content.setSession({ client, report: (report) => this.#session.send({ content: report }) });
         attachments.leader.setSession({ client, send: (message) => this.#session.send(message) });
+        this.#ingress.report(this.#session);
       },
       onDisconnected: () => {
         attachments.leader.setSession(undefined);
@@ -133,6 +140,7 @@ export class ClusterNode {
     network.onKeyChange(report);
     this.#unsubscribe = inputs.map((input) => input.subscribe(report));
     await this.#diskMonitor.start();
+    await this.#ingress.start();
     await this.#workerNode.start();
     const { stateDirectory, volumes, log } = this.#options;
     sweepStaging(stateDirectory, volumes.driver).catch((err: unknown) =>
@@ -153,6 +161,7 @@ export class ClusterNode {
   async #end(how: 'stop' | 'leave'): Promise<void> {
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
     if (how === 'leave') await this.#options.attachments.disconnectAll();
+    await this.#ingress[how]();
     await this.#workerNode[how]();
     await this.#diskMonitor.stop();
     await this.#telemetry[how]();
@@ -168,7 +177,8 @@ export class ClusterNode {
       ...this.#diskMonitor.describe(),
       trust: membership.certificates.trust(),
     };
-    return { description, address: advertiseAddress, vtepAddress, claim: membership.claim.current };
+    const feeds = { digests: this.#ingress.digests() };
+    return { description, address: advertiseAddress, vtepAddress, feeds, claim: membership.claim.current };
   }
 
   #handleMessage(message: ManagerMessage): void {
@@ -179,6 +189,7 @@ export class ClusterNode {
       .catch((error: unknown) => log.warn({ err: error }, 'failed to save the manager addresses'));
     this.#followBus(message);
     this.#options.attachments.receive(message);
+    if (message.assignments !== undefined) this.#ingress.receive(message.assignments);
     if (node !== undefined) membership.observe(node);
     if (message.content !== undefined) content.apply(message.content);
     if (generation === undefined) return;

@@ -5,6 +5,7 @@ import { commit, version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { cgroupV2Capability } from '../proto/model/cgroup-limits.ts';
 import { cdiCapabilityPrefix } from '../proto/model/host-ties.ts';
+import { ingressCapability } from '../proto/model/ingress-nodes.ts';
 import { wireguardCapability } from '../proto/model/encryption.ts';
 import { noNatsServerCapability } from '../proto/rpc/nats-server.ts';
 import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, run, type LinkKind } from './host/index.ts';
@@ -44,7 +45,7 @@ export function describeNode(
     ...(commit === undefined ? {} : { commit }),
     kernel: facts.kernelRelease,
     labels,
-    capabilities: [...capabilities, ...current, ...formatCapabilities, ...legacyCapabilities],
+    capabilities: [...capabilities, ...current, ingressCapability, ...formatCapabilities, ...legacyCapabilities],
     addresses: [...addresses],
     networks: [...networks],
   };

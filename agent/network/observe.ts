@@ -7,6 +7,7 @@ import { observeContainer, type ContainerView } from './observe-container.ts';
 import { overlayBridge, overlayState } from './overlay-plan.ts';
 import { planNamespace, type NamespaceState } from './plan.ts';
 import type { NetworkRecord } from './records.ts';
+import { proxySandboxId } from './types.ts';
 
 /** The kernel lags behind the desired state while containers start and stop. Only a difference that outlasts these pauses is drift. */
 const recheckDelaysMs = [250, 750, 2000];
@@ -59,7 +60,8 @@ async function readKernel(context: Context): Promise<Observation> {
     vtep: cluster.self?.network.vtepAddress ?? '',
     vtepPort: vxlanPortOf(cluster.self),
     networks: networks.map(({ network }) => network),
-    containers: containers.map(({ container }) => container),
+    // Clients would try to probe from the proxy's namespace as from a container. Its drift is still reported.
+    containers: containers.map(({ container }) => container).filter(({ id }) => id !== proxySandboxId),
     publishedPorts,
     addresses: model.uplinks.addresses,
     ingressAddresses: [cluster.self?.network.ingressIpv4, cluster.self?.network.ingressIpv6].flatMap(

@@ -1,0 +1,1 @@
+export { discardIngress, IngressLink } from './link.ts';

@@ -1,0 +1,146 @@
+import { join } from 'node:path';
+import type { Clock } from '../../proto/base/index.ts';
+import { Reconciler, type ReconcilerOptions } from '../../proto/base/reconciler.ts';
+import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
+import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
+import { ingressDrained, ingressFeed } from '../../proto/rpc/feed-page.ts';
+import { toAppError } from '../../proto/rpc/index.ts';
+import type { HostNetwork } from '../network/index.ts';
+import type { DesiredIngress } from './config-replica.ts';
+import { Proxy } from './proxy/index.ts';
+import { ProxyNetwork } from './proxy-network.ts';
+import { SavedConfig, type SavedConfigOptions } from './saved-config.ts';
+
+export interface IngressNodeOptions extends SavedConfigOptions {
+  readonly runDirectory: string;
+  readonly network: HostNetwork;
+  readonly clock: Clock;
+  readonly onChange: () => void;
+}
+
+const repairPeriodMs = 60_000;
+const retryMs = 5000;
+
+/** Keeps this node's proxy, its namespace and the copy on disk as desired, and knows what the node may acknowledge. */
+export class IngressNode {
+  readonly #options: IngressNodeOptions;
+  readonly #namespace: ProxyNetwork;
+  readonly #proxy: Proxy;
+  readonly #saved: SavedConfig;
+  readonly #applying: Reconciler;
+  readonly #draining: Reconciler;
+  readonly #saving: Reconciler;
+  #desired: DesiredIngress | undefined;
+  #appliedVersion = 0;
+  #drainedVersion = 0;
+  #error = '';
+  #isApplying = false;
+  /** Why the proxy cannot reach a service's tasks, by service ID. */
+  #unreachable: Record<string, string> = {};
+
+  constructor(options: IngressNodeOptions) {
+    const { clock, log, network } = options;
+    const reconciler = (what: string, rest: Omit<ReconcilerOptions, 'clock' | 'onError'>): Reconciler =>
+      new Reconciler({ clock, onError: (err) => log.warn({ err }, `failed to ${what}; retrying`), ...rest });
+    this.#options = options;
+    this.#namespace = new ProxyNetwork(network);
+    this.#saved = new SavedConfig(options);
+    this.#proxy = new Proxy({
+      clock,
+      log,
+      runDirectory: join(options.runDirectory, 'ingress'),
+      namespacePath: this.#namespace.path,
+      onChange: () => {
+        // HAProxy has died. After a failed start, the reconciler retries with its backoff.
+        if (!this.#proxy.status().serving && !this.#isApplying) this.#applying.markDirty();
+        options.onChange();
+      },
+    });
+    this.#applying = reconciler('configure the ingress proxy', {
+      inputs: [this.#namespace.changes],
+      reconcile: () => this.#apply(),
+    });
+    this.#draining = reconciler('drain the ingress proxy', { reconcile: (signal) => this.#drain(signal) });
+    this.#saving = reconciler('save the ingress configuration', {
+      inputs: [network.model.changes.cluster],
+      reconcile: () => this.#save(),
+    });
+  }
+
+  async restore(): Promise<void> {
+    const desired = await this.#saved.restore();
+    if (desired !== undefined) this.serve(desired);
+  }
+
+  serve(desired: DesiredIngress): void {
+    this.#desired = desired;
+    this.#applying.markDirty();
+  }
+
+  acknowledged(): NetworkVersion[] {
+    return [
+      { networkId: ingressFeed, version: this.#appliedVersion },
+      { networkId: ingressDrained, version: this.#drainedVersion },
+    ];
+  }
+
+  status(): ProxyStatus {
+    const { serving, error, refused } = this.#proxy.status();
+    return { serving, error: this.#error || error, refused: { ...this.#unreachable, ...refused } };
+  }
+
+  /** The proxy keeps serving. */
+  async stop(): Promise<void> {
+    await Promise.all([this.#applying, this.#draining, this.#saving].map((reconciler) => reconciler.stop()));
+    await this.#proxy.stop();
+  }
+
+  /** The namespace goes last, because it tells the next agent that something is left. */
+  async remove(): Promise<void> {
+    await this.stop();
+    await this.#saved.remove();
+    await this.#proxy.remove();
+    await this.#namespace.remove();
+  }
+
+  async #apply(): Promise<number | undefined> {
+    if (this.#desired === undefined) return undefined;
+    const { version, config, networks } = this.#desired;
+    this.#isApplying = true;
+    try {
+      const errors = await this.#namespace.attach(networks);
+      const servers = config.servers.filter(({ networkId }) => !errors.has(networkId));
+      const reasons = config.servers.map(
+        ({ serviceId, networkId }) => [serviceId, errors.get(networkId) ?? ''] as const,
+      );
+      this.#unreachable = Object.fromEntries(reasons.filter(([, reason]) => reason !== ''));
+      await this.#proxy.apply({ ...config, servers });
+      [this.#appliedVersion, this.#error] = [version, ''];
+      this.#draining.markDirty();
+      const isComplete = servers.length === config.servers.length && this.#proxy.status().serving;
+      return isComplete ? repairPeriodMs : retryMs;
+    } catch (error) {
+      this.#error = toAppError(error).message;
+      // A proxy that does not run must not hold up every deploy.
+      if (!this.#proxy.status().serving) this.#drainedVersion = version;
+      throw error;
+    } finally {
+      this.#isApplying = false;
+      this.#saving.markDirty();
+      this.#options.onChange();
+    }
+  }
+
+  async #drain(signal: AbortSignal): Promise<void> {
+    const version = this.#appliedVersion;
+    if (version <= this.#drainedVersion) return;
+    // An agent that starts after a crash serves the copy on disk, so that must not name a stopped task either.
+    await Promise.all([this.#proxy.drained(signal), this.#saving.run().catch(() => undefined)]);
+    this.#drainedVersion = version;
+    this.#options.onChange();
+  }
+
+  async #save(): Promise<void> {
+    if (this.#desired !== undefined && this.#desired.version > 0) await this.#saved.save(this.#desired);
+  }
+}

@@ -1,0 +1,113 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { Notifier, Reconciler } from '../../proto/base/index.ts';
+import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
+import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
+import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
+import { isEqual } from '../../proto/model/index.ts';
+import { proxySandboxId } from '../network/index.ts';
+import type { Session } from '../session/index.ts';
+import { ConfigReplica } from './config-replica.ts';
+import type { IngressNode, IngressNodeOptions } from './ingress-node.ts';
+
+export type IngressOptions = Omit<IngressNodeOptions, 'savedPath' | 'onChange'> & { readonly stateDirectory: string };
+
+/** Runs an `IngressNode` while the leader wants one. Until then, its code is not even loaded. */
+export class IngressLink {
+  /** The status or the acknowledged versions may have changed. */
+  readonly changes = new Notifier();
+  readonly #options: IngressOptions;
+  readonly #replica = new ConfigReplica();
+  readonly #reconciler: Reconciler;
+  #node: IngressNode | undefined;
+  #endReports: (() => void) | undefined;
+
+  constructor(options: IngressOptions) {
+    this.#options = options;
+    this.#reconciler = new Reconciler({
+      reconcile: () => this.#reconcile(),
+      onError: (err) => options.log.warn({ err }, 'failed to start or remove the ingress proxy; retrying'),
+      clock: options.clock,
+    });
+  }
+
+  /** Serves the copy on disk. It must come before the session, whose newer networks it would overwrite. */
+  async start(): Promise<void> {
+    if (!existsSync(savedPathOf(this.#options))) return;
+    this.#node = await openNode(this.#options, () => this.changes.notify());
+    await this.#node.restore();
+  }
+
+  receive(assignments: Assignments): void {
+    if (this.#replica.receive(assignments)) this.#reconciler.markDirty();
+  }
+
+  digests(): Record<string, number> {
+    return this.#replica.digests();
+  }
+
+  acknowledged(): readonly NetworkVersion[] {
+    return this.#node?.acknowledged() ?? [];
+  }
+
+  /** Sends the status and the versions to a new session, and then their changes. */
+  report(session: Pick<Session, 'send' | 'acknowledge'>): void {
+    let sent: { status?: ProxyStatus | undefined; versions?: readonly NetworkVersion[] } = { versions: [] };
+    const send = (): void => {
+      const [status, versions] = [this.status(), this.acknowledged()];
+      if (status !== undefined && !isEqual(status, sent.status)) session.send({ proxy: status });
+      if (!isEqual(versions, sent.versions)) session.acknowledge();
+      sent = { status, versions };
+    };
+    this.#endReports?.();
+    this.#endReports = this.changes.subscribe(send);
+    send();
+  }
+
+  /** Undefined unless this is an ingress node. */
+  status(): ProxyStatus | undefined {
+    return this.#node?.status();
+  }
+
+  /** The proxy keeps serving. */
+  async stop(): Promise<void> {
+    await this.#reconciler.stop();
+    await this.#node?.stop();
+  }
+
+  async leave(): Promise<void> {
+    await this.stop();
+    await discardIngress(this.#options);
+  }
+
+  async #reconcile(): Promise<void> {
+    const { desired } = this.#replica;
+    if (typeof desired === 'object') {
+      this.#node ??= await openNode(this.#options, () => this.changes.notify());
+      return this.#node.serve(desired);
+    }
+    await this.#node?.stop();
+    this.#node = undefined;
+    this.changes.notify();
+    await removeLeftovers(this.#options);
+  }
+}
+
+/** Ends the proxy and deletes the certificates of a node that leaves its cluster. A failure does not keep it from leaving. */
+export async function discardIngress(options: IngressOptions): Promise<void> {
+  await removeLeftovers(options).catch((err: unknown) => options.log.warn({ err }, 'cannot remove the ingress proxy'));
+}
+
+async function removeLeftovers(options: IngressOptions): Promise<void> {
+  if (!existsSync(savedPathOf(options)) && !options.network.model.sandboxes.has(proxySandboxId)) return;
+  await (await openNode(options, () => undefined)).remove();
+}
+
+async function openNode(options: IngressOptions, onChange: () => void): Promise<IngressNode> {
+  const module = await import('./ingress-node.ts');
+  return new module.IngressNode({ ...options, savedPath: savedPathOf(options), onChange });
+}
+
+function savedPathOf({ stateDirectory }: IngressOptions): string {
+  return join(stateDirectory, 'agent/ingress');
+}
