@@ -22,6 +22,7 @@ import type {
 } from './worker/index.ts';
 
 export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
+  Partial<Pick<SessionPorts, 'acknowledged'>> &
   Omit<WorkerOptions, 'directory' | 'networks' | 'storage' | 'leader' | 'serve' | 'report'> &
   Omit<NodeStorageOptions, 'tasks' | 'onChange'> &
   Omit<ReplicaStepsOptions, 'storage'> &
@@ -60,7 +61,7 @@ export class WorkerNode {
     this.session = new Session({
       ...options,
       hello: () => this.#hello(),
-      acknowledged: () => this.#networks.acknowledged(),
+      acknowledged: () => [...this.#networks.acknowledged(), ...(options.acknowledged?.() ?? [])],
       onMessage: (message, client) => this.#receive(message, client),
       onConnected: (client) => {
         this.#client = client;
@@ -114,7 +115,7 @@ export class WorkerNode {
   #hello(): HelloInput {
     const hello = this.#options.hello();
     const description = { ...hello.description, storage: this.storage.inventory() };
-    return { ...hello, description, feeds: { digests: this.#networks.digests() } };
+    return { ...hello, description, feeds: { digests: { ...hello.feeds?.digests, ...this.#networks.digests() } } };
   }
 
   #receive(message: ManagerMessage, client: DispatcherClient): void {

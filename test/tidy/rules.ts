@@ -29,7 +29,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['host'],
     ['runtime', 'image', 'build', 'network', 'dns', 'volume', 'logs', 'content', 'legacy'],
     ['worker', 'engine-api', 'session', 'telemetry', 'metrics', 'membership', 'encryption'],
-    ['backup'],
+    ['backup', 'ingress'],
     ['routes'],
   ],
   cli: [

@@ -11,7 +11,7 @@ export function configOf(parts: Partial<IngressConfig>): IngressConfig {
 /** Each route is `host[/path]`. */
 export function serviceOf(id: string, routes: readonly string[], more: Partial<IngressService> = {}): IngressService {
   const parsed = routes.map((route) => ({ host: route.replace(/\/.*/s, ''), path: /\/.*/s.exec(route)?.[0] ?? '' }));
-  const options = { https: true, redirect: true, sticky: false, accessLog: false, stripPrefix: false };
+  const options = { https: true, redirect: true, sticky: false, accessLog: false, stripPrefix: false, canary: false };
   return { id, name: id, stack: '', routes: parsed, ...options, ...more };
 }
 
