@@ -1,4 +1,5 @@
 import { systemClock } from '../../proto/base/clock.ts';
+import { parseCanary } from '../../proto/model/canary.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
@@ -35,7 +36,9 @@ export async function waitForServices(
   options: WaitOptions = defaultWait,
 ): Promise<void> {
   if (services.length === 0) return;
-  const outcome = new Outcome(io.signal, options.timeoutMs);
+  const canaryMs = Math.max(...services.map(({ spec }) => parseCanary(spec.labels)?.durationMs ?? 0));
+  const isDefault = options.timeoutMs === defaultWait.timeoutMs;
+  const outcome = new Outcome(io.signal, options.timeoutMs + (isDefault ? canaryMs : 0));
   let lines = new LiveLines(io);
   const serviceIds = services.map(({ id }) => id);
   try {

@@ -23,7 +23,7 @@ export interface Assessment {
   readonly problem: string;
   readonly shown: WaitProgress;
   readonly isUnplaced?: boolean | undefined;
-  /** A volume of the service is being prepared for replication, which takes longer with more data. */
+  /** A volume of the service is being prepared for replication, which takes longer with more data, or its canary is running. */
   readonly isPreparing?: boolean;
   readonly failedTask?: Task | undefined;
 }
@@ -111,9 +111,10 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   };
   const progress = judge(service, tasks, before, goal, true);
   const { state, detail, isUnplaced, failedTask } = progress;
+  const { canary: _, ...withoutCanary } = progress;
   const shown = {
     name,
-    summary: progressLine(service.spec, progress),
+    summary: progressLine(service.spec, condition.unchanged ? withoutCanary : progress),
     detail: state === 'working' ? detail : '',
     warning: restartWarning(service, tasks) ?? healthWarning(service, tasks) ?? '',
   };
@@ -127,7 +128,10 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
     const outcome = { state: isOver ? 'failed' : 'working', isPreparing: !isOver } as const;
     return { condition, ...outcome, problem, shown: isOver ? shown : { ...shown, summary: problem, detail: '' } };
   }
-  return { condition, state, problem: progressProblem(service.spec, progress), shown, isUnplaced, failedTask };
+  const { canary } = service.update;
+  const isPreparing = canary?.state === 'CANARY_RUNNING' && canary.startedAtMs !== 0;
+  const problem = progressProblem(service.spec, progress);
+  return { condition, state, problem, shown, isUnplaced, failedTask, isPreparing };
 }
 
 function simple(

@@ -14,7 +14,10 @@ export type Action =
       /** As in the new task. */
       readonly attemptsAtMs: number[];
       readonly crashes: number;
+      readonly canaryPercent?: number;
     }
+  /** Changes a canary's share of the requests. Without one it becomes an ordinary task. */
+  | { readonly type: 'setCanary'; readonly taskId: string; readonly percent: number | undefined }
   /** The task has run for long enough to end its slot's series of crashes. */
   | { readonly type: 'recover'; readonly taskId: string }
   /** A prepared task may start. */
@@ -33,6 +36,8 @@ export type Action =
   /** A scheduled run is due. `skips`: the previous run is still active. */
   | { readonly type: 'run'; readonly skips: boolean }
   | { readonly type: 'removeService' };
+
+export type StartAction = Extract<Action, { type: 'start' }>;
 
 /** Collects a service's actions and the time at which to plan it again even without a change. */
 export class Plan {

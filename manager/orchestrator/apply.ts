@@ -2,7 +2,7 @@ import { compareTaskStates, hostPortsOf, isFinal, isWanted, type Service, type T
 import { holdsLease, isAdoptable, isFenced, outagePolicyLabel } from '../../proto/model/outage.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
-import type { Action } from './action.ts';
+import type { Action, StartAction } from './action.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { isAssigned } from './slot.ts';
@@ -23,6 +23,11 @@ export function applyAction(tx: Transaction, planned: Service, action: Action, n
       return withTask(tx, action.taskId, (stored) => {
         const { crashes: _, ...task } = stored;
         tx.update('TASK', task);
+      });
+    case 'setCanary':
+      expectSameSpec(tx, planned);
+      return withTask(tx, action.taskId, ({ canaryPercent: _, ...task }) => {
+        tx.update('TASK', { ...task, ...(action.percent !== undefined && { canaryPercent: action.percent }) });
       });
     case 'stop':
       return withTask(tx, action.taskId, (task) => stopTask(tx, task, action.desiredState));
@@ -112,7 +117,7 @@ function expectSameSpec(tx: Transaction, planned: Service): Service {
   return service;
 }
 
-function startTask(tx: Transaction, planned: Service, action: Action & { type: 'start' }, nowMs: number): void {
+function startTask(tx: Transaction, planned: Service, action: StartAction, nowMs: number): void {
   const service = expectSameSpec(tx, planned);
   if (service.stopped) return;
   const model = action.likeTaskId === '' ? undefined : tx.get('TASK', action.likeTaskId);
@@ -129,6 +134,7 @@ function startTask(tx: Transaction, planned: Service, action: Action & { type: '
     notBeforeMs: action.notBeforeMs,
     attemptsAtMs: action.attemptsAtMs,
     ...(action.crashes > 0 && { crashes: action.crashes }),
+    ...(action.canaryPercent !== undefined && { canaryPercent: action.canaryPercent }),
     status: { state: 'NEW', message: 'created', blocked: false, atMs: nowMs },
   });
 }

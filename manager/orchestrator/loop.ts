@@ -1,11 +1,13 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import { isEqual, isFinal, isJob, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
+import type { NodeReport } from '../../proto/model/telemetry.ts';
 import { claimedSlots, type Batch, type ChangeEvent, type Store, type View } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
+import { RequestTally } from './request-tally.ts';
 import { preparationOf } from './succession.ts';
 import { isGood } from './slot.ts';
 
@@ -23,14 +25,18 @@ export interface OrchestratorOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
+  /** The nodes' statistics, by which canaries are judged. */
+  readonly stats?: { subscribe(onReport: (report: NodeReport) => void): () => void };
 }
 
 /** Creates and stops tasks so that services match their specs. Runs on the leader, for one term. */
-export function startOrchestrator({ store, clock, log }: OrchestratorOptions): Running {
+export function startOrchestrator({ store, clock, log, stats }: OrchestratorOptions): Running {
   const watcher = store.watch();
   const services = new DirtyServices();
   services.addAll(watcher.view);
-  return follow({
+  const requests = new RequestTally(clock);
+  const unsubscribe = stats?.subscribe((report) => requests.observe(report));
+  const running = follow({
     source: watcher,
     clock,
     onError: (error) => log.warn({ err: error }, 'cannot store a service plan; retrying'),
@@ -41,7 +47,7 @@ export function startOrchestrator({ store, clock, log }: OrchestratorOptions): R
         const nowMs = clock.now();
         const due = services.takeDue(nowMs);
         try {
-          await store.updateMany(planAll(due, view, clock, services), (tx, { service, action }) =>
+          await store.updateMany(planAll(due, view, clock, services, requests), (tx, { service, action }) =>
             applyAction(tx, service, action, clock.now()),
           );
         } catch (error) {
@@ -52,6 +58,7 @@ export function startOrchestrator({ store, clock, log }: OrchestratorOptions): R
       },
     },
   });
+  return { stop: () => running.stop().finally(unsubscribe) };
 }
 
 interface Step {
@@ -59,7 +66,13 @@ interface Step {
   readonly action: Action;
 }
 
-function planAll(ids: readonly string[], view: View, clock: Clock, services: DirtyServices): Step[] {
+function planAll(
+  ids: readonly string[],
+  view: View,
+  clock: Clock,
+  services: DirtyServices,
+  requests: RequestTally,
+): Step[] {
   const historyMax = view.cluster()?.spec.taskHistory ?? taskHistoryDefault;
   const findNode = (id: string): Node | undefined => view.get('NODE', id);
   const outage = new OutageFacts(view);
@@ -77,7 +90,7 @@ function planAll(ids: readonly string[], view: View, clock: Clock, services: Dir
     const claimed = claimedSlots(view, service);
     const isDeploying = deploying.has(service.spec.labels[stackLabel] ?? '');
     const plan = planService(
-      { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed, outage, isDeploying },
+      { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed, outage, isDeploying, requests },
       nowMs,
     );
     const throttleMs = Math.floor(tasks.length / tasksPlannedPerMs);

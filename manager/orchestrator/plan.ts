@@ -2,6 +2,7 @@ import { pastTime } from '../../proto/base/index.ts';
 import { isGlobal, isJob, isWanted, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { hasFailed, isFailingCheck } from '../../proto/model/task-status.ts';
 import { Plan } from './action.ts';
+import { isCanary, planCanary, promoteCanaries, startIn, withdrawCanaries, type CanaryContext } from './canary.ts';
 import { dirtyCheck, type IsDirty } from './dirty.ts';
 import { planJob } from './job.ts';
 import type { OutageFacts } from './outage-facts.ts';
@@ -9,7 +10,7 @@ import { planOutage } from './outage.ts';
 import { restorableTask } from './restore.ts';
 import { attemptsUntil, crashesUntil, delayOf, restartTime, stableRunMs } from './restart.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
-import { groupSlots, isAssigned, isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
+import { describeSlot, groupSlots, isAssigned, isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
 import { incumbentOf, mustGiveWay, withoutFailedSuccessors } from './succession.ts';
 import { settleTimes } from './times.ts';
 import { globalSlots, replicatedSlots } from './desired-slots.ts';
@@ -29,6 +30,7 @@ export interface ServiceSnapshot {
   readonly claimed?: readonly number[] | undefined;
   /** A deployment of the service's stack is running. */
   readonly isDeploying?: boolean;
+  readonly requests?: CanaryContext['requests'];
 }
 
 interface PlanContext extends Pick<ServiceSnapshot, 'service' | 'findNode' | 'nodes' | 'outage'> {
@@ -75,7 +77,7 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
   const context = { ...common, held: new Set(wanted.slots.filter((slot) => planOutage(slot, common))) };
   if (service.stopped) for (const slot of wanted.slots) stopAll(slot.runners, plan);
   else if (isJob(service.spec.mode)) planJob(wanted.slots, context);
-  else keepRunning(wanted.slots, context, snapshot.isDeploying === true);
+  else keepRunning(wanted.slots, context, snapshot);
   for (const slot of wanted.slots) {
     endCrashSeries(slot, context);
     forgetOld(slot, Math.max(snapshot.historyMax, 1), plan);
@@ -83,9 +85,12 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
   return plan;
 }
 
-function keepRunning(slots: readonly Slot[], base: PlanContext, isDeploying: boolean): void {
+function keepRunning(slots: readonly Slot[], base: PlanContext, { isDeploying, requests }: ServiceSnapshot): void {
   const { service, findNode, nowMs, plan } = base;
   const isDirty = dirtyCheck(service, findNode);
+  const canary = { ...base, isDirty, requests };
+  const free = updateOrder(slots).filter((slot) => !base.held.has(slot) && !withdrawCanaries(slot, canary));
+  if (planCanary(slots, canary)) return keepPrevious(free, canary);
   const rollout = assessRollout(service, slots, isDirty, nowMs, plan, isDeploying, (update) =>
     slots.some((slot) => {
       const old = restorableTask(slot, { ...base, service: { ...service, update } });
@@ -94,10 +99,23 @@ function keepRunning(slots: readonly Slot[], base: PlanContext, isDeploying: boo
   );
   const context = { ...base, isDirty, rollout, mayMove: slots.every(isStable) };
   let { allowance } = rollout;
-  for (const slot of updateOrder(slots).filter((one) => !base.held.has(one))) {
+  for (const slot of free) {
+    promoteCanaries(slot, canary);
     if (rollout.keepsOldSpec && restoreOldTask(slot, context)) continue;
     const own = rollout.keepsOldSpec ? withoutFailedSuccessors(slot, isDirty) : slot;
     if (reconcileSlot(own, allowance > 0, context)) allowance -= 1;
+  }
+}
+
+/** Beside the canaries, every slot runs the previous version, including a slot that is new. */
+function keepPrevious(slots: readonly Slot[], base: PlanContext & CanaryContext): void {
+  const isOld = (task: Task): boolean => base.isDirty(task) && !isCanary(task);
+  const context = { ...base, rollout: { allowance: 0, keepsOldSpec: true, startFirst: true }, mayMove: false };
+  const model = slots.flatMap(({ runners }) => runners).find(isOld);
+  for (const slot of slots) {
+    const old = slot.tasks.filter(isOld);
+    if (old.length > 0) reconcileSlot(describeSlot(old, base.findNode), false, context);
+    else if (model !== undefined) base.plan.add({ ...startIn(slot), likeTaskId: model.id });
   }
 }
 

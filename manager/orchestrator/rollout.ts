@@ -10,7 +10,7 @@ import { isGood, isUp, type Slot } from './slot.ts';
 
 const monitorMsDefault = 5000;
 /** How long a new task may stay unhealthy while a deployment waits for it, unless `monitor` is longer. */
-const slowStartMs = 60_000;
+export const slowStartMs = 60_000;
 
 /** What an update currently allows. */
 export interface Rollout {
@@ -167,7 +167,7 @@ function caveatOf(service: Service, slots: readonly Slot[], failures: readonly A
 }
 
 /** The update that the service's tasks call for: the one under way, or a new one when a newer spec has arrived. */
-function currentUpdate(service: Service, slots: readonly Slot[], isDirty: IsDirty, nowMs: number): UpdateStatus {
+export function currentUpdate(service: Service, slots: readonly Slot[], isDirty: IsDirty, nowMs: number): UpdateStatus {
   const { update, specVersion } = service;
   const isNew = update.specVersion !== specVersion;
   if (!isNew && (isActive(update.state) || isPaused(update.state))) return update;
@@ -189,7 +189,7 @@ function isActive(state: UpdateState): boolean {
   return state === 'UPDATING' || state === 'ROLLING_BACK';
 }
 
-function isPaused(state: UpdateState): boolean {
+export function isPaused(state: UpdateState): boolean {
   return state === 'UPDATE_PAUSED' || state === 'ROLLBACK_PAUSED';
 }
 

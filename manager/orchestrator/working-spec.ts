@@ -2,6 +2,7 @@ import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { hasSucceeded } from '../legacy/status-messages.ts';
 import type { View } from '../store/index.ts';
+import { isCanary } from './canary.ts';
 import { dirtyCheck } from './dirty.ts';
 import { monitorOf } from './rollout.ts';
 import { groupSlots, isGood, type FindNode } from './slot.ts';
@@ -29,7 +30,7 @@ export function hasWorked(view: View, service: Service, nowMs: number): boolean 
     task.status.state === 'COMPLETE' || (isGood(task) && nowMs - task.status.goodSinceMs >= monitorOf(spec.update));
   const slots = groupSlots(view.tasksOfService(id).filter(isWanted), findNode);
   const working = slots.filter(({ tasks }) =>
-    tasks.some((task) => works(task) && !isDirty(task) && isUpToDate(task, service)),
+    tasks.some((task) => works(task) && !isCanary(task) && !isDirty(task) && isUpToDate(task, service)),
   );
   const wanted = isGlobal(spec.mode) ? slots.length : spec.replicas;
   return working.length > 0 && wanted - working.length <= spec.update.maxFailureRatio * wanted;

@@ -1,6 +1,8 @@
 /** A canary release: its labels, and how the requests are divided. The orchestrator runs and judges it. */
 import { nanosecondsPerMs, parseDuration } from '../base/duration.ts';
 import type { CanaryPolicy } from '../gen/tallship/v1/CanaryPolicy.ts';
+import type { CanaryStatus } from '../gen/tallship/v1/CanaryStatus.ts';
+import type { RequestCounts } from '../gen/tallship/v1/RequestCounts.ts';
 import type { Task } from '../gen/tallship/v1/Task.ts';
 
 type Labels = Readonly<Record<string, string>>;
@@ -37,6 +39,23 @@ export function problemsOfCanaryLabels(labels: Labels): string[] {
   else if (durationOf(labels) === undefined)
     problems.push(`label ${durationLabel} must be a duration from "10s" to "24h", not ${JSON.stringify(duration)}`);
   return problems;
+}
+
+const outcomes = {
+  CANARY_RUNNING: 'canary',
+  CANARY_PASSED: 'canary passed',
+  CANARY_INCONCLUSIVE: 'canary not judged, and the update continues',
+  CANARY_FAILED: 'canary failed',
+} as const;
+
+export function describeCanary({ state, message }: CanaryStatus): string {
+  return `${outcomes[state]}: ${message}`;
+}
+
+export function compareErrors(canary: RequestCounts, previous: RequestCounts): string {
+  const describe = ({ requests, errors }: RequestCounts): string =>
+    `${errors} of ${requests} requests${errors === 0 ? '' : ` (${((100 * errors) / requests).toFixed(1)}%)`}`;
+  return `${describe(canary)} failed on the new version, and ${describe(previous)} on the previous one`;
 }
 
 /** The weights, by task ID, that give the canaries among a service's serving tasks their share of the requests. */

@@ -1,4 +1,5 @@
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+import { compareErrors, describeCanary } from './canary.ts';
 import { isFinal, isGlobal, isJob, isUpToDate, isWanted, optionsOf, type Service, type Task } from './index.ts';
 import { stackLabel } from './stack.ts';
 import { hasFailed, isActive, isFailingCheck, isUnplaced, slotOf } from './task-status.ts';
@@ -19,6 +20,8 @@ export interface Progress {
   readonly failedTask?: Task;
   /** The task that `detail` describes waits for an address or a node. */
   readonly isUnplaced?: boolean;
+  /** What the update's canary does, or how it ended. */
+  readonly canary?: string;
 }
 
 /** `started`: the tasks are running. `healthy`: their health checks pass too. `completed`: they have exited with code 0. */
@@ -75,14 +78,18 @@ export function judge(
   const hasUnhealthy = goal === 'healthy' && current.some((task) => isGood(task, 'started') && !task.status.healthy);
   const counts = { running, wanted, ...(outdated > 0 && { outdated }), ...(hasUnhealthy && { hasUnhealthy }) };
   if (failure !== undefined) return { state: 'failed', ...counts, detail: failure, ...(failedTask && { failedTask }) };
+  const canary = service.specVersion === before.specVersion ? service.update.canary : undefined;
+  const shown = { ...counts, ...(canary && { canary: describeCanary(canary) }) };
+  if (canary?.state === 'CANARY_RUNNING' && canary.startedAtMs !== 0)
+    return { state: 'working', ...shown, detail: compareErrors(canary.canary, canary.previous) };
   const settled = !['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
   // An update waits for the health checks, but in Compose `service_started` does not.
   const skipsUpdate = goal === 'started' && optionsOf(service).compose && good.some((task) => !task.status.healthy);
   const done =
     running >= wanted && (skipsUpdate || (settled && live.length === current.length && live.length <= wanted));
   const waiting = done ? undefined : (unhealthy[0] ?? current.find((task) => !isGood(task, goal)));
-  if (waiting === undefined) return { state: done ? 'done' : 'working', ...counts, detail: '' };
-  return { state: 'working', ...counts, detail: waitingFor(waiting), isUnplaced: isUnplaced(waiting) };
+  if (waiting === undefined) return { state: done ? 'done' : 'working', ...shown, detail: '' };
+  return { state: 'working', ...shown, detail: waitingFor(waiting), isUnplaced: isUnplaced(waiting) };
 }
 
 function isReloading({ reload, status }: Task): boolean {
@@ -134,7 +141,9 @@ function updateFailure({ update, specVersion }: Service, before: Service): strin
     return update.message;
   }
   const isBack = specVersion !== before.specVersion && ['ROLLING_BACK', 'ROLLBACK_COMPLETED'].includes(update.state);
-  return isBack ? `the update failed and was rolled back (${update.message})` : undefined;
+  // The old tasks of a failed canary still run, so its rollback completes at once and replaces the message.
+  const reason = update.canary?.state === 'CANARY_FAILED' ? describeCanary(update.canary) : update.message;
+  return isBack ? `the update failed and was rolled back (${reason})` : undefined;
 }
 
 function latestOf(tasks: readonly Task[]): Task | undefined {
@@ -173,9 +182,9 @@ function waitingFor(waiting: Task): string {
 export const stuckMs = 15_000;
 
 /** `shop_web: 1/2 running` */
-export function progressLine({ name, mode }: ServiceSpec, { running, wanted, outdated }: Progress): string {
+export function progressLine({ name, mode }: ServiceSpec, { running, wanted, outdated, canary }: Progress): string {
   const previous = outdated === undefined ? '' : `, and ${outdated} of the previous version`;
-  return `${name}: ${running}/${wanted} ${isJob(mode) ? 'completed' : 'running'}${previous}`;
+  return `${name}: ${running}/${wanted} ${isJob(mode) ? 'completed' : 'running'}${previous}${canary ? `; ${canary}` : ''}`;
 }
 
 /** Why a service is not done. */

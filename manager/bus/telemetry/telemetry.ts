@@ -17,6 +17,8 @@ export class Telemetry {
   readonly topology: TopologyLog;
   /** Each node's flow reports, once and in order. */
   readonly reports = new Notifier<NodeReport>();
+  /** The same for statistics. */
+  readonly stats = new Notifier<NodeReport>();
   readonly #archive: Archive;
   readonly #reconciler: Reconciler;
 
@@ -39,7 +41,7 @@ export class Telemetry {
     });
     this.flow = new ReportLog({ ...ports, kind: 'flow', onReport: (report) => this.reports.notify(report) });
     this.reports.subscribe((report) => this.outages.observe(report));
-    this.stat = new ReportLog({ ...ports, kind: 'stat' });
+    this.stat = new ReportLog({ ...ports, kind: 'stat', onReport: (report) => this.stats.notify(report) });
     this.topology = new TopologyLog({ archive, store, clock, log });
     for (const kind of ['flow', 'stat'] as const) {
       history.subscribe(reportSubject(kind, '*'), (subject, data) => {

@@ -1,4 +1,4 @@
-import { createLog, type Clock, type Running } from '../../../proto/base/index.ts';
+import { createLog, Notifier, type Clock, type Running } from '../../../proto/base/index.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { TaskState } from '../../../proto/gen/tallship/v1/TaskState.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
@@ -13,6 +13,7 @@ import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.t
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { startMover, startReplicator, trackVolumes } from '../../../manager/volumes/index.ts';
 import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
+import type { NodeReport } from '../../../proto/model/telemetry.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
 import { SimulatedHost } from '../agent/host.ts';
 import { observeMoveSteps } from '../agent/move-steps.ts';
@@ -47,6 +48,8 @@ export class SimulatedCluster {
   readonly agents: readonly SimulatedHost[];
   readonly replicas: FakeReplicas;
   readonly store: Store;
+  /** Delivers a node's statistics to the leader. */
+  readonly stats = new Notifier<NodeReport>();
   /** Decides what becomes of containers; they run on unless a test says otherwise. */
   fate: (task: Task) => TaskState = () => 'RUNNING';
   /** Containers that were stopped while some host still sent them connections. */
@@ -131,7 +134,7 @@ export class SimulatedCluster {
     this.#components = [
       dispatcher,
       startReplicator({ store, clock, log, ...replication, tryPlacement }),
-      startOrchestrator({ store, clock, log }),
+      startOrchestrator({ store, clock, log, stats: this.stats }),
       startSweeper({ store, clock, log }),
       startDeployer({ store, clock, log, writer: stackWriter({ status: () => ({}) as RaftStatus }) }),
       startAllocator({ store, clock, log, random: this.world.random, acknowledged }),

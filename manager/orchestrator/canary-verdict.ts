@@ -1,0 +1,48 @@
+import type { CanaryStatus } from '../../proto/gen/tallship/v1/CanaryStatus.ts';
+import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
+import { compareErrors } from '../../proto/model/canary.ts';
+
+/** Each version needs this many requests for a canary to pass. */
+const requestsMin = 20;
+/** Fewer errors never fail a canary. */
+const errorsMin = 5;
+/** Three standard deviations: equal versions look this different in about 1 of 700 samples. */
+const gStatisticMin = 9;
+
+type Verdict = Pick<CanaryStatus, 'state' | 'message'>;
+
+interface Trial {
+  readonly isOver: boolean;
+  /** The share of the requests that the canary must get; 0 if clients stick to their tasks. */
+  readonly percent: number;
+}
+
+/** Compares the error rates. A canary can fail at any time, but passes only when its time is over. Undefined until then. */
+export function judgeCanary(canary: RequestCounts, previous: RequestCounts, trial: Trial): Verdict | undefined {
+  const counts = compareErrors(canary, previous);
+  if (isWorse(canary, previous)) return { state: 'CANARY_FAILED', message: counts };
+  if (!trial.isOver) return undefined;
+  // A proxy sends nothing to a task that refuses connections, so such a canary has no errors.
+  const due = Math.round(((canary.requests + previous.requests) * trial.percent) / 100);
+  if (due >= 2 * requestsMin && canary.requests < due / 4) {
+    const message = `the new version accepted only ${canary.requests} of the ${due} requests that were its share`;
+    return { state: 'CANARY_FAILED', message };
+  }
+  if (Math.min(canary.requests, previous.requests) >= requestsMin) return { state: 'CANARY_PASSED', message: counts };
+  const sample = `the new version got ${canary.requests} requests and the previous one ${previous.requests}`;
+  return { state: 'CANARY_INCONCLUSIVE', message: `${sample}, but each needs ${requestsMin}` };
+}
+
+function isWorse(canary: RequestCounts, previous: RequestCounts): boolean {
+  const isHigher = canary.errors * previous.requests > previous.errors * canary.requests;
+  return isHigher && canary.errors >= errorsMin && gStatistic(canary, previous) >= gStatisticMin;
+}
+
+/** The G-test of independence. Unlike the z-test, it holds up when errors are rare and one sample is much smaller. */
+function gStatistic(a: RequestCounts, b: RequestCounts): number {
+  const rate = (a.errors + b.errors) / (a.requests + b.requests);
+  const term = (seen: number, expected: number): number => (seen === 0 ? 0 : 2 * seen * Math.log(seen / expected));
+  const of = ({ requests, errors }: RequestCounts): number =>
+    term(errors, requests * rate) + term(requests - errors, requests * (1 - rate));
+  return of(a) + of(b);
+}

@@ -1,0 +1,158 @@
+/** The first phase of an update: new tasks run beside the old ones and get a share of the requests. */
+import { pastTime } from '../../proto/base/index.ts';
+import type { CanaryPolicy } from '../../proto/gen/tallship/v1/CanaryPolicy.ts';
+import type { CanaryStatus } from '../../proto/gen/tallship/v1/CanaryStatus.ts';
+import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
+import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
+import { canaryLabel, describeCanary, parseCanary } from '../../proto/model/canary.ts';
+import { isEqual, isFinal, isWanted, type Service, type Task } from '../../proto/model/index.ts';
+import { domainOf } from '../../proto/model/routes.ts';
+import { isFailingCheck } from '../../proto/model/task-status.ts';
+import { reportPeriodMs } from '../../proto/model/telemetry.ts';
+import type { Plan, StartAction } from './action.ts';
+import { judgeCanary } from './canary-verdict.ts';
+import type { IsDirty } from './dirty.ts';
+import type { RequestTally } from './request-tally.ts';
+import { currentUpdate, isPaused, slowStartMs } from './rollout.ts';
+import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
+
+export interface CanaryContext {
+  readonly service: Service;
+  readonly findNode: FindNode;
+  readonly isDirty: IsDirty;
+  readonly requests: Pick<RequestTally, 'startedAtMs' | 'between'> | undefined;
+  readonly nowMs: number;
+  readonly plan: Plan;
+}
+
+/** A new leader hears from every node before it ends a canary. */
+const listenMsMin = 3 * reportPeriodMs;
+const none: RequestCounts = { requests: 0, errors: 0 };
+
+export function isCanary(task: Task): boolean {
+  return task.canaryPercent !== undefined;
+}
+
+/** Starts, measures and ends the canaries. Returns whether the rest of the update has to wait. */
+export function planCanary(slots: readonly Slot[], context: CanaryContext): boolean {
+  const { service, isDirty, nowMs, plan } = context;
+  const policy = parseCanary(service.spec.labels);
+  if (policy === undefined && service.update.canary === undefined) return false;
+  const update = currentUpdate(service, slots, isDirty, nowMs);
+  const isUnderWay = slots.some(({ runners }) => runners.some((task) => !isDirty(task) && !isCanary(task)));
+  const isDue = update.canary ? update.canary.state === 'CANARY_RUNNING' : policy !== undefined && !isUnderWay;
+  if (update.state !== 'UPDATING' || !isDue) return false;
+  const canary = assess(slots, update, policy, context);
+  const message = describeCanary(canary);
+  if (canary.state === 'CANARY_FAILED') {
+    plan.add({ type: 'rollBack', update: { ...update, canary, state: 'ROLLING_BACK', message, failure: message } });
+    return true;
+  }
+  if (!isEqual(canary, service.update.canary) || update !== service.update)
+    plan.add({ type: 'progress', update: { ...update, canary, message } });
+  if (canary.state === 'CANARY_RUNNING' && policy !== undefined) keepCanaries(slots, policy, context);
+  return true;
+}
+
+function assess(
+  slots: readonly Slot[],
+  update: UpdateStatus,
+  policy: CanaryPolicy | undefined,
+  context: CanaryContext,
+): CanaryStatus {
+  const { isDirty, nowMs, plan, requests } = context;
+  const begun = { startedAtMs: 0, countedAtMs: 0, canary: none, previous: none, message: '' };
+  const stored: CanaryStatus = update.canary ?? { ...begun, state: 'CANARY_RUNNING' };
+  const canaries = slots
+    .flatMap(({ tasks, lost }) => tasks.filter((task) => !lost.includes(task)))
+    .filter((task) => isCanary(task) && !isDirty(task) && task.createdAtMs >= update.startedAtMs);
+  const skip = (message: string): CanaryStatus => ({ ...stored, state: 'CANARY_INCONCLUSIVE', message });
+  if (policy === undefined) return skip('its label was removed');
+  const failure = canaries.map((task) => failureOf(task, context)).find((reason) => reason !== undefined);
+  if (failure !== undefined) return { ...stored, state: 'CANARY_FAILED', message: failure };
+  if (!slots.some((slot) => hasPrevious(slot, isDirty))) return skip('no task of the previous version is healthy');
+  if (stored.startedAtMs === 0 && !canaries.some(isGood)) return { ...stored, message: 'starting the new version' };
+
+  const startedAtMs = pastTime(stored.startedAtMs || nowMs, nowMs);
+  const isOver = plan.isDue(
+    Math.max(startedAtMs + policy.durationMs, (requests?.startedAtMs ?? 0) + listenMsMin),
+    nowMs,
+  );
+  const counted = count({ ...stored, startedAtMs }, slots, canaries, isOver, context);
+  const { percent, durationMs } = policy;
+  const isSticky = domainOf(context.service)?.sticky === true;
+  const verdict = judgeCanary(counted.canary, counted.previous, { isOver, percent: isSticky ? 0 : percent });
+  if (verdict !== undefined) return { ...counted, ...verdict };
+  plan.wakeAt(nowMs + reportPeriodMs);
+  const duration = durationMs % 60_000 === 0 ? `${durationMs / 60_000}m` : `${durationMs / 1000}s`;
+  return { ...counted, message: `the new version gets ${percent}% of the requests for ${duration}` };
+}
+
+/** The status changes at most once in a report period, and not at all without requests. */
+function count(
+  status: CanaryStatus,
+  slots: readonly Slot[],
+  canaries: readonly Task[],
+  isOver: boolean,
+  { service, requests, isDirty, nowMs, plan }: CanaryContext,
+): CanaryStatus {
+  const sinceMs = pastTime(Math.max(status.countedAtMs, status.startedAtMs), nowMs);
+  if (!isOver && !plan.isDue(sinceMs + reportPeriodMs, nowMs)) return status;
+  const reported = requests?.between(service.id, sinceMs, nowMs) ?? [];
+  if (reported.length === 0) return status;
+  const add = (before: RequestCounts, tasks: readonly Task[]): RequestCounts => {
+    const ids = new Set(tasks.map(({ id }) => id));
+    const sum = (key: keyof RequestCounts): number =>
+      reported.reduce((total, [id, counts]) => total + (ids.has(id) ? counts[key] : 0), before[key]);
+    return { requests: sum('requests'), errors: sum('errors') };
+  };
+  const old = slots.flatMap(({ tasks }) => tasks.filter((task) => isDirty(task) && !isCanary(task)));
+  return { ...status, canary: add(status.canary, canaries), previous: add(status.previous, old), countedAtMs: nowMs };
+}
+
+function failureOf(task: Task, { nowMs, plan }: CanaryContext): string | undefined {
+  const { state, error, message, checkFailure, goodSinceMs, atMs } = task.status;
+  if (!isWanted(task) || state === 'ORPHANED') return undefined;
+  if (task.storage?.stopFirst === true)
+    return `the new version cannot run beside the previous one, because they would share data; remove the label ${canaryLabel}`;
+  const mayBeSlow = checkFailure === 'CHECK_FAILS' && goodSinceMs === 0;
+  const hasFailed = isFailingCheck(task) ? !mayBeSlow || plan.isDue(atMs + slowStartMs, nowMs) : isFinal(state);
+  return hasFailed ? `a task of the new version failed: ${error || message}` : undefined;
+}
+
+function hasPrevious({ runners }: Slot, isDirty: IsDirty): boolean {
+  return runners.some((task) => isDirty(task) && !isCanary(task) && isGood(task));
+}
+
+/** There are enough canaries for none to carry more load than an old task did. */
+function keepCanaries(slots: readonly Slot[], { percent }: CanaryPolicy, context: CanaryContext): void {
+  const { isDirty, findNode, plan } = context;
+  const canaries = slots.flatMap(({ runners }) => runners.filter((task) => isCanary(task) && !isDirty(task)));
+  for (const task of canaries) {
+    if (isDrained(task, findNode)) plan.add({ type: 'stop', taskId: task.id, desiredState: 'SHUTDOWN' });
+    else if (task.canaryPercent !== percent) plan.add({ type: 'setCanary', taskId: task.id, percent });
+  }
+  const missing = Math.max(0, Math.ceil((slots.length * percent) / 100) - canaries.length);
+  const free = slots.filter(
+    (slot) => hasPrevious(slot, isDirty) && !slot.runners.some((task) => isCanary(task) || isDrained(task, findNode)),
+  );
+  for (const slot of free.slice(0, missing)) plan.add({ ...startIn(slot), likeTaskId: '', canaryPercent: percent });
+}
+
+export function startIn({ number: slot, nodeId }: Slot): Omit<StartAction, 'likeTaskId'> {
+  return { type: 'start', slot, nodeId, waits: false, notBeforeMs: 0, attemptsAtMs: [], crashes: 0 };
+}
+
+/** Stops the slot's canaries that have failed or were superseded, so that they never displace the old task. Returns whether it did. */
+export function withdrawCanaries({ runners }: Slot, { service, isDirty, plan }: CanaryContext): boolean {
+  const isRejected = (task: Task): boolean => isCanary(task) && (isDirty(task) || isPaused(service.update.state));
+  const rejected = runners.some((task) => !isCanary(task) && isUp(task)) ? runners.filter(isRejected) : [];
+  for (const { id } of rejected) plan.add({ type: 'stop', taskId: id, desiredState: 'SHUTDOWN' });
+  return rejected.length > 0;
+}
+
+/** Makes the slot's canaries ordinary tasks. */
+export function promoteCanaries({ runners }: Slot, { isDirty, plan }: CanaryContext): void {
+  for (const task of runners)
+    if (isCanary(task) && !isDirty(task)) plan.add({ type: 'setCanary', taskId: task.id, percent: undefined });
+}

@@ -1,0 +1,40 @@
+import type { Clock } from '../../proto/base/index.ts';
+import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
+import type { NodeReport } from '../../proto/model/telemetry.ts';
+
+/** The orchestrator adds reports to the stored counts within seconds. */
+const retentionMs = 120_000;
+
+interface Entry {
+  readonly receivedAtMs: number;
+  readonly tasks: Readonly<Record<string, RequestCounts>>;
+}
+
+/** The requests of tasks that this leader has heard of lately. Reports are timed on arrival, so the nodes' clocks do not matter. */
+export class RequestTally {
+  readonly startedAtMs: number;
+  readonly #clock: Clock;
+  readonly #entries = new Map<string, Entry[]>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.startedAtMs = clock.now();
+  }
+
+  observe({ requests }: Pick<NodeReport, 'requests'>): void {
+    const receivedAtMs = this.#clock.now();
+    for (const { serviceId, tasks } of requests.filter((one) => Object.keys(one.tasks).length > 0))
+      this.#entries.set(serviceId, [...(this.#entries.get(serviceId) ?? []), { receivedAtMs, tasks }]);
+    for (const [serviceId, entries] of this.#entries) {
+      while ((entries[0]?.receivedAtMs ?? Infinity) < receivedAtMs - retentionMs) entries.shift();
+      if (entries.length === 0) this.#entries.delete(serviceId);
+    }
+  }
+
+  /** Pairs of a task ID and counts, from the reports that arrived from `sinceMs` until just before `untilMs`. */
+  between(serviceId: string, sinceMs: number, untilMs: number): [string, RequestCounts][] {
+    return (this.#entries.get(serviceId) ?? [])
+      .filter(({ receivedAtMs }) => receivedAtMs >= sinceMs && receivedAtMs < untilMs)
+      .flatMap(({ tasks }) => Object.entries(tasks));
+  }
+}
