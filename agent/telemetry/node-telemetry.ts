@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { sleep, type Clock, type Log } from '../../proto/base/index.ts';
 import type { PathHealth } from '../../proto/model/path-health.ts';
+import type { RequestStats } from '../../proto/model/requests.ts';
 import {
   reportPeriodMs,
   reportSubject,
@@ -26,6 +27,8 @@ export interface TelemetryOptions {
   readonly network: HostNetwork;
   readonly runtime: Runtime;
   readonly runDirectory: string;
+  /** The requests that this node's proxy has completed since the last call. */
+  readonly takeRequests?: () => Promise<RequestStats[]> | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -114,13 +117,14 @@ export class NodeTelemetry {
 
   async #report({ flow, stat }: Publishers, startMs: number, endMs: number): Promise<void> {
     const header = { nodeId: this.#nodeId, hostname: hostname(), startMs, endMs };
+    const requests = (await this.#options.takeRequests?.()) ?? [];
     const paths = pathSamples(this.#options.network.pathHealth());
     const unreachable = new Set(paths.filter(({ state }) => state === 'down').map(({ peerNodeId }) => peerNodeId));
     const flows = (await this.#collector?.collect(unreachable)) ?? {
       flowWarning: 'flows are turned off in agent.yaml',
     };
     this.droppedRecords += flow.publish({ ...header, ...flows, paths });
-    stat.publish({ ...header, ...this.#sampler.sample() });
+    stat.publish({ ...header, ...this.#sampler.sample(), requests });
   }
 
   async #openPublisher(kind: ReportKind): Promise<ReportPublisher> {

@@ -56,7 +56,7 @@ export class LogShipper {
   }
 
   async start(): Promise<void> {
-    for (const { owner, source } of await this.#spool.load()) this.#add(owner, source);
+    for (const { owner, source } of await this.#spool.load()) this.add(owner, source);
     await this.#reviews.run();
   }
 
@@ -64,7 +64,7 @@ export class LogShipper {
   follow({ id: taskId, serviceId, slot, status }: Task): void {
     if (this.#logs.has(taskId) || status.containerId === '') return;
     const source = this.#ports.runtime.logSource(status.containerId);
-    if (source !== undefined) this.#add({ serviceId, taskId, slot }, source);
+    if (source !== undefined) this.add({ serviceId, taskId, slot }, source);
   }
 
   /** Resolves when the stopped container may be removed. Lines that a manager still lacks are sent from the spool. */
@@ -90,7 +90,8 @@ export class LogShipper {
     for (const link of this.#links.values()) link.close();
   }
 
-  #add(owner: LogOwner, source: LogSource): void {
+  /** For a log that is not a container's. */
+  add(owner: LogOwner, source: LogSource): void {
     const published = { position: '', atMs: this.#startedMs, stdout: '', stderr: '' };
     const log: TaskLog = { owner, source, published, isPaused: false, transfers: new Map(), complete: new Set() };
     this.#logs.set(owner.taskId, log);

@@ -137,6 +137,11 @@ export interface UsageSample {
   readonly atMs: number;
   readonly cpuPercent: number;
   readonly memoryBytes: number;
+  /** These are present if the service got a request through a domain in the period shown. */
+  readonly requestsPerSecond?: number;
+  readonly errorPercent?: number | null;
+  readonly latencyP50Ms?: number | null;
+  readonly latencyP95Ms?: number | null;
 }
 
 export interface LogLine {

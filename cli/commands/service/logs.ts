@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { Task } from '../../../proto/model/index.ts';
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
@@ -8,11 +8,13 @@ import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
 import { printable } from '../../base/io.ts';
 import { rangeOf, withRangeFlags, type RangeFlags } from '../shared/log-range.ts';
+import { showAccessLog } from './access-logs.ts';
 import { hostnames } from './show.ts';
 import { pairsOf } from '../../values/pairs.ts';
 import { shortId } from '../../output/units.ts';
 
 interface LogsFlags extends RangeFlags {
+  readonly access?: boolean;
   readonly raw?: boolean;
   readonly details?: boolean;
   readonly trunc: boolean;
@@ -25,12 +27,14 @@ export function logsCommand(context: Context): Command {
     .description('Show the logs of a service or task, including finished tasks')
     .argument('<service or task>');
   return withRangeFlags(command)
+    .addOption(new Option('--access', "show the requests to the service's domains instead").conflicts('details'))
     .option('--raw', 'omit the task prefix')
     .option('--details', "show the service's labels and variables that its log options select")
     .option('--no-trunc', 'include the full task ID in the prefix')
     .option('--no-task-ids', 'leave the task ID out of the prefix, even with --no-trunc')
     .option('--no-resolve', 'show service and node IDs instead of names')
     .action(async (reference: string, flags: LogsFlags) => {
+      if (flags.access) return showAccessLog(context, reference, flags);
       const control = await context.control();
       const prefixes = flags.raw && !flags.details ? undefined : new Prefixes(control, flags);
       const request = { ...(await selectorOf(control, reference)), ...rangeOf(flags) };

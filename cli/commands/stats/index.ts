@@ -18,7 +18,7 @@ interface StatsFlags extends ListFlags {
 }
 
 interface StatsView<Row> {
-  readonly listing: Listing<Row>;
+  readonly listing: (rows: readonly Row[]) => Listing<Row>;
   readonly rows: (usage: readonly NodeUsage[]) => Row[] | Promise<Row[]>;
   /** All nodes if absent or empty. */
   readonly nodes?: readonly Node[];
@@ -31,7 +31,7 @@ const orders = {
 } as const;
 
 export function serviceStatsCommand(context: Context): Command {
-  return statsCommand('Show live CPU and memory usage of services across the cluster (default: all services)')
+  return statsCommand('Show live CPU, memory and requests of services across the cluster (default: all services)')
     .argument('[service...]')
     .option('--tasks', 'show each task instead of totals')
     .action(async (references: string[], flags: StatsFlags) => {
@@ -40,7 +40,7 @@ export function serviceStatsCommand(context: Context): Command {
       const services = async (): Promise<Service[]> =>
         select(await control.list('SERVICE'), named).filter(({ removing }) => !removing);
       await (flags.tasks
-        ? show(context, flags, { listing: taskListing, rows: async (usage) => taskRows(usage, await services()) })
+        ? show(context, flags, { listing: () => taskListing, rows: async (usage) => taskRows(usage, await services()) })
         : show(context, flags, {
             listing: serviceListing,
             rows: async (usage) => serviceRows(usage, await services()),
@@ -53,7 +53,7 @@ export function nodeStatsCommand(context: Context): Command {
     .argument('[node...]')
     .action(async (references: string[], flags: StatsFlags) => {
       const nodes = await Promise.all(references.map((reference) => findNode(context, reference)));
-      await show(context, flags, { listing: nodeListing, rows: nodeRows, nodes });
+      await show(context, flags, { listing: () => nodeListing, rows: nodeRows, nodes });
     });
 }
 
@@ -80,11 +80,11 @@ async function show<Row extends UsageRow>(context: Context, flags: StatsFlags, v
     const warnings = warningsOf(usage, Date.now()).map((text) => `warning: ${text}`);
     if (!isLive) {
       for (const warning of warnings) note(io, warning);
-      return printList(io, view.listing, rows, flags);
+      return printList(io, view.listing(rows), rows, flags);
     }
     // Above the table, which may be longer than the screen.
     const more = warnings.length > 1 ? [`… and ${warnings.length - 1} more; --no-stream lists all warnings`] : [];
-    const table = await listLines(view.listing, rows, flags, columnsOf(io.stdout));
+    const table = await listLines(view.listing(rows), rows, flags, columnsOf(io.stdout));
     showScreen(io, [...warnings.slice(0, 1).map(printable), ...more, ...table], true);
   }
 }

@@ -32,7 +32,27 @@ function usageListing<Row extends UsageRow>(
   };
 }
 
-export const serviceListing = usageListing<ServiceRow>([{ title: 'TASKS', value: ({ tasks }) => String(tasks) }]);
+const milliseconds = (ms: number | null = null): string => (ms === null ? '-' : `${ms.toFixed(ms < 10 ? 1 : 0)}ms`);
+
+const requestFields = {
+  ReqRate: ({ requestsPerSecond }: ServiceRow): string => requestsPerSecond?.toFixed(1) ?? '-',
+  ErrPerc: ({ errorPercent = null }: ServiceRow): string => percent(errorPercent, 100),
+  Latency: (row: ServiceRow): string =>
+    (row.latencyP50Ms ?? null) === null ? '-' : `${milliseconds(row.latencyP50Ms)} / ${milliseconds(row.latencyP95Ms)}`,
+};
+
+/** The columns for requests appear only if a listed service has a domain. */
+export function serviceListing(rows: readonly ServiceRow[]): Listing<ServiceRow> {
+  const listing = usageListing<ServiceRow>([{ title: 'TASKS', value: ({ tasks }) => String(tasks) }]);
+  const requests = [
+    { title: 'REQ/S', value: requestFields.ReqRate },
+    { title: '5XX %', value: requestFields.ErrPerc },
+    { title: 'LATENCY P50 / P95', value: requestFields.Latency },
+  ];
+  const hasDomain = rows.some(({ requestsPerSecond }) => requestsPerSecond !== undefined);
+  const columns = [...listing.columns, ...(hasDomain ? requests : [])];
+  return { ...listing, columns, fields: { ...listing.fields, ...requestFields } };
+}
 
 export const taskListing = usageListing<TaskRow>([{ title: 'NODE', value: ({ node }) => node }]);
 

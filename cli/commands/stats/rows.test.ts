@@ -26,7 +26,7 @@ const usage = usageOf(nodes, reports);
 const format = '{{.Name}} {{.CPUPerc}} {{.MemPerc}}';
 
 test('a service adds up its tasks on live nodes, and has a limit only if all of them do', async () => {
-  assert.deepEqual(await listLines(serviceListing, serviceRows(usage, services), { format }), [
+  assert.deepEqual(await listLines(serviceListing([]), serviceRows(usage, services), { format }), [
     'web 150.00% 25.00%',
     'mixed 150.00% -',
     'idle 0.00% -',
@@ -44,4 +44,25 @@ test('missing figures are not shown as zero, and missing or old ones get a warni
     'silent - -',
   ]);
   assert.match(warningsOf(usage, 600_000).join('\n'), /^a last .* 10 minutes ago\ndown is down.*\nsilent has not.*$/);
+});
+
+test('a service with a domain shows its requests, summed over the nodes that are up', async () => {
+  const labels = { 'tallship.domain': 'shop.example.org' };
+  const routed = ['shop', 'quiet'].map((name) => decode('Service', encode('Service', { spec: { name, labels } })));
+  // 90% take 10 to 20 ms, and 10% take 100 to 200 ms.
+  const requests = [{ service: 'shop', responses: [0, 90, 0, 5, 5], latencies: [0, 0, 0, 0, 0, 90, 0, 0, 0, 10] }];
+  const sent = Object.entries({ a: 5000, b: 10_000, down: 5000 }).map(([nodeId, endMs]) =>
+    decode('NodeReport', encode('NodeReport', { nodeId, endMs, requests })),
+  );
+  const table = async (listed: typeof services): Promise<string[]> => {
+    const rows = serviceRows(usageOf(nodes, sent), listed);
+    return (await listLines(serviceListing(rows), rows, {})).map((line) => line.split(/  +/).slice(-3).join('|'));
+  };
+  assert.deepEqual(await table([...routed, ...services.slice(0, 1)]), [
+    'REQ/S|5XX %|LATENCY P50 / P95',
+    '30.0|5.00%|16ms / 150ms',
+    '0.0|-|-',
+    '-|-|-',
+  ]);
+  assert.equal((await table(services))[0], 'CPU %|MEM USAGE / LIMIT|MEM %');
 });

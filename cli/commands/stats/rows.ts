@@ -1,4 +1,6 @@
 import type { Node, Service } from '../../../proto/model/index.ts';
+import { requestRates, type RequestRates } from '../../../proto/model/requests.ts';
+import { domainOf } from '../../../proto/model/routes.ts';
 import type { ContainerStats, NodeReport } from '../../../proto/model/telemetry.ts';
 import { ago } from '../../output/units.ts';
 import { nodeStates } from '../shared/nodes.ts';
@@ -17,7 +19,8 @@ export interface TaskRow extends UsageRow {
   readonly node: string;
 }
 
-export interface ServiceRow extends UsageRow {
+/** Only a service with a domain has requests. */
+export interface ServiceRow extends UsageRow, Partial<RequestRates> {
   readonly tasks: number;
 }
 
@@ -83,18 +86,21 @@ export function taskRows(usage: readonly NodeUsage[], services: readonly Service
 
 export function serviceRows(usage: readonly NodeUsage[], services: readonly Service[]): ServiceRow[] {
   const byService = Map.groupBy(taskRows(usage, services), ({ service }) => service);
-  return services.map(({ id, spec: { name } }) => {
+  const reports = usage.flatMap(({ report }) => report ?? []);
+  return services.map((service) => {
+    const { name } = service.spec;
     const tasks = byService.get(name) ?? [];
     const sum = (key: 'cpuCores' | 'memoryBytes' | 'memoryLimitBytes'): number =>
       tasks.reduce((total, task) => total + (task[key] ?? 0), 0);
     const isLimited = tasks.length > 0 && tasks.every(({ memoryLimitBytes }) => memoryLimitBytes !== null);
     return {
-      id,
+      id: service.id,
       name,
       tasks: tasks.length,
       cpuCores: sum('cpuCores'),
       memoryBytes: sum('memoryBytes'),
       memoryLimitBytes: isLimited ? sum('memoryLimitBytes') : null,
+      ...(domainOf(service) && requestRates(reports, name)),
     };
   });
 }

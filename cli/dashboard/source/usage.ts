@@ -1,3 +1,4 @@
+import { requestRates } from '../../../proto/model/requests.ts';
 import { reportPeriodMs, type NodeReport } from '../../../proto/model/telemetry.ts';
 import type { UsageSample } from '../api.ts';
 import { periodOf } from './report-period.ts';
@@ -7,23 +8,24 @@ export const usageSpanMs = 5 * 60_000;
 /** A node's last report counts for this many periods after its end, because the nodes do not report in step. */
 const gracePeriods = 2;
 
-/** One service's CPU and memory over time, summed across nodes. The reports are given oldest first. */
+/** One service's CPU, memory and requests over time, summed across nodes. The reports are given oldest first. */
 export function usageOf(reports: readonly NodeReport[], service: string, untilMs: number): UsageSample[] {
   const byNode = [...Map.groupBy(reports, ({ nodeId }) => nodeId).values()];
+  const hasRequests = reports.some(({ requests }) => requests.some((one) => one.service === service));
   const samples: UsageSample[] = [];
   for (let atMs = untilMs - usageSpanMs; atMs <= untilMs; atMs += reportPeriodMs) {
-    const containers = byNode
-      .flatMap(
-        (own) =>
-          own.findLast((one) => one.startMs <= atMs && atMs <= one.endMs + gracePeriods * periodOf(one))?.containers ??
-          [],
-      )
-      .filter((container) => container.service === service);
-    if (containers.length === 0) continue;
+    const current = byNode.flatMap(
+      (own) => own.findLast((one) => one.startMs <= atMs && atMs <= one.endMs + gracePeriods * periodOf(one)) ?? [],
+    );
+    const containers = current.flatMap((report) => report.containers).filter((one) => one.service === service);
+    const rates = hasRequests ? requestRates(current, service) : undefined;
+    // A service without tasks still gets requests, and fails them.
+    if (containers.length === 0 && !rates?.requestsPerSecond) continue;
     samples.push({
       atMs,
       cpuPercent: containers.reduce((sum, { cpuCores }) => sum + 100 * cpuCores, 0),
       memoryBytes: containers.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0),
+      ...rates,
     });
   }
   return samples;

@@ -1,3 +1,4 @@
+import { sumRequests } from '../../../proto/model/requests.ts';
 import { FlowTotals, type NodeReport } from '../../../proto/model/telemetry.ts';
 
 /** Without a limit, healthy paths would take most of a large cluster's history. */
@@ -31,6 +32,7 @@ export function mergeReports(earlier: readonly NodeReport[], last: NodeReport): 
       ...last.paths.filter(({ state }) => state === 'up').slice(0, healthyPathsMax),
     ],
     containers: [...containers.values()],
+    requests: sumRequests(reports.flatMap((report) => report.requests)),
     ...(last.stats && {
       stats: { ...last.stats, cpuCores: sum(({ stats }) => stats?.cpuCores ?? 0) / reports.length },
     }),

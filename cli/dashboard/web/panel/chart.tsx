@@ -33,14 +33,15 @@ export function Chart({ title, samples, field, format }: ChartProps): VNode {
     return () => plot.current?.destroy();
   }, []);
   useLayoutEffect(
-    () => plot.current?.setData([samples.map(({ atMs }) => atMs / 1000), samples.map((one) => one[field])]),
+    () => plot.current?.setData([samples.map(({ atMs }) => atMs / 1000), samples.map((one) => one[field] ?? null)]),
     [samples],
   );
   const sample = samples.at(index);
+  const value = sample?.[field] ?? null;
   return (
     <figure>
       <figcaption>
-        {title} <b>{sample && format(sample[field])}</b>
+        {title} <b>{value === null ? '–' : format(value)}</b>
       </figcaption>
       <div ref={container} />
       <small>{sample && `at ${clockTime(sample.atMs)}`}</small>

@@ -3,7 +3,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import { binarySize } from '../../../output/units.ts';
 import { networkEntry, taskEntry } from '../../view/entries.ts';
 import { worstFirst } from '../../view/health.ts';
-import { clockTime } from '../../view/text.ts';
+import { clockTime, latency } from '../../view/text.ts';
 import { useRequest } from '../use-request.ts';
 import { Chart } from './chart.tsx';
 import { Connections, type ObjectProps } from './objects.tsx';
@@ -52,6 +52,14 @@ function Usage({ page: { atMs, theme }, id }: ObjectProps): VNode {
     <div class="charts" key={theme}>
       <Chart title="CPU" samples={data} field="cpuPercent" format={(value) => `${value.toFixed(1)}%`} />
       <Chart title="Memory" samples={data} field="memoryBytes" format={binarySize} />
+      {data[0]?.requestsPerSecond !== undefined && (
+        <>
+          <Chart title="Requests" samples={data} field="requestsPerSecond" format={(rate) => `${rate.toFixed(1)}/s`} />
+          <Chart title="5xx errors" samples={data} field="errorPercent" format={(value) => `${value.toFixed(1)}%`} />
+          <Chart title="Latency p50" samples={data} field="latencyP50Ms" format={latency} />
+          <Chart title="Latency p95" samples={data} field="latencyP95Ms" format={latency} />
+        </>
+      )}
     </div>
   );
 }
