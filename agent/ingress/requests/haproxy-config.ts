@@ -24,7 +24,7 @@ export function requestSections({ hasAccessLog }: { readonly hasAccessLog: boole
 /** A line starts with the service's ID and the time. The query is left out, because it often holds a token. */
 export function frontendLogRules(hasAccessLog: boolean): string[] {
   if (!hasAccessLog) return [];
-  const request = '%ci %HM %[var(txn.log_host)]%HPO %ST bytes=%B ms=%Ta';
+  const request = '%[var(txn.log_client)] %HM %[var(txn.log_host)]%HPO %ST bytes=%B ms=%Ta';
   const format = `%b %[date(0,ms)] ${request} task=%[var(txn.log_task)] end=%ts agent="%[var(txn.log_agent)]"`;
   return [
     `  log ring@access-log len ${lineBytesMax} format raw local0`,
@@ -47,6 +47,7 @@ export function requestRules({ accessLog, tasksMap }: { accessLog: boolean; task
   return [
     ...latency,
     '  http-request set-log-level info',
+    '  http-request set-var(txn.log_client) req.hdr(x-real-ip)',
     '  http-request set-var(txn.log_host) req.hdr(host)',
     '  http-request set-var(txn.log_agent) req.fhdr(user-agent),bytes(0,200),json(ascii)',
     '  http-after-response set-var(txn.log_slot) srv_name',

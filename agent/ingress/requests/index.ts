@@ -1,0 +1,2 @@
+export { AccessLogs, type LogShipping } from './access-log.ts';
+export { RequestCounter } from './request-counter.ts';

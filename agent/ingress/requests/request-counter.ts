@@ -1,0 +1,89 @@
+import { SerialQueue, type Clock, type Log } from '../../../proto/base/index.ts';
+import { sumRequests, type RequestStats } from '../../../proto/model/requests.ts';
+import { parseReading, readingCommands, requestsBetween, type CountedService, type Reading } from './counters.ts';
+import { WorkerConnection } from './worker-connection.ts';
+
+export interface RequestCounterOptions {
+  readonly files: { readonly workerSocket: string; readonly tasksMap: string };
+  readonly services: () => readonly CountedService[];
+  readonly clock: Clock;
+  readonly log: Pick<Log, 'debug'>;
+}
+
+/**
+ * Counts the requests of this node's proxy. Every reload starts a worker whose counters are zero, while the old one finishes its
+ * requests. So each worker is read on a connection of its own, until it has none left.
+ */
+export class RequestCounter {
+  readonly #options: RequestCounterOptions;
+  readonly #queue = new SerialQueue();
+  readonly #workers = new Map<WorkerConnection, Reading>();
+  /** The last reading of the current worker, which may outlive its connection. */
+  #current: Reading | undefined;
+  #unreported: RequestStats[] = [];
+  #totals: RequestStats[] = [];
+  #isClosed = false;
+
+  constructor(options: RequestCounterOptions) {
+    this.#options = options;
+  }
+
+  /** Since the agent started, as of the last `read`. */
+  get totals(): readonly RequestStats[] {
+    return this.#totals;
+  }
+
+  /** Call before and after every reload, so that no worker goes unseen. Never throws. */
+  read(): Promise<void> {
+    return this.#queue.run(async () => {
+      await Promise.all([...this.#workers.keys()].map((connection) => this.#readWorker(connection)));
+      if (this.#isClosed || this.#workers.values().some(({ isStopping }) => !isStopping)) return;
+      await this.#readWorker(new WorkerConnection(this.#options.files.workerSocket, this.#options.clock));
+    });
+  }
+
+  /** The requests since the last call. */
+  async take(): Promise<RequestStats[]> {
+    await this.read();
+    return this.#unreported.splice(0);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#queue.settled();
+    for (const connection of this.#workers.keys()) connection.close();
+    this.#workers.clear();
+  }
+
+  async #readWorker(connection: WorkerConnection): Promise<void> {
+    const { files, services, log } = this.#options;
+    try {
+      const reading = parseReading(await connection.ask(readingCommands(files.tasksMap)));
+      const known = this.#workers.get(connection);
+      // The socket can still lead to the old worker during a reload.
+      if (known === undefined && this.#workers.values().some(({ pid }) => pid === reading.pid))
+        return connection.close();
+      this.#add(requestsBetween(known ?? this.#baselineOf(reading), reading, services()));
+      this.#workers.set(connection, reading);
+      if (!reading.isStopping || this.#current?.pid === reading.pid) this.#current = reading;
+      if (!reading.isStopping || services().some(({ id }) => reading.backends.get(id)?.inFlight)) return;
+    } catch (error) {
+      log.debug({ err: error }, "cannot read the proxy's counters");
+    }
+    connection.close();
+    this.#workers.delete(connection);
+  }
+
+  /** The first worker may have run before the agent did, and what it counted then has been reported or is too old. */
+  #baselineOf(reading: Reading): Reading | undefined {
+    if (this.#current === undefined) return reading;
+    return this.#current.pid === reading.pid ? this.#current : undefined;
+  }
+
+  #add(requests: readonly RequestStats[]): void {
+    const routed = new Set(this.#options.services().map(({ id }) => id));
+    const kept = this.#totals.filter(({ serviceId }) => routed.has(serviceId));
+    this.#unreported = sumRequests([...this.#unreported, ...requests]);
+    this.#totals = sumRequests([...kept, ...requests.map((stats) => ({ ...stats, tasks: {} }))]);
+  }
+}
