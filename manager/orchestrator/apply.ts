@@ -1,6 +1,8 @@
 import { compareTaskStates, hostPortsOf, isFinal, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { holdsLease, isAdoptable, isFenced, outagePolicyLabel } from '../../proto/model/outage.ts';
+import { portOfSpec, portOfTask, withDomainPort } from '../../proto/model/routes.ts';
 import { AppError } from '../../proto/rpc/index.ts';
+import { claimRoutes, findDuplicateRoutes } from '../routes/index.ts';
 import type { Transaction } from '../store/index.ts';
 import type { Action, StartAction } from './action.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';
@@ -102,11 +104,12 @@ function orphanTask(tx: Transaction, task: Task, nowMs: number): void {
   tx.patch('TASK', task.id, { status: { ...task.status, state: 'ORPHANED', atMs: nowMs, message } });
 }
 
-/** Whether a task is fenced belongs to the spec version that it runs. */
+/** Whether a task is fenced, and the port that it waits for, belong to the spec version that it runs. */
 function labelsOf(service: Service, model: Task | undefined): Task['labels'] {
   const { spec } = service;
-  if (model === undefined || isFenced(model) === isFenced(service)) return spec.labels;
-  return { ...spec.labels, [outagePolicyLabel]: model.labels[outagePolicyLabel] ?? 'replace' };
+  const labels = withDomainPort(spec.labels, model ? portOfTask(service, model) : portOfSpec(spec));
+  if (model === undefined || isFenced(model) === isFenced(service)) return labels;
+  return { ...labels, [outagePolicyLabel]: model.labels[outagePolicyLabel] ?? 'replace' };
 }
 
 function expectSameSpec(tx: Transaction, planned: Service): Service {
@@ -142,7 +145,11 @@ function startTask(tx: Transaction, planned: Service, action: StartAction, nowMs
 function rollBack(tx: Transaction, planned: Service, update: Service['update'], nowMs: number): void {
   const { previousSpec, ...service } = expectSameSpec(tx, planned);
   if (previousSpec === undefined) return;
-  const obstacle = findRollbackConflict(tx, service.id, previousSpec);
+  const restored = [{ ...service, spec: previousSpec }];
+  const obstacle =
+    findRollbackConflict(tx, service.id, previousSpec) ??
+    findDuplicateRoutes(tx.view, restored)[0] ??
+    claimRoutes(tx, restored)[0];
   if (obstacle !== undefined) {
     const message = `update paused: it failed and cannot be rolled back, because ${obstacle}`;
     tx.patch('SERVICE', service.id, { update: { ...update, state: 'UPDATE_PAUSED', message } });

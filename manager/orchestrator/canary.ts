@@ -4,7 +4,7 @@ import type { CanaryPolicy } from '../../proto/gen/tallship/v1/CanaryPolicy.ts';
 import type { CanaryStatus } from '../../proto/gen/tallship/v1/CanaryStatus.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { canaryLabel, describeCanary, parseCanary } from '../../proto/model/canary.ts';
+import { canaryLabel, describeCanary } from '../../proto/model/canary.ts';
 import { isEqual, isFinal, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { domainOf } from '../../proto/model/routes.ts';
 import { isFailingCheck } from '../../proto/model/task-status.ts';
@@ -36,7 +36,7 @@ export function isCanary(task: Task): boolean {
 /** Starts, measures and ends the canaries. Returns whether the rest of the update has to wait. */
 export function planCanary(slots: readonly Slot[], context: CanaryContext): boolean {
   const { service, isDirty, nowMs, plan } = context;
-  const policy = parseCanary(service.spec.labels);
+  const policy = domainOf(service)?.canary;
   if (policy === undefined && service.update.canary === undefined) return false;
   const update = currentUpdate(service, slots, isDirty, nowMs);
   const isUnderWay = slots.some(({ runners }) => runners.some((task) => !isDirty(task) && !isCanary(task)));

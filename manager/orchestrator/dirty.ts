@@ -1,4 +1,5 @@
 import { isGlobal, isUpToDate, unmetConstraints, type Service, type Task } from '../../proto/model/index.ts';
+import { awaitsOtherPort } from '../../proto/model/routes.ts';
 import type { FindNode } from './slot.ts';
 
 /** Whether a task differs from its service's current spec, so that an update has to replace it. */
@@ -20,5 +21,5 @@ export function dirtyCheck(service: Service, findNode: FindNode): IsDirty {
   // A paused node keeps what it has: its task of a global service could be stopped, but not replaced.
   const mayBeReplaced = ({ nodeId }: Task): boolean =>
     !isGlobal(service.spec.mode) || findNode(nodeId)?.spec.availability !== 'PAUSE';
-  return (task) => (differs(task) || misplaced(task)) && mayBeReplaced(task);
+  return (task) => (differs(task) || misplaced(task) || awaitsOtherPort(task, service)) && mayBeReplaced(task);
 }

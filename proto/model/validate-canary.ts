@@ -1,11 +1,11 @@
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
-import { canaryLabel, parseCanary, problemsOfCanaryLabels } from './canary.ts';
+import { canaryLabel, parseCanary } from './canary.ts';
 import { writableMountsOf } from './data-mounts.ts';
 import { disposableLabel } from './service-options.ts';
 
 export function problemsOfCanary(spec: ServiceSpec): string[] {
   const obstacle = parseCanary(spec.labels) && obstacleOf(spec);
-  if (obstacle === undefined) return problemsOfCanaryLabels(spec.labels);
+  if (obstacle === undefined) return [];
   return [`label ${canaryLabel} runs two versions of ${spec.name} side by side, but ${obstacle}`];
 }
 
