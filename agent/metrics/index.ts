@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { version, type Clock, type Log } from '../../proto/base/index.ts';
 import { Scrape } from '../../proto/base/scrape.ts';
+import type { RequestStats } from '../../proto/model/requests.ts';
 import { connect } from '../../proto/rpc/index.ts';
 import type { LookupCounter } from '../dns/index.ts';
 import type { StateEncryption } from '../encryption/index.ts';
@@ -13,7 +14,14 @@ import { parseListenAddress } from './address.ts';
 import { addContainers } from './containers.ts';
 import { addCertificates, addDisks } from './host.ts';
 import { addKernelTables, addLookups, addPaths } from './network.ts';
+import { requestMetrics } from './requests.ts';
 import { MetricsServer } from './server.ts';
+
+interface NodeMetrics {
+  readonly connected: boolean;
+  readonly droppedFlowRecords: number;
+  readonly requestTotals?: readonly RequestStats[];
+}
 
 export interface MetricsSources {
   readonly runtime: Runtime;
@@ -22,7 +30,7 @@ export interface MetricsSources {
   readonly membership: Membership;
   readonly encryption: StateEncryption;
   /** Undefined outside a cluster. */
-  readonly node: () => { readonly connected: boolean; readonly droppedFlowRecords: number } | undefined;
+  readonly node: () => NodeMetrics | undefined;
   /** Those whose file systems are reported. */
   readonly directories: readonly string[];
   readonly clock: Clock;
@@ -64,7 +72,7 @@ async function collect(sources: MetricsSources, oomKills: number): Promise<strin
     addDisks(scrape, directories),
   ]);
   scrape.value('manager_up', "Whether this node's manager answers", manager?.isUp);
-  return (await scrape.text()) + (manager?.text ?? '');
+  return (await scrape.text()) + requestMetrics(sources.node()?.requestTotals ?? []) + (manager?.text ?? '');
 }
 
 function addAgent(scrape: Scrape, { membership: { member }, encryption, node }: MetricsSources): void {

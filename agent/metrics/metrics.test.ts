@@ -6,6 +6,7 @@ import { VirtualClock } from '../../proto/base/index.ts';
 import { Scrape } from '../../proto/base/scrape.ts';
 import { parseConfig } from '../config.ts';
 import { addPaths } from './network.ts';
+import { requestMetrics } from './requests.ts';
 import { MetricsServer } from './server.ts';
 
 test('metricsAddress takes an IP address and port, or a port alone after a colon', () => {
@@ -25,6 +26,20 @@ test('paths export only what was measured, with escaped labels', async () => {
     `tallship_path_up${labels} 0`,
     `tallship_path_loss_ratio${labels} 1`,
   ]);
+});
+
+test('requests are a counter by status class and a cumulative histogram', () => {
+  const totals = [{ serviceId: 'a', service: 'web', responses: [0, 7], latencies: [1, 0, 6], tasks: {} }];
+  const lines = requestMetrics(totals).replaceAll('tallship_ingress_', '').split('\n');
+  for (const line of [
+    'requests_total{service="web",code="2xx"} 7',
+    'requests_total{service="web",code="5xx"} 0',
+    'response_seconds_bucket{service="web",le="0.002"} 1',
+    'response_seconds_bucket{service="web",le="+Inf"} 7',
+    'response_seconds_count{service="web"} 7',
+  ])
+    assert.ok(lines.includes(line), line);
+  assert.equal(requestMetrics([]), '');
 });
 
 test('the server waits for a busy port, shares collections and recovers from a failed one', async (t) => {

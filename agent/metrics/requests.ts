@@ -1,20 +1,28 @@
-import type { Scrape } from '../../proto/base/scrape.ts';
 import { latencyBoundsMs, statusClasses, type RequestStats } from '../../proto/model/requests.ts';
 
-/** Every class has a series, so that `rate` sees a service's first error. */
-export function addRequests(scrape: Scrape, totals: readonly RequestStats[]): void {
-  const classes = totals.flatMap(({ service, responses }) =>
-    statusClasses.map((code, at) => ({ service, code, count: responses[at] ?? 0 })),
-  );
-  scrape.table(classes, ({ service, code }) => ({ service, code }), {
-    ingress_requests_total: ["Requests that this node's proxy completed", ({ count }) => count],
-  });
-  const bounds = [...latencyBoundsMs.map((ms) => String(ms / 1000)), '+Inf'];
-  const buckets = totals.flatMap(({ service, latencies }) => {
-    let count = 0;
-    return bounds.map((le, at) => ({ service, le, count: (count += latencies[at] ?? 0) }));
-  });
-  scrape.table(buckets, ({ service, le }) => ({ service, le }), {
-    ingress_response_seconds_bucket: ['Responses whose headers arrived within `le` seconds', ({ count }) => count],
-  });
+const requests = 'tallship_ingress_requests_total';
+const latency = 'tallship_ingress_response_seconds';
+const bounds = [...latencyBoundsMs.map((ms) => ms / 1000), '+Inf'];
+
+/** In Prometheus's text format. prom-client cannot be given the buckets of a histogram, and a service's name needs no escaping. */
+export function requestMetrics(totals: readonly RequestStats[]): string {
+  if (totals.length === 0) return '';
+  const lines = [
+    `# HELP ${requests} Requests that this node's proxy completed`,
+    `# TYPE ${requests} counter`,
+    // Every class has a series, so that `rate` sees a service's first error.
+    ...totals.flatMap(({ service, responses }) =>
+      statusClasses.map((code, at) => `${requests}{service="${service}",code="${code}"} ${responses[at] ?? 0}`),
+    ),
+    `# HELP ${latency} Time until a task's response headers arrived`,
+    `# TYPE ${latency} histogram`,
+    ...totals.flatMap(({ service, latencies }) => {
+      let count = 0;
+      const buckets = bounds.map(
+        (le, at) => `${latency}_bucket{service="${service}",le="${le}"} ${(count += latencies[at] ?? 0)}`,
+      );
+      return [...buckets, `${latency}_count{service="${service}"} ${count}`];
+    }),
+  ];
+  return `${lines.join('\n')}\n`;
 }

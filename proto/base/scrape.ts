@@ -7,7 +7,7 @@ type Family<Row> = readonly [help: string, value: (row: Row) => number | boolean
 export class Scrape {
   readonly #registry = new Registry();
 
-  /** Names get the prefix `tallship_`. Those that end in `_total` or `_bucket` are counters, and all others are gauges. */
+  /** Names get the prefix `tallship_`. Those that end in `_total` are counters, and all others are gauges. */
   table<Row>(
     rows: Iterable<Row>,
     labelsOf: (row: Row) => Record<string, string>,
@@ -17,7 +17,7 @@ export class Scrape {
     const labelNames = Object.keys(series[0]?.labels ?? {});
     for (const [name, [help, valueOf]] of Object.entries(families)) {
       const options = { name: `tallship_${name}`, help, labelNames, registers: [this.#registry] };
-      const metric = /_(total|bucket)$/.test(name) ? new Counter(options) : new Gauge(options);
+      const metric = name.endsWith('_total') ? new Counter(options) : new Gauge(options);
       // prom-client starts a metric without labels at 0.
       if (labelNames.length === 0) metric.remove();
       for (const { row, labels } of series) {

@@ -1,2 +1,2 @@
-export { AccessLogs, type LogShipping } from './access-log.ts';
-export { RequestCounter } from './request-counter.ts';
+export type { LogShipping } from './access-log.ts';
+export { ProxyRequests } from './proxy-requests.ts';

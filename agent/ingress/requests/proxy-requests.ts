@@ -1,0 +1,41 @@
+import { join } from 'node:path';
+import type { Clock, Log } from '../../../proto/base/index.ts';
+import type { IngressService } from '../../../proto/gen/tallship/v1/IngressService.ts';
+import { AccessLogs, type LogShipping } from './access-log.ts';
+import { RequestCounter, type RequestCounterOptions } from './request-counter.ts';
+
+export interface ProxyRequestsOptions {
+  readonly files: RequestCounterOptions['files'] & { readonly root: string };
+  readonly stateDirectory: string;
+  /** Absent on a node that only cleans up. */
+  readonly shipper?: LogShipping | undefined;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** What the agent records of its proxy's requests. */
+export class ProxyRequests {
+  readonly counter: RequestCounter;
+  readonly #logs: AccessLogs;
+  readonly #log: Log;
+  #services: readonly IngressService[] = [];
+
+  constructor(options: ProxyRequestsOptions) {
+    const { files, stateDirectory, shipper = { add: () => undefined, stop: async () => undefined } } = options;
+    const directory = join(stateDirectory, 'agent/access-logs');
+    this.counter = new RequestCounter({ ...options, services: () => this.#services });
+    this.#logs = new AccessLogs({ ...options, directory, root: files.root, shipper });
+    this.#log = options.log;
+  }
+
+  /** Call when the proxy has applied a configuration. A failure must not affect routing, and the next call retries. */
+  async update(services: readonly IngressService[]): Promise<void> {
+    this.#services = services;
+    const logged = services.filter(({ accessLog }) => accessLog).map(({ id }) => id);
+    await this.#logs.update(logged).catch((err: unknown) => this.#log.warn({ err }, 'cannot keep access logs'));
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.counter.close(), this.#logs.close()]);
+  }
+}
