@@ -4,6 +4,7 @@ import { restoreProtocol } from '../proto/model/restore.ts';
 import type { Clock, Input, Log } from '../proto/base/index.ts';
 import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
+import type { RequestStats } from '../proto/model/requests.ts';
 import type { Attachments } from './worker/attachments/index.ts';
 import { sweepStaging } from './backup/index.ts';
 import type { RestoreSteps } from './backup/restore/steps.ts';
@@ -67,7 +68,6 @@ export class ClusterNode {
     this.#member = member;
     const spreadMs = (): number => this.#session.reconnectSpreadMs;
     this.#bus = openBus({ ...options, name: `agent ${nodeId}`, credentials, spreadMs });
-    this.#ingress = new IngressLink(options);
     this.#workerNode = new WorkerNode({
       ...options,
       managers,
@@ -111,9 +111,11 @@ export class ClusterNode {
       return restores.run(step, streams);
     });
     this.#session = this.#workerNode.session;
+    this.#ingress = new IngressLink({ ...options, shipper: this.#workerNode.worker.logs });
     const collector = new ImageCollector({ ...options, retained: retainedImages(managers, credentials) });
     this.#diskMonitor = new DiskMonitor({ ...options, collector, onChange: () => this.#session.reportDescription() });
-    this.#telemetry = new NodeTelemetry(nodeId, this.#bus, options);
+    const takeRequests = () => this.#ingress.requestCounter?.take();
+    this.#telemetry = new NodeTelemetry(nodeId, this.#bus, { ...options, takeRequests });
   }
 
   get nodeId(): string {
@@ -122,6 +124,10 @@ export class ClusterNode {
 
   get droppedFlowRecords(): number {
     return this.#telemetry.droppedRecords;
+  }
+
+  get requestTotals(): readonly RequestStats[] {
+    return this.#ingress.requestCounter?.totals ?? [];
   }
 
   get connected(): boolean {

@@ -29,12 +29,13 @@ export interface LeadingOptions {
   readonly raft: RaftNode;
   readonly bus: Pick<Bus, 'publish' | 'addresses'>;
   readonly reports: NotifierOptions['reports'];
+  readonly stats?: NotifierOptions['reports'];
   /** How volume moves reach the agents. Default: through the dispatcher's tunnels. */
   readonly runMoveSteps?: RunMoveSteps;
 }
 
 /** Everything that only the leader runs, for one term. The components communicate through the store and the ports passed here. */
-export function startLeading({ store, raft, bus, reports, runMoveSteps }: LeadingOptions): {
+export function startLeading({ store, raft, bus, reports, stats, runMoveSteps }: LeadingOptions): {
   dispatcher: Dispatcher;
   backups: BackupLeader;
   restores: RestoreRequests;
@@ -77,7 +78,7 @@ export function startLeading({ store, raft, bus, reports, runMoveSteps }: Leadin
     startSettingsFollower(common('volumes')),
     dispatcher,
     allocator,
-    startOrchestrator(common('orchestrator')),
+    startOrchestrator({ ...common('orchestrator'), ...(stats && { stats }) }),
     startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
     startDeployer({ ...common('deployer'), writer: stackWriter(raft) }),
     startSweeper(common('sweeper')),

@@ -50,7 +50,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     log,
     onFailure,
     start: () => {
-      term = startLeading({ store, raft, bus, reports: bus.telemetry.reports });
+      term = startLeading({ store, raft, bus, reports: bus.telemetry.reports, stats: bus.telemetry.stats });
       return term.running;
     },
   });

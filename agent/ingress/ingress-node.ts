@@ -7,12 +7,15 @@ import { ingressDrained, ingressFeed } from '../../proto/rpc/feed-page.ts';
 import { toAppError } from '../../proto/rpc/index.ts';
 import type { HostNetwork } from '../network/index.ts';
 import type { DesiredIngress } from './config-replica.ts';
-import { Proxy } from './proxy/index.ts';
+import { Proxy, proxyFiles } from './proxy/index.ts';
 import { ProxyNetwork } from './proxy-network.ts';
+import { ProxyRequests, type LogShipping } from './requests/index.ts';
 import { SavedConfig, type SavedConfigOptions } from './saved-config.ts';
 
 export interface IngressNodeOptions extends SavedConfigOptions {
   readonly runDirectory: string;
+  readonly stateDirectory: string;
+  readonly shipper?: LogShipping;
   readonly network: HostNetwork;
   readonly clock: Clock;
   readonly onChange: () => void;
@@ -23,6 +26,7 @@ const retryMs = 5000;
 
 /** Keeps this node's proxy, its namespace and the copy on disk as desired, and knows what the node may acknowledge. */
 export class IngressNode {
+  readonly requests: ProxyRequests;
   readonly #options: IngressNodeOptions;
   readonly #namespace: ProxyNetwork;
   readonly #proxy: Proxy;
@@ -45,10 +49,13 @@ export class IngressNode {
     this.#options = options;
     this.#namespace = new ProxyNetwork(network);
     this.#saved = new SavedConfig(options);
+    const runDirectory = join(options.runDirectory, 'ingress');
+    this.requests = new ProxyRequests({ ...options, files: proxyFiles(runDirectory) });
     this.#proxy = new Proxy({
       clock,
       log,
-      runDirectory: join(options.runDirectory, 'ingress'),
+      runDirectory,
+      onWorker: () => this.requests.counter.read(),
       namespacePath: this.#namespace.path,
       onChange: () => {
         // HAProxy has died. After a failed start, the reconciler retries with its backoff.
@@ -93,11 +100,13 @@ export class IngressNode {
   async stop(): Promise<void> {
     await Promise.all([this.#applying, this.#draining, this.#saving].map((reconciler) => reconciler.stop()));
     await this.#proxy.stop();
+    await this.requests.stop();
   }
 
   /** The namespace goes last, because it tells the next agent that something is left. */
   async remove(): Promise<void> {
     await this.stop();
+    await this.requests.update([]);
     await this.#saved.remove();
     await this.#proxy.remove();
     await this.#namespace.remove();
@@ -115,6 +124,7 @@ export class IngressNode {
       );
       this.#unreachable = Object.fromEntries(reasons.filter(([, reason]) => reason !== ''));
       await this.#proxy.apply({ ...config, servers });
+      await this.requests.update(config.services);
       [this.#appliedVersion, this.#error] = [version, ''];
       this.#draining.markDirty();
       const isComplete = servers.length === config.servers.length && this.#proxy.status().serving;

@@ -10,7 +10,7 @@ import type { Session } from '../session/index.ts';
 import { ConfigReplica } from './config-replica.ts';
 import type { IngressNode, IngressNodeOptions } from './ingress-node.ts';
 
-export type IngressOptions = Omit<IngressNodeOptions, 'savedPath' | 'onChange'> & { readonly stateDirectory: string };
+export type IngressOptions = Omit<IngressNodeOptions, 'savedPath' | 'onChange'>;
 
 /** Runs an `IngressNode` while the leader wants one. Until then, its code is not even loaded. */
 export class IngressLink {
@@ -67,6 +67,10 @@ export class IngressLink {
   /** Undefined unless this is an ingress node. */
   status(): ProxyStatus | undefined {
     return this.#node?.status();
+  }
+
+  get requestCounter(): IngressNode['requests']['counter'] | undefined {
+    return this.#node?.requests.counter;
   }
 
   /** The proxy keeps serving. */

@@ -20,7 +20,7 @@ import { MetricsServer } from './server.ts';
 interface NodeMetrics {
   readonly connected: boolean;
   readonly droppedFlowRecords: number;
-  readonly requestTotals?: readonly RequestStats[];
+  readonly requestTotals: readonly RequestStats[];
 }
 
 export interface MetricsSources {

@@ -38,10 +38,10 @@ export interface WorkerOptions extends FenceOptions, Omit<LogShipperPorts, 'node
 /** Runs the tasks assigned to this node, with one TaskRunner each. */
 export class Worker {
   readonly oneOffs: OneOffClients;
+  readonly logs: LogShipper;
   readonly #options: WorkerOptions;
   readonly #store: TaskStore;
   readonly #images: ImageFetcher;
-  readonly #logs: LogShipper;
   readonly #writers: WriterGate;
   readonly #runners = new Map<string, TaskRunner>();
   readonly #secrets = new Map<string, Secret>();
@@ -56,7 +56,7 @@ export class Worker {
     this.#images = new ImageFetcher(options.images, options.clock);
     this.#writers = new WriterGate({ ...options, runnerOf: (taskId) => this.#runners.get(taskId) });
     this.oneOffs = new OneOffClients(options.clock, (taskId) => void this.#runners.get(taskId)?.stop());
-    this.#logs = new LogShipper({ ...options, nodeId: options.node.nodeId });
+    this.logs = new LogShipper({ ...options, nodeId: options.node.nodeId });
   }
 
   /** Resumes the stored tasks. Those that have not started wait for the leader: it may have replaced them, and it has their secrets. */
@@ -67,12 +67,12 @@ export class Worker {
       // The container of a pre_start hook has no health check.
       if (container?.config.taskId) this.#runners.get(container.config.taskId)?.observe(container);
     });
-    await this.#logs.start();
+    await this.logs.start();
     for (const task of await this.#store.load()) {
       const runner = this.#add(task);
       if ((runtime.find(containerNameOf(task))?.status ?? 'created') === 'created') continue;
       runner.start();
-      this.#logs.follow(task);
+      this.logs.follow(task);
     }
   }
 
@@ -104,7 +104,7 @@ export class Worker {
     this.#unsubscribe();
     this.oneOffs.close();
     for (const runner of this.#runners.values()) runner.leave();
-    await this.#logs.close();
+    await this.logs.close();
   }
 
   /** Removes all tasks after the node has left the cluster. */
@@ -146,7 +146,7 @@ export class Worker {
       tasks: () => this.tasks(),
       onStatus: (changed) => {
         this.#save(changed);
-        this.#logs.follow(changed);
+        this.logs.follow(changed);
         this.#options.report(changed);
       },
       clock: this.#options.clock,
@@ -212,7 +212,7 @@ export class Worker {
     if (runner === undefined) return;
     try {
       await this.#options.storage.retire(taskId, runner.stop());
-      await this.#logs.stop(taskId);
+      await this.logs.stop(taskId);
       await runner.remove();
       this.#runners.delete(taskId);
       await this.#store.remove(taskId);
