@@ -1,9 +1,11 @@
 import { once } from 'node:events';
-import { openSync, readFileSync, readlinkSync } from 'node:fs';
+import { openSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { createServer, type Server } from 'node:net';
+import { dirname } from 'node:path';
 import { createSigningRequest } from '../proto/rpc/certificates.ts';
 import { splitAddress } from '../proto/rpc/direct.ts';
+import { loadAcme } from './certificates/index.ts';
 import type { ManagerConfig } from './config.ts';
 
 const firstUnprivilegedPort = 1024;
@@ -19,6 +21,7 @@ export async function dropPrivileges(
   if (sandbox === undefined) return { config };
   // Loads the X.509 library, which is imported on first use.
   await createSigningRequest();
+  if (!isReadableByAll(import.meta.filename)) await loadAcme();
   // Root runs code from this cache, so the manager's user cannot write to it.
   flushCompileCache();
   const boundPort = await bindPrivilegedPort(config.listenAddress);
@@ -33,6 +36,13 @@ export async function dropPrivileges(
     throw new Error("tsmanager kept its capabilities after changing user; remove SecureBits= from the agent's unit");
   }
   return { config: { ...config, ...held }, boundPort };
+}
+
+/** An installed manager can load the ACME client later, which spares a cluster without domains 13 MB. */
+function isReadableByAll(path: string): boolean {
+  const stats = statSync(path);
+  const isOpen = (stats.mode & (stats.isDirectory() ? 0o001 : 0o004)) !== 0;
+  return isOpen && (path === '/' || isReadableByAll(dirname(path)));
 }
 
 async function bindPrivilegedPort(listenAddress: string): Promise<Server | undefined> {

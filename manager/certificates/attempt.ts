@@ -20,7 +20,7 @@ export interface AttemptPorts {
   readonly proxies: {
     /** Resolves once every connected ingress node serves the state of that version of the store. */
     applied(version: number, signal: AbortSignal): Promise<void>;
-    isAnyServing(): boolean;
+    nodes(): readonly { nodeId: string; connected: boolean; status: { serving: boolean } }[];
   };
 }
 
@@ -81,7 +81,7 @@ export class Attempt {
     const { id: host, challenges, version, directory } = this.#issuance;
     const [challenge] = challenges;
     await this.#untilServed(version);
-    if (!proxies.isAnyServing())
+    if (!proxies.nodes().some(({ status }) => status.serving))
       return { isWrong: true, doubt: 'no ingress node runs its proxy; see `tsctl ingress inspect`' };
     if (challenge === undefined || ingressSettingsOf(store.view()).skipDnsCheck) return { isWrong: false, doubt: '' };
     const nodeAt = (address: string): Probe['node'] => nodeWithAddress(store.view(), address);
@@ -96,7 +96,7 @@ export class Attempt {
       connection: await this.#authority.connect(this.#signal),
       clock,
       signal: this.#signal,
-      save: async (order) => void (await this.#patch(order)),
+      save: (order) => this.#patch(order),
       publish: async (challenge: HttpChallenge) =>
         this.#untilServed(await this.#patch({ challenges: [...challenges.slice(0, 1), challenge] })),
     });
@@ -110,7 +110,7 @@ export class Attempt {
     }
   }
 
-  async #succeed({ startsAtMs, isAlone: _, ...certificate }: ParsedCertificate): Promise<void> {
+  async #succeed({ startsAtMs, ...certificate }: ParsedCertificate): Promise<void> {
     const { id: host, directory } = this.#issuance;
     await this.#ports.store.update((tx) => {
       const renewAtMs = renewalTimeMs(startsAtMs, certificate.expiresAtMs, tx.nowMs);
@@ -137,14 +137,17 @@ export class Attempt {
     return this.#ports.store.update((tx) => tx.patch('ISSUANCE', this.#issuance.id, fields));
   }
 
-  /** No proxy serves yet just after the first domain is deployed, and none is connected just after an election. */
+  /** No proxy serves yet just after the first domain is deployed, and nodes have yet to reconnect just after an election. */
   async #untilServed(version: number): Promise<void> {
-    const { clock, proxies } = this.#ports;
+    const { store, clock, proxies } = this.#ports;
+    const isReady = (nodes = proxies.nodes()): boolean =>
+      nodes.some(({ status }) => status.serving) &&
+      nodes.every(({ nodeId, connected }) => connected || store.view().get('NODE', nodeId)?.status.state !== 'READY');
     const timeout = new AbortController();
     const cancel = clock.after(publishMsMax, () => timeout.abort());
     const signal = AbortSignal.any([this.#signal, timeout.signal]);
     try {
-      while (!proxies.isAnyServing()) await sleep(clock, servingPollMs, signal);
+      while (!isReady()) await sleep(clock, servingPollMs, signal);
       await proxies.applied(version, signal);
     } catch (error) {
       if (!timeout.signal.aborted) throw error;

@@ -10,7 +10,7 @@ export interface OrderPorts {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Stores the order, so that a later attempt or leader continues it and no certificate is issued twice. */
-  readonly save: (order: Pick<Issuance, 'orderUrl' | 'orderKey'>) => Promise<void>;
+  readonly save: (order: Pick<Issuance, 'orderUrl' | 'orderKey'>) => Promise<unknown>;
   /** Resolves once the ingress nodes serve it. */
   readonly publish: (challenge: HttpChallenge) => Promise<void>;
 }

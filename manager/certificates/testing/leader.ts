@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { TestContext } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { createLog, systemClock, type Clock, type Running } from '../../../proto/base/index.ts';
+import type { HttpChallenge } from '../../../proto/gen/tallship/v1/HttpChallenge.ts';
+import type { IngressSpec } from '../../../proto/gen/tallship/v1/IngressSpec.ts';
+import { certificateStatus, type Certificate, type CertificateStatus } from '../../../proto/model/certificates.ts';
+import { ingressSettingsId, ingressSettingsOf } from '../../../proto/model/ingress-settings.ts';
+import { createMemoryStore } from '../../store/index.ts';
+import { startIssuer } from '../index.ts';
+import type { Internet } from './internet.ts';
+
+export async function listen(t: TestContext, address: string, listener: RequestListener): Promise<void> {
+  const server = createServer(listener);
+  t.after(() => server.close().closeAllConnections());
+  await once(server.listen(80, address), 'listening');
+}
+
+export async function until(what: string, holds: () => unknown): Promise<void> {
+  for (const endMs = Date.now() + 60_000; !holds(); await pause(10)) assert.ok(Date.now() < endMs, `timeout: ${what}`);
+}
+
+/** An issuer whose date can jump. Its nodes are h2, h3 and h4 at 127.0.0.2 and so on, of which only h2 has a proxy. */
+export class Leader {
+  readonly clock: Clock = {
+    now: () => Date.now() + this.#offsetMs,
+    after: (delayMs, callback) => systemClock.after(delayMs / this.speed, callback),
+  };
+  readonly store = createMemoryStore({ now: () => this.clock.now() });
+  /** Shortens the timers. */
+  speed = 1;
+  isServing = true;
+  /** Whether a connected node never acknowledges. */
+  hasHungNode = false;
+  #offsetMs = 0;
+  #served: readonly HttpChallenge[] = [];
+  #running: Running | undefined;
+
+  static async start(t: TestContext, internet: Internet): Promise<Leader> {
+    const leader = new Leader();
+    internet.requests.length = 0;
+    internet.intercept = undefined;
+    await leader.store.update((tx) => {
+      tx.create('CLUSTER', { id: 'c', formatVersion: 3 });
+      for (const number of [2, 3, 4]) {
+        const [id, address] = [`h${number}`, `127.0.0.${number}`];
+        tx.create('NODE', { id, description: { hostname: id }, status: { state: 'READY', address } });
+      }
+    });
+    const constraints = ['node.hostname!=h4'];
+    await leader.configure({ acmeDirectory: internet.directory, acmeCa: internet.tls.cert, constraints });
+    t.after(() => leader.#running?.stop());
+    await Promise.all([listen(t, '127.0.0.2', leader.proxy), leader.elect()]);
+    return leader;
+  }
+
+  readonly proxy: RequestListener = ({ url }, response) => {
+    const challenge = this.#served.find(({ token }) => url === `/.well-known/acme-challenge/${token}`);
+    response.writeHead(challenge === undefined ? 404 : 200).end(challenge?.response);
+  };
+
+  async configure(fields: Partial<IngressSpec>): Promise<void> {
+    const spec = { ...ingressSettingsOf(this.store.view()), ...fields };
+    await this.store.update((tx) => tx.put('INGRESS_SETTINGS', { id: ingressSettingsId, spec }));
+  }
+
+  /** Starts a new term, at that time if one is given. */
+  async elect(atMs?: number): Promise<void> {
+    await this.#running?.stop();
+    if (atMs !== undefined) this.#offsetMs = atMs - Date.now();
+    const { store, clock } = this;
+    // A challenge that the issuer does not wait for is never served.
+    const applied = async (_: number, signal: AbortSignal): Promise<void> => {
+      await pause(30);
+      const issuances = store.view().list('ISSUANCE');
+      this.#served = issuances.flatMap(({ challenges }) => challenges);
+      if (this.hasHungNode) await pause(600_000, undefined, { signal });
+    };
+    const nodes = () => [{ nodeId: 'h2', connected: true, status: { serving: this.isServing } }];
+    const log = createLog({ component: 'certificates', level: 'error' });
+    this.#running = startIssuer({ store, clock, log, proxies: { applied, nodes } });
+  }
+
+  status(host: string): CertificateStatus {
+    return certificateStatus(this.store.view(), host, this.clock.now());
+  }
+
+  /** Waits for a certificate other than `old`. */
+  async certificate(host: string, old?: Certificate): Promise<Certificate> {
+    const find = (): Certificate | undefined => this.store.view().get('CERTIFICATE', `acme/${host}`);
+    await until(`a certificate for ${host}`, () => find() !== undefined && find() !== old).catch(() =>
+      assert.fail(JSON.stringify(this.status(host))),
+    );
+    return find() ?? assert.fail();
+  }
+
+  async error(host: string): Promise<string> {
+    await until(`an error for ${host}`, () => this.status(host).error);
+    return this.status(host).error;
+  }
+}
