@@ -1,6 +1,6 @@
 /** What a restore of the whole cluster takes over besides services and data. The new cluster keeps its own ID, CA and nodes. */
 import { backupConfigId, isRestorable, type BackupRun, type Repository } from '../../../proto/model/backups.ts';
-import { isEqual } from '../../../proto/model/index.ts';
+import { fieldOfStoredKind, isEqual } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import { previewTransaction, type Transaction, type View } from '../../store/index.ts';
 import { changeOf, type Writer } from './create.ts';
@@ -49,6 +49,11 @@ export function clusterChanges(
     } catch (error) {
       warnings.push(`the cluster's settings are not restored: ${toAppError(error).message}`);
     }
+  }
+  // The services must find these, or they would order certificates again, and perhaps from another authority.
+  for (const kind of ['INGRESS_SETTINGS', 'ACME_ACCOUNT', 'CERTIFICATE'] as const) {
+    const missing = state.list(fieldOfStoredKind[kind]).filter(({ id }) => view.get(kind, id) === undefined);
+    for (const object of missing) builds.push((tx) => tx.put(kind, object));
   }
   if (autolock === true && own.spec.autolock !== true)
     warnings.push('autolock was on; turn it on again with `tsctl cluster update --autolock`');

@@ -248,6 +248,9 @@ test('a cluster comes back on fewer hosts, no service starts before its data, an
     tx.patch('NODE', 'node2', { spec: { role: 'WORKER', availability: 'ACTIVE', labels: { disk: 'ssd' } } });
     tx.patch('CLUSTER', 'c', { spec: { ...(tx.view.cluster() ?? assert.fail()).spec, taskHistory: 2 } });
     tx.put('NOTIFY_TARGET', { id: 'chat', spec: { name: 'chat', type: 'slack' } });
+    tx.put('INGRESS_SETTINGS', { id: 'ingress', spec: { acmeDirectory: 'https://ca.test/dir' } });
+    tx.put('ACME_ACCOUNT', { id: 'https://ca.test/dir', key: 'account key' });
+    tx.put('CERTIFICATE', { id: 'own/shop', names: ['shop.test'], key: 'key' });
     tx.create('SECRET', { spec: { name: 'unused', data: Buffer.from('text') } });
   });
   await old.data.deploy('cache', ['cache'], { task: { placement: { constraints: ['node.labels.disk==ssd'] } } });
@@ -284,6 +287,9 @@ test('a cluster comes back on fewer hosts, no service starts before its data, an
   assert.deepEqual(view.get('NODE', 'node3')?.spec.labels, { disk: 'ssd' });
   assert.deepEqual([view.cluster()?.spec.taskHistory, view.byName('SERVICE', 'shop_idle')?.stopped], [2, true]);
   assert.equal(Buffer.from(view.byName('SECRET', 'unused')?.spec.data ?? []).toString(), 'text');
+  const directory = view.get('INGRESS_SETTINGS', 'ingress')?.spec.acmeDirectory ?? '';
+  assert.equal(view.get('ACME_ACCOUNT', directory)?.key, 'account key');
+  assert.equal(view.lookup('CERTIFICATE', 'name', 'shop.test')[0]?.key, 'key');
   assert.deepEqual(
     [view.list('BACKUP_CONFIG')[0]?.paused, view.count('BACKUP_RUN')],
     ['the cluster was restored from a backup', 2],
