@@ -4,6 +4,7 @@ import { stackLabel } from '../proto/model/stack.ts';
 import { updateStates } from '../proto/model/update-state.ts';
 import { addBackupMetrics } from './backups/index.ts';
 import { listCredentials } from './ca/index.ts';
+import { addCertificateMetrics } from './certificates/index.ts';
 import type { RaftNode, RaftStatus } from './raft/index.ts';
 import type { ChangeEvent, Store, View } from './store/index.ts';
 import { addReplicationMetrics } from './volumes/settings/index.ts';
@@ -33,6 +34,7 @@ export class ClusterMetrics {
     addRollouts(scrape, services);
     addNodes(scrape, view, status);
     addBackupMetrics(scrape, view);
+    addCertificateMetrics(scrape, view, Date.now());
     addReplicationMetrics(scrape, view, Date.now());
     scrape.table(listCredentials(view), ({ name }) => ({ credential: name }), {
       credential_expiry_timestamp_seconds: ['When a client credential expires', (one) => one.expiresAtMs / 1000],

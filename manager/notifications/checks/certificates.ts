@@ -1,0 +1,74 @@
+import {
+  certificateName,
+  certificateStatus,
+  httpsHosts,
+  isHttpsHost,
+  servedCertificate,
+  sourceOf,
+  type Certificate,
+} from '../../../proto/model/certificates.ts';
+import { domainOf } from '../../../proto/model/routes.ts';
+import type { ChangeEvent, View } from '../../store/index.ts';
+import { timeText, tsctl, unknown, type Check } from '../check.ts';
+
+const command = tsctl('ingress', 'cert', 'ls');
+
+/** Its subjects are domains. */
+export const certificateFailed: Check = {
+  kind: 'certificate-failed',
+  // DNS records are often set just after the deploy, and a first retry usually succeeds.
+  delayMs: (_, state) => (state === 'ok' ? 0 : 600_000),
+  subjects: (view) => httpsHosts(view.routedServices()),
+  affected: (event, view) => (event.kind === 'ISSUANCE' ? [event.object.id] : affectedHosts(event, view)),
+  judge(view, host, { nowMs }) {
+    if (!isHttpsHost(view, host)) return { state: 'removed', cause: 'the domain no longer needs a certificate' };
+    const { state, source, error } = certificateStatus(view, host, nowMs);
+    if (source === 'own') return { state: 'ok', cause: 'the domain has your own certificate' };
+    if (state === 'unavailable') return { state: 'removed', cause: error };
+    if (error === '')
+      return view.get('ISSUANCE', host) === undefined && source !== ''
+        ? { state: 'ok', cause: 'the domain has a valid certificate' }
+        : unknown;
+    const title = `the certificate of ${host} cannot be ${source === '' ? 'obtained' : 'renewed'}`;
+    return { state: 'failing', description: { object: host, title, cause: error, command } };
+  },
+};
+
+/** Its subjects are certificates, so a wildcard is reported once for all its domains. */
+export const certificateExpiring: Check = {
+  kind: 'certificate-expiring',
+  // A domain that returns after a pause has its old certificate until the renewal is through.
+  delayMs: (_, state) => (state === 'ok' ? 0 : 60_000),
+  subjects: (view) => view.list('CERTIFICATE').map(({ id }) => id),
+  affected(event, view) {
+    if (event.kind === 'CERTIFICATE' && sourceOf(event.object) === 'own')
+      return [event.object.id, ...certificateExpiring.subjects(view)];
+    if (event.kind === 'CERTIFICATE') return [event.object.id];
+    return affectedHosts(event, view).flatMap((host) => servedCertificate(view, host)?.id ?? []);
+  },
+  judge(view, id, { nowMs }) {
+    const certificate = view.get('CERTIFICATE', id);
+    if (certificate === undefined) return { state: 'removed', cause: 'the certificate was removed' };
+    const { expiresAtMs, renewAtMs } = certificate;
+    const isOwn = sourceOf(certificate) === 'own';
+    const warnAtMs = isOwn ? renewAtMs : (renewAtMs + expiresAtMs) / 2;
+    if (nowMs < warnAtMs) return { state: 'ok', cause: 'the certificate was replaced', expiresAtMs: warnAtMs };
+    if (!isServed(view, certificate)) return { state: 'removed', cause: 'the certificate is no longer served' };
+    const object = certificateName(certificate);
+    const title = `the certificate ${object} ${nowMs < expiresAtMs ? 'expires' : 'expired'} at ${timeText(expiresAtMs)}`;
+    const cause = isOwn ? 'it is your own, so it is not renewed for you' : 'it has not been renewed in time';
+    return { state: 'failing', description: { object, title, cause, command } };
+  },
+};
+
+function affectedHosts({ kind, object, previous }: ChangeEvent, view: View): string[] {
+  if (kind === 'SERVICE')
+    return [object, previous].flatMap((one) => (one && domainOf(one)?.routes.map(({ host }) => host)) ?? []);
+  if (kind === 'CERTIFICATE' && sourceOf(object) === 'acme') return [certificateName(object)];
+  return kind === 'CERTIFICATE' || kind === 'INGRESS_SETTINGS' ? httpsHosts(view.routedServices()) : [];
+}
+
+function isServed(view: View, certificate: Certificate): boolean {
+  const services = view.routedServices(sourceOf(certificate) === 'own' ? undefined : certificateName(certificate));
+  return httpsHosts(services).some((host) => servedCertificate(view, host) === certificate);
+}
