@@ -152,6 +152,6 @@ export function parseRetryAfter(header: string | undefined, nowMs: number): numb
 function describeError(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   if (/CERT|_VERIFY_/.test(code))
-    return `its certificate is not trusted (${code}); give its root to \`tsctl ingress configure --acme-ca\``;
+    return `its certificate is not trusted (${code}); give its root to \`tsctl ingress configure --acme-ca-file\``;
   return (error instanceof Error && error.message) || code;
 }
