@@ -11,6 +11,7 @@ import { BackupLeader } from './backups/index.ts';
 import { isRestoring, RestoreRequests, startRestorer } from './backups/restore/index.ts';
 import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
+import { startIssuer } from './certificates/index.ts';
 import { startDeployer } from './deployments/index.ts';
 import { startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
 import { relayMoveSteps } from './dispatcher/move-relay.ts';
@@ -85,6 +86,7 @@ export function startLeading({ store, raft, bus, reports, stats, runMoveSteps }:
     startVersionCollector(common('sweeper')),
     startOneOffCollector(common('sweeper')),
     startRootRotation(common('ca')),
+    startIssuer({ ...common('certificates'), proxies: dispatcher.ingress }),
     startMembers({ ...common('members'), raft }),
     startRejoinCleanup({ ...common('members'), raft }),
     startNotifier({ ...common('notifications'), reports, confirmTerm, send: sendWebhook }),

@@ -3,6 +3,7 @@ import type { NodeReport } from '../../proto/model/telemetry.ts';
 import type { Batch, Store, View } from '../store/index.ts';
 import type { Check, Verdict } from './check.ts';
 import { backupFailed } from './checks/backups.ts';
+import { certificateExpiring, certificateFailed } from './checks/certificates.ts';
 import { LinkCheck } from './checks/links.ts';
 import { diskLow, nodeDown, poolLow } from './checks/nodes.ts';
 import { crashLoop, deployFailed, updateFailed } from './checks/services.ts';
@@ -45,6 +46,8 @@ export class Detector {
       diskLow,
       poolLow,
       backupFailed,
+      certificateFailed,
+      certificateExpiring,
       crashLoop,
       deployFailed,
       updateFailed,
