@@ -12,6 +12,8 @@ const btrfsMagic = 0x9123683e;
 const subvolumeInode = 256;
 /** BTRFS_IOC_GET_SUBVOL_INFO and its structure, from linux/btrfs.h. `btrfs subvolume show` does not print the ctransid. */
 const getInfo = { request: 0x81f8943c, bytes: 504, flags: 288, uuid: 296, receivedUuid: 328, ctransid: 344 } as const;
+/** BTRFS_IOC_GET_SUBVOL_ROOTREF. It fails with EOVERFLOW if there are more children than fit. */
+const getChildren = { request: 0xd000943d, bytes: 4096, count: 4088 } as const;
 
 export interface Subvolume {
   readonly uuid: string;
@@ -22,6 +24,8 @@ export interface Subvolume {
   readonly changeId: string;
   /** `btrfs receive` has finished: it is read-only, and has the sender's UUID. */
   readonly isReceived: boolean;
+  /** It contains other subvolumes, which are empty directories in its snapshots. */
+  readonly hasChildren?: boolean;
 }
 
 export function isBtrfs(path: string): boolean {
@@ -37,10 +41,12 @@ export function subvolumeAt(path: string): Subvolume | undefined {
     checked(ioctl(directory.fd, getInfo.request, info), `inspect the subvolume ${path}`);
     const uuidAt = (offset: number): string => info.toString('hex', offset, offset + 16);
     const isReadOnly = (info.readBigUInt64LE(getInfo.flags) & 1n) !== 0n;
+    const children = Buffer.alloc(getChildren.bytes);
     return {
       uuid: uuidAt(getInfo.uuid),
       changeId: `${readBootId()} ${info.readBigUInt64LE(getInfo.ctransid)}`,
       isReceived: isReadOnly && /[^0]/.test(uuidAt(getInfo.receivedUuid)),
+      hasChildren: ioctl(directory.fd, getChildren.request, children) !== 0 || children[getChildren.count] !== 0,
     };
   } catch (error) {
     if (hasErrorCode(error, 'ENOENT') || hasErrorCode(error, 'ENOTDIR')) return undefined;

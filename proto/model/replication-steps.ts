@@ -86,7 +86,7 @@ export interface ReplicaState {
 export interface ReplicationReply {
   /** Of `inspect`, by name. */
   readonly replicas?: Readonly<Record<string, ReplicaState>>;
-  /** Of `inspect`: why the node cannot have a pool, such as a kernel without btrfs. */
+  /** Of `inspect`: why the node cannot have a pool, such as a kernel without btrfs. It may then have snapshots that it cannot see. */
   readonly obstacle?: string | undefined;
   /** Of `snapshot`, by name: the snapshot with the volume's present content, which is an older one if nothing has changed. */
   readonly snapshots?: Readonly<Record<string, string>>;

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import type { Space } from '../../../proto/base/free-space.ts';
 import { Notifier, Reconciler, SerialQueue, type Clock, type Log } from '../../../proto/base/index.ts';
 import { isWithin } from '../../../proto/model/content.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { isBtrfs, mountInfo, readTextIfReadable, run, runOrThrow } from '../../host/index.ts';
 import {
   checkPeriodMs,
@@ -47,6 +47,7 @@ export class PoolSpace {
   #usedAtMs: number;
   #isSetUp = false;
   #isFull = false;
+  #mountError: string | undefined;
 
   constructor(options: PoolSpaceOptions) {
     const { directory, clock, log } = options;
@@ -83,6 +84,10 @@ export class PoolSpace {
   }
 
   async obstacle(): Promise<string | undefined> {
+    return (await this.#hostObstacle()) ?? (this.hasFile && !this.isMounted ? this.#mountError : undefined);
+  }
+
+  async #hostObstacle(): Promise<string | undefined> {
     const { directory, isConfigured } = this.#options;
     if ((await run('btrfs', ['--version']).catch(() => undefined))?.code !== 0)
       return 'cannot run btrfs; install btrfs-progs on this node';
@@ -105,7 +110,7 @@ export class PoolSpace {
 
   async #create(bytes: number): Promise<void> {
     const { directory, isConfigured, isNeeded } = this.#options;
-    const obstacle = await this.obstacle();
+    const obstacle = await this.#hostObstacle();
     if (obstacle !== undefined) throw new AppError('failedPrecondition', obstacle);
     if (!this.hasFile && isNeeded()) {
       const advice = 'bring it back, or remove the volumes that were in it';
@@ -122,7 +127,13 @@ export class PoolSpace {
   }
 
   async #mount(): Promise<void> {
-    if (this.hasFile) await this.#file.mount();
+    try {
+      if (this.hasFile) await this.#file.mount();
+      this.#mountError = undefined;
+    } catch (error) {
+      this.#mountError = toAppError(error).message;
+      throw error;
+    }
     for (const root of [this.snapshotRoot, this.volumeRoot]) mkdirSync(root, { recursive: true, mode: 0o701 });
     await this.#disableAccessTimes();
   }

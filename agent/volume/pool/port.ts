@@ -15,7 +15,7 @@ export interface Pool {
   close(): Promise<void>;
   /** Calls the listener when `isFull` becomes true. Returns the function that unsubscribes. */
   onFull(listener: () => void): () => void;
-  /** Why this node cannot have a pool. */
+  /** Why this node cannot have a pool, or cannot mount the one that it has. */
   obstacle(): Promise<string | undefined>;
   /** Creates the pool on first use, and grows it. Throws `exhausted` unless it then has room for `bytes` more. */
   reserve(bytes: number): Promise<void>;

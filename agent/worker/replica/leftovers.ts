@@ -33,8 +33,11 @@ async function show(replica: Replica, clock: Clock): Promise<void> {
 export function followLeftovers(options: LeftoverOptions): void {
   options.volumes.subscribe((action, { name }) => {
     if (action !== 'remove') return;
-    for (const replica of replicasOf(options).filter(({ record }) => record.heldBy === name))
-      replica.drop().catch((err: unknown) => options.log.warn({ err, volume: name }, 'cannot delete snapshots'));
+    const dropIfHeld = async (replica: Replica): Promise<void> => {
+      if (replica.record.heldBy === name) await replica.drop();
+    };
+    for (const replica of replicasOf(options))
+      dropIfHeld(replica).catch((err: unknown) => options.log.warn({ err, volume: name }, 'cannot delete snapshots'));
   });
 }
 

@@ -1,14 +1,20 @@
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ReplicaState } from '../../../proto/model/replication-steps.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { fsyncPath, readJsonIfValid, writeFileAtomic, type Subvolume } from '../../host/index.ts';
+import { fsyncPath, hasErrorCode, parseJsonIfValid, writeFileAtomic, type Subvolume } from '../../host/index.ts';
 import type { Container, Runtime } from '../../runtime/index.ts';
 import type { Pool, VolumeStore } from '../../volume/index.ts';
 
 export interface ReplicaOptions {
   readonly stateDirectory: string;
   readonly volumes: VolumeStore;
-  readonly runtime: Pick<Runtime, 'list' | 'remove'>;
+  readonly runtime: Pick<Runtime, 'remove'> & { list(): readonly VolumeContainer[] };
+}
+
+export interface VolumeContainer extends Pick<Container, 'id' | 'name' | 'status'> {
+  readonly config: Pick<Container['config'], 'taskId'>;
+  readonly mounts: readonly Pick<Container['mounts'][number], 'type' | 'name'>[];
 }
 
 export interface SnapshotRecord {
@@ -57,8 +63,15 @@ export class Replica {
     this.#file = join(recordRootOf(options), name, 'replica.json');
   }
 
+  /** Throws if the file cannot be read just now: an empty record would make every snapshot a leftover. */
   get record(): ReplicaRecord {
-    return readJsonIfValid<ReplicaRecord>(this.#file) ?? { generation: 0, snapshots: [] };
+    let text: string | undefined;
+    try {
+      text = readFileSync(this.#file, 'utf8');
+    } catch (error) {
+      if (!hasErrorCode(error, 'ENOENT')) throw error;
+    }
+    return parseJsonIfValid<ReplicaRecord>(text) ?? { generation: 0, snapshots: [] };
   }
 
   /** The writable volume, if it is in the pool. */
@@ -194,8 +207,9 @@ export class Replica {
     return this.volumes.driver.exists(this.pathOf(id));
   }
 
-  #users(): Container[] {
-    const uses = ({ type, name }: Container['mounts'][number]): boolean => type === 'volume' && name === this.name;
+  #users(): VolumeContainer[] {
+    const uses = ({ type, name }: VolumeContainer['mounts'][number]): boolean =>
+      type === 'volume' && name === this.name;
     return this.#options.runtime.list().filter(({ mounts }) => mounts.some(uses));
   }
 }

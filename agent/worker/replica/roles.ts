@@ -69,7 +69,7 @@ async function nameToKeep(replica: Replica, { snapshot, keepAs }: RoleStep): Pro
   if (volume === undefined) return keepAs;
   const isEmpty = Object.keys(volume.options).length === 0 && volumes.driver.contentOf(volume.path) === 'empty';
   if (isEmpty) return undefined;
-  if (!volumes.isPooled(name)) return keepAs;
+  if (!volumes.isPooled(name) || replica.subvolume?.hasChildren) return keepAs;
   await pool.sync();
   return replica.twins().includes(snapshot) ? undefined : keepAs;
 }

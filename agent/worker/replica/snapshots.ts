@@ -75,6 +75,7 @@ function requirePooled(replica: Replica): string {
 export async function seal(replica: Replica, id: string): Promise<void> {
   requirePooled(replica);
   replica.requireUnused();
+  if (replica.subvolume?.hasChildren) throw replica.refusal('contains a btrfs subvolume, whose files no snapshot has');
   await replica.pool.sync();
   if (!replica.twins().includes(id)) throw replica.refusal(`has changed since snapshot ${id}`);
 }

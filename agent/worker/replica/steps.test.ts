@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { test, type TestContext } from 'node:test';
+import { systemClock } from '../../../proto/base/index.ts';
+import { capture } from '../../backup/capture.ts';
+import { unmount } from '../../host/index.ts';
 import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
 import { awkwardFiles, data, describeFiles, makeHost, signal, skip, type TestNode } from './testing/test-node.ts';
 
@@ -165,6 +168,60 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
     await stalled;
     assert.deepEqual([b.sh('cat row'), b.sh('cat row', 'data-kept')], ['one\n', 'unrelated\n']);
     assert.deepEqual((await b.state())?.snapshots, ['s1']);
+  });
+
+  test('a standby that cannot read its record or mount its pool says so, and keeps its copy', { skip }, async (t) => {
+    const [a, host] = [await makeHost(t).start(), makeHost(t)];
+    let b = await host.start();
+    await a.create();
+    await a.snapshot('s1');
+    await a.send(b, 's1');
+    const record = join(host.path, 'replicas/data/replica.json');
+    renameSync(record, `${record}.away`);
+    symlinkSync(record, record);
+    await assert.rejects(b.run({ type: 'prune', volume: data, keep: ['s1'] }), /ELOOP/);
+    await assert.rejects(b.state(), /ELOOP/);
+    renameSync(`${record}.away`, record);
+
+    const file = join(host.path, 'volumes/.pool.img');
+    await b.volumes.close();
+    unmount(join(host.path, 'volumes/.pool'));
+    renameSync(file, `${file}.away`);
+    writeFileSync(file, '');
+    b = await host.start();
+    assert.match((await b.run({ type: 'inspect' })).obstacle ?? '', /cannot mount the pool/);
+    renameSync(`${file}.away`, file);
+    await b.volumes.pool?.reserve(0);
+    const { obstacle, replicas } = await b.run({ type: 'inspect' });
+    assert.deepEqual([obstacle, replicas?.['data']?.snapshots], [undefined, ['s1']]);
+  });
+
+  test(
+    'a subvolume inside a volume is in no snapshot, so a move fails and a demotion keeps it',
+    { skip },
+    async (t) => {
+      const node = await makeHost(t).start();
+      await node.create();
+      node.sh('btrfs subvolume create nested; echo one >nested/row');
+      await node.snapshot('s1');
+      await assert.rejects(node.run({ type: 'seal', volume: data, snapshot: 's1' }), /contains a btrfs subvolume/);
+      await node.run({ type: 'demote', ...role(2, 's1') });
+      assert.equal(node.sh('cat nested/row', 'data-kept'), 'one\n');
+    },
+  );
+
+  test('a backup reads a snapshot, unless that would lack a subvolume inside the volume', { skip }, async (t) => {
+    const node = await makeHost(t).start();
+    const runtime = { list: () => [], whileFrozen: () => assert.fail() };
+    const parts = { stateDirectory: node.stateDirectory, volumes: node.volumes, runtime, clock: systemClock };
+    const options = { sources: ['data'], freezeTimeoutMs: 0, advice: '', mayRepeat: true, signal };
+    const read = (): Promise<unknown> =>
+      capture(parts, options, async ({ method, paths: [path = ''] }) => [method, readdirSync(join(path, 'inner'))]);
+    await node.create();
+    node.sh('mkdir inner; touch inner/row');
+    assert.deepEqual(await read(), ['snapshot', ['row']]);
+    node.sh('rm -r inner; btrfs subvolume create inner; touch inner/row');
+    assert.deepEqual(await read(), ['unchanged', ['row']]);
   });
 
   test('a standby without room refuses the snapshot, and keeps the previous one', { skip }, async (t) => {

@@ -4,7 +4,7 @@ import { isEqual, type Replication } from '../../../proto/model/index.ts';
 import type { ReplicationStep } from '../../../proto/model/replication-steps.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
-import { generationOf, inspect, runStep, update, type StepContext } from './context.ts';
+import { generationOf, inspect, inspectPool, runStep, update, type StepContext } from './context.ts';
 import { edit, hasCleanupOn, newStandby, standbyOn, withCleanup, withKept, withStandby } from './state.ts';
 
 /** Renaming a volume that the node is meant to use would take it from its tasks. */
@@ -38,7 +38,8 @@ export async function cleanUp(context: StepContext, source: string, cleanup: Rep
 /** Returns the name of the volume that keeps the data, if any had to be kept. */
 async function runCleanup(context: StepContext, name: string, cleanup: ReplicaCleanup): Promise<string | undefined> {
   const { nodeId, action, snapshotId: snapshot, keepAs } = cleanup;
-  const replica = (await inspect(context, nodeId, [name])).of(name);
+  const look = action === 'CLEANUP_KEEP_SNAPSHOT' ? inspectPool : inspect;
+  const replica = (await look(context, nodeId, [name])).of(name);
   if (isObsolete(cleanup, name, context.store.view())) return undefined;
   if (action === 'CLEANUP_KEEP_SNAPSHOT' && replica.snapshots.length === 0) return undefined;
   const volume = { name, generation: Math.max(replica.generation, generationOf(context, name).generation) };

@@ -80,6 +80,13 @@ export async function inspect(
   return { ...reply, of };
 }
 
+/** For decisions about a node's snapshots. Those in a pool that is not mounted are not gone. */
+export async function inspectPool(context: StepContext, nodeId: string, names: readonly string[]): Promise<Inspection> {
+  const inspection = await inspect(context, nodeId, names);
+  if (inspection.obstacle === undefined) return inspection;
+  throw new AppError('failedPrecondition', `${hostnameOf(context.store.view(), nodeId)}: ${inspection.obstacle}`);
+}
+
 export function generationOf({ store }: StepContext, name: string): VolumeGeneration {
   return { name, generation: store.view().get('VOLUME', name)?.generation ?? 0 };
 }

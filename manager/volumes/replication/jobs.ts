@@ -6,7 +6,7 @@ import type { View } from '../../store/index.ts';
 import { stateOn } from '../inventory.ts';
 import { isReady } from '../move/state.ts';
 import { cleanUp } from './cleanup.ts';
-import { inspect, runStep, update, type JobContext } from './context.ts';
+import { inspectPool, runStep, update, type JobContext } from './context.ts';
 import { convert, finishConversion, needsConversion } from './convert.ts';
 import { beginActivation, completePromotion, failPromotion } from './failover.ts';
 import { hasNoWriter } from './fence.ts';
@@ -150,7 +150,7 @@ async function keepImages(context: JobContext, { sources }: Group, nodeId: strin
 
 /** Checks the copies that a promotion would use, which no round does while the owner is lost. */
 async function verify(context: JobContext, { records, sources }: Group, nodeId: string): Promise<undefined> {
-  const disk = await inspect(context, nodeId, sources);
+  const disk = await inspectPool(context, nodeId, sources);
   await update(context, (tx) => followDisk(tx, records, nodeId, disk));
   return undefined;
 }
@@ -160,7 +160,7 @@ async function promote(context: JobContext, source: string, promotion: Promotion
   const { store } = context;
   const { id, toId, sources } = promotion;
   try {
-    const disk = await inspect(context, toId, sources);
+    const disk = await inspectPool(context, toId, sources);
     await update(context, (tx) => beginActivation(tx, source, id, (one) => disk.of(one).generation));
     for (const name of sources) {
       const { generation = 0, snapshotId: snapshot = '' } = store.view().get('REPLICATION', name)?.promotion ?? {};

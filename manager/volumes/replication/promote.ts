@@ -3,7 +3,7 @@ import type { PromoteVolumeRequest } from '../../../proto/gen/tallship/v1/Promot
 import type { PromotionStatusInput } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
 import { copiesLabel } from '../../../proto/model/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { previewTransaction, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
 import { command } from '../messages.ts';
 import { beginMove } from '../move/begin.ts';
 import { beginPromotion, chooseTarget, explainPartial, lostMsOf } from './failover.ts';
@@ -42,7 +42,10 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
   if (typeof target === 'string') throw refusal(target);
   const status = { id, ...describe(group), from, to: hostnameOf(view, target.nodeId) };
   if (group.problem === undefined) {
-    if (!dryRun) beginMove(tx, { id, source, to: view.get('NODE', target.nodeId), tryPlacement });
+    const move = (own: Transaction): void =>
+      beginMove(own, { id, source, to: view.get('NODE', target.nodeId), tryPlacement });
+    if (dryRun) previewTransaction(view, move);
+    else move(tx);
     return { ...status, phase: 'PROMOTION_MOVE' };
   }
   const partial = explainPartial(group);

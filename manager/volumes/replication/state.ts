@@ -9,6 +9,8 @@ import { isMissing } from '../inventory.ts';
 export type OwnerProblem = 'down' | 'removed' | 'missing' | 'behind';
 
 const keptMax = 10;
+/** A volume that a user removes counts as lost too, until the next scheduling pass. */
+const removalMsMax = 10_000;
 
 export function hostnameOf(view: View, nodeId: string): string {
   return view.get('NODE', nodeId)?.description.hostname ?? nodeId;
@@ -137,10 +139,14 @@ export function noteReplaced(tx: Transaction, source: string): void {
   });
 }
 
-/** For the transaction that leaves a volume without an owner, so that a new one of the same name inherits nothing. */
+/**
+ * For the transaction that leaves a volume without an owner, so that a new one of the same name inherits nothing.
+ * If the owner had lost the data before, the standby copies are all that is left of it, and become volumes.
+ */
 export function noteRemoved(tx: Transaction, source: string): void {
   edit(tx, source, (stored) => {
-    const kept = stored.isOwnerBehind ? stored.standbys.reduce(withDivergedStandby, stored) : stored;
+    const wasLost = stored.isOwnerBehind || tx.nowMs - (stored.ownerLostAtMs ?? Infinity) > removalMsMax;
+    const kept = wasLost ? stored.standbys.reduce(withDivergedStandby, stored) : stored;
     const { lastFailover: _last, promotion: _promotion, ...record } = kept.standbys.reduce(withDeletedStandby, kept);
     return { ...withFreshOwner(record), lineage: record.lineage + 1, isFenced: false, convertingNodeId: '' };
   });

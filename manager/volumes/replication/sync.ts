@@ -8,6 +8,7 @@ import { command } from '../messages.ts';
 import {
   generationOf,
   inspect,
+  inspectPool,
   rethrowNamed,
   runStep,
   update,
@@ -122,9 +123,7 @@ class Round {
     const context = this.#context;
     const { sources, toId } = this.#request;
     const records = this.#records(this.#start);
-    const target = await inspect(context, toId, sources);
-    if (target.obstacle !== undefined)
-      throw new AppError('failedPrecondition', `${hostnameOf(this.#start, toId)}: ${target.obstacle}`);
+    const target = await inspectPool(context, toId, sources);
     await update(context, (tx) => followDisk(tx, records, toId, target));
     const { owner, takenAtMs, snapshots } = await this.#onOwner(() => this.#snapshot(target)).catch(
       (error: unknown) => {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { watchObjects } from '../../../manager/api/watch.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { adoptCopy, forgetCopy } from '../../../manager/volumes/index.ts';
+import { newCopy, withCopy } from '../../../manager/volumes/volumes.ts';
 import { needsLease } from '../../../proto/model/outage.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
@@ -228,4 +229,70 @@ test('a newer copy that was not promoted is kept, and an old owner that is adopt
     [cluster.nodesOf('db'), cluster.rows(1), cluster.pool(2).snapshotsOf('data')],
     [[1], ['a', 'b'], [['a', 'b']]],
   );
+});
+
+test('a copy whose pool is not mounted for a while can still be promoted, and is kept by forget', async (t) => {
+  for (const choice of ['promote', 'forget']) {
+    const cluster = await ReplicatedCluster.create(t);
+    const pool = cluster.pool(2);
+    const { replicas } = pool;
+    Object.assign(pool, { replicas: new Map(), obstacle: 'cannot mount the pool' });
+    await cluster.power(1, 'off');
+    if (choice === 'forget') await cluster.sim.store.update((tx) => forgetCopy(tx, 'data', 'node1'));
+    else await cluster.promote({ isConfirmed: true });
+    await cluster.settle();
+    const { promotion, cleanups } = cluster.record();
+    assert.match(promotion?.error ?? cleanups[0]?.error ?? '', /node2: cannot mount the pool/);
+    Object.assign(pool, { replicas, obstacle: undefined });
+    if (choice === 'promote') await cluster.promote({ isConfirmed: true });
+    await cluster.wait(35);
+    const name = choice === 'promote' ? 'data' : /^data-diverged-node2-\S+/m.exec(cluster.copies().join('\n'))?.[0];
+    assert.deepEqual(cluster.rows(2, name ?? 'none'), ['a']);
+  }
+});
+
+test('a waiting task announces the automatic failover, and offers choices only if there is none', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  const messages = (): string =>
+    cluster.sim.store
+      .view()
+      .list('TASK')
+      .map(({ status }) => status.error || status.message)
+      .join('\n');
+  await cluster.power(1, 'off');
+  assert.match(messages(), /is on node1, which is down; bring it back, or wait for the automatic failover$/m);
+  await cluster.setAvailability(2, 'PAUSE');
+  assert.match(messages(), /tsctl volume promote data node2.*; no automatic failover: node2 is paused/);
+});
+
+test('a stale copy on the standby node refuses a move, also in a dry run, and is kept by a failover', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, {
+    async prepare(one) {
+      await one.setDisk(2, 'data', 'STORAGE_USED');
+      one.write(2, 'stale');
+      await one.setAvailability(3, 'PAUSE');
+      await one.sim.store.update((tx) => {
+        const volume = tx.get('VOLUME', 'data') ?? assert.fail();
+        const copy = newCopy(tx.view, tx.get('NODE', 'node2') ?? assert.fail(), 'data');
+        tx.update('VOLUME', withCopy(volume, { ...copy, state: 'COPY_STALE' }));
+      });
+    },
+  });
+  assert.deepEqual(cluster.standbys(), ['node2']);
+  await assert.rejects(cluster.promote({ dryRun: true }), /node2 already has other data in volume data/);
+  await cluster.power(1, 'off');
+  await cluster.promote({ isConfirmed: true });
+  await untilOn(cluster, 2, 10);
+  assert.deepEqual([cluster.rows(2), cluster.rows(2, cluster.record().kept[0]?.name)], [['a'], ['stale']]);
+});
+
+test('there is no automatic failover from an owner that is up without its data', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  await cluster.power(1, 'off');
+  cluster.agent(1).disk.states.delete('data');
+  await cluster.power(1, 'on');
+  await cluster.wait(40);
+  assert.match(cluster.record().failoverError, /its node is up, but lacks the newest data/);
+  await cluster.promote();
+  await untilOn(cluster, 2, 5);
 });

@@ -48,6 +48,49 @@ test('a conversion survives a new leader, and one that fails does not stop the s
   assert.match(failed.record().error, /node1: the disk is full; the next attempt is in an hour/);
 });
 
+test('a conversion waits for a backup that reads the volume, and a failed one is repeated after a minute', async (t) => {
+  let outcome = 'busy';
+  const cluster = await ReplicatedCluster.create(t, {
+    prepare({ sim: { replicas } }) {
+      const run = replicas.steps.run.bind(replicas.steps);
+      replicas.beforeStep = ({ type }) => assert.ok(type !== 'convert' || outcome !== 'full', 'the disk is full');
+      t.mock.method(replicas.steps, 'run', (async (call, signal) =>
+        call.step.type === 'convert' && outcome === 'busy'
+          ? { isBusy: true }
+          : run(call, signal)) satisfies typeof run);
+    },
+  });
+  assert.match(cluster.record().error, /after the backup that is reading it/);
+  outcome = 'full';
+  await cluster.wait(15);
+  outcome = 'fine';
+  await cluster.wait(35);
+  assert.match(cluster.record().error, /the disk is full; the next attempt is in a minute/);
+  assert.equal(startsOf(cluster), 1);
+  await cluster.wait(40);
+  assert.deepEqual([startsOf(cluster), cluster.standbys()], [2, ['node2']]);
+});
+
+test('volumes that are used together are copied at their shortest interval', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { volumes: ['data', 'wal'] });
+  await cluster.label({ ...often, 'tallship.copies': '2' }, ['wal']);
+  cluster.write(1, 'b');
+  await cluster.wait(3);
+  assert.deepEqual(cluster.pool(2).snapshotsOf('data'), [['a', 'b']]);
+});
+
+test('a standby that fails to get its first copy is replaced after a minute', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, {
+    prepare(one) {
+      one.sim.replicas.beforeStep = ({ type }, host) => assert.ok(type !== 'receive' || host !== one.agent(2));
+    },
+  });
+  await cluster.wait(50);
+  assert.deepEqual(cluster.standbys(), []);
+  await cluster.wait(15);
+  assert.deepEqual(cluster.standbys(), ['node3']);
+});
+
 test('a standby is a node on which the service could run, and the record says why there is none', async (t) => {
   const cluster = await ReplicatedCluster.create(t, {
     spec: { task: { placement: { constraints: ['node.hostname!=node2'] } } },
@@ -172,6 +215,17 @@ test('removing a volume removes its copies, and a new one of that name inherits 
   await cluster.power(1, 'on');
   await cluster.wait(10);
   assert.deepEqual([cluster.standbys(), cluster.pool(2).snapshotsOf('data')], [['node2'], [[]]]);
+});
+
+test('removing a volume whose data was lost earlier keeps its copy as a volume', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  await cluster.remove('db');
+  cluster.agent(1).inAgent(({ volumes }) => void t.mock.method(volumes, 'isUnmounted', () => true));
+  cluster.agent(1).reportDisk();
+  await cluster.wait(15);
+  assert.deepEqual(cluster.copies(), ['data node1 missing']);
+  await cluster.setDisk(1, 'data', 'STORAGE_REMOVED');
+  assert.deepEqual(cluster.rows(2, /^data-diverged-node2-\S+/.exec(cluster.copies().join())?.[0]), ['a']);
 });
 
 test('after a restore of the cluster, replication goes on from what the disks hold', async (t) => {

@@ -7,9 +7,9 @@ import { systemClock, type Clock } from '../../../../proto/base/index.ts';
 import type { ReplicaState, ReplicationReply, ReplicationStep } from '../../../../proto/model/replication-steps.ts';
 import { findProgram, skipUnless } from '../../../../proto/testing/requirements.ts';
 import { mountInfo, unmount, type ByteStreams } from '../../../host/index.ts';
-import type { Container } from '../../../runtime/index.ts';
 import { BtrfsPool, openVolumeStore, type VolumeStore } from '../../../volume/index.ts';
 import { connect } from '../convert.ts';
+import type { VolumeContainer } from '../replica.ts';
 import { ReplicaSteps } from '../steps.ts';
 
 export const skip = skipUnless(
@@ -28,7 +28,7 @@ export interface NodeOptions {
 
 /** An agent's volumes and replication steps, on a real pool. */
 export class TestNode {
-  readonly containers: Container[] = [];
+  readonly containers: VolumeContainer[] = [];
   readonly freezes: (readonly string[])[] = [];
   onFreeze: (() => void) | undefined;
   readonly stateDirectory: string;
@@ -101,10 +101,8 @@ export class TestNode {
     return bytes;
   }
 
-  addContainer(id: string, status: Container['status'], name = 'data'): void {
-    const container = { id, name: id, status, config: { taskId: id }, mounts: [{ type: 'volume', name }] };
-    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the steps read only these fields
-    this.containers.push(container as unknown as Container);
+  addContainer(id: string, status: VolumeContainer['status'], name = 'data'): void {
+    this.containers.push({ id, name: id, status, config: { taskId: id }, mounts: [{ type: 'volume', name }] });
   }
 }
 
