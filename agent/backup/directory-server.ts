@@ -1,4 +1,7 @@
-/** restic's REST protocol, version 2, for one directory. Unlike an SFTP server, it shows other nodes nothing else of this host. */
+/**
+ * restic's REST protocol, version 2, for one directory. Unlike an SFTP server, it shows other nodes nothing else of this host.
+ * `rclone serve restic` does not fsync what it receives, so a power failure could take data that restic takes for saved.
+ */
 import { randomUUID } from 'node:crypto';
 import { createWriteStream, existsSync } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, stat, unlink } from 'node:fs/promises';

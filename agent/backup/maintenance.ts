@@ -13,7 +13,8 @@ const argumentsMax = 1000;
 
 /** Manifests go first, so that an interruption leaves garbage and never a run with a missing item. */
 export async function forget(restic: Restic, step: Forget & { clusterId: string }, nowMs: number): Promise<void> {
-  const snapshots = await listSnapshots(restic);
+  // The items of a manifest that could not be read would look like garbage.
+  const snapshots = await listSnapshots(restic, { requireAll: true });
   const finished = new Set(snapshots.filter(({ isManifest }) => isManifest).map(({ runId }) => runId));
   const { latest, runIds, clusterId } = step;
   const used = new Set([latest?.manifestId, ...(latest?.items ?? []).map(({ snapshotId }) => snapshotId)]);
@@ -31,13 +32,13 @@ export async function forget(restic: Restic, step: Forget & { clusterId: string 
   if (step.prune) await restic.run(['prune']);
 }
 
-/** Returns what is wrong. It takes no lock, because the leader lets nothing else run meanwhile. */
-export async function verify(restic: Restic, clusterId: string, readPercent: number): Promise<string[]> {
+/** Returns what is wrong, also with other clusters' runs, which a restored cluster lists as its own. It takes no lock, because the leader lets nothing else run meanwhile. */
+export async function verify(restic: Restic, readPercent: number): Promise<string[]> {
   const errors: string[] = [];
   const note = (error: unknown): [] => (errors.push(toAppError(error).message), []);
   const subset = readPercent === 100 ? ['--read-data'] : readPercent > 0 ? [`--read-data-subset=${readPercent}%`] : [];
   await restic.run(['check', '--no-lock', ...subset]).catch(note);
-  const snapshots = (await listSnapshots(restic).catch(note)).filter((snapshot) => snapshot.clusterId === clusterId);
+  const snapshots = await listSnapshots(restic).catch(note);
   const ids = new Set(snapshots.map(({ id }) => id));
   const runs = await listRuns(restic, snapshots).catch(note);
   const isForged = ({ id, isManifest }: Snapshot): boolean => isManifest && runs.every((run) => run.manifestId !== id);

@@ -109,9 +109,29 @@ if (inOwnMounts(import.meta.filename))
       const pack = fs.globSync(`${path}/data/*/*`).find((file) => fs.statSync(file).size > 400_000) ?? '';
       fs.writeFileSync(pack, 'rot', { flag: 'r+' });
       assert.match(
-        (await open(target, (restic) => verify(restic, 'c', 100))).join(),
+        (await open(target, (restic) => verify(restic, 100))).join(),
         /Pack ID does not match|pack .* contains|verification failed/i,
       );
+    });
+
+    it('keeps the items of a run whose manifest cannot be read, and misses an item of any cluster', async () => {
+      const path = directory('unreadable');
+      await open({ directory: { path, nodeId: '' } }, async (restic) => {
+        await restic.init();
+        const saved = await saveStream(restic, name, [Buffer.from('rows')]);
+        const blank = { ...decode('BackupRun', Buffer.alloc(0)), id: 'run1', clusterId: 'c' };
+        const items = [backupItem({ kind: 'BACKUP_DUMP', name: 'db', ...saved })];
+        const run = await saveManifest(restic, { ...blank, items });
+        const manifest = join(path, 'snapshots', run.manifestId);
+        const bytes = fs.readFileSync(manifest);
+        fs.writeFileSync(manifest, 'rot', { flag: 'r+' });
+        const step = { action: 'forget', clusterId: 'c', runIds: [], prune: false } as const;
+        await assert.rejects(forget(restic, step, Date.now() + 3 * 86_400_000), /cannot read snapshot/);
+        fs.writeFileSync(manifest, bytes);
+        assert.equal((await listSnapshots(restic)).length, 2);
+        fs.rmSync(join(path, 'snapshots', run.items[0]?.snapshotId ?? ''));
+        assert.deepEqual(await verify(restic, 0), ['the snapshot of db in backup run1 is missing']);
+      });
     });
 
     it('takes no manifest and no state that a worker has written', async () => {
@@ -120,7 +140,7 @@ if (inOwnMounts(import.meta.filename))
       const forge = (restic: Restic): Promise<BackupRun> => restic.init().then(() => saveManifest(restic, run));
       const { manifestId } = await open(target, forge, { repository: { target, password: 'key', stateKey: 'guess' } });
       await open(target, async (restic) => {
-        assert.match((await verify(restic, 'c', 0)).join(), /^no manager wrote the manifest/);
+        assert.match((await verify(restic, 0)).join(), /^no manager wrote the manifest/);
         await assert.rejects(readState(restic, manifestId), /not encrypted/);
       });
     });

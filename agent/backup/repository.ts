@@ -105,10 +105,18 @@ export async function saveManifest(restic: Restic, run: BackupRun): Promise<Back
   return { ...run, items, manifestId: manifest.id };
 }
 
-/** The snapshots that any cluster has made. Others in the repository are not ours to touch. */
-export async function listSnapshots(restic: Restic): Promise<Snapshot[]> {
+/**
+ * The snapshots that any cluster has made. Others in the repository are not ours to touch. restic leaves out one that it cannot read, and
+ * still succeeds; with `requireAll`, that is an error.
+ */
+export async function listSnapshots(restic: Restic, { requireAll = false } = {}): Promise<Snapshot[]> {
+  const ids = requireAll ? (await restic.text(['list', 'snapshots', '--no-lock'])).match(/^[\da-f]{64}$/gm) : [];
   const text = await restic.text(['snapshots', '--json', '--no-lock']);
   const all = JSON.parse(text) as { id: string; hostname?: string; time: string; tags?: string[] }[] | null;
+  const read = new Set(all?.map(({ id }) => id));
+  const unread = ids?.find((id) => !read.has(id));
+  if (unread !== undefined)
+    throw new AppError('failedPrecondition', `restic cannot read snapshot ${unread}; see \`tsctl backup verify\``);
   return (all ?? []).flatMap(({ id, hostname = '', time, tags = [] }) => {
     const runId = tags.find((tag) => tag.startsWith('run='))?.slice('run='.length);
     if (runId === undefined || !hostname.startsWith(hostPrefix)) return [];

@@ -69,7 +69,7 @@ async function inRepository(
       await forget(restic, step, parts.clock.now());
       return {};
     case 'verify':
-      return { errors: await verify(restic, step.clusterId, step.readPercent) };
+      return { errors: await verify(restic, step.readPercent) };
   }
 }
 

@@ -300,6 +300,17 @@ describe('a backup', () => {
     assert.equal(cluster.steps.filter((step) => step.endsWith('commit')).length, 1);
   });
 
+  it('fails after three attempts that elections have interrupted', async (t) => {
+    const cluster = await configured(t);
+    cluster.saveMs = 60_000;
+    await cluster.run();
+    for (const _ of [1, 2, 3]) await cluster.elect().then(() => cluster.clock.advance(1000));
+    assert.deepEqual(
+      cluster.runs().map(({ state, error }) => [state, error]),
+      [['BACKUP_FAILED', 'it was interrupted 3 times']],
+    );
+  });
+
   it('has the repository to itself, and is cancelled by --off', async (t) => {
     const cluster = await configured(t);
     cluster.saveMs = 60_000;
@@ -332,6 +343,27 @@ describe('retention', () => {
     await fails(cluster, `rm ${good.id}`, /--force/);
     await ok(cluster, `rm --force ${good.id.slice(0, 12)}`);
     assert.deepEqual([...cluster.manifests.keys()], [last.id]);
+  });
+
+  it('frees space at most once in 20 hours, and with each `backup rm`', async (t) => {
+    const cluster = await configured(t, `${onlyLast} --schedule '0 0 1 1 *'`);
+    const prunes: boolean[] = [];
+    cluster.onStep = (_, step) => step.action === 'forget' && prunes.push(step.prune);
+    for (const hours of [24, 0, 19, 2]) await cluster.clock.advance(hours * hourMs).then(() => cluster.run());
+    const { id, startedAtMs } = cluster.runs()[0] ?? assert.fail();
+    await ok(cluster, 'verify');
+    const scrape = new Scrape();
+    addBackupMetrics(scrape, cluster.data.sim.store.view());
+    const lines = (await scrape.text()).split('\n');
+    for (const line of [
+      'enabled 1',
+      'runs 1',
+      `last_success_timestamp_seconds ${startedAtMs / 1000}`,
+      'verify_errors 0',
+    ])
+      assert.ok(lines.includes(`tallship_backup_${line}`), line);
+    await ok(cluster, `rm --force ${id}`);
+    assert.deepEqual(prunes, [false, true, false, true, true]);
   });
 
   it('does not count a run that has vanished from the repository', async (t) => {

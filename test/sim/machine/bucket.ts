@@ -69,7 +69,7 @@ class ResticCommand {
     else if (command === 'backup') return this.#backUp(tree);
     else if (command === 'restore') await this.#restore();
     else if (command === 'forget') for (const id of rest) snapshots.delete(id);
-    else if (!['unlock', 'key', 'prune'].includes(command)) throw new Error(`unknown command ${command}`);
+    else if (!['unlock', 'key', 'list', 'prune'].includes(command)) throw new Error(`unknown command ${command}`);
     return '';
   }
 
