@@ -2,6 +2,8 @@ import type { VolumeInspectInfo } from 'dockerode';
 import { sleep, systemClock } from '../../../proto/base/clock.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isBindSource, type Service } from '../../../proto/model/index.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
+import { keptLabel } from '../../../proto/model/replication-steps.ts';
 import { oneOffLabel } from '../../../proto/model/service-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
@@ -35,21 +37,23 @@ export async function findStackVolumes(context: Context, flags: StackFlags, stac
   const external = new Set([...foreign.map(({ source }) => source), ...(project?.externalVolumes ?? [])]);
   const names = new Set([...own, ...(project?.services ?? [])].map(({ spec }) => spec.name));
   const copies = (await callOrRefuse(control, 'listVolumes', {})).copies.filter(({ source }) => !isBindSource(source));
-  const creators = await creatorsOf(context, copies);
+  const labels = await labelsOf(context, copies);
   const belongs = ({ source, nodeId, anonymousTarget, services }: VolumeCopy): boolean => {
     if (anonymousTarget) return services.some((name) => names.has(name));
-    const creator = creators.get(nodeId)?.get(source);
+    const creator = labels.get(nodeId)?.get(source)?.[stackLabel];
     if (creator !== undefined) return creator === stack;
     // A restored volume has no label, and those on a node that is down cannot be read.
-    return (
-      created.some((mount) => mount.source === source) || (!creators.has(nodeId) && source.startsWith(`${stack}_`))
-    );
+    return created.some((mount) => mount.source === source) || (!labels.has(nodeId) && source.startsWith(`${stack}_`));
   };
-  return copies.filter(belongs).filter(({ source, hostname, services }) => {
+  return copies.filter(belongs).filter(({ source, nodeId, hostname, services }) => {
     const user = others.find(
       ({ spec }) => services.includes(spec.name) || spec.task.container.mounts.some((mount) => mount.source === source),
     );
-    const reason = external.has(source) ? 'it is external' : user && `service ${user.spec.name} uses it`;
+    const origin = labels.get(nodeId)?.get(source)?.[keptLabel];
+    const kept =
+      origin &&
+      `it was set aside from ${origin}; delete it with ${command('--node', hostname, 'volume', 'rm', source)}`;
+    const reason = external.has(source) ? 'it is external' : user ? `service ${user.spec.name} uses it` : kept;
     if (reason !== undefined) note(context.io, `not deleting volume ${source} on ${hostname}: ${reason}`);
     return reason === undefined;
   });
@@ -72,20 +76,19 @@ async function localProject(
   }
 }
 
-/** By node and volume, the stack that created it. Nodes that are down are left out. */
-async function creatorsOf(
-  context: Context,
-  copies: readonly VolumeCopy[],
-): Promise<Map<string, Map<string, string | undefined>>> {
+type LabelsByVolume = Map<string, Readonly<Record<string, string>> | null>;
+
+/** By node. Nodes that are down are left out. */
+async function labelsOf(context: Context, copies: readonly VolumeCopy[]): Promise<Map<string, LabelsByVolume>> {
   const nodeIds = new Set(copies.map(({ nodeId }) => nodeId));
   const nodes = (await (await context.control()).list('NODE')).filter(
     ({ id, status }) => nodeIds.has(id) && status.state !== 'DOWN',
   );
-  const read = async ({ id }: { id: string }): Promise<[string, Map<string, string | undefined>]> => {
+  const read = async ({ id }: { id: string }): Promise<[string, LabelsByVolume]> => {
     const { Volumes: volumes } = await (
       await context.engine(id)
     ).json<{ Volumes: VolumeInspectInfo[] | null }>('GET', '/volumes');
-    return [id, new Map(volumes?.map(({ Name: name, Labels: labels }) => [name, labels?.[stackLabel]]))];
+    return [id, new Map(volumes?.map(({ Name: name, Labels: labels }) => [name, labels]))];
   };
   return new Map(await Promise.all(nodes.map(read)));
 }

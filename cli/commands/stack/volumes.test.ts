@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { keptLabel } from '../../../proto/model/replication-steps.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { FakeEngine } from '../../testing/fake-engine.ts';
+import { FakeManager } from '../../testing/fake-manager.ts';
+import { runTsctl } from '../../testing/run-tsctl.ts';
+import { serveTunnel } from '../../testing/serve-tunnel.ts';
+
+test('stack rm --volumes leaves the volumes that a failover or a restore has set aside', async (t) => {
+  const labels = { [stackLabel]: 'shop' };
+  const volumes = new Map<string, object>([
+    ['shop_db', labels],
+    ['shop_db-diverged', { ...labels, [keptLabel]: 'shop_db' }],
+  ]);
+  const deletions = [...volumes.keys()].map((name) => [
+    `DELETE /volumes/${name}`,
+    () => ({ ok: volumes.delete(name) }),
+  ]);
+  const engine = await FakeEngine.start({
+    'GET /volumes': { Volumes: [...volumes].map(([name, own]) => ({ Name: name, Labels: own })) },
+    ...Object.fromEntries(deletions),
+  });
+  const manager = await FakeManager.start({
+    onTunnel: (stream) => serveTunnel(stream, { n1: engine }),
+    methods: {
+      ListVolumes: async () => ({
+        copies: [...volumes.keys()].map((source) => ({ source, nodeId: 'n1', hostname: 'h1' })),
+      }),
+    },
+  });
+  t.after(() => Promise.all([manager.stop(), engine.stop()]));
+  manager.put('NODE', { id: 'n1', description: { hostname: 'h1' }, status: { state: 'READY' } });
+  const { code, err } = await runTsctl('stack rm --volumes shop', { env: manager.env, cwd: manager.directory });
+  assert.deepEqual([code, [...volumes.keys()]], [0, ['shop_db-diverged']], err);
+  assert.match(err, /not deleting volume shop_db-diverged on h1: .*`tsctl --node h1 volume rm shop_db-diverged`/);
+});
