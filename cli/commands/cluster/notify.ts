@@ -4,14 +4,16 @@ import { decodeText } from '../../../proto/base/text.ts';
 import type { Notification } from '../../../proto/gen/tallship/v1/Notification.ts';
 import type { NotifyTargetStatus } from '../../../proto/gen/tallship/v1/NotifyTargetStatus.ts';
 import { problemOfTarget, targetTypes } from '../../../proto/model/notify-target.ts';
-import type { Client } from '../../../proto/rpc/client.ts';
-import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import { note, print, type Io } from '../../base/io.ts';
+import { serviceCall } from '../../client/call-service.ts';
 import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { ago } from '../../output/units.ts';
 import { forEachArgument } from '../shared/for-each.ts';
 import { readData } from '../shared/read-data.ts';
+
+const call = serviceCall('Notifications', 'to send notifications');
 
 export function notifyCommand(context: Context): Command {
   return new Command('notify')
@@ -20,19 +22,6 @@ export function notifyCommand(context: Context): Command {
     .addCommand(showCommand(context))
     .addCommand(testCommand(context))
     .addCommand(removeCommand(context));
-}
-
-async function call<T>(
-  context: Context,
-  send: (api: Client<'Notifications'>, options: { signal: AbortSignal }) => Promise<T>,
-): Promise<T> {
-  const control = await context.control();
-  try {
-    return await control.call((_, options) => send(control.service('Notifications'), options));
-  } catch (error) {
-    if (toAppError(error).code !== 'unsupported') throw error;
-    throw new AppError('unsupported', 'the managers are too old to send notifications; upgrade all of them', error);
-  }
 }
 
 interface SetFlags {

@@ -3,20 +3,25 @@ import { sleep, systemClock } from '../../../proto/base/clock.ts';
 import { newId } from '../../../proto/base/id.ts';
 import type { PromoteVolumeRequestInput } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
 import type { PromotionStatus } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
-import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
+import { serviceCall } from '../../client/call-service.ts';
 import type { Context } from '../../context.ts';
 import { callOrRefuse } from '../../legacy/managers.ts';
-import { timestamp } from '../../output/units.ts';
+import { listSome, timestamp } from '../../output/units.ts';
 import { followMove, waitForMoved } from './move.ts';
 
 interface PromoteFlags {
   readonly hostIsOff?: boolean;
+  readonly force?: boolean;
   readonly dryRun?: boolean;
 }
 
+const call = serviceCall('VolumeReplication', 'to replicate volumes');
 const pollPeriodMs = 200;
+/** A host that was just switched off shows in the nodes' reports within two of their periods. */
+const probeWait = { attemptsMax: 6, delayMs: 2000 };
 
 export function promoteCommand(context: Context): Command {
   return new Command('promote')
@@ -24,12 +29,16 @@ export function promoteCommand(context: Context): Command {
     .argument('<volume>')
     .argument('[node]', 'hostname or ID of the node with the standby copy (default: the newest copy)')
     .option('--host-is-off', "confirm that the volume's unreachable host runs no containers")
+    .option('--force', 'accept that confirmation even if other nodes can still reach the host')
     .option('--dry-run', 'only show which copy would be used and what would be lost')
-    .action(async (source: string, node: string | undefined, { hostIsOff = false, dryRun = false }: PromoteFlags) => {
-      const request = { id: newId(), source, node: node ?? '', isConfirmed: hostIsOff, dryRun };
+    .action(async (source: string, node: string | undefined, { hostIsOff, force, dryRun = false }: PromoteFlags) => {
+      const request = { id: newId(), source, node: node ?? '', dryRun };
       const first = await promote(context, request);
       if (dryRun) return print(context.io, describePlan(first));
-      if (first.phase === 'PROMOTION_UNCONFIRMED') await confirm(context, first);
+      if (first.phase === 'PROMOTION_UNCONFIRMED') {
+        if (!hostIsOff) await confirm(context, first);
+        if (!force) await requireSilent(context, first.from);
+      }
       // The user has agreed to the loss on this node's copy.
       const confirmed = { ...request, node: first.to, isConfirmed: true };
       const started = first.phase === 'PROMOTION_UNCONFIRMED' ? await promote(context, confirmed) : first;
@@ -38,14 +47,8 @@ export function promoteCommand(context: Context): Command {
     });
 }
 
-async function promote(context: Context, request: PromoteVolumeRequestInput): Promise<PromotionStatus> {
-  const control = await context.control();
-  try {
-    return await control.call((_, options) => control.service('VolumeReplication').promote(request, options));
-  } catch (error) {
-    if (toAppError(error).code !== 'unsupported') throw error;
-    throw new AppError('unsupported', 'the managers are too old to replicate volumes; upgrade all of them', error);
-  }
+function promote(context: Context, request: PromoteVolumeRequestInput): Promise<PromotionStatus> {
+  return call(context, (api, options) => api.promote(request, options));
 }
 
 /** The duration is no upper limit: a host that is only cut off goes on writing. */
@@ -68,6 +71,35 @@ async function confirm({ io }: Context, status: PromotionStatus): Promise<void> 
     throw new AppError('failedPrecondition', `${risk}; switch it off, then repeat this with --host-is-off`);
   note(io, risk);
   if (!(await askYesNo(io, `Is ${from} switched off?`))) throw new AppError('cancelled', 'nothing was promoted');
+}
+
+async function requireSilent(context: Context, hostname: string): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
+    const witnesses = await nodesReaching(context, hostname);
+    if (witnesses.length === 0) return;
+    if (attempt === probeWait.attemptsMax) {
+      const advice = 'switch it off, or stop its containers and add --force';
+      const reason = `${hostname} is not off: it answers the probes of ${listSome(witnesses, 3)}`;
+      throw new AppError('failedPrecondition', `${reason}; ${advice}`);
+    }
+    if (attempt === 1) note(context.io, `waiting until no node reaches ${hostname}`);
+    await sleep(systemClock, probeWait.delayMs, context.io.signal);
+  }
+}
+
+/** A kernel answers probes even without its agent. Reports that cannot be read must not keep a service down. */
+async function nodesReaching(context: Context, hostname: string): Promise<string[]> {
+  const control = await context.control();
+  const { readReports } = await import('../../client/telemetry.ts');
+  const [nodes, reports] = await Promise.all([control.list('NODE'), readReports(control, 'flow').catch(() => [])]);
+  const readyIds = nodes.filter(({ status }) => status.state === 'READY').map(({ id }) => id);
+  const lostIds = nodes
+    .filter(({ id, description }) => description.hostname === hostname && !readyIds.includes(id))
+    .map(({ id }) => id);
+  return reports
+    .filter(({ nodeId }) => readyIds.includes(nodeId))
+    .filter(({ paths }) => paths.some(({ peerNodeId, state }) => lostIds.includes(peerNodeId) && state !== 'down'))
+    .map((report) => report.hostname);
 }
 
 async function followAsMove(context: Context, { id, from }: PromotionStatus): Promise<void> {

@@ -30,7 +30,7 @@ export async function startCliCluster(formatVersion: number): Promise<CliCluster
 }
 
 /** Serves a cluster that the caller stops. */
-export async function attachCli(cluster: SimulatedCluster): Promise<CliCluster> {
+export async function attachCli(cluster: SimulatedCluster, more: Implementations = {}): Promise<CliCluster> {
   const stopped = new AbortController();
   const directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
   const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');
@@ -46,6 +46,7 @@ export async function attachCli(cluster: SimulatedCluster): Promise<CliCluster> 
   const services: Implementations = {
     Control: control,
     VolumeReplication: { Promote: (request) => promoteVolume(cluster.store, request) },
+    ...more,
   };
   const server = await serve({ address: `unix:${socket}`, services, onError: () => undefined });
   // tsctl waits in real time, so the cluster's clock runs beside it.

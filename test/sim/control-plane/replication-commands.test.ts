@@ -95,6 +95,41 @@ describe('commands for replicated volumes', { concurrency: true }, () => {
     }
   });
 
+  it('promote believes that a host is off only once no node reaches it, or with --force', async (t) => {
+    for (const flag of ['', ' --force']) {
+      const cluster = await loseOwner(t);
+      let state = 'up';
+      const reportOf = (nodeId: string, pathState: string) => ({
+        nodeId,
+        hostname: nodeId,
+        runId: nodeId,
+        sequence: 1,
+        paths: [{ peerNodeId: 'node1', state: pathState }],
+      });
+      const unused = (): never => assert.fail();
+      const cli = await attachCli(cluster.sim, {
+        Telemetry: {
+          async *ReadFlows() {
+            yield { reports: [reportOf('node2', state), reportOf('removed', 'up')], caughtUp: true };
+          },
+          ReadStats: unused,
+          GetTopology: unused,
+          ListOutages: unused,
+        },
+      });
+      try {
+        const { code, err } = await cli.tsctl('volume promote --host-is-off data');
+        assert.match(err, /node1 is not off: it answers the probes of node2/);
+        assert.deepEqual([code, cluster.record().promotion], [1, undefined]);
+        if (flag === '') state = 'down';
+        const promoted = await cli.tsctl(`volume promote --host-is-off${flag} data`);
+        assert.deepEqual([promoted.code, cluster.nodesOf('db')], [0, [2]]);
+      } finally {
+        await cli.stop();
+      }
+    }
+  });
+
   it('volume update warns when it ends the failover of another volume', async (t) => {
     const cluster = await ReplicatedCluster.create(t, { labels: auto, volumes: ['data', 'files'] });
     await withCli(cluster, async (run) => {
