@@ -217,6 +217,7 @@ if (inOwnMounts(import.meta.filename))
       await assert.rejects(host.each(referenceOf(small), 'swap'), /no complete download/);
       await host.each(referenceOf(small), 'revert');
       assert.deepEqual([listing(small), fs.readdirSync(join(small, '..'))], [previous, ['data']]);
+      await assert.rejects(download(root, 0), /has a file system mounted at .*; restore it with --as/);
       await assert.rejects(download('data', 0, repositoryAt(damaged)), /restic failed/);
       await assert.rejects(host.each(referenceOf('data'), 'swap'), /no complete download/);
       await download('data', 0);

@@ -4,14 +4,15 @@ import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/St
 import { isJob } from '../../../proto/model/index.ts';
 import type { RestoreStatus } from '../../../proto/model/restore.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
-import type { Client } from '../../../proto/rpc/client.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
+import { serviceCall } from '../../client/call-service.ts';
 import type { Context } from '../../context.ts';
 import { shortId } from '../../output/units.ts';
 import { take } from '../shared/flags.ts';
 import { parseTimestamp } from '../shared/timestamp.ts';
+import { waitForPreparation } from '../volume/preparation.ts';
 import { keptLines, planLines } from './restore-text.ts';
 import { readRecoveryKey, readTarget, refuseOtherFlags, withTargetFlags, type TargetFlags } from './target.ts';
 
@@ -32,6 +33,7 @@ interface RestoreFlags extends TargetFlags {
   readonly force?: boolean;
 }
 
+const call = serviceCall('Restores', 'to restore backups');
 const pollPeriodMs = 200;
 /** The leader goes on cleaning up after the command has returned. */
 const cleanUpPollsMax = 100;
@@ -80,20 +82,6 @@ export function restoreCommand(context: Context): Command {
       : await start(context, { source: source ?? '', ...(repository && { repository }) }, flags);
     if (status !== undefined) await follow(context, status);
   });
-}
-
-/** Retries across a change of leader. */
-async function call(
-  context: Context,
-  send: (api: Client<'Restores'>, options: { signal: AbortSignal }) => Promise<RestoreStatus>,
-): Promise<RestoreStatus> {
-  const control = await context.control();
-  return control
-    .call((_, options) => send(control.service('Restores'), options))
-    .catch((error: unknown) => {
-      if (toAppError(error).code !== 'unsupported') throw error;
-      throw new AppError('unsupported', 'the managers are too old to restore backups; upgrade all of them', error);
-    });
 }
 
 async function repositoryOf({ io }: Context, flags: RestoreFlags): Promise<StartRestoreRequestInput['repository']> {
@@ -211,6 +199,8 @@ async function waitUntilRunning(
     if (failure !== undefined)
       throw new AppError('failedPrecondition', `the data is restored, but stack ${stack} did not start: ${failure}`);
   }
+  // A replicated volume is restored outside the pool, and its conversion restarts the services.
+  await waitForPreparation(context, ({ source }) => items.some(({ data }) => data.source === source));
   // A service that was waiting for its data had no task to stop.
   const { copies } = await control.call((api, options) => api.listVolumes({}, options));
   const users = copies

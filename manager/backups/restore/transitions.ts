@@ -6,7 +6,7 @@ import type { Restore, RestoreItem, RestoreStatus } from '../../../proto/model/r
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { isActive } from '../../volumes/move/state.ts';
-import { noteReplaced } from '../../volumes/replication/state.ts';
+import { explainHold, noteReplaced } from '../../volumes/replication/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutCopy, withoutLineage } from '../../volumes/volumes.ts';
 import { currentHolder } from './hosts.ts';
 import { isUp, usersOf } from './state.ts';
@@ -21,15 +21,15 @@ export function setStatus(tx: Transaction, id: string, fields: Partial<RestoreSt
   tx.patch('RESTORE', id, { status: { ...underway(tx, id).status, ...fields } });
 }
 
-/** A move or a promotion would change the owner behind the restore's back. */
+/** A move, a promotion or a conversion would replace the volume behind the restore's back. */
 export function requireAtRest(restore: Pick<Restore, 'status'>, view: View): void {
   const moved = view.list('VOLUME_MOVE').flatMap((move) => (isActive(move) ? move.sources : []));
-  const promoted = view.list('REPLICATION').filter(({ promotion }) => promotion?.error === '');
-  const busy = [...moved, ...promoted.map(({ id }) => id)].find((source) => itemsAround(restore, source).length > 0);
+  const held = view.list('REPLICATION').filter(({ id }) => explainHold(id, view) !== undefined);
+  const busy = [...moved, ...held.map(({ id }) => id)].find((source) => itemsAround(restore, source).length > 0);
   if (busy !== undefined)
     throw new AppError(
       'failedPrecondition',
-      `${describeSource(busy)} is being moved or promoted; try again after that`,
+      `${describeSource(busy)} is being moved, promoted or prepared for replication; try again after that`,
     );
 }
 

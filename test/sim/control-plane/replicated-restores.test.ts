@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { stateDirectory } from './disk.ts';
+import { ReplicatedCluster } from './replicated-cluster.ts';
+import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
+
+test('a restore gives a replicated volume a higher generation, and its standby the restored data', async (t) => {
+  const data = await ReplicatedCluster.create(t);
+  const cluster = new RestoreCluster(t, data, new FakeRepository());
+  const generation = (): number => data.sim.store.view().get('VOLUME', 'data')?.generation ?? 0;
+  const before = generation();
+  await cluster.backUp();
+  data.write(1, 'b');
+  await data.wait(35);
+  assert.deepEqual(data.pool(2).snapshotsOf('data'), [['a', 'b']]);
+  // The restored volume is outside the pool.
+  cluster.onStep = ({ type }) =>
+    type === 'swap' && data.agent(1).machine.disk.moveTree(`${stateDirectory}/volumes/data/basis`);
+  const { code, err } = await cluster.tsctl('data');
+  assert.match(err, /preparing volume data for copies/);
+  assert.deepEqual([code, data.record().pooledNodeId, data.nodesOf('db')], [0, 'node1', [1]]);
+  await data.settle();
+  assert.deepEqual([generation(), data.pool(2).snapshotsOf('data')], [before + 1, [['a']]]);
+});
+
+test('a restore for a lost owner warns of a newer standby copy, and keeps it as a volume', async (t) => {
+  const data = await ReplicatedCluster.create(t);
+  const cluster = new RestoreCluster(t, data, new FakeRepository());
+  await cluster.backUp();
+  data.write(1, 'b');
+  await data.wait(35);
+  await data.power(1, 'off');
+  const { warnings } = await cluster.restore({ source: 'data', node: 'node3' });
+  assert.match(warnings.join(), /a standby copy is newer than the backup/);
+  const kept = /^data-diverged-node2-\S+/m.exec(data.copies().join('\n'))?.[0] ?? 'none';
+  assert.deepEqual([cluster.seenBy('db', 'data'), data.rows(2, kept)], [['node3: a'], ['a', 'b']]);
+});
+
+test('a restore is refused while the conversion is replacing the volume', async (t) => {
+  const data = await ReplicatedCluster.create(t, {
+    prepare({ sim }) {
+      sim.replicas.beforeStep = (step) => step.type === 'convert' && step.isFinal && new Promise(() => undefined);
+    },
+  });
+  const cluster = new RestoreCluster(t, data, new FakeRepository());
+  await cluster.backUp();
+  await assert.rejects(cluster.begin({ source: 'data' }), /is being moved, promoted or prepared for replication/);
+});
