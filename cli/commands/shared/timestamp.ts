@@ -6,7 +6,7 @@ export function parseTimestamp(text: string, nowMs: number): Parsed<number> {
   if (/^\d+(\.\d+)?$/.test(text)) return good(Math.round(Number(text) * 1000));
   const span = parseDuration(text);
   if (span.ok) return good(nowMs - span.value);
-  const at = Date.parse(/([zZ]|[+-]\d\d:?\d\d)$/.test(text) || !text.includes('T') ? text : `${text}Z`);
+  const at = Date.parse(/([zZ]|[+-]\d\d:?\d\d)$/.test(text) || !/\d[T ]\d\d:\d\d/.test(text) ? text : `${text}Z`);
   return Number.isNaN(at)
     ? bad(`invalid time '${text}': use a duration such as 10m or a timestamp such as 2026-01-02T10:00:00Z`)
     : good(at);
