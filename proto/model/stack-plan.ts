@@ -6,6 +6,7 @@ import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
 import { deployedReplicas } from './kept-scale.ts';
 import { behaviorLabel } from './service-options.ts';
 import { imageLabel } from './stack.ts';
+import { withoutVolumeSettings } from './replication-options.ts';
 
 /** Specs of a stack with all their defaults filled in, so that they can be compared with stored ones. */
 export interface StackSpecs {
@@ -116,9 +117,12 @@ function stepsOf<Spec extends { readonly name: string }>(
   return [...steps, ...extra];
 }
 
-/** Lists project files apart from their mounts, so that an edit is one short line. The image label already shows a rebuild. */
+/**
+ * Lists project files apart from their mounts, so that an edit is one short line. The image label already shows a rebuild,
+ * and the plan's lines for volumes show their settings.
+ */
 function readable(spec: ServiceSpec): unknown {
-  const { imageContent: _imageContent, mounts, ...container } = spec.task.container;
+  const { imageContent: _imageContent, mounts, ...container } = withoutVolumeSettings(spec.task).container;
   const files = mounts.flatMap(({ target, project }): [string, string][] => {
     if (project === undefined) return [];
     const version = project.digest.slice('sha256:'.length).slice(0, 12) || 'not sent';

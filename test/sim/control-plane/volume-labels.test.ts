@@ -46,7 +46,9 @@ describe('volume labels', { concurrency: true }, () => {
     const change = /~ volume shop_data: tallship.copies: unset -> 2/;
     assert.match(await shop.deploy({ labels: two }, { flags: '--dry-run' }), change);
     assert.deepEqual(shop.labels(), {});
-    assert.match(await shop.deploy({ labels: two }), change);
+    const output = await shop.deploy({ labels: two });
+    assert.match(output, change);
+    assert.doesNotMatch(output, /mounts/);
     assert.deepEqual(shop.labels(), two);
     assert.doesNotMatch(await shop.deploy({ labels: two }), /tallship.copies:/);
     assert.match(await shop.deploy({}), /tallship.copies: 2 -> unset/);
