@@ -37,7 +37,8 @@ export function explainConstraint(pin: Place, reason: string, volumes: Volumes):
 }
 
 function lossOf(source: string, lostAtMs: number | undefined, { view }: Volumes): Omit<Loss, 'hostname'> {
-  return { source, lostAtMs, replication: view.get('REPLICATION', source), runs: view.list('BACKUP_RUN') };
+  const [replication, labels] = [view.get('REPLICATION', source), view.get('VOLUME_SETTINGS', source)?.labels];
+  return { source, lostAtMs, replication, labels, runs: view.list('BACKUP_RUN') };
 }
 
 /** Why the node that holds the data takes no tasks; undefined when it does. */

@@ -2,6 +2,7 @@
 import type { BackupRun } from '../gen/tallship/v1/BackupRun.ts';
 import type { Replication } from '../gen/tallship/v1/Replication.ts';
 import { isRestorable, isSaved } from './backups.ts';
+import { volumeOptionsOf, type Labels } from './replication-options.ts';
 
 export interface Loss {
   readonly source: string;
@@ -9,6 +10,8 @@ export interface Loss {
   /** When the node was found to be lost, if that is known. */
   readonly lostAtMs: number | undefined;
   readonly replication: Replication | undefined;
+  /** The volume's labels in effect. */
+  readonly labels?: Labels | undefined;
   readonly runs: readonly BackupRun[];
 }
 
@@ -44,7 +47,10 @@ export function recoveriesOf({ source, lostAtMs, replication, runs }: Omit<Loss,
 
 /** What a user can do besides bringing the node back. */
 export function explainChoices(loss: Loss): string {
-  const { source, hostname, replication } = loss;
+  const { source, hostname, replication, labels = {} } = loss;
+  // Every other choice would lose more.
+  if (replication?.failoverError === '' && volumeOptionsOf(labels).failover === 'auto')
+    return 'wait for the automatic failover';
   const found = recoveriesOf(loss);
   const manual = `restore a backup on another node and run ${command('volume', 'adopt', source, 'NODE')}`;
   const forget = `give up the data with ${command('volume', 'forget', source, hostname)}`;
