@@ -1,4 +1,4 @@
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import * as z from 'zod';
 import { ByteReader } from '../../proto/base/byte-reader.ts';
 import { blobsOf, isWithin, manifestBytesMax, type ContentHost, type TreeManifest } from '../../proto/model/content.ts';
@@ -6,6 +6,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { isReadOnly } from '../../proto/rpc/read-only.ts';
 import { parseManifest, requireTree, type Content } from '../content/index.ts';
 import type { Exchange } from '../engine-api/index.ts';
+import { readBootId } from '../host/index.ts';
 import type { Membership } from '../membership/index.ts';
 import { route, type AgentRoute } from './route.ts';
 
@@ -66,7 +67,8 @@ async function describeHost(
   const path = isReadOnly(exchange.headers) ? '' : exchange.text('path');
   return {
     nodeId: membership.member?.nodeId ?? '',
-    bootId: await readFile('/proc/sys/kernel/random/boot_id', 'utf8'),
+    // Released clients compare it with the file's content.
+    bootId: `${readBootId()}\n`,
     pathId: await stat(path).then(
       ({ dev, ino }) => `${dev}:${ino}`,
       () => '',
