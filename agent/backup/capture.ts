@@ -118,7 +118,7 @@ class Capture {
       volumes.inspect(source);
       this.#releases.push(() => volumes.release(user));
       path = await volumes.mount(source, user);
-      if (volumes.isPooled(source)) return;
+      if (volumes.isPooled(source) && !volumes.pool?.inspect(volumes.directoryOf(source))?.hasChildren) return;
     }
     if (!volumes.driver.exists(path)) throw new AppError('notFound', `${describeSource(source)} does not exist`);
     const work = join(this.#staging, String(this.#copies.size));

@@ -175,8 +175,12 @@ class DirtyServices {
       if (event.action === 'removed' || !isRoutineStart(event.object, view)) this.#now.add(serviceId);
       else this.#routine.add(serviceId);
     }
-    // A task on a node that is down may wait for its volume to be given up.
-    for (const { nodeId } of event.kind === 'VOLUME' ? (event.previous ?? event.object).copies : []) {
+    // A task on a node that is down may wait for its volume to be given up, and says whether that will fail over.
+    const isFailoverNews =
+      event.kind === 'VOLUME_SETTINGS' ||
+      (event.kind === 'REPLICATION' && event.object.failoverError !== event.previous?.failoverError);
+    const failingOver = isFailoverNews ? view.get('VOLUME', event.object.id) : undefined;
+    for (const { nodeId } of (event.kind === 'VOLUME' ? (event.previous ?? event.object) : failingOver)?.copies ?? []) {
       if (view.get('NODE', nodeId)?.status.state !== 'READY') this.#addNode(nodeId, view);
     }
     // Its updates no longer wait for slow starts.

@@ -28,7 +28,8 @@ export class OutageFacts {
   /** What a user can do about data on a node that is down. */
   choicesFor(source: string, { description: { hostname }, updatedAtMs: lostAtMs }: Node): string {
     const [replication, runs] = [this.#view.get('REPLICATION', source), this.#view.list('BACKUP_RUN')];
-    return explainChoices({ source, hostname, lostAtMs, replication, runs });
+    const labels = this.#view.get('VOLUME_SETTINGS', source)?.labels;
+    return explainChoices({ source, hostname, lostAtMs, replication, labels, runs });
   }
 
   /** The task can write to something that outlives it. Only its node knows of the volumes that its image declares. */

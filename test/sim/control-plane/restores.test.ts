@@ -403,3 +403,11 @@ test('an undo refuses a stale copy that has been in use since, and a restored sn
   await data.settle();
   assert.deepEqual(data.agent(2).disk.rows.get('/srv/files'), ['new']);
 });
+
+test('only the last 20 restores can be undone', async (t) => {
+  const cluster = await start(t);
+  const ids: string[] = [];
+  while (ids.length < 21) ids.push((await cluster.restore({ source: 'shop_data' }, 3000)).id);
+  await assert.rejects(cluster.begin({ undo: ids[0] ?? '' }), /no such restore/);
+  assert.equal((await cluster.restore({ undo: ids[1] ?? '' })).error, '');
+});
