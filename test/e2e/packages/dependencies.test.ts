@@ -15,7 +15,7 @@ const needs = (...programs: string[]): { skip: string | false } => ({
   ),
 });
 
-/** A host with the installer's scripts in /srv, and no nats-server. */
+/** A host with the installer's scripts in /srv, and no nats-server or haproxy. */
 async function openHost(t: TestContext): Promise<OverlayHost> {
   const host = new OverlayHost();
   t.after(() => host.close());
@@ -23,7 +23,9 @@ async function openHost(t: TestContext): Promise<OverlayHost> {
   for (const name of ['install', 'install-packages', 'check-host', 'configure-host', 'packages', 'agent.yaml'])
     cpSync(join(projectDirectory, 'deploy', name), join(host.files, name));
   await host.start();
-  await host.shell('cp /mnt/* /srv; rm -f /usr/sbin/nats-server /usr/bin/nats-server /usr/local/bin/nats-server');
+  await host.shell(
+    'cp /mnt/* /srv; rm -f /usr/sbin/nats-server /usr/bin/nats-server /usr/local/bin/nats-server /usr/sbin/haproxy',
+  );
   return host;
 }
 
@@ -63,7 +65,9 @@ sys.exit(installer.wait())`;
 
 test("apt: holds back its own services, but not those of cloud-init's packages", needs(), async (t) => {
   const host = await openHost(t);
-  await host.shell(`${aptRepository('nats-server', 'nginx')}; echo host nats-server >/srv/packages`);
+  await host.shell(
+    `${aptRepository('haproxy', 'nats-server', 'nginx')}; printf 'host %s\\n' haproxy nats-server >/srv/packages`,
+  );
   assert.equal(await canRunNatsServer({ run: (script) => host.shell(script) }), true);
   assert.equal(await host.shell('ls /var/lib/apt/lists'), '');
   await host.shell(`apt-get -qq update
@@ -72,7 +76,7 @@ test("apt: holds back its own services, but not those of cloud-init's packages",
     bash /srv/install-packages >/run/output; wait; dpkg-query -W nats-server nginx; test ! -e /usr/sbin/policy-rc.d`);
   assert.equal(
     await host.shell('cat /run/started; grep disable /run/systemctl.log'),
-    'nginx\n-q disable nats-server.service',
+    'nginx\n-q disable haproxy.service\n-q disable nats-server.service',
   );
 });
 
@@ -93,7 +97,7 @@ test(
   needs('dnf', 'rpmbuild', 'createrepo_c'),
   async (t) => {
     const names =
-      'ca-certificates catatonit conmon conntrack-tools containers-common crun e2fsprogs iproute iptables-nft nftables rsync wireguard-tools xz';
+      'ca-certificates catatonit conmon conntrack-tools containers-common crun e2fsprogs haproxy iproute iptables-nft nftables rsync wireguard-tools xz';
     const host = await openHost(t);
     await host.shell(String.raw`rm /usr/bin/apt-get; mkdir -p /etc/yum.repos.d /etc/dnf/vars; echo 9 >/etc/dnf/vars/releasever
     { printf 'Name: all\nVersion: 1\nRelease: 1\nSummary: empty\nLicense: none\nBuildArch: noarch\n%%description\n'
@@ -107,7 +111,10 @@ test(
       /repositories: nats-server libisal or isa-l btrfs-progs restic$/,
     );
     assert.equal(await host.shell(String.raw`rpm -qa --qf '%{NAME}\n' | sort | xargs`), names);
-    assert.match(await host.shell('bash /srv/check-host'), /^note: without nats-server this host can only be a worker/);
+    assert.match(
+      await host.shell('bash /srv/check-host'),
+      /^note: without nats-server this host can only be a worker.*without haproxy/s,
+    );
     await host.shell('cp /bin/true /usr/local/bin/nats-server');
     assert.equal(await canRunNatsServer({ run: (script) => host.shell(script) }), true);
   },

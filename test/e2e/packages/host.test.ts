@@ -78,11 +78,11 @@ describe('host packages', { skip }, () => {
     await expectRemoved();
   });
 
-  it("the Debian package replaces a tarball installation, and leaves the host's nats-server alone", async () => {
+  it("the Debian package replaces a tarball installation, and leaves the host's services alone", async () => {
     await shell(`${install}; touch /usr/lib/tallship/bin/old.js; : >/run/systemctl.log; ${installDeb}`);
     await expectInstalled(/^\/usr\/lib\//);
     await shell('test ! -e /usr/lib/tallship/bin/old.js');
-    assert.doesNotMatch(await shell('cat /run/systemctl.log'), /(stop|disable) nats/);
+    assert.doesNotMatch(await shell('cat /run/systemctl.log'), /(stop|disable) (nats|haproxy)/);
     assert.match(await shell('! /mnt/tallship/install 2>&1'), /installed from a Debian package/);
   });
 
@@ -93,9 +93,16 @@ describe('host packages', { skip }, () => {
     await expectRemoved();
   });
 
+  it('an upgrade disables an HAProxy that came as a dependency', async () => {
+    await shell(`${installDeb}; dpkg --no-triggers --force-depends --purge haproxy; : >/run/systemctl.log`);
+    await shell('dpkg --no-triggers --ignore-depends=haproxy -i /mnt/tallship.deb');
+    assert.match(await shell('cat /run/systemctl.log'), /disable haproxy.*stop haproxy/s);
+    await shell('dpkg --no-triggers --purge tallship');
+  });
+
   it("disables a nats-server that came as a dependency, and keeps the host's docker", async () => {
     await shell(`dpkg --no-triggers --purge nats-server; : >/run/systemctl.log; cp /bin/true /usr/local/bin/docker`);
-    await shell('dpkg --no-triggers --ignore-depends=nats-server -i /mnt/tallship.deb');
+    await shell('dpkg --no-triggers --ignore-depends=nats-server,haproxy -i /mnt/tallship.deb');
     assert.match(await shell('cat /run/systemctl.log'), /disable nats-server.*stop nats-server/s);
     await shell('dpkg --no-triggers --remove tallship; cmp /bin/true /usr/local/bin/docker');
   });
