@@ -143,6 +143,13 @@ if (inOwnMounts(import.meta.filename)) {
       assert.equal(await reached('https://shop.test/', { method: 'POST', body: Buffer.alloc(20 << 20) }), 'web');
     });
 
+    test('limits the size of headers', async () => {
+      const withHeader = (bytes: number): Promise<unknown> =>
+        reached('http://new.test/', { headers: { cookie: 'a'.repeat(bytes) } });
+      assert.equal(await withHeader(14 << 10), 'web');
+      assert.match(String(await withHeader(16 << 10)), /^(400|431)$/);
+    });
+
     test('answers health checks on any host', async () => {
       for (const origin of ['http://10.0.0.1', 'http://shop.test', 'https://other.test'])
         assert.equal((await send(`${origin}/.well-known/tallship/health`)).body, 'ok\n');

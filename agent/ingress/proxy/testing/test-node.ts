@@ -126,7 +126,7 @@ async function ip(networkNamespace: string, ...commands: string[]): Promise<void
   await runOrThrow('ip', ['-batch', '-'], { networkNamespace, input: commands.join('\n') });
 }
 
-export type SendOptions = RequestOptions & {
+export type SendOptions = Omit<RequestOptions, 'headers'> & {
   readonly body?: string | Buffer;
   readonly headers?: Record<string, string>;
 };
