@@ -53,6 +53,10 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
   ),
   service: inCluster('Manage services', async () => (await import('./service/index.ts')).serviceCommand),
   task: inCluster('Inspect and access service tasks', async () => (await import('./task.ts')).taskCommand),
+  ingress: inCluster(
+    'Manage the domains of services and their certificates',
+    async () => (await import('./ingress/index.ts')).ingressCommand,
+  ),
   backup: inCluster(
     "Back up and restore the cluster's data",
     async () => (await import('./backup/index.ts')).backupCommand,

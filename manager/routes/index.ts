@@ -1,1 +1,3 @@
 export { claimRoutes, findDuplicateRoutes } from './claims.ts';
+export { ingressOverview } from './overview.ts';
+export { configureIngress, settingsAfter } from './settings.ts';

@@ -14,6 +14,7 @@ import { applyDomainDefaults } from './domain-defaults.ts';
 import { emptyPolicy, flagsOn, windowsFlags } from './flags.ts';
 import { pinTask, withPinFlag, type PinFlags } from './pin-image.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
+import { reportUrls } from '../shared/urls.ts';
 import { withPreparedVolumes } from '../volume/preparation.ts';
 
 export interface WaitFlags {
@@ -106,6 +107,7 @@ export function createCommand(context: Context): Command {
     const service = await createService(await context.control(), spec);
     print(context.io, service.id);
     await follow(context, [service], flags);
+    if (!flags.detach) await reportUrls(context, [service.spec], flags.quiet);
   });
 }
 

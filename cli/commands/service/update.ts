@@ -14,6 +14,7 @@ import { applyDomainDefaults } from './domain-defaults.ts';
 import { flagsOn, windowsFlags } from './flags.ts';
 import { applyResolvedImage, resolveImage, withPinFlag, type PinFlags } from './pin-image.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
+import { reportUrls } from '../shared/urls.ts';
 
 interface UpdateFlags extends WaitFlags, AuthFlags, PinFlags {
   readonly rollback?: boolean;
@@ -42,6 +43,7 @@ export function updateCommand(context: Context): Command {
           });
       print(context.io, service.spec.name);
       await follow(context, [service], flags);
+      if (!flags.detach) await reportUrls(context, [service.spec], flags.quiet);
     });
 }
 

@@ -4,6 +4,7 @@ import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { reportPortProblems } from '../service/listeners.ts';
+import { reportUrls } from '../shared/urls.ts';
 import { withFileFlags } from './content.ts';
 import { desiredStack } from './desired.ts';
 import { diffStack } from './diff.ts';
@@ -60,5 +61,8 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   });
   await followDeployment(context, status, flags, report);
   await warnOfMissingData(context, specs.services);
-  if (!flags.detach) await reportPortProblems(context, specs.services);
+  if (flags.detach) return;
+  await reportPortProblems(context, specs.services);
+  const urls = await reportUrls(context, specs.services, flags.quiet);
+  if (urls.length > 0) report.urls = urls;
 }

@@ -24,6 +24,7 @@ export interface Report {
   changes: readonly PlannedChange[];
   error: string | null;
   rollbackError: string | null;
+  urls?: readonly string[];
 }
 
 export interface ReportFlags {

@@ -1,4 +1,5 @@
 import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
+import { formatRoute } from '../../../proto/model/domain-name.ts';
 import {
   isGlobal,
   isJob,
@@ -9,6 +10,7 @@ import {
   type Task,
 } from '../../../proto/model/index.ts';
 import { judge } from '../../../proto/model/judge.ts';
+import { domainOf } from '../../../proto/model/routes.ts';
 import { imageLabel } from '../../../proto/model/stack.ts';
 import {
   hasFailed,
@@ -83,7 +85,7 @@ export function statusOf(service: Service, tasks: readonly Task[], view: StackVi
         imageLabel in labels ? `${image}@${labels[imageLabel]}` : image,
       ),
     ),
-    addresses: service.stopped ? [] : addressesOf(service, up, view),
+    addresses: service.stopped ? [] : [...urlsOf(service), ...addressesOf(service, up, view)],
     nodes: distinct(up.flatMap(({ nodeId }) => view.nodes.get(nodeId)?.description.hostname ?? [])),
   };
 }
@@ -163,6 +165,11 @@ function problemOf(
     cause,
     next: failed.status.state === 'REJECTED' ? `tsctl service ps --no-trunc ${task.serviceName}` : command('logs'),
   };
+}
+
+function urlsOf(service: Service): string[] {
+  const { routes = [], https } = domainOf(service) ?? {};
+  return routes.map((route) => `${https === 'HTTPS_OFF' ? 'http' : 'https'}://${formatRoute(route)}`);
 }
 
 /** Every node serves an ingress port, so only one is shown, preferably one that runs a task. */

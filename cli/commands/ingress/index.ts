@@ -1,0 +1,13 @@
+import { Command } from 'commander';
+import type { Context } from '../../context.ts';
+import { configureCommand } from './configure.ts';
+import { inspectCommand, listCommand, nodesCommand } from './list.ts';
+
+export function ingressCommand(context: Context): Command {
+  return new Command('ingress')
+    .description('Manage the domains of services and their certificates')
+    .addCommand(listCommand(context))
+    .addCommand(inspectCommand(context))
+    .addCommand(nodesCommand(context))
+    .addCommand(configureCommand(context));
+}

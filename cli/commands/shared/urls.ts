@@ -1,0 +1,68 @@
+/** How a deploy ends for services with a domain. */
+import { sleep, systemClock } from '../../../proto/base/clock.ts';
+import type { IngressOverview } from '../../../proto/gen/tallship/v1/IngressOverview.ts';
+import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { formatRoute } from '../../../proto/model/domain-name.ts';
+import { optionsOf } from '../../../proto/model/service-options.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
+import { note, print } from '../../base/io.ts';
+import { getIngress } from '../../client/ingress.ts';
+import type { Context } from '../../context.ts';
+
+/** Let's Encrypt usually needs a few seconds. */
+const waitMsMax = 30_000;
+const pollPeriodMs = 250;
+
+export function expiryOf({ certificate }: RouteStatus): string {
+  return certificate?.expiresAtMs ? new Date(certificate.expiresAtMs).toISOString().slice(0, 10) : '';
+}
+
+/** A domain is served over HTTP until it has a certificate. */
+export function urlOf(route: RouteStatus): string {
+  return `${route.certificate?.expiresAtMs ? 'https' : 'http'}://${formatRoute(route)}`;
+}
+
+/** Waits briefly for the proxies and for first certificates, prints the services' URLs and returns them. Never fails. */
+export async function reportUrls(context: Context, specs: readonly ServiceSpec[], isQuiet = false): Promise<string[]> {
+  const { io } = context;
+  const names = specs.filter((spec) => optionsOf(spec).domain !== undefined).map(({ name }) => name);
+  if (names.length === 0) return [];
+  try {
+    const routes = await settledRoutes(context, names, isQuiet);
+    for (const route of routes) {
+      const problems = [route.error, route.certificate?.error].filter(Boolean);
+      for (const problem of problems) note(io, `warning: ${formatRoute(route)}: ${problem}`);
+    }
+    if (!isQuiet) for (const route of routes) print(io, `${urlOf(route)} -> ${route.service}${certificateText(route)}`);
+    return routes.map(urlOf);
+  } catch (error) {
+    note(io, `note: the domains were not checked: ${toAppError(error).message}; see \`tsctl ingress ls\``);
+    return [];
+  }
+}
+
+async function settledRoutes(context: Context, names: readonly string[], isQuiet: boolean): Promise<RouteStatus[]> {
+  const control = await context.control();
+  const deadlineMs = systemClock.now() + waitMsMax;
+  let isAnnounced = isQuiet;
+  for (;;) {
+    const { routes: all, nodes }: IngressOverview = await getIngress(control);
+    const routes = all.filter(({ service }) => names.includes(service));
+    const hasProxy = nodes.some(({ error }) => error === '');
+    const isPending = hasProxy && routes.some(({ certificate }) => certificate?.state === 'pending');
+    const isSettled = !isPending && nodes.every(({ state }) => state !== 'updating');
+    if (isSettled || systemClock.now() >= deadlineMs) return routes;
+    if (isPending && !isAnnounced) note(context.io, 'waiting for certificates');
+    isAnnounced ||= isPending;
+    await sleep(systemClock, pollPeriodMs, context.io.signal);
+  }
+}
+
+function certificateText(route: RouteStatus): string {
+  const { certificate } = route;
+  if (certificate === undefined) return '';
+  if (certificate.expiresAtMs === 0)
+    return certificate.state === 'unavailable' ? ' (no certificate)' : ' (no certificate yet; see `tsctl ingress ls`)';
+  return ` (certificate ${certificate.state === 'expired' ? 'expired on' : 'valid until'} ${expiryOf(route)})`;
+}

@@ -1,0 +1,45 @@
+import type { IngressNodeState } from '../../proto/model/ingress-nodes.ts';
+import type { Implementation } from '../../proto/rpc/index.ts';
+import type { RaftNode } from '../raft/index.ts';
+import { configureIngress, ingressOverview, settingsAfter } from '../routes/index.ts';
+import type { Store } from '../store/index.ts';
+import { actorOf, requireOperator } from './access.ts';
+import { checkIngressHosts } from './ingress-hosts.ts';
+import { intercept } from './intercept.ts';
+import type { LeaderClient } from './leader-client.ts';
+import type { OpenTunnel } from './tunnel.ts';
+
+type Ingress = Implementation<'Ingress'>;
+
+export interface IngressOptions {
+  readonly store: Store;
+  readonly raft: Pick<RaftNode, 'linearizableRead'>;
+  readonly openTunnel: OpenTunnel;
+  readonly proxies: () => readonly IngressNodeState[];
+}
+
+/** As the leader answers. */
+export function createIngress({ store, raft, openTunnel, proxies }: IngressOptions): Ingress {
+  return {
+    async GetIngress(_, { signal }) {
+      await raft.linearizableRead(signal);
+      return ingressOverview(store.view(), proxies(), Date.now());
+    },
+    async ConfigureIngress(request, context) {
+      const view = store.view();
+      const change = { before: view, after: view, settings: settingsAfter(view, request) };
+      const { errors, warnings } = await checkIngressHosts(openTunnel, change);
+      if (errors[0] !== undefined) throw errors[0];
+      await store.update((tx) => configureIngress(tx, request), actorOf(context));
+      return { warnings: [...warnings] };
+    },
+  };
+}
+
+export function ingressService(options: IngressOptions, leader: Pick<LeaderClient, 'isLeading' | 'to'>): Ingress {
+  return intercept('Ingress', createIngress(options), async ({ name, input, context }, next) => {
+    requireOperator(context, options.store.view());
+    if (leader.isLeading) return next(input, context);
+    return Reflect.get(leader.to('Ingress', context), name.charAt(0).toLowerCase() + name.slice(1))(input);
+  });
+}
