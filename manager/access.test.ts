@@ -70,6 +70,8 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Restores.GetRestore': readers,
   'Restores.StartRestore': admins,
   'Restores.CancelRestore': admins,
+  'Ingress.GetIngress': readers,
+  'Ingress.ConfigureIngress': admins,
   'LogStore.Append': nodes,
   'StateEncryption.GetKeySettings': ['local'],
   'StateEncryption.UseDataKey': ['local'],

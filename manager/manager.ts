@@ -97,6 +97,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
           control: services.Control,
           telemetry: services.Telemetry,
           notifications: services.Notifications,
+          ingress: services.Ingress,
           backups: services.Backups,
           restores: services.Restores,
           replication: services.VolumeReplication,

@@ -11,8 +11,10 @@ import {
 } from './api/index.ts';
 import { backupsService, type BackupsServiceOptions } from './api/backups.ts';
 import { certificatesService } from './api/certificates.ts';
+import { ingressService } from './api/ingress.ts';
 import { restoresService, type RestoresServiceOptions } from './api/restores.ts';
 import { stateEncryption } from './api/state-encryption.ts';
+import type { OpenTunnel } from './api/tunnel.ts';
 import { volumeReplication } from './api/volume-replication.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
@@ -50,18 +52,26 @@ export function createServices({
   Required<
     Pick<
       Implementations,
-      'Certificates' | 'Control' | 'Telemetry' | 'Notifications' | 'Backups' | 'Restores' | 'VolumeReplication'
+      | 'Certificates'
+      | 'Control'
+      | 'Ingress'
+      | 'Telemetry'
+      | 'Notifications'
+      | 'Backups'
+      | 'Restores'
+      | 'VolumeReplication'
     >
   > {
   const clusterMetrics = new ClusterMetrics(store, raft);
+  const openTunnel: OpenTunnel = async (nodeId, address) => {
+    const current = dispatcher();
+    if (current === undefined) throw new NotLeaderError('this manager is no longer the leader');
+    return current.openTunnel(nodeId, address);
+  };
   const control = createControl({
     store,
     raft,
-    openTunnel: async (nodeId, address) => {
-      const current = dispatcher();
-      if (current === undefined) throw new NotLeaderError('this manager is no longer the leader');
-      return current.openTunnel(nodeId, address);
-    },
+    openTunnel,
     readLogs: (request, signal) => bus.readLogs(request, signal),
     readMetrics: async () => (await metrics.metrics()) + (await clusterMetrics.text()),
   });
@@ -70,6 +80,7 @@ export function createServices({
     Telemetry: telemetryService(store, bus),
     Notifications: notificationsService(store, raft, leader),
     Certificates: certificatesService(store, raft, leader),
+    Ingress: ingressService({ store, raft, openTunnel, proxies: () => dispatcher()?.ingress.nodes() ?? [] }, leader),
     Backups: backupsService({ store, raft, leader, backups }),
     VolumeReplication: volumeReplication(store, leader),
     Restores: restoresService({ store, raft, leader, restores }),

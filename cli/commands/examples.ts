@@ -20,6 +20,12 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "--schedule '0 * * * *' --keep-hourly 24",
   ],
   'backup ls': ['latest', '-o json'],
+  'ingress inspect': ['shop.example.org', 'https://shop.example.org/api/users'],
+  'ingress configure': [
+    '--constraint node.labels.ingress==true',
+    '--trusted-proxy 10.0.0.0/24 --proxy-protocol',
+    '--acme-directory https://ca.internal/acme/directory --acme-ca-file root.pem',
+  ],
   'machine init': ['admin@vm1', '--name production --advertise-addr eth1 root@203.0.113.10'],
   'machine add': ['admin@vm2 admin@vm3', '--role manager admin@vm4 admin@vm5'],
   'machine ssh': ['vm2', 'vm2 sudo journalctl -u tsagent'],

@@ -14,6 +14,7 @@ export interface ClientAccessOptions {
   readonly control: Implementation<'Control'>;
   readonly telemetry: Implementation<'Telemetry'>;
   readonly notifications: Implementation<'Notifications'>;
+  readonly ingress: Implementation<'Ingress'>;
   readonly backups: Implementation<'Backups'>;
   readonly restores: Implementation<'Restores'>;
   readonly replication: Implementation<'VolumeReplication'>;
@@ -30,6 +31,7 @@ export function admitClients({
   control,
   telemetry,
   notifications,
+  ingress,
   backups,
   restores,
   replication,
@@ -66,6 +68,7 @@ export function admitClients({
       Control: guard('Control', isAdmin ? control : readOnlyControl(control, findNode)),
       Telemetry: guard('Telemetry', telemetry),
       Notifications: guard('Notifications', isAdmin ? notifications : readOnlyNotifications(notifications)),
+      Ingress: guard('Ingress', isAdmin ? ingress : { GetIngress: ingress.GetIngress }),
       Backups: guard(
         'Backups',
         isAdmin ? backups : { GetBackups: backups.GetBackups, WatchBackups: backups.WatchBackups },

@@ -42,6 +42,8 @@ import type * as ComposeIdentity_ from './tallship/v1/ComposeIdentity.ts';
 import type * as Config_ from './tallship/v1/Config.ts';
 import type * as ConfigureBackupsRequest_ from './tallship/v1/ConfigureBackupsRequest.ts';
 import type * as ConfigureBackupsResponse_ from './tallship/v1/ConfigureBackupsResponse.ts';
+import type * as ConfigureIngressRequest_ from './tallship/v1/ConfigureIngressRequest.ts';
+import type * as ConfigureIngressResponse_ from './tallship/v1/ConfigureIngressResponse.ts';
 import type * as ContainerSpec_ from './tallship/v1/ContainerSpec.ts';
 import type * as ContainerStats_ from './tallship/v1/ContainerStats.ts';
 import type * as ContentCommand_ from './tallship/v1/ContentCommand.ts';
@@ -82,6 +84,7 @@ import type * as Flow_ from './tallship/v1/Flow.ts';
 import type * as FlowPeer_ from './tallship/v1/FlowPeer.ts';
 import type * as GenericResource_ from './tallship/v1/GenericResource.ts';
 import type * as GetBackupsRequest_ from './tallship/v1/GetBackupsRequest.ts';
+import type * as GetIngressRequest_ from './tallship/v1/GetIngressRequest.ts';
 import type * as GetKeySettingsRequest_ from './tallship/v1/GetKeySettingsRequest.ts';
 import type * as GetNotificationsRequest_ from './tallship/v1/GetNotificationsRequest.ts';
 import type * as GetRecoveryKeyRequest_ from './tallship/v1/GetRecoveryKeyRequest.ts';
@@ -102,6 +105,8 @@ import type * as HttpChallenge_ from './tallship/v1/HttpChallenge.ts';
 import type * as IngressCertificate_ from './tallship/v1/IngressCertificate.ts';
 import type * as IngressChallenge_ from './tallship/v1/IngressChallenge.ts';
 import type * as IngressConfig_ from './tallship/v1/IngressConfig.ts';
+import type * as IngressNodeStatus_ from './tallship/v1/IngressNodeStatus.ts';
+import type * as IngressOverview_ from './tallship/v1/IngressOverview.ts';
 import type * as IngressRoute_ from './tallship/v1/IngressRoute.ts';
 import type * as IngressServer_ from './tallship/v1/IngressServer.ts';
 import type * as IngressService_ from './tallship/v1/IngressService.ts';
@@ -240,6 +245,7 @@ import type * as RootRotation_ from './tallship/v1/RootRotation.ts';
 import type * as RotateKeysRequest_ from './tallship/v1/RotateKeysRequest.ts';
 import type * as RotateKeysResponse_ from './tallship/v1/RotateKeysResponse.ts';
 import type * as RotateTokenRequest_ from './tallship/v1/RotateTokenRequest.ts';
+import type * as RouteStatus_ from './tallship/v1/RouteStatus.ts';
 import type * as S3Target_ from './tallship/v1/S3Target.ts';
 import type * as SavedIngress_ from './tallship/v1/SavedIngress.ts';
 import type * as Secret_ from './tallship/v1/Secret.ts';
@@ -357,6 +363,8 @@ export interface MessageTypes {
   Config: { input: Config_.ConfigInput; output: Config_.Config };
   ConfigureBackupsRequest: { input: ConfigureBackupsRequest_.ConfigureBackupsRequestInput; output: ConfigureBackupsRequest_.ConfigureBackupsRequest };
   ConfigureBackupsResponse: { input: ConfigureBackupsResponse_.ConfigureBackupsResponseInput; output: ConfigureBackupsResponse_.ConfigureBackupsResponse };
+  ConfigureIngressRequest: { input: ConfigureIngressRequest_.ConfigureIngressRequestInput; output: ConfigureIngressRequest_.ConfigureIngressRequest };
+  ConfigureIngressResponse: { input: ConfigureIngressResponse_.ConfigureIngressResponseInput; output: ConfigureIngressResponse_.ConfigureIngressResponse };
   ContainerSpec: { input: ContainerSpec_.ContainerSpecInput; output: ContainerSpec_.ContainerSpec };
   ContainerStats: { input: ContainerStats_.ContainerStatsInput; output: ContainerStats_.ContainerStats };
   ContentCommand: { input: ContentCommand_.ContentCommandInput; output: ContentCommand_.ContentCommand };
@@ -397,6 +405,7 @@ export interface MessageTypes {
   FlowPeer: { input: FlowPeer_.FlowPeerInput; output: FlowPeer_.FlowPeer };
   GenericResource: { input: GenericResource_.GenericResourceInput; output: GenericResource_.GenericResource };
   GetBackupsRequest: { input: GetBackupsRequest_.GetBackupsRequestInput; output: GetBackupsRequest_.GetBackupsRequest };
+  GetIngressRequest: { input: GetIngressRequest_.GetIngressRequestInput; output: GetIngressRequest_.GetIngressRequest };
   GetKeySettingsRequest: { input: GetKeySettingsRequest_.GetKeySettingsRequestInput; output: GetKeySettingsRequest_.GetKeySettingsRequest };
   GetNotificationsRequest: { input: GetNotificationsRequest_.GetNotificationsRequestInput; output: GetNotificationsRequest_.GetNotificationsRequest };
   GetRecoveryKeyRequest: { input: GetRecoveryKeyRequest_.GetRecoveryKeyRequestInput; output: GetRecoveryKeyRequest_.GetRecoveryKeyRequest };
@@ -417,6 +426,8 @@ export interface MessageTypes {
   IngressCertificate: { input: IngressCertificate_.IngressCertificateInput; output: IngressCertificate_.IngressCertificate };
   IngressChallenge: { input: IngressChallenge_.IngressChallengeInput; output: IngressChallenge_.IngressChallenge };
   IngressConfig: { input: IngressConfig_.IngressConfigInput; output: IngressConfig_.IngressConfig };
+  IngressNodeStatus: { input: IngressNodeStatus_.IngressNodeStatusInput; output: IngressNodeStatus_.IngressNodeStatus };
+  IngressOverview: { input: IngressOverview_.IngressOverviewInput; output: IngressOverview_.IngressOverview };
   IngressRoute: { input: IngressRoute_.IngressRouteInput; output: IngressRoute_.IngressRoute };
   IngressServer: { input: IngressServer_.IngressServerInput; output: IngressServer_.IngressServer };
   IngressService: { input: IngressService_.IngressServiceInput; output: IngressService_.IngressService };
@@ -555,6 +566,7 @@ export interface MessageTypes {
   RotateKeysRequest: { input: RotateKeysRequest_.RotateKeysRequestInput; output: RotateKeysRequest_.RotateKeysRequest };
   RotateKeysResponse: { input: RotateKeysResponse_.RotateKeysResponseInput; output: RotateKeysResponse_.RotateKeysResponse };
   RotateTokenRequest: { input: RotateTokenRequest_.RotateTokenRequestInput; output: RotateTokenRequest_.RotateTokenRequest };
+  RouteStatus: { input: RouteStatus_.RouteStatusInput; output: RouteStatus_.RouteStatus };
   S3Target: { input: S3Target_.S3TargetInput; output: S3Target_.S3Target };
   SavedIngress: { input: SavedIngress_.SavedIngressInput; output: SavedIngress_.SavedIngress };
   Secret: { input: Secret_.SecretInput; output: Secret_.Secret };
@@ -689,6 +701,10 @@ export interface ServiceTypes {
   };
   ImageRetention: {
     List: { kind: 'unary'; request: 'RetainedImagesRequest'; response: 'RetainedImages' };
+  };
+  Ingress: {
+    GetIngress: { kind: 'unary'; request: 'GetIngressRequest'; response: 'IngressOverview' };
+    ConfigureIngress: { kind: 'unary'; request: 'ConfigureIngressRequest'; response: 'ConfigureIngressResponse' };
   };
   LogStore: {
     Append: { kind: 'unary'; request: 'AppendLogsRequest'; response: 'AppendLogsResponse' };

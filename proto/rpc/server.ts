@@ -102,6 +102,7 @@ const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefi
   Telemetry: ['manager', 'operator'],
   LogStore: ['manager', 'worker'],
   StateEncryption: ['manager', 'operator'],
+  Ingress: ['manager', 'operator'],
   Notifications: ['manager', 'operator'],
   ImageRetention: ['manager', 'worker'],
   VolumeRetention: ['manager', 'worker'],

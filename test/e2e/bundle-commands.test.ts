@@ -32,6 +32,7 @@ const setUp: readonly Step[] = [
 const steps: readonly Step[] = [
   ['cluster join-token worker', /--token TSTKN/],
   ['backup ls -o json', /^\[/],
+  ['ingress nodes', /^h1 /m],
   ['node inspect -f {{.ManagerStatus.Reachability}} self', /^reachable$/m],
   [
     "service inspect -f '{{.Spec.Mode.Replicated.Replicas}} {{.Spec.TaskTemplate.ContainerSpec.Image}}' all_web",
@@ -120,6 +121,7 @@ const extraArguments: Readonly<Record<string, string>> = {
 const mayBeEmpty = new Set([
   'backup ls',
   'cluster notify show',
+  'ingress ls',
   'network flows',
   'network outages',
   'service stats',
@@ -204,6 +206,8 @@ describe('the bundled tsctl', { skip }, () => {
     const distinct = new Map([...(await allCommands())].map((entry) => [entry[1].description(), entry]));
     const seen = new Set<string>();
     for (const [path, command] of distinct.values()) {
+      // A domain would start the proxy on the cluster that other files share.
+      if (path === 'ingress inspect') continue;
       const args = command.registeredArguments
         .filter(({ required }) => required)
         .map((one) => samples[one.name()] ?? 'all');

@@ -42,7 +42,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['content', 'topology'],
     ['dashboard'],
     ['commands/shared'],
-    ['commands/backup', 'commands/cluster', 'commands/image', 'commands/stats', 'commands/volume'],
+    ['commands/backup', 'commands/cluster', 'commands/image', 'commands/ingress', 'commands/stats', 'commands/volume'],
     ['commands/container', 'commands/machine', 'commands/network', 'commands/service'],
     ['commands/data', 'commands/stack'],
     ['commands/compose'],

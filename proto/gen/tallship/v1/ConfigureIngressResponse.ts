@@ -1,0 +1,11 @@
+// @ts-nocheck
+// Original file: ingress.proto
+
+
+export interface ConfigureIngressResponseInput {
+  'warnings'?: (string)[];
+}
+
+export interface ConfigureIngressResponse {
+  'warnings': (string)[];
+}

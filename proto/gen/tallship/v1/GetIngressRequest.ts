@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: ingress.proto
+
+
+export interface GetIngressRequestInput {
+}
+
+export interface GetIngressRequest {
+}

@@ -1,0 +1,64 @@
+// @ts-nocheck
+// Original file: ingress.proto
+
+import type { CertificateStatusInput as _tallship_v1_CertificateStatusInput, CertificateStatus as _tallship_v1_CertificateStatus } from '../../tallship/v1/CertificateStatus.ts';
+
+export interface RouteStatusInput {
+  'host'?: (string);
+  'path'?: (string);
+  'serviceId'?: (string);
+  'service'?: (string);
+  'stack'?: (string);
+  'port'?: (number);
+  /**
+   * `redirect`, `optional` or `off`.
+   */
+  'https'?: (string);
+  'sticky'?: (boolean);
+  'accessLog'?: (boolean);
+  'stripPrefix'?: (boolean);
+  /**
+   * `healthy`, `degraded` (some tasks or ingress nodes are missing), `down`, or `inactive` (the route is not served).
+   */
+  'health'?: (string);
+  'readyTasks'?: (number);
+  'desiredTasks'?: (number);
+  /**
+   * Why it is not healthy.
+   */
+  'error'?: (string);
+  /**
+   * Absent without HTTPS.
+   */
+  'certificate'?: (_tallship_v1_CertificateStatusInput);
+}
+
+export interface RouteStatus {
+  'host': (string);
+  'path': (string);
+  'serviceId': (string);
+  'service': (string);
+  'stack': (string);
+  'port': (number);
+  /**
+   * `redirect`, `optional` or `off`.
+   */
+  'https': (string);
+  'sticky': (boolean);
+  'accessLog': (boolean);
+  'stripPrefix': (boolean);
+  /**
+   * `healthy`, `degraded` (some tasks or ingress nodes are missing), `down`, or `inactive` (the route is not served).
+   */
+  'health': (string);
+  'readyTasks': (number);
+  'desiredTasks': (number);
+  /**
+   * Why it is not healthy.
+   */
+  'error': (string);
+  /**
+   * Absent without HTTPS.
+   */
+  'certificate'?: (_tallship_v1_CertificateStatus);
+}
