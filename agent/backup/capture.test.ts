@@ -165,6 +165,20 @@ for line in sys.stdin: m[0] = ord(line[0]); print(flush=True)`;
       assert.ok(z > 0 && [0, 1].includes(a - z), `${a} ${z}`);
     });
 
+    it('reports a read before it deletes the copy, and starts the next capture only after that', async () => {
+      const source = directory('twice');
+      const id = await start('while true; do echo row >>/0/log; sleep 0.1; done', [source]);
+      await until(join(source, 'log'));
+      const staged = (): number => fs.readdirSync(join(parts.stateDirectory, 'backup/staging')).length;
+      const read = Promise.withResolvers<number>();
+      const first = take([source], String, { onRead: () => read.resolve(staged()) });
+      assert.equal(await read.promise, 1);
+      await sleep(0);
+      assert.equal(await take([source], staged), 1);
+      await first;
+      await runtime.remove(id, { force: true });
+    });
+
     it('saves the volumes of a service together while it has no container, and skips unused leftovers', async () => {
       const request = async (name: string, services: string[], labels = {}) => {
         await parts.volumes.ensure({ name, driver: '', driverOptions: {}, labels });

@@ -29,6 +29,8 @@ export interface CaptureOptions {
   /** The reader may be called again if the files changed under it. */
   readonly mayRepeat: boolean;
   readonly signal: AbortSignal;
+  /** Called once the read has succeeded and the sources are released. Deleting the copies may still take long. */
+  readonly onRead?: () => void;
 }
 
 export interface Captured {
@@ -58,11 +60,14 @@ export function aliasesOf(volumes: VolumeStore, source: string): string[] {
 export function capture<T>(parts: CaptureParts, options: CaptureOptions, read: Reader<T>): Promise<T> {
   return withStaging(parts.stateDirectory, parts.volumes.driver, async (staging) => {
     const session = new Capture(parts, options, staging);
+    let result: T;
     try {
-      return await session.run(read);
+      result = await session.run(read);
     } finally {
       await session.release();
     }
+    options.onRead?.();
+    return result;
   });
 }
 
@@ -168,6 +173,7 @@ class Capture {
     await volumes.driver.requireCopy();
     let lastMs = Infinity;
     for (let count = 0; count < livePassesMax && lastMs > shortPassMs; count += 1) {
+      if (count > 0 && (await this.#all((copy) => copy.isNearlyCurrent(signal)))) return;
       const pass = count === 0 ? 'first' : 'catchUp';
       for (const copy of this.#copies.values()) await copy.scan(pass, signal);
       const startMs = clock.now();
@@ -204,13 +210,12 @@ class Capture {
   async #take(signal: AbortSignal): Promise<string[] | undefined> {
     const paths: string[] = [];
     for (const copy of this.#copies.values()) await copy.scan('final', signal);
-    const isUnchanged = (): Promise<boolean> => this.#all(async (copy) => copy.isCurrent || copy.isUnchanged(signal));
+    const isUnchanged = (): Promise<boolean> => this.#all((copy) => copy.isUnchanged(signal));
     for (const source of this.#options.sources) {
       const copy = this.#copies.get(source);
-      if (copy?.isCurrent === false)
-        await copy.copy('final', signal).catch(async (error: unknown) => {
-          if (await isUnchanged()) throw error;
-        });
+      await copy?.copy('final', signal).catch(async (error: unknown) => {
+        if (await isUnchanged()) throw error;
+      });
       paths.push(copy?.path ?? (await this.#snapshot(source)));
     }
     return (await isUnchanged()) ? paths : undefined;

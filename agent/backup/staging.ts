@@ -5,6 +5,9 @@ import type { StorageDriver } from '../volume/index.ts';
 /** Marks the directories of this process. */
 const ownPrefix = `${randomUUID()}.`;
 
+/** The deletions in progress, by state directory. A client may start its next backup before they have freed the space. */
+const deletions = new Map<string, Promise<unknown>>();
+
 function stagingRoot(stateDirectory: string): string {
   return join(stateDirectory, 'backup', 'staging');
 }
@@ -22,12 +25,18 @@ export async function withStaging<T>(
   driver: StorageDriver,
   work: (directory: string) => Promise<T>,
 ): Promise<T> {
+  await deletions.get(stateDirectory);
   await sweepStaging(stateDirectory, driver);
   const directory = join(stagingRoot(stateDirectory), ownPrefix + randomUUID());
   driver.create(directory, 0o700);
   try {
     return await work(directory);
   } finally {
-    await driver.remove(directory);
+    const deletion = driver.remove(directory);
+    deletions.set(
+      stateDirectory,
+      Promise.allSettled([deletions.get(stateDirectory), deletion]).then(() => undefined),
+    );
+    await deletion;
   }
 }

@@ -3,15 +3,14 @@ import { basename, dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { sleep, type Clock } from '../../proto/base/index.ts';
 import type { CopyPass } from '../../proto/model/volume-move.ts';
-import { AppError } from '../../proto/rpc/error.ts';
 import { run, runOrThrow } from '../host/index.ts';
-import type { StorageDriver, Tree } from '../volume/index.ts';
+import { copyLocally, measureChanges, type StorageDriver, type Tree } from '../volume/index.ts';
 
 const tmpfsMagic = 0x01021994;
 /** Longer than the steps in which timestamps advance: a kernel tick, or up to two seconds on old file systems. */
 const granularityMs = { fine: 20, coarse: 2100 };
-/** rsync's exit codes for files that changed or vanished while it read them. */
-const partialTransfer = [23, 24];
+/** Changes that a freeze copies in a fraction of a second. */
+const fewChanges = { bytes: 16 << 20, inodes: 100 };
 const quietMinutes = 5;
 
 /** Tracks the changes of a directory or file, and copies it in passes on the same host. */
@@ -21,6 +20,7 @@ export class TreeCopy {
   readonly #tree: Tree;
   readonly #driver: StorageDriver;
   readonly #clock: Clock;
+  /** What the scans have listed since the copy was last invalidated. */
   #changed: Buffer[] = [];
   #isFile = false;
   /** The last pass read every file. */
@@ -52,17 +52,11 @@ export class TreeCopy {
   async scan(pass: CopyPass, signal: AbortSignal): Promise<void> {
     const stats = await stat(this.original, { bigint: true });
     this.#isFile = stats.isFile();
-    this.#changed = [];
     await mkdir(dirname(this.path), { recursive: true, mode: 0o700 });
     await this.#driver.scan(this.#tree, pass, { signal, write: async (data) => void this.#changed.push(data) });
     if (pass === 'final') return;
     await sleep(this.#clock, granularityMs[stats.ctimeNs % 10_000_000n === 0n ? 'coarse' : 'fine'], signal);
     await runOrThrow('sync', ['-f', this.original], { signal });
-  }
-
-  /** Whether the last scan found that the copy needs no further pass. A deletion shows as a change of its directory. */
-  get isCurrent(): boolean {
-    return this.#isComplete && this.#changed.length === 0;
   }
 
   /** Copies what the last scan found changed. Only the final pass requires that the files hold still. */
@@ -71,17 +65,17 @@ export class TreeCopy {
       await runOrThrow('cp', ['-a', '--reflink=auto', this.original, this.path], { signal });
       return;
     }
-    if (pass !== 'first')
-      await this.#driver.invalidate(
-        { ...this.#tree, root: this.path },
-        { signal, input: Readable.from(this.#changed) },
-      );
-    const flags = ['--archive', '--hard-links', '--acls', '--xattrs', '--sparse', '--numeric-ids', '--inplace'];
-    const args = [...flags, '--whole-file', '--delete', `${this.original}/`, `${this.path}/`];
-    const { code, stderr } = await run('rsync', args, { signal });
-    this.#isComplete = code === 0;
-    if (code === 0 || (pass !== 'final' && partialTransfer.includes(code ?? 0))) return;
-    throw new AppError('failedPrecondition', `cannot copy ${this.original}: ${stderr.trim().slice(0, 500)}`);
+    const copy = { ...this.#tree, root: this.path };
+    if (pass !== 'first') await this.#driver.invalidate(copy, { signal, input: Readable.from(this.#changed) });
+    this.#changed = [];
+    this.#isComplete = await copyLocally(this.original, copy, pass, { signal });
+  }
+
+  /** Whether another live pass would hardly shorten the freeze. Its scan would also write the copy to disk for nothing. */
+  async isNearlyCurrent(signal: AbortSignal): Promise<boolean> {
+    if (!this.#isComplete) return false;
+    const { bytes, inodes } = await measureChanges(this.#tree, { signal });
+    return bytes <= fewChanges.bytes && inodes <= fewChanges.inodes;
   }
 
   /** Since the last scan. */

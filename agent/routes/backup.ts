@@ -78,9 +78,9 @@ async function sendArchive(parts: BackupParts, exchange: Exchange): Promise<void
   try {
     const send = (path: string): Promise<void> => backUp(parts.volumes, path, { write, signal, onMeasured });
     const options = { sources: [source], freezeTimeoutMs: freezeTimeoutOf(exchange), advice, mayRepeat: false, signal };
-    if (writersOf(parts.runtime, aliasesOf(parts.volumes, source)).length === 0) await send(source);
-    else await capture(parts, options, ({ paths: [path = source] }) => send(path));
-    body?.end();
+    const onRead = (): void => void body?.end();
+    if (writersOf(parts.runtime, aliasesOf(parts.volumes, source)).length === 0) await send(source).then(onRead);
+    else await capture(parts, { ...options, onRead }, ({ paths: [path = source] }) => send(path));
   } catch (error) {
     // Only a broken connection can still tell the client that the archive is incomplete.
     body?.destroy();

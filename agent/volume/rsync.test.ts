@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test';
 import type { CopyPass } from '../../proto/model/volume-move.ts';
 import type { ByteStreams } from '../host/index.ts';
 import { libc } from '../host/libc.ts';
-import { invalidate, receive, scan, send } from './rsync.ts';
+import { copyLocally, invalidate, measureChanges, receive, scan, send } from './rsync.ts';
 
 type Work = (streams: ByteStreams) => Promise<void>;
 
@@ -34,7 +34,7 @@ interface Copy {
   copy(this: void, pass: CopyPass, scanning?: Work): Promise<number>;
 }
 
-async function openCopy(t: TestContext, fill = ''): Promise<Copy> {
+async function openCopy(t: TestContext, fill = '', isLocal = false): Promise<Copy> {
   // Not in /tmp, which may be a tmpfs: there, every file counts as changed.
   const cwd = mkdtempSync('/var/tmp/tallship-rsync-');
   t.after(() => rmSync(cwd, { recursive: true }));
@@ -44,6 +44,7 @@ async function openCopy(t: TestContext, fill = ''): Promise<Copy> {
   const sh = (script: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
   const copy = async (pass: CopyPass, scanning: Work = (own) => scan(from, pass, own)): Promise<number> => {
     if (pass !== 'verify') await pair(scanning, (own) => invalidate(to, own));
+    if (isLocal) return Number(await copyLocally(from.root, to, pass, { signal }));
     return pair(
       (own) => send(from, own),
       (own) => receive(to, pass, own),
@@ -151,4 +152,44 @@ test('a later pass leaves unchanged directories out, and still makes an exact co
     assert.equal(sh('rsync -aHAXnci --delete from/ to/'), '', change);
   }
   await copy('verify');
+});
+
+test('a local copy keeps every attribute, and follows every kind of change', { skip }, async (t) => {
+  const fill = `mkdir -p sub/a sub/b; echo x >linked; ln linked sub/a/link; truncate -s 1G sparse; mkfifo pipe; ln -s /etc outside
+    chown 7:8 row; chmod 4750 row; python3 -c 'import os; os.setxattr("row", "user.note", b"kept")'; touch "$(printf 'odd\\n\\377')"`;
+  const { sh, copy } = await openCopy(t, fill, true);
+  const differences = 'rsync -aHAXnci --exclude sparse --delete from/ to/';
+  assert.equal(sh(`${differences}; stat -c '%s %b' to/sparse`), `${2 ** 30} 0\n`);
+  for (const change of [
+    'rm sparse',
+    'touch -r sub/row ../t; echo two >sub/row; touch -r ../t sub/row',
+    'for f in odd*; do echo more >>"$f"; done',
+    'mkdir -p sub/b/new/er; echo new >sub/b/new/er/f',
+    'rm -r sub/b/new; echo file >sub/b/new; chmod 700 sub/b',
+    'mv sub/a sub/c',
+    'rm sub/c/link; cp -p linked sub/c/link',
+  ]) {
+    sh(`cd from; ${change}`);
+    await copy('final');
+    assert.equal(sh(differences), '', change);
+  }
+  assert.equal(sh('stat -c%h to/linked'), '1\n');
+});
+
+test('rsync completes a local copy at which cp has failed', { skip }, async (t) => {
+  const { cwd, sh, copy } = await openCopy(t, '', true);
+  sh('rm -r to/sub; touch to/sub');
+  const tree = { root: join(cwd, 'to'), work: join(cwd, 'to-work') };
+  assert.equal(await copyLocally(join(cwd, 'from'), tree, 'first', { signal }), false);
+  await copy('final');
+  assert.equal(sh('cat to/sub/row'), 'one\n');
+});
+
+test('the measured changes include the files of a renamed directory', { skip }, async (t) => {
+  const { cwd, sh } = await openCopy(t, 'head -c 1M /dev/zero >sub/large');
+  const tree = { root: join(cwd, 'from'), work: join(cwd, 'from-work') };
+  assert.deepEqual(await measureChanges(tree, { signal }), { bytes: 0, inodes: 0 });
+  sh('mv from/sub from/other');
+  const { bytes, inodes } = await measureChanges(tree, { signal });
+  assert.deepEqual([bytes > 2 ** 20, inodes], [true, 4]);
 });

@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { PassThrough } from 'node:stream';
+import type { DiskUsage } from '../../proto/base/free-space.ts';
 import type { CopyPass } from '../../proto/model/volume-move.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { runOrThrow, runStreaming, type ByteStreams } from '../host/index.ts';
@@ -33,18 +34,18 @@ const list = `find "$ROOT" -printf ${entry}`;
 /** Scripts are constants; paths reach them through the environment. */
 async function shell(
   script: string,
-  tree: Tree,
+  { root, work, original }: Tree & { readonly original?: string },
   streams: ByteStreams,
   tolerated: number[] = [],
 ): Promise<{ code: number | null; stderr: string }> {
-  const env = { PATH: process.env['PATH'], LC_ALL: 'C', ROOT: tree.root, WORK: tree.work, TMPDIR: tree.work };
+  const env = { PATH: process.env['PATH'], LC_ALL: 'C', ROOT: root, WORK: work, TMPDIR: work, ORIGINAL: original };
   // Node's pipes are sockets. Bash takes that for a remote login and reads ~/.bashrc, whose output would corrupt the stream.
   const { code, stderr } = await runStreaming('bash', ['--norc', '-euo', 'pipefail', '-c', script], {
     ...streams,
     env,
   });
   if (code === 0 || tolerated.includes(code ?? 0)) return { code, stderr };
-  throw new AppError('failedPrecondition', stderr || `the copy of ${tree.root} was killed`);
+  throw new AppError('failedPrecondition', stderr || `the copy of ${root} was killed`);
 }
 
 export async function requireCopy(): Promise<void> {
@@ -80,6 +81,14 @@ export async function scan(tree: Tree, pass: CopyPass, streams: ByteStreams): Pr
   await mkdir(dirname(snapshot), { recursive: true });
   await runOrThrow('cp', ['-a', '--reflink=auto', '--remove-destination', tree.root, snapshot], { signal });
   await streams.write?.(Buffer.from(`\0${singleFileName}\0${endOfScan}\0`));
+}
+
+/** The files that have changed since the last scan, and their full size. Unlike a scan, this flushes nothing. */
+export async function measureChanges(tree: Tree, { signal }: ByteStreams): Promise<DiskUsage> {
+  const script = String.raw`{ ${list} 2>/dev/null || true; } | sort -z | comm -z -13 "$WORK/list" - | cut -z -d' ' -f2 | tr '\0' '\n' |
+    awk '{ bytes += $1 } END { printf "%.0f %d", bytes, NR }' >&2`;
+  const [bytes = NaN, inodes = NaN] = (await shell(script, tree, { signal })).stderr.split(' ').map(Number);
+  return { bytes, inodes };
 }
 
 export async function requireUnchanged(tree: Tree, { signal }: ByteStreams): Promise<void> {
@@ -153,27 +162,50 @@ function flagsOf(pass: CopyPass, isListed: boolean, paths: readonly string[]): s
   return paths === wholeTree ? '' : '--recursive --from0 --files-from="$WORK/paths"';
 }
 
-export async function receive(tree: Tree, pass: CopyPass, streams: ByteStreams): Promise<void> {
+/** Calls `copy` with the rsync command for what `invalidate` has listed, if anything. `copy` returns rsync's exit code. */
+async function runPass(
+  tree: Tree,
+  pass: CopyPass,
+  copy: (rsync: string, tolerated: number[]) => Promise<number | null>,
+): Promise<boolean> {
   const [current, listed] = [join(tree.work, currentMarker), join(tree.work, listedMarker)];
   // The verification relies on no list.
   const isListed = pass !== 'verify' && existsSync(listed);
   for (const marker of [current, listed]) await rm(marker, { force: true });
   const paths = isListed ? await changedPaths(tree) : wholeTree;
-  if (paths.length === 0) return writeFile(current, '');
   await writeFile(join(tree.work, 'paths'), `${paths.join('\0')}\0`, 'latin1');
-  // The "remote shell" connects rsync to this script's standard input and output, and exits when the sender does.
-  const script = `exec rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --inplace --delete \
-    ${flagsOf(pass, isListed, paths)} --blocking-io --rsh="sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3 4>&- 2>&-'" \
-    source::data/ "$ROOT/" 3<&0 4>&1 >&2 </dev/null`;
-  const copying = shell(script, tree, streams, pass === 'final' || pass === 'verify' ? [] : partialTransfer);
-  if (pass === 'first') await writeBackDuring(copying, tree, streams);
-  const { code, stderr } = await copying;
-  if (pass === 'verify') {
-    if (stderr !== '') throw new AppError('failedPrecondition', `the copy differs from the original: ${stderr}`);
-    return;
-  }
-  await shell(flush, tree, { signal: streams.signal });
-  if (completeTransfer.includes(code ?? -1)) await writeFile(current, '');
+  const rsync = `rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --inplace --delete ${flagsOf(pass, isListed, paths)}`;
+  const code = paths.length === 0 ? 0 : await copy(rsync, pass === 'final' || pass === 'verify' ? [] : partialTransfer);
+  const isComplete = completeTransfer.includes(code ?? -1);
+  if (isComplete && pass !== 'verify') await writeFile(current, '');
+  return isComplete;
+}
+
+export async function receive(tree: Tree, pass: CopyPass, streams: ByteStreams): Promise<void> {
+  await runPass(tree, pass, async (rsync, tolerated) => {
+    // The "remote shell" connects rsync to this script's standard input and output, and exits when the sender does.
+    const script = `exec ${rsync} --blocking-io --rsh="sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3 4>&- 2>&-'" \
+      source::data/ "$ROOT/" 3<&0 4>&1 >&2 </dev/null`;
+    const copying = shell(script, tree, streams, tolerated);
+    if (pass === 'first') await writeBackDuring(copying, tree, streams);
+    const { code, stderr } = await copying;
+    if (pass !== 'verify') await shell(flush, tree, { signal: streams.signal });
+    else if (stderr !== '') throw new AppError('failedPrecondition', `the copy differs from the original: ${stderr}`);
+    return code;
+  });
+}
+
+/**
+ * Takes the place of `send` and `receive` for a temporary copy of a directory on the same host, which it does not flush. Returns whether
+ * it could read every file.
+ */
+export function copyLocally(original: string, tree: Tree, pass: CopyPass, streams: ByteStreams): Promise<boolean> {
+  // cp copies within the kernel, or shares the blocks. Unless they are named, it drops attributes silently. rsync repairs what it fails at.
+  const cp = `cp -aT --preserve=xattr --reflink=auto "$ORIGINAL" "$ROOT" || exit ${partialTransfer[0]}`;
+  return runPass(tree, pass, async (rsync, tolerated) => {
+    const script = pass === 'first' ? cp : `exec ${rsync} --whole-file "$ORIGINAL/" "$ROOT/"`;
+    return (await shell(script, { ...tree, original }, streams, tolerated)).code;
+  });
 }
 
 /** Keeps the disk busy while the network is. Left alone, the kernel would write most of the data only in the final flush. */
