@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
-import { untilAborted } from '../../proto/base/index.ts';
-import { readBatches } from '../../proto/base/read-batches.ts';
+import { sleep, systemClock, untilAborted } from '../../proto/base/index.ts';
+import { batchBytes, readBatches } from '../../proto/base/read-batches.ts';
 import { killGroup, spawnPiped, type SpawnOptions } from './spawn.ts';
 
 export interface ByteStreams {
@@ -12,6 +12,8 @@ export interface ByteStreams {
 
 /** With the default of 64 KiB, the program and the agent mostly wait for each other. */
 const pipeBytes = 1 << 20;
+/** A program that streams many small files writes them one by one. Passing each on by itself would take more CPU than the program does. */
+const pause = { fromBytes: 4096, ms: 2 };
 const stderrCharactersMax = 2000;
 
 /** Like `run`, for input and output of any size. No process of the program's group outlives the call. */
@@ -26,7 +28,13 @@ export async function runStreaming(
     pipeBytes,
   });
   const forward = async (): Promise<void> => {
-    for await (const data of readBatches(stdout)) await write?.(data);
+    for await (const data of readBatches(stdout)) {
+      await write?.(data);
+      if (data.length < pause.fromBytes || data.length >= batchBytes) continue;
+      stdout.pause();
+      await sleep(systemClock, pause.ms);
+      stdout.resume();
+    }
   };
   try {
     if (input === undefined) stdin.end();

@@ -1,7 +1,7 @@
 import { finished, type Readable } from 'node:stream';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
 
-const batchBytes = 256 * 1024;
+export const batchBytes = 256 * 1024;
 
 /**
  * Like iterating over the stream, but joins what arrives within one turn of the event loop. Pipes and TLS deliver 64 KiB or less at a
