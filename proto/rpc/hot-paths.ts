@@ -20,6 +20,6 @@ export const hotPaths: Readonly<Partial<Record<string, HotPath>>> = {
   'Control/List': { benchmarks: ['control-api', 'scale'] },
   'Control/Change': { benchmarks: ['control-api', 'scale'] },
   'Control/Watch': { benchmarks: ['scale'] },
-  'Control/Tunnel': { benchmarks: ['volume-move'] },
-  'Dispatcher/AcceptTunnel': { benchmarks: ['volume-move'] },
+  'Control/Tunnel': { benchmarks: ['transfer'] },
+  'Dispatcher/AcceptTunnel': { benchmarks: ['transfer'] },
 } satisfies Partial<Record<RpcName, HotPath>>;

@@ -24,7 +24,6 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   'network-scale': () => import('./network-scale.ts'),
   encryption: () => import('./encryption.ts'),
   runtime: () => import('./runtime.ts'),
-  'volume-move': () => import('./volume-move.ts'),
   'replicated-volume': () => import('./replicated-volume.ts'),
   transfer: () => import('./transfer.ts'),
 };

@@ -6,7 +6,7 @@ import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { bundleDirectory, rootOf, usedCpuMs } from './bench-hosts.ts';
 import { countOption, interleaved, Results } from './comparison.ts';
 
-export const parts: readonly string[] = ['large', 'small', '0ms', '20ms'];
+export const parts: readonly string[] = ['large', 'small', 'busy', '0ms', '20ms'];
 export const options: readonly string[] = ['rounds', 'mib', 'files'];
 
 const own = { name: 'Tallship' };
@@ -14,8 +14,16 @@ const peer = { name: 'rsync' };
 const names = ['h1', 'h2', 'h3'];
 const scratch = '/var/lib/tallship/bench';
 const image = { name: 'bench/writer:1', programs: [], command: ['sh'] };
-/** It writes throughout, so that no pass of a move can be skipped. */
-const writer = 'trap "echo last >>/data/log; exit" TERM; while :; do echo row >>/data/log; sleep 0.5 & wait; done';
+/**
+ * It writes throughout, so that no pass of a move can be skipped. In `busy`, it rewrites 1% of the files just before it stops, so that no
+ * live pass can copy them. Lab hosts share one clock.
+ */
+const writer = `cd /data; stamp() { echo $1 $(cat /proc/uptime) >>log; }
+  stop() { for f in part*00; do [ ! -f $f ] || head -c 1048576 /dev/urandom >$f; done; stamp stopped; exit; }
+  trap stop TERM; stamp started; while :; do echo row >>log; sleep 0.5 & wait; done`;
+const downtime = `awk '$1 == "stopped" { from = $2 } $1 == "started" { until = $2 } END { print until - from }'`;
+/** A backup returns before its node has deleted the local copy. */
+const untilCleanedUp = 'while [ -n "$(ls /var/lib/tallship/backup/staging 2>/dev/null)" ]; do sleep 0.1; done';
 const pathOf = (volume: string): string => `/var/lib/tallship/volumes/${volume}/_data`;
 
 function sh(hosts: lab.Lab, host: string, script: string): Promise<string> {
@@ -76,17 +84,23 @@ class Contest {
     const pull = `${this.#rsync} ${from}:${pathOf(volume)}/ ${scratch}`;
     const [backup, move] = [`backup, ${volume}, ${link}`, `move, ${volume}, ${link}`];
     if (side === peer) {
-      await this.#time(peer, backup, 'h1', pull);
-      return this.#time(peer, move, to, pull);
+      if (volume !== 'busy') await this.#time(peer, backup, 'h1', from, pull);
+      // Without live passes, the service would be down for at least the whole copy.
+      return this.results.add(peer, `${move}: downtime s`, await this.#time(peer, move, to, from, pull));
     }
-    await this.#time(own, backup, 'h1', `tsctl volume backup ${volume} -o ${scratch}`);
-    await this.#time(own, move, 'h1', `tsctl volume move ${volume} ${to}`);
+    if (volume !== 'busy') await this.#time(own, backup, 'h1', from, `tsctl volume backup ${volume} -o ${scratch}`);
+    await this.#time(own, move, 'h1', from, `tsctl volume move ${volume} ${to}`);
+    this.results.add(
+      own,
+      `${move}: downtime s`,
+      Number(await sh(this.#hosts, to, `${downtime} ${pathOf(volume)}/log`)),
+    );
     await sh(this.#hosts, 'h1', `tsctl --node ${from} volume rm ${volume}; ${listedOnlyOn(volume, to)}`);
     this.#holders.set(volume, to);
   }
 
   /** Tallship's commands return with the data on disk, and rsync does not: the row "+ sync" adds that to both. */
-  async #time(side: typeof own, row: string, host: string, command: string): Promise<void> {
+  async #time(side: typeof own, row: string, host: string, source: string, command: string): Promise<number> {
     const cpuMs = (): number => this.#roots.reduce((sum, root) => sum + usedCpuMs(root), 0);
     const flush = 'sync -f /var/lib/tallship';
     await sh(this.#hosts, host, flush);
@@ -94,10 +108,12 @@ class Contest {
     const now = 'echo $EPOCHREALTIME';
     const stamps = await sh(this.#hosts, host, `${now}; ${command} >&2; ${now}; ${flush}; ${now}`);
     const [start = NaN, returned = NaN, flushed = NaN] = stamps.split('\n').map(Number);
+    await sh(this.#hosts, source, untilCleanedUp);
     this.results.add(side, `${row}: s`, returned - start);
     this.results.add(side, `${row}: s, + sync`, flushed - start);
     this.results.add(side, `${row}: CPU s`, (cpuMs() - before) / 1000);
     await sh(this.#hosts, host, `rm -rf ${scratch}`);
+    return returned - start;
   }
 }
 
@@ -112,15 +128,22 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
   const fill: Readonly<Record<string, string>> = {
     large: `head -c ${mebibytes}M /dev/urandom >file`,
     small: `for d in $(seq ${Math.ceil(files / 200)}); do mkdir $d; head -c 800K /dev/urandom | split -b4K - $d/; done`,
+    busy: `head -c ${mebibytes}M /dev/urandom | split -b1M -d -a6 - part`,
   };
-  const volumes = pick(['large', 'small']);
+  const volumes = pick(['large', 'small', 'busy']);
+  const links = pick(['0ms', '20ms']);
   console.log(
     `large: one file of ${mebibytes} MiB. small: ${files} files of 4 KiB. A service appends to a log in each.`,
   );
   console.log(
+    `busy: ${mebibytes} files of 1 MiB, of which 1% change as the service stops. It is only moved, over one link.`,
+  );
+  console.log(
     'A move also stops the service, starts it and watches it for 2 s. The default sizes keep that in proportion.',
   );
-  console.log(`Target: 1.5 times rsync's time until the data is on disk ("+ sync").`);
+  console.log(
+    `Target: 1.5 times rsync's time until the data is on disk ("+ sync"), and 0.2 times for the downtime of busy.`,
+  );
   const spec = { name: 'bench-transfer', hostCount: names.length, managerCount: 1, programs: bundleDirectory() };
   const hosts = lab.describeLab(spec, undefined);
   await lab.down(hosts);
@@ -139,9 +162,9 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
       const mount = `--mount source=${volume},target=/data`;
       await sh(hosts, 'h1', `tsctl service create --name ${volume} ${mount} ${reference} sh -c '${writer}'`);
     }
-    for (const link of pick(['0ms', '20ms'])) {
+    for (const link of links) {
       if (link === '20ms') await delayPackets(hosts);
-      for (const volume of volumes)
+      for (const volume of volumes.filter((name) => name !== 'busy' || link === links[0]))
         for (const side of interleaved([own, peer], countOption(given, 'rounds', 1)))
           await contest.run(volume, link, side);
     }
