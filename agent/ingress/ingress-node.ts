@@ -143,7 +143,8 @@ export class IngressNode {
 
   async #drain(signal: AbortSignal): Promise<void> {
     const version = this.#appliedVersion;
-    if (version <= this.#drainedVersion) return;
+    // Versions go back when a cluster is restored from a snapshot.
+    if (version === this.#drainedVersion) return;
     // An agent that starts after a crash serves the copy on disk, so that must not name a stopped task either.
     await Promise.all([this.#proxy.drained(signal), this.#saving.run().catch(() => undefined)]);
     this.#drainedVersion = version;
