@@ -1,6 +1,6 @@
 /** One attempt to get a domain's certificate: the DNS check, and then the order. */
 import { randomBytes } from 'node:crypto';
-import { sleep, type Clock, type Log } from '../../proto/base/index.ts';
+import { sleep, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
 import type { HttpChallenge } from '../../proto/gen/tallship/v1/HttpChallenge.ts';
 import { certificateId, isPublicAuthority, type Issuance } from '../../proto/model/certificates.ts';
 import { ingressSettingsId, ingressSettingsOf, isIngressNode } from '../../proto/model/ingress-settings.ts';
@@ -58,8 +58,8 @@ export class Attempt {
     const waitMs = (doubt: string): number => attemptTimeMs(issuance, doubt, settingsAtMs, clock.now()) - clock.now();
     // DNS was right, so checking it again cannot shorten the back-off.
     if (issuance.doubt === '' && waitMs('') > 0) return waitMs('');
-    const verdict = await this.#check();
-    this.#signal.throwIfAborted();
+    // The end of a term must not wait for a slow DNS server.
+    const verdict = await untilAborted(this.#check(), this.#signal);
     const doubt = oneLine(verdict.doubt, errorLengthMax);
     const recheckMs = checkDelayMs(issuance, clock.now());
     if (verdict.isWrong) {

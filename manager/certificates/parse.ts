@@ -1,6 +1,5 @@
 /** Checks a certificate chain and its key, whether a user or an authority gave them. */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
 import type { Certificate } from '../../proto/model/certificates.ts';
 import { parseHost } from '../../proto/model/domain-name.ts';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -36,12 +35,10 @@ export function parseCertificate(chainText: string, keyText: string, nowMs: numb
   const usages: readonly string[] | undefined = leaf.keyUsage;
   if (usages?.some((usage) => serverAuthOrAny.includes(usage)) === false)
     throw invalid('the certificate is not for servers: its extended key usage lacks serverAuth');
+  // Nobody checks a root's own signature.
+  const weak = chain.find((one) => /sha1|md5/i.test(one.signatureAlgorithm ?? '') && !one.verify(one.publicKey));
+  if (weak !== undefined) throw invalid(`${nameOf(weak)} is signed with SHA-1 or MD5, which clients refuse`);
   const pem = { chain: chain.join(''), key: String(key.export({ format: 'pem', type: 'pkcs8' })) };
-  try {
-    createSecureContext({ cert: pem.chain, key: pem.key, ciphers: 'DEFAULT:@SECLEVEL=2' });
-  } catch (error) {
-    throw invalid(`OpenSSL refuses the certificate: ${error instanceof Error ? error.message.split(':').at(-1) : ''}`);
-  }
   const isAlone = issuers.length === 0 && !leaf.verify(leaf.publicKey);
   return { ...pem, names: namesOf(leaf), issuer: commonName(leaf.issuer), startsAtMs, expiresAtMs, isAlone };
 }
