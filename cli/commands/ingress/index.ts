@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
+import { certCommand } from './cert.ts';
 import { configureCommand } from './configure.ts';
 import { inspectCommand, listCommand, nodesCommand } from './list.ts';
 
@@ -9,5 +10,6 @@ export function ingressCommand(context: Context): Command {
     .addCommand(listCommand(context))
     .addCommand(inspectCommand(context))
     .addCommand(nodesCommand(context))
+    .addCommand(certCommand(context))
     .addCommand(configureCommand(context));
 }
