@@ -1,5 +1,5 @@
 /** What the jobs of replication work with. */
-import type { Clock } from '../../../proto/base/index.ts';
+import { sleep, type Clock } from '../../../proto/base/index.ts';
 import type { PrefetchStep } from '../../../proto/model/prefetch.ts';
 import type {
   ReplicaState,
@@ -10,6 +10,7 @@ import type {
 import type { Steps } from '../../../proto/model/steps.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Store, Transaction, TryPlacement } from '../../store/index.ts';
+import { isReady } from '../move/state.ts';
 import { hostnameOf } from './state.ts';
 
 export interface ReplicationPorts {
@@ -25,6 +26,7 @@ export type JobContext = ReplicationPorts & StepContext;
 
 /** For steps whose time does not grow with the data. */
 const stepMsMax = 2 * 60_000;
+const reconnect = { pollMs: 250, waitMsMax: 30_000 };
 
 /** A node can hang in a step and still send heartbeats. */
 export async function withDeadline<T>(
@@ -43,17 +45,25 @@ export async function withDeadline<T>(
   }
 }
 
-export function runStep(
+/** Waits for a node that is ready but has no session, as every node has after an election. */
+export async function runStep(
   context: StepContext,
   nodeId: string,
   step: ReplicationStep,
   durationMs = stepMsMax,
 ): Promise<ReplicationReply> {
   const hostname = hostnameOf(context.store.view(), nodeId);
-  const what = `${hostname}: the step "${step.type}"`;
-  return withDeadline(context, { what, durationMs }, (signal) => context.steps.run({ nodeId, step }, signal)).catch(
-    (error: unknown) => rethrowNamed(error, `the leader has no connection to ${hostname}`),
-  );
+  const limit = { what: `${hostname}: the step "${step.type}"`, durationMs };
+  for (let waitedMs = 0; ; waitedMs += reconnect.pollMs) {
+    try {
+      return await withDeadline(context, limit, (signal) => context.steps.run({ nodeId, step }, signal));
+    } catch (error) {
+      const isExpected = toAppError(error).reason === 'nodeDisconnected' && isReady(nodeId, context.store.view());
+      if (!isExpected || waitedMs >= reconnect.waitMsMax)
+        rethrowNamed(error, `the leader has no connection to ${hostname}`);
+    }
+    await sleep(context.clock, reconnect.pollMs, context.signal);
+  }
 }
 
 /** A tunnel knows no hostnames, and a node that is ready can be reconnecting. */

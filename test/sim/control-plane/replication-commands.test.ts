@@ -159,7 +159,7 @@ describe('commands for replicated volumes', { concurrency: true }, () => {
         ? Promise.reject(new AppError('nodeDisconnected', 'node 0jcou is not connected; wait until it is ready'))
         : run(call, signal)) satisfies typeof run);
     await cluster.sim.store.update((tx) => tx.patch('REPLICATION', 'data', { pooledNodeId: '' }));
-    await cluster.wait(80);
+    await cluster.wait(130);
     const { error, conversionFailedAtMs } = cluster.record();
     assert.deepEqual([error, conversionFailedAtMs], ['the leader has no connection to node1', undefined]);
     cut.mock.restore();

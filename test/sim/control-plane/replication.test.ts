@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { adoptCopy, forgetCopy, markRestored } from '../../../manager/volumes/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
 import { ReplicatedCluster } from './replicated-cluster.ts';
 import { stateDirectory } from './disk.ts';
 
@@ -69,6 +70,21 @@ test('a conversion waits for a backup that reads the volume, and a failed one is
   assert.equal(startsOf(cluster), 1);
   await cluster.wait(40);
   assert.deepEqual([startsOf(cluster), cluster.standbys()], [2, ['node2']]);
+});
+
+test('a new leader reports no error while the agents reconnect, and goes on as soon as they have', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: often });
+  const { steps } = cluster.sim.replicas;
+  const cut = t.mock.method(steps, 'run', () => Promise.reject(new AppError('nodeDisconnected', 'not connected')));
+  await cluster.changeLeader();
+  await cluster.label({ ...often, 'tallship.copies': '3' });
+  cluster.write(1, 'b');
+  await cluster.wait(20);
+  const { error, shortage, standbys } = cluster.record();
+  assert.deepEqual([error, shortage, standbys[0]?.error], ['', '', '']);
+  cut.mock.restore();
+  await cluster.wait(2);
+  for (const node of [2, 3]) assert.deepEqual(cluster.pool(node).snapshotsOf('data'), [['a', 'b']]);
 });
 
 test('volumes that are used together are copied at their shortest interval', async (t) => {
