@@ -1,5 +1,4 @@
 /** Host names and path prefixes as users type them, and as routes store them. */
-import { domainToASCII } from 'node:url';
 import type { DomainRoute } from '../gen/tallship/v1/DomainRoute.ts';
 
 /** RFC 1035 section 2.3.4. */
@@ -22,7 +21,7 @@ export function parseHost(text: string): { readonly host: string } | { readonly 
   // The URL parser would decode `%41`, and cut the name at `#` or a backslash.
   const [odd] = /[^a-zA-Z0-9.\-\u0080-\u{10ffff}]/u.exec(name) ?? [];
   if (odd !== undefined) return { problem: `a host name cannot contain ${JSON.stringify(odd)}` };
-  const ascii = domainToASCII(name);
+  const ascii = URL.canParse(`http://${name}`) ? new URL(`http://${name}`).hostname : '';
   const labels = ascii.split('.');
   if (ascii === '' || /^\d+$/.test(labels.at(-1) ?? '')) return { problem: 'it is not a valid host name' };
   if (labels.includes('')) return { problem: 'a dot is not between two labels' };
