@@ -80,7 +80,7 @@ describe('the HTTPS stack', { skip }, () => {
     assert.ok(image);
     await Promise.all([pushImage(cluster.lab, image), startPebble()]);
     await deployProxy();
-    const page = readFileSync(join(stacksDirectory, '../docs/https.md'), 'utf8');
+    const page = readFileSync(join(stacksDirectory, '../docs/reference/traefik.md'), 'utf8');
     const example = /```yaml\n(.*?)```/s.exec(page)?.[1] ?? '';
     writeFileSync(
       join(directory, 'blog.yaml'),
