@@ -97,6 +97,30 @@ function run(
 }
 
 describe('TaskRunner', () => {
+  it('holds back a task with a domain until it listens, and says what it listens on instead', async () => {
+    const clock = new VirtualClock();
+    let open = [{ port: 3000, loopback: false }];
+    const { runner, runtime, reached } = run('TASK_READY', { clock, listeners: () => open });
+    const start = runtime.start.bind(runtime);
+    runtime.start = async () => Object.assign(await start(), { startedAt: new Date(clock.now()).toISOString() });
+    const options = decode('ServiceOptions', encode('ServiceOptions', { domain: { port: 8000 } }));
+    runner.update({ ...(await reached('TASK_READY')), desiredState: 'RUNNING', options });
+    const after = async (ms: number): Promise<string> => {
+      await setImmediate();
+      await clock.advance(ms);
+      const { state, healthy, error, message } = runner.task.status;
+      return `${state} ${healthy}: ${error || message}`;
+    };
+    assert.match(await after(80_000), /^STARTING false: waiting for it to listen on port 8000; it listens on 3000, so/);
+    assert.match(await after(12_000), /^RUNNING false: nothing listens on port 8000/);
+    open = [{ port: 8000, loopback: true }];
+    assert.match(await after(2000), /^RUNNING false: .* only at localhost/);
+    open = [{ port: 8000, loopback: false }];
+    assert.equal(await after(2000), 'RUNNING true: started');
+    open = [];
+    assert.equal(await after(2000), 'RUNNING true: started');
+  });
+
   it('reports a failed reload, retries it, and does not repeat one that succeeded', async () => {
     let calls = 0;
     const reload = async (): Promise<void> => {
