@@ -1,0 +1,194 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { planChanges } from '../../../manager/api/change.ts';
+import { parseChange } from '../../../manager/api/object-change.ts';
+import type { RaftStatus } from '../../../manager/raft/index.ts';
+import { activeRoutes } from '../../../proto/model/routes.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { isServing } from '../../../proto/model/task-status.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { startDomainCluster } from './domain-cluster.ts';
+
+/** No authority is asked for a name in `.test`, so no deploy waits for a certificate. */
+const site = (domain: string, more: object = {}, deploy: object = {}): object => ({
+  image: 'web',
+  deploy: { labels: { 'tallship.domain': domain }, ...deploy },
+  ...more,
+});
+const traefik = { image: 'traefik', ports: ['80:80', '443:443'] };
+
+describe('domains', { concurrency: 4 }, () => {
+  it('one label is enough, and changing it restarts nothing', async (t) => {
+    const { deploy, run, service, cluster, errors } = await startDomainCluster(t);
+    const out = await deploy('shop', { web: site('Shop.test') });
+    assert.match(out, /^0 .*not a public domain.*\nhttp:\/\/shop.test -> shop_web \(no certificate\)\n$/s);
+    const { id, spec } = service('shop_web');
+    assert.deepEqual([spec.labels['tallship.domain.port'], spec.update.order], ['8000', 'START_FIRST']);
+    const tasks = cluster.tasks(id).map((task) => task.id);
+    const labels = { 'tallship.domain': 'a.test, a.test/api', 'tallship.domain.https': 'off' };
+    assert.match(await deploy('-o json shop', { web: { image: 'web', labels } }), /"urls": \[\s+"http:\/\/a.test",/);
+    assert.deepEqual(
+      cluster.tasks(id).map((task) => task.id),
+      tasks,
+    );
+    assert.match(await run('ingress ls'), /^a.test\/api +shop_web +healthy +1\/1 +off/m);
+    assert.match(await run('stack status shop'), /http:\/\/a.test/);
+    assert.match(await run('ingress inspect -f {{.path}} https://A.test/api/x?y'), /^0 \/api\n$/);
+    assert.match(await run('ingress inspect b.test'), /^[1-9].*no service has the domain b.test/);
+    errors.set(cluster.store.view().list('NODE')[0]?.id ?? '', 'haproxy is not installed');
+    assert.match(await run('ingress ls'), /degraded .*: haproxy is not installed/);
+    assert.match(await run('ingress nodes'), /failed +haproxy is not installed/);
+    await run('stack stop shop');
+    assert.match(await run('ingress ls'), /down +0\/0 .*the service is stopped/);
+    assert.match(await deploy('other', { web: site('a.test/x') }), /domain a.test belongs to stack shop/);
+  });
+
+  it('takes the only port, and starts first only without data', async (t) => {
+    const { deploy, service, cluster } = await startDomainCluster(t);
+    const services = {
+      published: site('a.test', { ports: ['8080:81'] }),
+      exposed: site('b.test', { expose: [82], volumes: ['/etc/ssl:/ssl:ro'] }),
+      volume: site('c.test', { volumes: ['/data'] }),
+      declared: site('d.test', { image: 'blog' }),
+      chosen: site('e.test', {}, { update_config: { order: 'stop-first' } }),
+      host: site('f.test', { ports: [{ target: 83, published: 83, mode: 'host' }] }),
+      unread: site('g.test', { image: 'other', expose: [84] }),
+    };
+    assert.match(await deploy('s', services), /^0 .*warning: service s_unread: .*registry is not to be asked/s);
+    const seen = Object.keys(services).map((name) => {
+      const { id, spec } = service(`s_${name}`);
+      return `${cluster.tasks(id)[0]?.options?.domain?.port} ${spec.update.order.slice(0, -6)}`;
+    });
+    assert.equal(seen.join(), '81 START,82 START,8000 STOP,2368 STOP,8000 STOP,83 STOP,84 STOP');
+    for (const [web, error] of [
+      [site('x.test', { image: 'two' }), /its image exposes the ports 80, 443; set the label tallship.domain.port/],
+      [site('x.test', { expose: [1, 2] }), /declares the ports 1, 2; set the label/],
+      [site('x.test', { image: 'other' }), /its image cannot be read/],
+      [site('x.test', { network_mode: 'service:other' }), /put the label tallship.domain on that service/],
+      [site('x.test', {}, { mode: 'replicated-job' }), /a job cannot have/],
+      [site('x.test:80'), /:1:\d+: services.web.deploy.labels: .*remove the port/],
+      [site('x.test', { labels: { 'tallship.domain': 'y.test' } }), /another value in deploy.labels/],
+    ] as const)
+      assert.match(await deploy('t', { web, other: { image: 'web' } }), error);
+  });
+
+  it('a host has one owner, also for simultaneous writes and rollbacks', async (t) => {
+    const { deploy, run, service, cluster } = await startDomainCluster(t);
+    await deploy('shop', { web: site('a.test') });
+    const { spec } = service('shop_web');
+    const claim = (name: string): Promise<number> => {
+      const labels = { ...spec.labels, [stackLabel]: name, 'tallship.domain': 'race.test' };
+      const change = encode('Change', { action: 'CREATE', object: { service: { spec: { ...spec, name, labels } } } });
+      return cluster.store.update((tx) => planChanges(tx, [parseChange(decode('Change', change))], {} as RaftStatus));
+    };
+    const [first, second] = await Promise.allSettled([claim('one'), claim('two')]);
+    assert.equal(first.status, 'fulfilled');
+    assert.match(second.status === 'rejected' ? String(second.reason) : '', /race.test belongs to stack one/);
+    assert.match(await deploy('shop', { web: site('a.test'), api: site('a.test') }), /also routed to service shop_web/);
+    await deploy('shop', { web: site('b.test') });
+    assert.match(await deploy('blog', { web: site('a.test') }), /^0 /);
+    for (const line of ['stack rollback shop', 'service rollback shop_web'])
+      assert.match(await run(line), /^[1-9].*a.test belongs to stack blog/s);
+    const failing = site('c.test', { image: 'bad' }, { update_config: { failure_action: 'rollback', delay: '1h' } });
+    cluster.fate = ({ spec: own }) => (own.container.image === 'bad' ? 'STARTING' : 'RUNNING');
+    await deploy('-d shop', { web: failing });
+    assert.match(await deploy('third', { web: site('b.test') }), /^0 /);
+    cluster.fate = ({ spec: own }) => (own.container.image === 'bad' ? 'FAILED' : 'RUNNING');
+    assert.match(
+      await deploy('--force-recreate shop', { web: failing }),
+      /cannot be rolled back.*b.test belongs to stack third/,
+    );
+  });
+
+  it('a renamed service takes over its route without a gap', async (t) => {
+    const { deploy, cluster } = await startDomainCluster(t);
+    await deploy('shop', { web: site('a.test') });
+    assert.match(await deploy('shop', { app: site('a.test') }), /deploy with --prune/);
+    const ended = new AbortController();
+    const seen = new Set<string>();
+    const watching = (async () => {
+      for await (const _ of cluster.store.watch({ signal: ended.signal })) {
+        const view = cluster.store.view();
+        const [route] = activeRoutes(view.routedServices());
+        seen.add(`${route?.service.spec.name} ${view.tasksOfService(route?.service.id ?? '').some(isServing)}`);
+      }
+    })();
+    assert.match(await deploy('--prune shop', { app: site('a.test') }), /^0 /);
+    ended.abort();
+    await watching.catch(() => undefined);
+    assert.deepEqual([...seen], ['shop_web true', 'shop_app true']);
+  });
+
+  it('ports 80 and 443 have one user', async (t) => {
+    const { deploy, run, listeners, cluster } = await startDomainCluster(t);
+    const [one = '', two = ''] = cluster.store
+      .view()
+      .list('NODE')
+      .map(({ id }) => id);
+    assert.match(await deploy('shop', { proxy: traefik }), /^0 /);
+    assert.match(
+      await deploy('blog', { web: site('b.test') }),
+      /needs port 80\/tcp, which service shop_proxy publishes/,
+    );
+    assert.match(await deploy('--prune shop', { web: site('a.test') }), /^0 /);
+    assert.match(await deploy('https', { proxy: traefik }), /port 80\/tcp serves domains such as a.test/);
+    assert.match(await deploy('shop', { web: site('a.test', { ports: ['443:8000'] }) }), /which it also publishes/);
+    const deployment = { placement: { constraints: [`node.id==${two}`] } };
+    const proxy = { image: 'traefik', ports: [{ target: 80, published: 80, mode: 'host' }], deploy: deployment };
+    assert.match(await deploy('https', { proxy }), /port 80\/tcp on \S+ serves domains/);
+    assert.match(await run(`ingress configure --constraint node.id==${one}`), /^0 Nodes: +node.id==/);
+    assert.match(await deploy('https', { proxy }), /^0 /);
+    assert.match(await run("ingress configure --constraint ''"), /which service https_proxy publishes/);
+    await run('stack rm https');
+    listeners.set(two, [{ protocol: 'tcp', address: '0.0.0.0', port: 443, owner: 'nginx' }]);
+    assert.match(await run("ingress configure --constraint ''"), /nginx on \S+ has port 443/);
+    await run('stack rm shop');
+    assert.match(await run("ingress configure --constraint ''"), /^0 Nodes: +all/);
+    assert.match(await deploy('shop', { web: site('a.test') }), /nginx on \S+ has port 443/);
+  });
+
+  it('labels that an earlier release stored block nothing', async (t) => {
+    const { deploy, run, service, cluster } = await startDomainCluster(t);
+    await deploy('shop', { web: site('a.test') });
+    await deploy('old', { web: { image: 'web', expose: [80] } });
+    const { id, spec } = service('old_web');
+    const labels = { ...spec.labels, 'tallship.domain': 'a.test, not:valid' };
+    await cluster.store.update((tx) => tx.patch('SERVICE', id, { spec: { ...spec, labels } }));
+    assert.match(await run('service scale old_web=2'), /^0 /);
+    assert.match(await deploy('shop', { web: site('a.test', { environment: ['A=1'] }) }), /^0 /);
+    assert.match(await run('ingress ls'), /old_web +inactive .*belongs to stack shop/);
+  });
+
+  it('a task that waits for the wrong port is replaced when the label is corrected', async (t) => {
+    const { deploy, run, cluster } = await startDomainCluster(t);
+    cluster.fate = ({ options }) => (options?.domain?.port === 80 ? 'RUNNING' : 'STARTING');
+    assert.match(await deploy('--timeout 20s shop', { web: site('a.test') }), /^[1-9]/);
+    assert.match(await run('service update --label-add tallship.domain.port=80 shop_web'), /^0 .*1\/1 running/s);
+  });
+
+  it('configure changes only what it names, and checks it', async (t) => {
+    const { run } = await startDomainCluster(t);
+    const configure = (flags: string, stdin = ''): Promise<string> => run(`ingress configure ${flags}`, stdin);
+    assert.match(await configure('--trusted-proxy 10.0.0.0/24,fd00::1 --proxy-protocol'), /10.0.0.0\/24, fd00::1\/128/);
+    const bound = await configure(
+      '--acme-email me@a.org --acme-eab-id kid --acme-eab-key-file - -o json',
+      'c2VjcmV0\n',
+    );
+    assert.match(bound, /"acmeEabId": "kid".*"proxyProtocol": true/s);
+    assert.doesNotMatch(bound, /c2VjcmV0/);
+    const staging = await configure('--acme-directory staging --proxy-protocol=false --skip-dns-check');
+    assert.match(staging, /acme-staging.*me@a.org\nDNS check: +off/s);
+    assert.doesNotMatch(staging, /kid|PROXY/);
+    for (const [flags, error] of Object.entries({
+      '--acme-directory http://ca.test': /must be an https:/,
+      '--acme-email me': /not an e-mail address/,
+      '--acme-eab-id kid': /needs both/,
+      '--acme-ca-file -': /certificates in PEM/,
+      '--trusted-proxy 10.0.0.1/24': /must be an IP address, or a subnet/,
+      "--trusted-proxy '' --proxy-protocol": /only from trusted proxies/,
+      '--constraint zone': /invalid constraint/,
+      '--constraint node.labels.a==b': /no node meets/,
+    }))
+      assert.match(await configure(flags, 'text'), error);
+  });
+});
