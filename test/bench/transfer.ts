@@ -81,7 +81,8 @@ class Contest {
   async run(volume: string, link: string, side: typeof own): Promise<void> {
     const from = this.#holders.get(volume) ?? 'h2';
     const to = from === 'h2' ? 'h3' : 'h2';
-    const pull = `${this.#rsync} ${from}:${pathOf(volume)}/ ${scratch}`;
+    // The name would resolve to an IPv6 address, and only IPv4 is delayed.
+    const pull = `${this.#rsync} ${lab.mainAddress(from)}:${pathOf(volume)}/ ${scratch}`;
     const [backup, move] = [`backup, ${volume}, ${link}`, `move, ${volume}, ${link}`];
     if (side === peer) {
       if (volume !== 'busy') await this.#time(peer, backup, 'h1', from, pull);
