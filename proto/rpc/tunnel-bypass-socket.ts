@@ -17,7 +17,8 @@ export const keyBytes = secretBytes * 2 + 1;
 const nameBytes = 16;
 /** More than a jumbo frame, so that a path that drops full-size packets is never used. */
 const probeBytes = 12 * 1024;
-export const socketBufferBytes = 1 << 20;
+/** The kernel has the large buffers. Data that waits in the process outlives minor collections, and causes full ones. */
+export const socketBufferBytes = 64 * 1024;
 
 export function newSecret(): string {
   return randomBytes(secretBytes).toString('hex');
