@@ -126,6 +126,8 @@ async function checkStoredCredentials(host: string): Promise<void> {
     process.env['PATH'] = `${directory}:${path}`;
     writeFileSync(credentialsFile, JSON.stringify({ credHelpers: { [host]: 'test' } }));
     assert.equal((await own.describeRemote(`${host}/web:1`)).platforms[0]?.os, 'linux');
+    const { config } = await own.describeRemote(`${host}/web:1`, { withConfig: true });
+    assert.deepEqual(config, own.inspect(`${host}/web:1`).config.config);
     writeFileSync(credentialsFile, '{}');
     await assert.rejects(own.pull(`${host}/web:1`), { code: 'unauthenticated' });
   } finally {

@@ -80,6 +80,11 @@ test('a refusal names only the nodes that are too old, and the settings that the
   assert.match(refusal(3), /^web uses settings .* \(quota\); upgrade v3 first/);
 });
 
+test('a domain is refused while a manager would ignore its label', () => {
+  const change = { object: { service: { spec: { name: 'web', labels: { 'tallship.domain': 'a.org' } } } } };
+  assert.match(upgradeRefusal(change, nodes, () => true) ?? '', /\(tallship.domain\); upgrade v1, v2 first/);
+});
+
 test('what managers and agents write beside a spec does not count', () => {
   const objects = [
     { cluster: { formatVersion: 3, spec: { autolock: false } } },

@@ -12,6 +12,7 @@ const service = withDefaults('ServiceSpec', {
     'traefik.enable': 'true',
     'tallship.access': 'shared',
     'tallship.schedule': '@daily',
+    'tallship.domain': 'a.org',
   },
   replicas: 3,
   ports: [{ targetPort: 80, publishedPort: 8080 }],

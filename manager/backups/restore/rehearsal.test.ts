@@ -71,12 +71,12 @@ test('a rehearsal has its own networks and secrets, and no ports, devices or pro
   };
   const attachments = [{ network: 'shop_default', ipv4: '10.5.0.9', aliases: ['db'] }, { network: 'lan' }];
   const { services, networks, secrets, warnings } = rehearse({
-    labels: { ...labels, 'traefik.enable': 'true' },
+    labels: { ...labels, 'traefik.enable': 'true', 'tallship.domain': 'a.org', 'tallship.domain.port': '80' },
     ports: [{ targetPort: 80 }],
     task: { container, networks: attachments },
   });
   const { ports, labels: own, task } = services[0] ?? assert.fail();
-  assert.deepEqual([ports, own, task.container.devices, warnings.length], [[], { [stackLabel]: 'trial' }, [], 3]);
+  assert.deepEqual([ports, own, task.container.devices, warnings.length], [[], { [stackLabel]: 'trial' }, [], 4]);
   assert.deepEqual(
     networks.map(({ name, driver, subnets, driverOptions }) => [name, driver, subnets, driverOptions]),
     ['trial_default', 'trial-lan', 'trial-host'].map((name) => [name, 'overlay', [], {}]),
