@@ -83,6 +83,11 @@ test('a refusal names only the nodes that are too old, and the settings that the
 test('a domain is refused while a manager would ignore its label', () => {
   const change = { object: { service: { spec: { name: 'web', labels: { 'tallship.domain': 'a.org' } } } } };
   assert.match(upgradeRefusal(change, nodes, () => true) ?? '', /\(tallship.domain\); upgrade v1, v2 first/);
+  const workers = nodes.map((node) => ({ ...node, spec: { ...node.spec, role: 'WORKER' as const } }));
+  assert.equal(
+    upgradeRefusal(change, workers, () => true),
+    undefined,
+  );
 });
 
 test('what managers and agents write beside a spec does not count', () => {

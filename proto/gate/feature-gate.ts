@@ -53,8 +53,12 @@ export function upgradeRefusal(
   isAffected: (worker: Node) => boolean,
 ): string | undefined {
   const features = featuresOfChange(change);
-  const needed = Math.max(...new Set(features.map(({ version }) => version)));
-  const outdated = nodes.filter((node) => isOlderThan(node, needed) && (isManager(node) || isAffected(node)));
+  const newest = (some: readonly Feature[]): number => Math.max(...new Set(some.map(({ version }) => version)));
+  // Other nodes serve the domain of an older worker's task.
+  const [onManagers, onWorkers] = [newest(features), newest(features.filter(({ name }) => name !== domainLabel))];
+  const outdated = nodes.filter((node) =>
+    isManager(node) ? isOlderThan(node, onManagers) : isOlderThan(node, onWorkers) && isAffected(node),
+  );
   if (outdated.length === 0) return undefined;
   const missing = features.filter(({ version }) => outdated.some((node) => isOlderThan(node, version)));
   const names = new Set(missing.map(({ name }) => featureNames[name] ?? name));
