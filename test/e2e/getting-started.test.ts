@@ -8,6 +8,7 @@ import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import { projectDirectory } from '../tidy/sources.ts';
 import { onHost, openOwnHosts, tolerateStalls, type Cluster } from './cluster.ts';
 import { asUser, makeAdministrator, setUpSsh, userHome } from './ssh-access.ts';
+import { startAuthority } from './tutorial/authority.ts';
 import { psycopg, tutorialImages } from './tutorial/images.ts';
 import { isShownAs, readSteps, type Step } from './tutorial/page.ts';
 
@@ -17,6 +18,7 @@ const read = (path: string): string => readFileSync(join(projectDirectory, path)
 const project = `${userHome}/project`;
 const skip =
   skipUnless(findProgram('sshd') && findProgram('sudo'), 'sshd or sudo is not installed') ||
+  skipUnless(['pebble', 'haproxy', 'restic'].every(findProgram), 'pebble, haproxy or restic is not installed') ||
   skipUnless(existsSync(psycopg), 'python3-psycopg2 is not installed');
 
 /** The lab's router is the reader's computer, on which h1 is also called vm1. */
@@ -27,6 +29,7 @@ async function prepareReader(cluster: Cluster): Promise<void> {
     sed -Ei 's/^h([0-9])/vm\1/' ${userHome}/.ssh/known_hosts`;
   await onHost(cluster, lab.routerName, ['sh', '-ec', aliases]);
   await asUser(cluster, `mkdir ${project}`);
+  await onHost(cluster, 'h2', ['sh', '-ec', 'mount -t tmpfs disk /mnt; mkdir /mnt/backups']);
 }
 
 async function follow(cluster: Cluster, step: Step): Promise<void> {
@@ -51,6 +54,7 @@ async function follow(cluster: Cluster, step: Step): Promise<void> {
       assert.ok(isShownAs(stdout, step.output), `${transcript}\nbut the page shows:\n${step.output}`);
       assert.equal(code !== 0, /^tsctl: /m.test(step.output), `${transcript}\nexit code ${code}`);
       if (step.command.startsWith('tsctl machine init')) await tolerateStalls(cluster);
+      if (step.command.startsWith('tsctl machine add')) await startAuthority(cluster, 'hello.example.org');
     }
   }
 }

@@ -26,7 +26,7 @@ function readCommand(text: string): Step {
   return { kind: 'run', command, output: lines.join('\n') };
 }
 
-/** Whether the output is what the page shows, apart from IDs, builds, placement and column widths. `...` stands for any lines. */
+/** Whether the output is what the page shows, apart from IDs, builds, dates, sizes, placement and column widths. `...` stands for any lines. */
 export function isShownAs(output: string, shown: string): boolean {
   const pattern = comparableLines(shown).map((line) => (line === '...\n' ? '(?:.*\n)*' : RegExp.escape(line)));
   return new RegExp(`^${pattern.join('')}$`).test(comparableLines(output).join(''));
@@ -38,6 +38,8 @@ function comparableLines(text: string): string[] {
     .replaceAll(/\b\d+(?:\.\d+){3}\b/g, 'ADDRESS')
     .replaceAll(/(?<=@)[\da-f]{8}\b|\b\d[\da-z]{11}\b/g, 'ID')
     .replaceAll(/\+[\da-f]{7}\S*/g, '')
+    .replaceAll(/\b\d{4}-\d\d-\d\d\b/g, 'DATE')
+    .replaceAll(/\b[\d.]+[kMG]B\b/g, 'SIZE')
     .replaceAll('Leader', 'Reachable')
     .split('\n')
     .map((line) => `${line.trim().replaceAll(/ +/g, ' ')}\n`)
