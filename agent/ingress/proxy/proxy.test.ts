@@ -99,6 +99,7 @@ if (inOwnMounts(import.meta.filename)) {
     const stop = new AbortController();
     const http2 = async (): Promise<string> => {
       const session = connectHttp2('https://127.0.0.1', { rejectUnauthorized: false });
+      session.on('error', (error) => outcomes.add(String(error)));
       return JSON.parse(await text(session.request({ ':authority': 'shop.test' })).finally(() => session.close())).task;
     };
     const [agent, tlsAgent] = [new Agent({ keepAlive: true }), new TlsAgent({ keepAlive: true })];
@@ -106,7 +107,8 @@ if (inOwnMounts(import.meta.filename)) {
       () => reached(url, { method: 'POST', body: 'a' }),
       () => reached(url, { method: 'POST', body: 'a', agent }),
       () => reached('https://shop.test/', { agent: tlsAgent }),
-      http2,
+      // A graceful GOAWAY can cross a request. RFC 9113 section 8.7 has the client send that again.
+      () => http2().catch((error: Error) => (/REFUSED_STREAM|GOAWAY/.test(error.message) ? http2() : String(error))),
     ].map(async (request) => {
       while (!stop.signal.aborted) outcomes.add(await request().catch(String));
     });
@@ -266,7 +268,10 @@ if (inOwnMounts(import.meta.filename)) {
       node.onChange = changed.resolve;
       process.kill((await victim()) ?? assert.fail(), 'SIGKILL');
       await changed.promise;
-      assert.match(`${node.proxy.status().serving} ${node.proxy.status().error}`, /^false HAProxy exited: /);
+      assert.match(
+        `${node.proxy.status().serving} ${node.proxy.status().error}`,
+        /^false HAProxy exited: (?!.*FD limit)/,
+      );
       await node.proxy.apply(config);
       assert.equal(await reached(url), 'a');
       await node.proxy.stop();

@@ -160,9 +160,12 @@ export class Proxy {
     const master = this.#master ?? (await Master.start(this.#files, this.#options.namespacePath));
     if (master === this.#master) master.reload();
     else this.#watch(master);
-    if ((await this.#awaitWorker(master, previous)) !== undefined) return;
+    const worker = await this.#awaitWorker(master, previous);
+    // Those of a successful start must not pass for the cause of a later exit.
+    const alerts = master.takeAlerts();
+    if (worker !== undefined) return;
     const action = previous === undefined ? 'start' : 'reload';
-    throw new AppError('unavailable', `HAProxy did not ${action}: ${master.takeAlerts() || 'it gave no reason'}`);
+    throw new AppError('unavailable', `HAProxy did not ${action}: ${alerts || 'it gave no reason'}`);
   }
 
   /** The current worker, once it has replaced `previous`; undefined if HAProxy exits or does not get there in time. */
