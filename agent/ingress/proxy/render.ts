@@ -136,9 +136,11 @@ function frontend(scheme: Scheme, config: IngressConfig, files: ProxyFiles): str
     ...frontendLogRules(hasAccessLog(config)),
     'http-request allow if { stopping }',
     `http-request return ${textResponse(200, 'ok')} if { path ${healthPath} }`,
-    `http-request return status 200 content-type text/plain lf-string %[${challenge}] if { ${challenge} -m found }`,
+    `http-request return status 200 content-type text/plain lf-string %[${challenge}] if { path_beg ${challengePath} } { ${challenge} -m found }`,
     ...(hasBalancers ? balancerHeaderRules(scheme) : headerRules(scheme)),
     ...routingRules(scheme, config, files),
+    // A balancer may use TLS for a request that it received without.
+    ...(scheme === 'http' || hasBalancers ? [redirectRule] : []),
     `use_backend to-current-${scheme} if { stopping }`,
     'use_backend %[var(txn.route),field(1,|)]',
     'default_backend no-route',
@@ -172,13 +174,15 @@ function balancerHeaderRules(scheme: Scheme): string[] {
   ];
 }
 
+const host = 'req.hdr(host),field(1,:/),lower,rtrim(.)';
+const isInsecure = `!{ req.hdr(x-forwarded-proto) -i https wss } !{ path_beg ${challengePath} }`;
+const redirectRule = `http-request redirect code 308 location https://%[${host}]%[pathq] if { var(txn.route) -m end |redirect } ${isInsecure}`;
+
 function routingRules(scheme: Scheme, { services }: IngressConfig, files: ProxyFiles): string[] {
-  const host = 'req.hdr(host),field(1,:/),lower,rtrim(.)';
   const lookUp = (name: string, map: string): string =>
     `http-request set-var(txn.route) ${name},concat(,txn.path,/),map_beg(${map})`;
   const hasWildcards = services.some(({ routes }) => routes.some((route) => route.host.startsWith('*.')));
   const refusesTls = scheme === 'https' && services.some(({ https }) => !https);
-  const isInsecure = `!{ req.hdr(x-forwarded-proto) -i https wss } !{ path_beg ${challengePath} }`;
   return [
     'http-request set-var(txn.path) path',
     lookUp(host, files.routesMap),
@@ -186,7 +190,6 @@ function routingRules(scheme: Scheme, { services }: IngressConfig, files: ProxyF
       ? [`${lookUp(`${host},field(2,.,0)`, files.wildcardsMap)} unless { var(txn.route) -m found }`]
       : []),
     ...(refusesTls ? ['http-request unset-var(txn.route) if { var(txn.route) -m end |http }'] : []),
-    `http-request redirect code 308 location https://%[${host}]%[pathq] if { var(txn.route) -m end |redirect } ${isInsecure}`,
   ];
 }
 
