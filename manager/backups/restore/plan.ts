@@ -209,6 +209,8 @@ class Planner {
       const isTaken = [...placed.values()].some((item) => item.nodeId === node.id && item.data.source === data.source);
       if (isTaken || (node.id !== previousNodeId && state !== 'COPY_STALE')) {
         const copy = `the copy of ${describeSource(one.original)} from ${backup.hostname}`;
+        if (data.slot === 0 && this.#input.node !== undefined)
+          throw new AppError('failedPrecondition', `${hostname} has another copy than ${copy}; choose another node`);
         this.#warnings.push(`${copy} is left out, because ${hostname} has another; add a node and restore again`);
         continue;
       }

@@ -67,6 +67,12 @@ export function makeCurrent(tx: Transaction, planned: readonly RestoreItem[]): R
     const previousNodeId = copyOn(volumes.get(source), holderId) === undefined ? item.previousNodeId : holderId;
     const previousHostname = previousNodeId && volumes.hostnameOf(previousNodeId, source);
     const previousSinceMs = copyOn(volumes.get(source), previousNodeId)?.sinceMs ?? Math.floor(tx.nowMs);
+    // No service used this namesake of a service's volume, so it must not become a second current copy.
+    const isStray =
+      item.data.slot === undefined &&
+      copyOn(volumes.get(source), previousNodeId) === undefined &&
+      planned.some(({ data }) => data.source === source && data.slot === 0);
+    if (isStray) return item;
     for (const inner of volumes.startingWith(`${source}/`))
       if (copyOn(inner, previousNodeId) !== undefined) volumes.set(withRestored(inner, previousNodeId, node, view));
     volumes.set(withRecord(withRestored(volumes.get(source), previousNodeId, node, view), item));

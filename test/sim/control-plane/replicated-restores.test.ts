@@ -46,3 +46,21 @@ test('a restore is refused while the conversion is replacing the volume', async 
   await cluster.backUp();
   await assert.rejects(cluster.begin({ source: 'data' }), /is being moved, promoted or prepared for replication/);
 });
+
+test("a namesake that no service uses is restored, but neither joins nor displaces the service's copy", async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('db', ['data']);
+  data.agent(1).disk.rows.set('data', ['a']);
+  await data.setDisk(2, 'data', 'STORAGE_USED');
+  data.agent(2).disk.rows.set('data', ['stray']);
+  await cluster.backUp();
+  data.agent(2).disk.rows.set('data', ['later']);
+  await assert.rejects(cluster.begin({ source: 'data', node: 'node2' }), /node2 has another copy than the copy/);
+  assert.equal((await cluster.restore({ source: 'data' })).error, '');
+  const copies = data.sim.store.view().get('VOLUME', 'data')?.copies;
+  assert.deepEqual(
+    [cluster.seenBy('db', 'data'), data.agent(2).disk.rows.get('data'), copies?.map(({ nodeId }) => nodeId)],
+    [['node1: a'], ['stray'], ['node1']],
+  );
+});
