@@ -47,7 +47,9 @@ export function createDatabase(setup: Setup): UserAction {
       (source) => ({ type: 'VOLUME', source, target: `/${source}`, volumeLabels }) as const,
     );
     const task = { container: { image: 'image:1', mounts }, restart: { delayMs: 500 } };
-    await ask(audience, 'CREATE', { service: { spec: { name: 'db', replicas: 1, task } } });
+    // A reboot may fail an update, which would then rightly stay paused.
+    const update = { failureAction: 'FAILURE_CONTINUE' } as const;
+    await ask(audience, 'CREATE', { service: { spec: { name: 'db', replicas: 1, task, update } } });
     return `a database: ${JSON.stringify(setup)}`;
   };
 }
