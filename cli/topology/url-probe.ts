@@ -1,0 +1,61 @@
+/** Asks a URL's addresses what a browser on this machine would. */
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import type { TLSSocket } from 'node:tls';
+
+export const healthPath = '/.well-known/tallship/health';
+const timeoutMs = 5000;
+
+export interface Answer {
+  readonly status: number;
+  /** The start of the body; only read for the health endpoint. */
+  readonly body: string;
+  readonly tookMs: number;
+  /** Why this machine does not trust the certificate, as an OpenSSL or Node.js code. */
+  readonly untrusted?: string;
+}
+
+export type Outcome = Answer | { readonly error: string };
+
+/** Includes the hosts file. An error is a code of getaddrinfo. */
+export async function resolveHost(host: string): Promise<string[] | { readonly error: string }> {
+  try {
+    return [...new Set((await lookup(host, { all: true })).map(({ address }) => address))];
+  } catch (error) {
+    return { error: codeOf(error) };
+  }
+}
+
+/** One GET without credentials. An untrusted certificate is reported, and does not stop it. */
+export async function probe(url: URL, address: string, interrupted: AbortSignal): Promise<Outcome> {
+  const isSecure = url.protocol === 'https:';
+  const startMs = performance.now();
+  const request = process.getBuiltinModule(isSecure ? 'node:https' : 'node:http').get({
+    host: address,
+    port: url.port || undefined,
+    path: url.pathname + url.search,
+    headers: { host: url.host, 'user-agent': 'tsctl' },
+    servername: url.hostname,
+    rejectUnauthorized: false,
+    agent: false,
+    signal: AbortSignal.any([interrupted, AbortSignal.timeout(timeoutMs)]),
+  });
+  try {
+    const [response] = (await once(request, 'response')) as [IncomingMessage];
+    const tookMs = performance.now() - startMs;
+    const { authorized, authorizationError } = response.socket as TLSSocket;
+    const { value: body = '' } = url.pathname === healthPath ? await response[Symbol.asyncIterator]().next() : {};
+    const untrusted = isSecure && !authorized ? { untrusted: String(authorizationError) } : {};
+    return { status: response.statusCode ?? 0, body: String(body), tookMs, ...untrusted };
+  } catch (error) {
+    interrupted.throwIfAborted();
+    return { error: codeOf(error) };
+  } finally {
+    request.on('error', () => undefined).destroy();
+  }
+}
+
+function codeOf(error: unknown): string {
+  return error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
+}
