@@ -48,8 +48,8 @@ export function requestRules({ accessLog, tasksMap }: { accessLog: boolean; task
     ...latency,
     '  http-request set-log-level info',
     '  http-request set-var(txn.log_client) req.hdr(x-real-ip)',
-    '  http-request set-var(txn.log_host) req.hdr(host)',
-    '  http-request set-var(txn.log_agent) req.fhdr(user-agent),bytes(0,200),json(ascii)',
+    '  http-request set-var(txn.log_host) req.hdr(host),field(1,:/)',
+    '  http-request set-var(txn.log_agent) req.fhdr(user-agent),bytes(0,200)',
     '  http-after-response set-var(txn.log_slot) srv_name',
     `  http-after-response set-var(txn.log_task) be_name,concat(/,txn.log_slot),map(${tasksMap})`,
   ];

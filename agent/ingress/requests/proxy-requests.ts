@@ -30,6 +30,10 @@ export class ProxyRequests {
 
   /** Call when the proxy has applied a configuration. A failure must not affect routing, and the next call retries. */
   async update(services: readonly IngressService[]): Promise<void> {
+    const canaries = (all: readonly IngressService[]): string =>
+      all.flatMap(({ id, canary }) => (canary ? id : [])).join();
+    // Otherwise a canary's first report would include requests from before it started.
+    if (canaries(services) !== canaries(this.#services)) await this.counter.read();
     this.#services = services;
     const logged = services.filter(({ accessLog }) => accessLog).map(({ id }) => id);
     await this.#logs.update(logged).catch((err: unknown) => this.#log.warn({ err }, 'cannot keep access logs'));

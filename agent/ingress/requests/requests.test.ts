@@ -182,7 +182,7 @@ test(
     await proxy.send('shop', '/404');
     const after = await open();
     assert.deepEqual(await read(2), [
-      String.raw`192.0.2.1 GET shop/200 200 task=web1 end=-- agent="a\"\u009b"`,
+      String.raw`192.0.2.1 GET shop/200 200 task=web1 end=-- agent="a"\x9b"`,
       '192.0.2.1 GET shop/404 404 task=web1 end=-- agent="test"',
     ]);
     assert.equal(sources.size, 1);
