@@ -176,3 +176,12 @@ test('a feed is shared, reports its failure, reopens, and closes when idle', asy
   assert.equal(signals[1]?.aborted, true);
   assert.equal(await feeds.read(), 3);
 });
+
+test('usage shows the requests of all nodes, also while a service has no task', () => {
+  const requests = [{ service: 'web', responses: [0, 0, 0, 0, 10] }];
+  const reports = ['a', 'b'].map((nodeId) =>
+    decode('NodeReport', encode('NodeReport', { nodeId, startMs: 5000, endMs: 10_000, requests })),
+  );
+  const { requestsPerSecond, errorPercent, latencyP95Ms } = usageOf(reports, 'web', 10_000).at(-1) ?? {};
+  assert.deepEqual([requestsPerSecond, errorPercent, latencyP95Ms], [4, 100, null]);
+});

@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { requestRates } from '../../../proto/model/requests.ts';
+import type { NodeReport } from '../../../proto/model/telemetry.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { mergeReports } from './merge-reports.ts';
+
+test('a merged report has the requests of all its parts', () => {
+  const reportOf = (startMs: number, responses: number[]): NodeReport => {
+    const requests = [{ serviceId: 'a', service: 'web', responses }];
+    return decode('NodeReport', encode('NodeReport', { startMs, endMs: startMs + 5000, requests }));
+  };
+  const merged = mergeReports([reportOf(0, [0, 30])], reportOf(5000, [0, 0, 0, 0, 10]));
+  const { requestsPerSecond, errorPercent } = requestRates([merged], 'web');
+  assert.deepEqual([requestsPerSecond, errorPercent], [4, 25]);
+});
