@@ -119,8 +119,8 @@ export function checkCertificate({ certificate }: RouteStatus, answer: Answer | 
     };
   const detail = `issued by ${issuer}, valid until ${day}${error === '' ? '' : `; renewal fails${cause}`}`;
   if (answer?.untrusted === undefined) return { step, detail };
-  const fix = /ALTNAME|SELF_SIGNED_CERT$/.test(answer.untrusted)
-    ? 'if that is not the certificate that is served, check `tsctl ingress nodes` and your load balancer'
+  const fix = answer.untrusted.includes('ALTNAME')
+    ? 'another certificate is served; check `tsctl ingress nodes` and your load balancer'
     : 'for a private authority, set NODE_EXTRA_CA_CERTS to its certificate; otherwise add the whole chain';
   return { step, detail: `${detail}, but this machine does not trust it (${answer.untrusted})`, advice: fix };
 }

@@ -28,7 +28,8 @@ export function applyAction(tx: Transaction, planned: Service, action: Action, n
       });
     case 'setCanary':
       expectSameSpec(tx, planned);
-      return withTask(tx, action.taskId, ({ canaryPercent: _, ...task }) => {
+      return withTask(tx, action.taskId, (stored) => {
+        const { canaryPercent: _, ...task } = stored;
         tx.update('TASK', { ...task, ...(action.percent !== undefined && { canaryPercent: action.percent }) });
       });
     case 'stop':

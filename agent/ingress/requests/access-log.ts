@@ -104,7 +104,7 @@ export class AccessLogs {
     this.#sockets.add(socket);
     try {
       for await (const chunk of socket as AsyncIterable<Buffer>) {
-        const lines = [...splitter.split(chunk)].flatMap((line) => parseAccessLine(line) ?? []);
+        const lines = Array.from(splitter.split(chunk)).flatMap((line) => parseAccessLine(line) ?? []);
         for (const [serviceId, own] of Map.groupBy(lines, (line) => line.serviceId)) {
           const live = this.#logs.get(serviceId)?.live;
           const text = own.map(({ record }) => record).join('');
