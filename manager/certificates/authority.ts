@@ -122,7 +122,8 @@ export class Authority {
     if (type === 'badNonce') return;
     const isForgotten = type === 'accountDoesNotExist';
     if (isForgotten) this.#accountUrl = undefined;
-    const isBusy = status >= 500 || (status === 429 && retryAfterMs !== undefined);
+    // The last request of an earlier leader may have moved the order on.
+    const isBusy = type === 'orderNotReady' || status >= 500 || (status === 429 && retryAfterMs !== undefined);
     const text = `${new URL(this.directory).host} answered ${type || `HTTP ${status}`}${detail && `: ${detail}`}`;
     throw new AuthorityError({ text, isRefusal: !isBusy && !isForgotten, retryAfterMs });
   }

@@ -77,6 +77,15 @@ describe('the issuer, with Pebble', { skip }, () => {
     });
   }
 
+  it('keeps an order that is not ready to be finalized', async (t) => {
+    const leader = await Leader.start(t, internet);
+    internet.intercept = (path, response) => path.startsWith(finalize) && refuse(response, 403, 'orderNotReady');
+    await route(leader.store, 'web', host);
+    await leader.error(host);
+    const { orderUrl, refusals } = leader.store.view().get('ISSUANCE', host) ?? assert.fail();
+    assert.deepEqual([orderUrl === '', refusals], [false, 0]);
+  });
+
   it('names the wrong record without asking the authority, delays no other domain, and notices the fix', async (t) => {
     const leader = await Leader.start(t, internet);
     await listen(t, '::1', (_, response) => response.writeHead(302, { location: 'http://parked.test/' }).end());
