@@ -1,8 +1,7 @@
 import { inNamespace } from './namespace.ts';
 import { addressBytes, macBytes, readAddress, readMac } from './netlink/wire.ts';
-import { linkLayerAddress, openPacketSocket } from './packet-tap.ts';
+import { openPacketSocket, sendFrame } from './packet-tap.ts';
 import { RawReader } from './raw-socket.ts';
-import { sendTo } from './socket-calls.ts';
 
 export const arpEtherType = 0x0806;
 
@@ -28,11 +27,20 @@ export class ArpSocket extends RawReader {
   }
 
   broadcast(link: { readonly index: number; readonly mac: string }, address: string): void {
-    const name = linkLayerAddress(arpEtherType);
-    name.writeInt32LE(link.index, 4);
-    name.writeUInt8(6, 11);
-    name.fill(0xff, 12, 18);
-    const probe = arpProbe(link.mac, address);
-    sendTo(this.#descriptor, probe, probe.length, 0, name, name.length);
+    this.#send(link.index, arpProbe(link.mac, address));
+  }
+
+  /** Gratuitous ARP, as a request and as a reply: some routers heed only one of them. */
+  announce({ index, mac }: { readonly index: number; readonly mac: string }, address: string): void {
+    const packet = arpProbe(mac, address);
+    addressBytes(address).copy(packet, 14);
+    this.#send(index, packet);
+    packet.writeUInt16BE(2, 6);
+    macBytes(mac).copy(packet, 18);
+    this.#send(index, packet);
+  }
+
+  #send(index: number, packet: Buffer): void {
+    sendFrame(this.#descriptor, { etherType: arpEtherType, index, mac: Buffer.alloc(6, 0xff) }, packet);
   }
 }

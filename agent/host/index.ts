@@ -42,6 +42,8 @@ export { connectDatagrams, connectPackets } from './packet-socket.ts';
 export { findInside, openFlags, openInside, readInside, realPathInside } from './inside-root.ts';
 export { endHolder, holdDescriptors, takeHeld } from './holder.ts';
 export { ArpSocket } from './arp.ts';
+export { NeighbourDiscoverySocket } from './neighbour-discovery.ts';
+export { ownInterfaces } from './own-interfaces.ts';
 export type { BurstOptions, BurstResult } from './burst.ts';
 export { echoPacket, notePathMtu, sendEchoes } from './echo.ts';
 export { VxlanProbe, type VxlanSource, type VxlanTarget } from './vxlan-probe.ts';

@@ -2,7 +2,7 @@ import { closeSync } from 'node:fs';
 import koffi from 'koffi';
 import { checked, libc } from './libc.ts';
 import { inNamespace } from './namespace.ts';
-import { bind, setOption, setsockopt, socketCall } from './socket-calls.ts';
+import { bind, sendTo, setOption, setsockopt, socketCall } from './socket-calls.ts';
 
 const receiveFrom: (
   descriptor: number,
@@ -78,6 +78,19 @@ export function linkLayerAddress(etherType: number): Buffer {
   address.writeUInt16LE(packetSocket.domain);
   address.writeUInt16BE(etherType, 2);
   return address;
+}
+
+/** Sends a packet on a packet socket. A failure counts as packet loss. */
+export function sendFrame(
+  descriptor: number,
+  { etherType, index, mac }: { etherType: number; index: number; mac: Buffer },
+  packet: Buffer,
+): void {
+  const name = linkLayerAddress(etherType);
+  name.writeInt32LE(index, 4);
+  name.writeUInt8(mac.length, 11);
+  mac.copy(name, 12);
+  sendTo(descriptor, packet, packet.length, 0, name, name.length);
 }
 
 /** The socket receives nothing until it is bound, and by then the filter is in place. */

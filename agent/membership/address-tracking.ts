@@ -1,8 +1,7 @@
 import { isIP, SocketAddress } from 'node:net';
-import { networkInterfaces } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import type { Log } from '../../proto/base/index.ts';
-import { Netlink, sourceAddressFor } from '../host/index.ts';
+import { Netlink, ownInterfaces, sourceAddressFor } from '../host/index.ts';
 import { formatHostPort, parseHostPort } from './address.ts';
 import type { AddressOrigin, AddressUse, MembershipRecord } from './identity-store.ts';
 import type { LocalNode } from './local-node.ts';
@@ -39,7 +38,7 @@ export async function updateAddresses(node: LocalNode, log: Log): Promise<Tracke
 
 export function readHostAddresses(): HostAddresses {
   return {
-    assigned: Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) =>
+    assigned: Object.entries(ownInterfaces()).flatMap(([device, addresses = []]) =>
       addresses.map(({ address }) => ({ device, address })),
     ),
     async sourceFor(destination) {

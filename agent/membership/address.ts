@@ -1,8 +1,8 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { networkInterfaces, type NetworkInterfaceInfo } from 'node:os';
+import type { NetworkInterfaceInfo } from 'node:os';
 import { AppError } from '../../proto/rpc/index.ts';
-import { Netlink, sourceAddressFor } from '../host/index.ts';
+import { Netlink, ownInterfaces, sourceAddressFor } from '../host/index.ts';
 
 export const defaultPort = 2377;
 
@@ -29,7 +29,7 @@ export function formatHostPort({ host, port }: HostPort): string {
 /**
  * Resolves an IP address, an interface name, or empty for the host's only address. If that is ambiguous, the error lists the candidates.
  */
-export function chooseAdvertiseAddress(request: string, port = defaultPort, devices = networkInterfaces()): HostPort {
+export function chooseAdvertiseAddress(request: string, port = defaultPort, devices = ownInterfaces()): HostPort {
   const usable = Object.entries(devices).flatMap(([device, addresses = []]) =>
     addresses.filter((address) => isUsable(address)).map((address) => ({ device, ...address })),
   );

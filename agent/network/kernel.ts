@@ -11,6 +11,7 @@ import {
   forwardingDump,
   getLink,
   isNamespace,
+  isFloatingAddress,
   linkDump,
   neighbourDump,
   parseAddress,
@@ -90,8 +91,10 @@ export async function readLink(netlink: Netlink, name: string): Promise<Link> {
   return parseLink(await netlink.ask(getLink(name)));
 }
 
+/** Without floating IPs, which are not the host's own. */
 export async function readAddresses(netlink: Netlink): Promise<LinkAddress[]> {
-  return (await netlink.dump(addressDump.type, addressDump.body)).map(parseAddress);
+  const messages = await netlink.dump(addressDump.type, addressDump.body);
+  return messages.filter((message) => !isFloatingAddress(message)).map(parseAddress);
 }
 
 /** Lends `work` a file descriptor of the namespace. */

@@ -1,5 +1,5 @@
 import { Reconciler, SerialQueue, type Input } from '../../proto/base/index.ts';
-import { Netlink, neighbourNotice, multicastGroup, parseLink, type Message } from '../host/index.ts';
+import { Netlink, neighbourNotice, isFloatingAddress, multicastGroup, parseLink, type Message } from '../host/index.ts';
 import type { BaseContext } from './base-context.ts';
 import { readNamespace, applySteps, type NetlinkSockets, type Scope } from './kernel.ts';
 import { OwnChanges } from './own-changes.ts';
@@ -124,13 +124,13 @@ export class NamespaceReconciler {
     return Math.max(reconcileDelayMs.short, spacingMs - Math.abs(this.#context.clock.now() - this.#readAtMs));
   }
 
-  /** Neighbour and FDB entries that the kernel learns come and go all the time. */
+  /** Neighbour and FDB entries that the kernel learns come and go all the time, and a floating IP is renewed as often. */
   #concerns(message: Message): boolean {
     if (message.type >= linkMessages.first && message.type <= linkMessages.last)
       return this.#options.scope.ownsLink(parseLink(message).name);
     if (message.type >= neighbourMessages.first && message.type <= neighbourMessages.last)
       return neighbourNotice(message).permanent;
-    return true;
+    return !isFloatingAddress(message);
   }
 
   async #reconcile(signal: AbortSignal): Promise<number | undefined> {

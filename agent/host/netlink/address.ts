@@ -7,7 +7,9 @@ import {
   familyNumber,
   familyOf,
   readAddress,
+  readText,
   splitPrefix,
+  text,
   u32,
 } from './wire.ts';
 import type { Attribute, Message } from './wire.ts';
@@ -19,9 +21,16 @@ export interface LinkAddress {
 }
 
 const addressMessage = { create: 20, remove: 21, get: 22 };
-const attribute = { address: 1, local: 2, broadcast: 4, flags: 8 };
+const attribute = { address: 1, local: 2, label: 3, broadcast: 4, lifetimes: 6, flags: 8 };
 /** IFA_F_NODAD. The allocator prevents duplicates, and detection would delay a container's start by a second. */
 const noDuplicateDetection = 2;
+const deprecated = 0x20;
+const permanent = 0x80;
+const noPrefixRoute = 0x200;
+const hostScope = 254;
+
+/** Marks a floating IPv4 address. IPv6 has no labels. */
+export const floatingLabel = 'ts-floating';
 
 /** struct ifaddrmsg. */
 function header(family: number, length: number, index: number): Buffer {
@@ -50,6 +59,44 @@ function addressRequest(type: number, flags: number, verb: string, { index, addr
 
 export function addAddress(address: LinkAddress): KernelRequest {
   return addressRequest(addressMessage.create, requestFlag.create | requestFlag.replace, 'add', address);
+}
+
+/**
+ * Adds or renews an address that the kernel removes after `lifetimeSeconds`. It never chooses it as a source address, because it has
+ * host scope in IPv4 and is deprecated in IPv6.
+ */
+export function leaseFloatingAddress(index: number, address: string, lifetimeSeconds: number): KernelRequest {
+  const bytes = addressBytes(address);
+  const head = header(familyOf(address), bytes.length * 8, index);
+  const isIpv4 = bytes.length === 4;
+  if (isIpv4) head.writeUInt8(hostScope, 3);
+  const attributes: Attribute[] = [
+    { type: attribute.local, value: bytes },
+    { type: attribute.address, value: bytes },
+    { type: attribute.flags, value: u32(noDuplicateDetection | noPrefixRoute) },
+    // struct ifa_cacheinfo
+    { type: attribute.lifetimes, value: Buffer.concat([0, lifetimeSeconds, 0, 0].map(u32)) },
+    ...(isIpv4 ? [{ type: attribute.label, value: text(floatingLabel) }] : []),
+  ];
+  return {
+    action: `add address ${address}`,
+    type: addressMessage.create,
+    flags: requestFlag.create | requestFlag.replace,
+    body: Buffer.concat([head, encodeAttributes(attributes)]),
+  };
+}
+
+export function isFloatingIpv6(prefixLength: number, flags: number): boolean {
+  const marks = noDuplicateDetection | deprecated;
+  return prefixLength === 128 && (flags & (marks | permanent)) === marks;
+}
+
+/** Whether a message is about an address that `leaseFloatingAddress` has added. */
+export function isFloatingAddress({ type, body }: Message): boolean {
+  if (type !== addressMessage.create && type !== addressMessage.remove) return false;
+  return body.readUInt8(0) === familyNumber.ipv6
+    ? isFloatingIpv6(body.readUInt8(1), body.readUInt8(2))
+    : readText(decodeAttributes(body.subarray(8)).get(attribute.label)) === floatingLabel;
 }
 
 export function removeAddress(address: LinkAddress): KernelRequest {

@@ -1,11 +1,18 @@
 /** Links, addresses, routes and nftables over netlink. Requests are plain data, which a `Netlink` socket sends. */
-export { Netlink } from './socket.ts';
+export { askInline, Netlink } from './socket.ts';
 export { NetlinkNotifications, multicastGroup } from './notifications.ts';
 export type { KernelRequest, NetlinkProtocol } from './socket.ts';
 export { changeLink, changePort, createLink, getLink, linkDump, parseLink, removeLink } from './link.ts';
 export type { Link, LinkChange, LinkKind, NewLink, PortChange, VethPeer, VxlanKind } from './link.ts';
 export { limitEgressRate } from './queue.ts';
-export { addAddress, addressDump, parseAddress, removeAddress } from './address.ts';
+export {
+  addAddress,
+  addressDump,
+  isFloatingAddress,
+  leaseFloatingAddress,
+  parseAddress,
+  removeAddress,
+} from './address.ts';
 export type { LinkAddress } from './address.ts';
 export {
   addRule,

@@ -2,6 +2,7 @@ import { close, closeSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { SerialQueue } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { Descriptor } from '../descriptors.ts';
 import { KernelError, checked, lastErrno, libc } from '../libc.ts';
 import { inNamespace } from '../namespace.ts';
 import { decodeAttributes, decodeMessages, encodeMessage, readText } from './wire.ts';
@@ -256,6 +257,25 @@ export class Netlink implements Disposable {
       if (error.errno !== 'EAGAIN' || performance.now() > deadline) throw error;
     }
   }
+}
+
+/**
+ * Sends one routing request on this thread and returns the reply. It may block on the RTNL lock, but never waits behind disk I/O
+ * for another thread.
+ */
+export function askInline({ action, type, flags, body }: KernelRequest, namespacePath?: string): Message {
+  using socket = new Descriptor(openNetlinkSocket(namespacePath, 'route'));
+  const request = encodeMessage(
+    { type, flags: flags | requestFlag.request | requestFlag.acknowledge, sequence: 1 },
+    body,
+  );
+  checked(send(socket.fd, request, request.length, 0), action);
+  const bytes = checked(receive(socket.fd, inlineBuffer, inlineBuffer.length, doNotWait), action);
+  const [answer] = decodeMessages(Buffer.from(inlineBuffer.subarray(0, bytes)));
+  if (answer === undefined) throw new AppError('internal', `${action}: the kernel did not reply`);
+  const error = answer.type === messageType.error ? errorOf(answer, action) : undefined;
+  if (error !== undefined) throw error;
+  return answer;
 }
 
 /** Reused, because each reply needs a large buffer for a moment. */
