@@ -100,8 +100,9 @@ async function clusterEvents(context: Context, flags: EventsFlags): Promise<void
   const matches = matcherOf(eventFilters, flags.filter ?? []);
   const ended = new AbortController();
   const signal = AbortSignal.any([context.io.signal, ended.signal]);
-  // Older managers have no backups, and any other failure also ends the stream below.
+  // Older managers have no backups or floating IPs, and any other failure also ends the stream below.
   backupEvents(context, flags, signal).catch(() => undefined);
+  floatingIpEvents(context, flags, signal).catch(() => undefined);
   using _ = { [Symbol.dispose]: () => ended.abort() };
   let isNew = false;
   const changes = control.api.watch({ withReplication: true }, { signal });
@@ -138,6 +139,17 @@ async function backupEvents(context: Context, flags: EventsFlags, signal: AbortS
     const event = { time, type, action, version, actor: '', object: { id, message } };
     const line = `${time} ${type} ${action} ${shortId(id)}${message && `: ${message}`}`;
     if (matches(event)) await printEvent(context, event, line, flags);
+  }
+}
+
+async function floatingIpEvents(context: Context, flags: EventsFlags, signal: AbortSignal): Promise<void> {
+  const matches = matcherOf(eventFilters, flags.filter ?? []);
+  const events = (await context.control()).service('FloatingIps').watchFloatingIps({}, { signal });
+  for await (const { address: id, action, message, actor, version, atMs } of events) {
+    const time = new Date(atMs).toISOString();
+    const event = { time, type: 'floating-ip', action, version, actor, object: { id, message } };
+    const line = `${time} floating-ip ${action} ${id}${message && `: ${message}`}${actor && ` by ${actor}`}`;
+    if (id !== '' && matches(event)) await printEvent(context, event, line, flags);
   }
 }
 

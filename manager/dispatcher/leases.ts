@@ -2,12 +2,17 @@ import type { Clock, Log } from '../../proto/base/index.ts';
 import type { Lease } from '../../proto/gen/tallship/v1/Lease.ts';
 import { isFinal, type Task } from '../../proto/model/index.ts';
 import { versionOf } from '../../proto/model/format.ts';
-import { holdsLease, leaseLabel, leaseMsOf, needsLease, outageTimingsOf } from '../../proto/model/outage.ts';
+import {
+  clockRateMax,
+  holdsLease,
+  leaseLabel,
+  leaseMsOf,
+  needsLease,
+  outageTimingsOf,
+} from '../../proto/model/outage.ts';
 import { AppError, NotLeaderError } from '../../proto/rpc/index.ts';
 import type { Store, View } from '../store/index.ts';
 
-/** How much faster than a node's clock the leader's may run. */
-const clockRateMax = 1.01;
 /** The time that a node has to kill a container whose lease has expired. */
 const killMsMax = 5000;
 const retryMs = 1000;

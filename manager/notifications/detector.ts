@@ -5,6 +5,7 @@ import type { Check, Verdict } from './check.ts';
 import { backupFailed } from './checks/backups.ts';
 import { certificateExpiring, certificateFailed } from './checks/certificates.ts';
 import { LinkCheck } from './checks/links.ts';
+import { floatingIpDown } from './checks/floating-ips.ts';
 import { diskLow, nodeDown, poolLow } from './checks/nodes.ts';
 import { crashLoop, deployFailed, updateFailed } from './checks/services.ts';
 import { copyLate, failover, volumeUnavailable } from './checks/volumes.ts';
@@ -45,6 +46,7 @@ export class Detector {
       links,
       diskLow,
       poolLow,
+      floatingIpDown,
       backupFailed,
       certificateFailed,
       certificateExpiring,

@@ -10,6 +10,9 @@ export { outagePolicyLabel };
 /** A task label: the longest lease that any leader has granted to the task. */
 export const leaseLabel = 'tallship.lease-ms';
 
+/** How much faster than a node's clock the leader's may run, as every lease assumes. */
+export const clockRateMax = 1.01;
+
 export function isFenced(object: WithOptions): boolean {
   return optionsOf(object).outagePolicy === 'OUTAGE_FENCE';
 }

@@ -1,0 +1,110 @@
+import { Command } from 'commander';
+import { nanosecondsPerMs, parseDuration } from '../../../proto/base/duration.ts';
+import type { FloatingIpStatus } from '../../../proto/gen/tallship/v1/FloatingIpStatus.ts';
+import { floatingLeaseMs, hookDirectory } from '../../../proto/model/floating-ip.ts';
+import type { Client } from '../../../proto/rpc/client.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { note, print, type Io } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import { ago } from '../../output/units.ts';
+import { forEachArgument } from '../shared/for-each.ts';
+
+export function ipCommand(context: Context): Command {
+  return new Command('ip')
+    .description('Manage floating IPs, which fail over between ingress nodes')
+    .addCommand(addCommand(context))
+    .addCommand(listCommand(context))
+    .addCommand(moveCommand(context))
+    .addCommand(removeCommand(context));
+}
+
+async function call<T>(
+  context: Context,
+  send: (api: Client<'FloatingIps'>, options: { signal: AbortSignal }) => Promise<T>,
+): Promise<T> {
+  const control = await context.control();
+  try {
+    return await control.call((_, options) => send(control.service('FloatingIps'), options));
+  } catch (error) {
+    if (toAppError(error).code !== 'unsupported') throw error;
+    throw new AppError('unsupported', 'the managers are too old for floating IPs; upgrade all of them', error);
+  }
+}
+
+function addCommand(context: Context): Command {
+  return new Command('add')
+    .description('Add a floating IP, and wait until a node holds it')
+    .argument('<address>', 'an unused IPv4 or IPv6 address')
+    .option('--interface <name>', "interface to put it on (default: the one on the address's subnet)")
+    .option('--hook <name>', `program in ${hookDirectory} that each new holder runs, to call a cloud API`)
+    .option('--lease <duration>', 'how long the holder keeps it without a leader', `${floatingLeaseMs.default / 1000}s`)
+    .action(async (address: string, flags: { interface?: string; hook?: string; lease: string }) => {
+      const spec = { interface: flags.interface ?? '', hook: flags.hook ?? '', leaseMs: leaseMsOf(flags.lease) };
+      printHolder(context.io, await call(context, (api, options) => api.addFloatingIp({ address, spec }, options)));
+    });
+}
+
+function leaseMsOf(text: string): number {
+  const leaseMs = (parseDuration(text) ?? 0) / nanosecondsPerMs;
+  const { min, max } = floatingLeaseMs;
+  if (leaseMs >= min && leaseMs <= max) return Math.round(leaseMs);
+  throw new AppError('invalid', `--lease: invalid value '${text}': use ${min / 1000}s to ${max / 60_000}m`);
+}
+
+function printHolder(io: Io, { address, node, hookError }: FloatingIpStatus): void {
+  print(io, `${address} is on ${node}`);
+  if (hookError !== '') throw new AppError('failedPrecondition', `${hookError}; the node keeps trying`);
+}
+
+const listing: Listing<FloatingIpStatus> = {
+  id: ({ address }) => address,
+  columns: [
+    { title: 'ADDRESS', value: ({ address }) => address },
+    { title: 'STATE', value: ({ state }) => state },
+    { title: 'NODE', value: ({ node }) => node },
+    { title: 'SINCE', value: ({ sinceMs }) => (sinceMs === 0 ? '' : ago(sinceMs, Date.now())) },
+    { title: 'STANDBYS', value: ({ standbys }) => standbys.join(',') },
+    { title: 'HOOK', value: ({ spec }) => spec.hook },
+  ],
+};
+
+const obstaclesShownMax = 10;
+
+function listCommand(context: Context): Command {
+  const command = new Command('ls').alias('list').description('List floating IPs, and the nodes that can take over');
+  return withListFlags(command).action(async (flags: ListFlags) => {
+    const { addresses } = await call(context, (api, options) => api.listFloatingIps({}, options));
+    await printList(context.io, listing, addresses, flags);
+    if (flags.quiet === true || flags.format !== undefined || flags.output === 'json' || flags.output === 'yaml')
+      return;
+    for (const { address, node, hookError, obstacles } of addresses) {
+      if (hookError !== '') note(context.io, `${address}: ${node}: ${hookError}`);
+      for (const [name, reason] of Object.entries(obstacles).slice(0, obstaclesShownMax))
+        note(context.io, `${address}: ${name}: ${reason}`);
+    }
+  });
+}
+
+function moveCommand(context: Context): Command {
+  return new Command('move')
+    .description('Hand a floating IP over to another node')
+    .argument('<address>')
+    .argument('<node>', 'the new holder')
+    .action(async (address: string, node: string) => {
+      printHolder(context.io, await call(context, (api, options) => api.moveFloatingIp({ address, node }, options)));
+    });
+}
+
+function removeCommand(context: Context): Command {
+  return new Command('rm')
+    .alias('remove')
+    .description('Remove floating IPs, and wait until no node has them')
+    .argument('<address...>')
+    .action((addresses: string[]) =>
+      forEachArgument(context.io, addresses, async (address) => {
+        await call(context, (api, options) => api.removeFloatingIp({ address }, options));
+        print(context.io, address);
+      }),
+    );
+}

@@ -1,0 +1,89 @@
+import type { Clock } from '../../proto/base/index.ts';
+import type { FloatingRenewal } from '../../proto/gen/tallship/v1/FloatingRenewal.ts';
+import type { FloatingReport } from '../../proto/gen/tallship/v1/FloatingReport.ts';
+import type { FloatingIp } from '../../proto/model/floating-ip.ts';
+import type { Node } from '../../proto/model/index.ts';
+import { ingressSettingsOf, isIngressNode } from '../../proto/model/ingress-settings.ts';
+import type { View } from '../store/index.ts';
+import { restartLeaseMs, type Obstacle } from './plan.ts';
+
+/** A node that is this late with its next request no longer counts. */
+const overdueMs = 2000;
+
+export function hostnameOf(view: View, nodeId: string): string {
+  return view.get('NODE', nodeId)?.description.hostname || nodeId;
+}
+
+export function ingressNodes(view: View): Node[] {
+  return view.list('NODE').filter((node) => isIngressNode(node, ingressSettingsOf(view)));
+}
+
+/** Why the cluster's settings keep every floating IP off a node. */
+export function exclusionOf(view: View, nodeId: string): string | undefined {
+  const node = view.get('NODE', nodeId);
+  if (node === undefined || node.status.hasLeft === true) return 'it has left the cluster';
+  if (node.spec.availability === 'DRAIN') return 'it is drained';
+  return isIngressNode(node, ingressSettingsOf(view)) ? undefined : 'it is not an ingress node';
+}
+
+/** What the nodes have reported lately. Only availability depends on it, so it is not stored. */
+export class Candidates {
+  readonly #clock: Clock;
+  readonly #latest = new Map<string, FloatingRenewal & { readonly cancel: () => void }>();
+  readonly #stopping = new Set<string>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get size(): number {
+    return this.#latest.size;
+  }
+
+  note(nodeId: string, renewal: FloatingRenewal, periodMs: number): void {
+    this.#forget(nodeId);
+    const cancel = this.#clock.after(renewal.stopping ? restartLeaseMs : periodMs + overdueMs, () =>
+      this.#forget(nodeId),
+    );
+    this.#latest.set(nodeId, { ...renewal, cancel });
+    if (renewal.stopping) this.#stopping.add(nodeId);
+  }
+
+  stop(): void {
+    for (const nodeId of this.#latest.keys()) this.#forget(nodeId);
+  }
+
+  reportOf({ id, createdAtMs }: FloatingIp, nodeId: string): FloatingReport | undefined {
+    return this.#latest.get(nodeId)?.reports.find((one) => one.address === id && one.createdAtMs === createdAtMs);
+  }
+
+  obstacleOf(view: View, ip: FloatingIp, nodeId: string): Obstacle | undefined {
+    const report = this.reportOf(ip, nodeId);
+    const reason = exclusionOf(view, nodeId) ?? report?.obstacle;
+    if (reason) return { reason, isTolerable: false };
+    if (this.#stopping.has(nodeId)) return { reason: 'its agent is stopping', isTolerable: true };
+    return report?.proxyError ? { reason: report.proxyError, isTolerable: true } : undefined;
+  }
+
+  canHold(view: View, ip: FloatingIp, nodeId: string): boolean {
+    return this.reportOf(ip, nodeId) !== undefined && this.obstacleOf(view, ip, nodeId) === undefined;
+  }
+
+  hasOther(view: View, ip: FloatingIp, nodeId: string): boolean {
+    return [...this.#latest.keys()].some((id) => id !== nodeId && this.canHold(view, ip, id));
+  }
+
+  /** A manager stops with its agent. */
+  isQuorumEnding(view: View): boolean {
+    if (![...this.#stopping].some((id) => view.get('NODE', id)?.manager?.voter === true)) return false;
+    const voters = view.list('NODE').filter(({ manager }) => manager?.voter === true);
+    const remaining = voters.filter(({ id, status }) => status.state === 'READY' && !this.#stopping.has(id));
+    return remaining.length <= voters.length / 2;
+  }
+
+  #forget(nodeId: string): void {
+    this.#latest.get(nodeId)?.cancel();
+    this.#latest.delete(nodeId);
+    this.#stopping.delete(nodeId);
+  }
+}

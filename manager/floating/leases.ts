@@ -1,0 +1,170 @@
+import { newId, SerialQueue, type Clock, type Log } from '../../proto/base/index.ts';
+import type { FloatingGrant } from '../../proto/gen/tallship/v1/FloatingGrant.ts';
+import type { FloatingGrants } from '../../proto/gen/tallship/v1/FloatingGrants.ts';
+import type { FloatingRenewal } from '../../proto/gen/tallship/v1/FloatingRenewal.ts';
+import { kernelExpiryLagMs, roundTripAllowanceMs, type FloatingIp } from '../../proto/model/floating-ip.ts';
+import { isEqual } from '../../proto/model/index.ts';
+import { clockRateMax } from '../../proto/model/outage.ts';
+import { AppError, NotLeaderError } from '../../proto/rpc/index.ts';
+import type { Store, Transaction, View } from '../store/index.ts';
+import { Candidates, exclusionOf, hostnameOf } from './candidates.ts';
+import { isNew, isPreparedForStop, planRenewal, withoutLease } from './plan.ts';
+
+export interface FloatingLeasesOptions {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Whether a quorum, asked after this call began, still follows this term. */
+  readonly confirmTerm: () => Promise<boolean>;
+}
+
+const renewalMs = 500;
+/** Beyond this many nodes, those without an address ask less often. */
+const nodesPerRenewal = 20;
+const retryMs = 500;
+
+/** Grants each floating IP to one node at a time, for one term. README.md says why that is safe. */
+export class FloatingLeases {
+  readonly candidates: Candidates;
+  readonly #options: FloatingLeasesOptions;
+  readonly #queue = new SerialQueue();
+  /** By address: cancels the timer that ends its lease. */
+  readonly #timers = new Map<string, () => void>();
+  /** By address: the last lease that ran out. The write that says so may still be on its way. */
+  readonly #expired = new Map<string, string>();
+  #isStopped = false;
+
+  constructor(options: FloatingLeasesOptions) {
+    this.#options = options;
+    this.candidates = new Candidates(options.clock);
+    this.#syncTimers();
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.candidates.stop();
+    for (const cancel of this.#timers.values()) cancel();
+  }
+
+  async renew(nodeId: string, renewal: FloatingRenewal): Promise<FloatingGrants> {
+    const { store, confirmTerm } = this.#options;
+    if (!(await confirmTerm())) throw deposed();
+    if (store.view().get('NODE', nodeId) === undefined)
+      throw new AppError('forbidden', 'only a node of this cluster may do this');
+    return this.#queue.run(async () => {
+      await this.#write((tx) => {
+        this.candidates.note(nodeId, renewal, this.#periodMs(tx.view, nodeId));
+        for (const ip of tx.view.list('FLOATING_IP')) saveFloatingIp(tx, this.#plan(tx, ip, nodeId, renewal));
+      });
+      const view = store.view();
+      const all = view.list('FLOATING_IP');
+      const isPrepared = (ip: FloatingIp): boolean =>
+        isPreparedForStop(ip, {
+          nodeId,
+          losesQuorum: this.candidates.isQuorumEnding(view),
+          hasCandidate: () => this.candidates.hasOther(view, ip, nodeId),
+        });
+      const grants = all.map((ip) => this.#grant(ip, nodeId));
+      return { grants, periodMs: this.#periodMs(view, nodeId), mayStop: renewal.stopping && all.every(isPrepared) };
+    });
+  }
+
+  /** Changes floating IPs between renewals. */
+  update(build: (tx: Transaction) => void, actor?: string): Promise<void> {
+    return this.#queue.run(() => this.#write(build, actor));
+  }
+
+  async #write(build: (tx: Transaction) => void, actor?: string): Promise<void> {
+    await this.#options.store.update((tx) => {
+      if (this.#isStopped) throw deposed();
+      build(tx);
+    }, actor);
+    if (this.#isStopped) throw deposed();
+    this.#syncTimers();
+  }
+
+  #plan({ view, nowMs }: Transaction, ip: FloatingIp, nodeId: string, { stopping }: FloatingRenewal): FloatingIp {
+    const { candidates } = this;
+    if (this.#hasExpired(ip)) return ip;
+    return planRenewal(ip, {
+      nodeId,
+      hostname: hostnameOf(view, nodeId),
+      report: candidates.reportOf(ip, nodeId),
+      obstacle: candidates.obstacleOf(view, ip, nodeId),
+      expectsRestart: stopping || candidates.isQuorumEnding(view),
+      hasCandidate: (id) =>
+        id === undefined ? candidates.hasOther(view, ip, nodeId) : candidates.canHold(view, ip, id),
+      newLeaseId: newId(),
+      nowMs,
+    });
+  }
+
+  #grant(ip: FloatingIp, nodeId: string): FloatingGrant {
+    const { id: address, createdAtMs, spec, lease } = ip;
+    const refusal = { address, createdAtMs, spec, isNew: isNew(ip), leaseId: '', durationMs: 0 };
+    if (lease?.nodeId !== nodeId || this.#hasExpired(ip)) return refusal;
+    if (lease.durationMs > 0) this.#startTimer(address, lease.longestMs);
+    return { ...refusal, leaseId: lease.id, durationMs: lease.durationMs };
+  }
+
+  #periodMs(view: View, nodeId: string): number {
+    if (view.list('FLOATING_IP').some(({ lease }) => lease?.nodeId === nodeId)) return renewalMs;
+    const factor = Math.max(1, Math.ceil(this.candidates.size / nodesPerRenewal));
+    return renewalMs * factor * (exclusionOf(view, nodeId) === undefined ? 1 : 4);
+  }
+
+  /** A lease without a timer is from an earlier term, or from a write whose outcome was unknown. It counts as just renewed. */
+  #syncTimers(): void {
+    const view = this.#options.store.view();
+    for (const [address, cancel] of this.#timers) {
+      if (view.get('FLOATING_IP', address)?.lease !== undefined) continue;
+      cancel();
+      this.#timers.delete(address);
+      this.#expired.delete(address);
+    }
+    for (const { id, lease } of view.list('FLOATING_IP'))
+      if (lease !== undefined && !this.#timers.has(id)) this.#startTimer(id, lease.longestMs);
+  }
+
+  #startTimer(address: string, durationMs: number): void {
+    this.#expireAfter(address, (durationMs + roundTripAllowanceMs) * clockRateMax + kernelExpiryLagMs);
+  }
+
+  #expireAfter(address: string, delayMs: number): void {
+    this.#timers.get(address)?.();
+    const cancel = this.#options.clock.after(delayMs, () => void this.#expire(address));
+    this.#timers.set(address, cancel);
+  }
+
+  #hasExpired({ id, lease }: FloatingIp): boolean {
+    return lease !== undefined && this.#expired.get(id) === lease.id;
+  }
+
+  /** The holder's kernel has dropped the address by now. */
+  async #expire(address: string): Promise<void> {
+    const { store, log } = this.#options;
+    this.#expired.set(address, store.view().get('FLOATING_IP', address)?.lease?.id ?? '');
+    // A grant that follows replaces this timer, and the end of the lease cancels it.
+    this.#expireAfter(address, retryMs);
+    await this.update((tx) => {
+      const ip = tx.get('FLOATING_IP', address);
+      if (ip?.lease === undefined || !this.#hasExpired(ip)) return;
+      saveFloatingIp(tx, withoutLease(ip, `${hostnameOf(tx.view, ip.lease.nodeId)}: its lease expired`));
+    }).catch((err: unknown) => {
+      if (!this.#isStopped) log.warn({ err, address }, 'failed to record an expired lease; retrying');
+    });
+  }
+}
+
+export function saveFloatingIp(tx: Transaction, ip: FloatingIp): void {
+  if (ip.removing && ip.lease === undefined) tx.remove('FLOATING_IP', ip.id);
+  else if (!isEqual(ip, tx.get('FLOATING_IP', ip.id))) tx.update('FLOATING_IP', ip);
+}
+
+function deposed(): NotLeaderError {
+  return new NotLeaderError('this manager is no longer the leader');
+}
