@@ -1,49 +1,24 @@
-import type { Clock, Log } from '../../proto/base/index.ts';
-import { hookDirectory } from '../../proto/model/floating-ip.ts';
-import { connect, type Client, type Credentials } from '../../proto/rpc/index.ts';
-import { uptimeMs } from '../runtime/index.ts';
-import { FloatingIps } from './floating-ips.ts';
-import { hooksIn } from './hooks.ts';
-import { LinuxKernel } from './kernel.ts';
+import type { ManagerMessage } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
+import type { NodeFloatingIps, OpenOptions } from './open.ts';
 
-export interface OpenOptions {
-  readonly nodeId: string;
-  readonly managers: () => readonly string[];
-  readonly credentials: () => Credentials;
-  readonly proxyError: () => string | undefined;
-  readonly clock: Clock;
-  readonly log: Log;
-}
+/** Loads the code for floating IPs when the leader first mentions one. See manager/floating/README.md. */
+export class FloatingLink {
+  readonly #options: OpenOptions;
+  #opened: Promise<NodeFloatingIps> | undefined;
+  #hasEnded = false;
 
-export type NodeFloatingIps = Pick<FloatingIps, 'wake' | 'stop' | 'leave'>;
+  constructor(options: OpenOptions) {
+    this.#options = options;
+  }
 
-const requestTimeoutMs = 3000;
+  receive({ hasFloatingIps }: ManagerMessage): void {
+    if (hasFloatingIps !== true || this.#hasEnded) return;
+    this.#opened ??= import('./open.ts').then(({ openFloatingIps }) => openFloatingIps(this.#options));
+    void this.#opened.then((floating) => floating.wake());
+  }
 
-export function openFloatingIps(options: OpenOptions): NodeFloatingIps {
-  const clients = new Map<string, { client: Client<'FloatingLeases'>; certificate: string; root: string }>();
-  const clientOf = (address: string): Client<'FloatingLeases'> => {
-    const credentials = options.credentials();
-    const { certificate, root } = credentials;
-    const known = clients.get(address);
-    if (known?.certificate === certificate && known.root === root) return known.client;
-    known?.client.close();
-    const client = connect('FloatingLeases', { address, credentials });
-    clients.set(address, { client, certificate, root });
-    return client;
-  };
-  const floating = new FloatingIps({
-    ...options,
-    uptimeMs,
-    kernel: new LinuxKernel(options.clock),
-    hooks: hooksIn(hookDirectory, options.nodeId),
-    renew: (manager, renewal, signal) => clientOf(manager).renew(renewal, { signal, timeoutMs: requestTimeoutMs }),
-  });
-  const close = (): void => {
-    for (const { client } of clients.values()) client.close();
-  };
-  return {
-    wake: () => floating.wake(),
-    stop: () => floating.stop().finally(close),
-    leave: () => floating.leave().finally(close),
-  };
+  async end(how: 'stop' | 'leave'): Promise<void> {
+    this.#hasEnded = true;
+    await (await this.#opened)?.[how]();
+  }
 }
