@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { chmodSync, chownSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { hostname, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, describe, it } from 'node:test';
+import { skipUnless } from '../../proto/testing/requirements.ts';
+import { hooksIn } from './hooks.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'ts-hooks-'));
+const hooks = hooksIn(directory, 'n1');
+const target = { address: '192.0.2.50', device: 'eth0' };
+const { signal } = new AbortController();
+after(() => rmSync(directory, { recursive: true }));
+
+function install(name: string, script: string, mode = 0o700): string {
+  writeFileSync(join(directory, name), `#!/bin/sh\n${script}\n`);
+  chmodSync(join(directory, name), mode);
+  return name;
+}
+
+describe('a hook', { skip: skipUnless(process.getuid?.() === 0, 'needs root to own the files') }, () => {
+  it("gets the address and the node in its environment, and nothing of the agent's", async () => {
+    process.env['TALLSHIP_SECRET'] = 'x';
+    await hooks.run(install('env', 'env | grep TALLSHIP | sort >"$0.out"'), target, signal);
+    assert.deepEqual(readFileSync(join(directory, 'env.out'), 'utf8').trim().split('\n'), [
+      'TALLSHIP_FLOATING_IP=192.0.2.50',
+      'TALLSHIP_INTERFACE=eth0',
+      `TALLSHIP_NODE_HOSTNAME=${hostname()}`,
+      'TALLSHIP_NODE_ID=n1',
+    ]);
+  });
+
+  it('fails with the last line of its standard error, or after the timeout', async () => {
+    const failing = install('failing', 'echo first >&2; echo quota exceeded >&2; exit 3');
+    await assert.rejects(hooks.run(failing, target, signal), /hook failing exited with code 3: quota exceeded$/);
+    const slow = hooksIn(directory, 'n1', 100).run(install('slow', 'sleep 600'), target, signal);
+    await assert.rejects(slow, /hook slow was killed after 0.1s/);
+  });
+
+  it('runs only if it is in the directory, executable, and writable by root alone', async () => {
+    chownSync(join(directory, install('foreign', '')), 1000, 1000);
+    for (const [name, problem] of [
+      ['../../bin/true', /name of the hook is invalid/],
+      ['missing', /it has no hook/],
+      [install('plain', '', 0o600), /not an executable file/],
+      [install('shared', '', 0o770), /writable by no one else/],
+      ['foreign', /must belong to root/],
+    ] as const)
+      await assert.rejects(hooks.run(name, target, signal), problem);
+    assert.equal(hooks.findProblem(install('good', '')), undefined);
+    chmodSync(directory, 0o777);
+    assert.match(hooks.findProblem('good') ?? '', /writable by no one else/);
+  });
+});
