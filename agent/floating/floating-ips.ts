@@ -16,6 +16,8 @@ interface Answer {
 
 const handoverMsMax = 3000;
 const handoverPeriodMs = 100;
+/** A manager that has yet to answer is asked again only after this, because it may be overloaded. */
+const unansweredMs = 1500;
 
 /** Renews this node's floating IP leases, and offers it as a holder. It is idle while the cluster has no floating IP. */
 export class FloatingIps {
@@ -77,7 +79,8 @@ export class FloatingIps {
     this.#periodMs = response.periodMs;
     if (response.mayStop) this.#handover?.resolve();
     if (this.#holders.size === 0) return undefined;
-    return this.#handover === undefined ? this.#periodMs : handoverPeriodMs;
+    const periodMs = this.#handover === undefined ? this.#periodMs : handoverPeriodMs;
+    return Math.max(0, sentMs + periodMs - this.#options.uptimeMs());
   }
 
   /**
@@ -89,10 +92,14 @@ export class FloatingIps {
     const answered = new AbortController();
     const signal = AbortSignal.any([stopped, answered.signal]);
     let answer: Answer | undefined;
+    const pendingSinceMs = new Map<string, number>();
     const ask = async (manager: string): Promise<void> => {
+      if (uptimeMs() - (pendingSinceMs.get(manager) ?? -Infinity) < unansweredMs) return;
       const reports = [...this.#holders.values()].flatMap((holder) => holder.report() ?? []);
       const sentMs = uptimeMs();
-      const response = await renew(manager, { reports, stopping: this.#handover !== undefined }, signal);
+      pendingSinceMs.set(manager, sentMs);
+      const renewal = { reports, stopping: this.#handover !== undefined };
+      const response = await renew(manager, renewal, signal).finally(() => pendingSinceMs.delete(manager));
       if (signal.aborted) return;
       answer = { response, sentMs };
       this.#leader = manager;
