@@ -204,7 +204,7 @@ function disturb(world: FloatingWorld): void {
     () => world.term && move(world, pick().name).catch(ignore),
     () => world.term && requests(world).remove(address).catch(ignore),
   ];
-  void actions[Math.floor(random() * actions.length)]?.();
+  actions[Math.floor(random() * actions.length)]?.();
   if (world.term !== undefined) requests(world).add({ address, spec: defaultSpec }).catch(ignore);
 }
 
