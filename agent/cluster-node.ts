@@ -11,6 +11,7 @@ import type { RestoreSteps } from './backup/restore/steps.ts';
 import { snapshotOf } from './backup/state.ts';
 import type { Content } from './content/index.ts';
 import type { Keyring } from './encryption/index.ts';
+import { FloatingLink } from './floating/index.ts';
 import type { ImageStore } from './image/index.ts';
 import { IngressLink } from './ingress/index.ts';
 import type { Member, Membership } from './membership/index.ts';
@@ -54,6 +55,7 @@ export class ClusterNode {
   readonly #session: Session;
   readonly #bus: Bus;
   readonly #ingress: IngressLink;
+  readonly #floating: FloatingLink;
   readonly #telemetry: NodeTelemetry;
   readonly #diskMonitor: DiskMonitor;
   #busAddresses: readonly string[] = [];
@@ -68,6 +70,8 @@ export class ClusterNode {
     this.#member = member;
     const spreadMs = (): number => this.#session.reconnectSpreadMs;
     this.#bus = openBus({ ...options, name: `agent ${nodeId}`, credentials, spreadMs });
+    const proxyStatus = () => this.#ingress.status();
+    this.#floating = new FloatingLink({ ...options, nodeId, managers, credentials, proxyStatus });
     this.#workerNode = new WorkerNode({
       ...options,
       managers,
@@ -166,6 +170,7 @@ export class ClusterNode {
 
   async #end(how: 'stop' | 'leave'): Promise<void> {
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
+    await this.#floating.end(how);
     if (how === 'leave') await this.#options.attachments.disconnectAll();
     await this.#ingress[how]();
     await this.#workerNode[how]();
@@ -196,6 +201,7 @@ export class ClusterNode {
     this.#followBus(message);
     this.#options.attachments.receive(message);
     if (message.assignments !== undefined) this.#ingress.receive(message.assignments);
+    this.#floating.receive(message);
     if (node !== undefined) membership.observe(node);
     if (message.content !== undefined) content.apply(message.content);
     if (generation === undefined) return;

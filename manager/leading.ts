@@ -15,6 +15,7 @@ import { startIssuer } from './certificates/index.ts';
 import { startDeployer } from './deployments/index.ts';
 import { startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
 import { relayMoveSteps } from './dispatcher/move-relay.ts';
+import { FloatingLeases } from './floating/index.ts';
 import { startMembers } from './members.ts';
 import { sendWebhook, startNotifier, type NotifierOptions } from './notifications/index.ts';
 import { startOrchestrator } from './orchestrator/index.ts';
@@ -38,6 +39,7 @@ export interface LeadingOptions {
 /** Everything that only the leader runs, for one term. The components communicate through the store and the ports passed here. */
 export function startLeading({ store, raft, bus, reports, stats, runMoveSteps }: LeadingOptions): {
   dispatcher: Dispatcher;
+  floating: FloatingLeases;
   backups: BackupLeader;
   restores: RestoreRequests;
   running: Running[];
@@ -61,6 +63,7 @@ export function startLeading({ store, raft, bus, reports, stats, runMoveSteps }:
     confirmTerm,
     standbyNeeds,
   });
+  const floating = new FloatingLeases({ ...common('floating'), confirmTerm });
   const allocator: Allocator = startAllocator({
     ...common('allocator'),
     random: createRandom(Date.now()),
@@ -78,6 +81,7 @@ export function startLeading({ store, raft, bus, reports, stats, runMoveSteps }:
     startMover({ ...common('mover'), runSteps, replication, tryPlacement }),
     startSettingsFollower(common('volumes')),
     dispatcher,
+    floating,
     allocator,
     startOrchestrator({ ...common('orchestrator'), ...(stats && { stats }) }),
     startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
@@ -92,5 +96,5 @@ export function startLeading({ store, raft, bus, reports, stats, runMoveSteps }:
     startNotifier({ ...common('notifications'), reports, confirmTerm, send: sendWebhook }),
     startEvents({ ...common('events'), raft, publish }),
   ];
-  return { dispatcher, backups, restores: new RestoreRequests(restoring), running };
+  return { dispatcher, floating, backups, restores: new RestoreRequests(restoring), running };
 }

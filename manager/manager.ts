@@ -61,6 +61,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     bus,
     leader,
     dispatcher: () => (raft.status().leading ? term?.dispatcher : undefined),
+    floating: () => (raft.status().leading ? term?.floating : undefined),
     backups: () => (raft.status().leading ? term?.backups : undefined),
     restores: () => (raft.status().leading ? term?.restores : undefined),
   });
@@ -98,6 +99,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
           telemetry: services.Telemetry,
           notifications: services.Notifications,
           ingress: services.Ingress,
+          floatingIps: services.FloatingIps,
           backups: services.Backups,
           restores: services.Restores,
           replication: services.VolumeReplication,

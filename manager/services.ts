@@ -12,6 +12,7 @@ import {
 import { backupsService, type BackupsServiceOptions } from './api/backups.ts';
 import { certificatesService } from './api/certificates.ts';
 import { ingressService } from './api/ingress.ts';
+import { floatingServices, type FloatingServicesOptions } from './api/floating-ips.ts';
 import { restoresService, type RestoresServiceOptions } from './api/restores.ts';
 import { stateEncryption } from './api/state-encryption.ts';
 import type { OpenTunnel } from './api/tunnel.ts';
@@ -34,6 +35,7 @@ export interface ServicesOptions {
   readonly bus: Bus;
   readonly leader: LeaderClient;
   readonly dispatcher: () => Dispatcher | undefined;
+  readonly floating: FloatingServicesOptions['floating'];
   readonly backups: BackupsServiceOptions['backups'];
   readonly restores: RestoresServiceOptions['restores'];
 }
@@ -46,6 +48,7 @@ export function createServices({
   bus,
   leader,
   dispatcher,
+  floating,
   backups,
   restores,
 }: ServicesOptions): Implementations &
@@ -55,6 +58,7 @@ export function createServices({
       | 'Certificates'
       | 'Control'
       | 'Ingress'
+      | 'FloatingIps'
       | 'Telemetry'
       | 'Notifications'
       | 'Backups'
@@ -94,6 +98,7 @@ export function createServices({
     }),
     StateEncryption: stateEncryption(store, raft, leader),
     RaftTransport: { ...raft.service, Join: admitManagers(store, raft) },
+    ...floatingServices({ store, raft, leader, floating }),
     ...nodeServices({ store, raft, bus }),
   };
 }

@@ -4,6 +4,7 @@ import type { AdmitClient } from '../../proto/rpc/server.ts';
 import { findCredential, isCredentialValid } from '../ca/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
+import { readOnlyFloatingIps } from './floating-ips.ts';
 import { intercept } from './intercept.ts';
 import { readOnlyNotifications } from './notifications.ts';
 import { readOnlyControl } from './read-only.ts';
@@ -15,6 +16,7 @@ export interface ClientAccessOptions {
   readonly telemetry: Implementation<'Telemetry'>;
   readonly notifications: Implementation<'Notifications'>;
   readonly ingress: Implementation<'Ingress'>;
+  readonly floatingIps: Implementation<'FloatingIps'>;
   readonly backups: Implementation<'Backups'>;
   readonly restores: Implementation<'Restores'>;
   readonly replication: Implementation<'VolumeReplication'>;
@@ -32,6 +34,7 @@ export function admitClients({
   telemetry,
   notifications,
   ingress,
+  floatingIps,
   backups,
   restores,
   replication,
@@ -73,6 +76,7 @@ export function admitClients({
         'Backups',
         isAdmin ? backups : { GetBackups: backups.GetBackups, WatchBackups: backups.WatchBackups },
       ),
+      FloatingIps: guard('FloatingIps', isAdmin ? floatingIps : readOnlyFloatingIps(floatingIps)),
       Restores: guard('Restores', isAdmin ? restores : { GetRestore: restores.GetRestore }),
       VolumeReplication: guard('VolumeReplication', isAdmin ? replication : {}),
     };

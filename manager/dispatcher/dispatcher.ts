@@ -201,6 +201,9 @@ export class Dispatcher implements Running {
   #collect(batch: Batch): void {
     this.#needsRebuild ||= batch.overflow;
     for (const event of batch.events) this.#events.push(event);
+    const isAdded = batch.events.some(({ kind, action }) => kind === 'FLOATING_IP' && action === 'created');
+    if (isAdded || (batch.overflow && this.#options.store.view().count('FLOATING_IP') > 0))
+      for (const session of this.#sessions.values()) session.send({ hasFloatingIps: true });
   }
 
   async #rebuild(): Promise<void> {
@@ -295,6 +298,7 @@ export class Dispatcher implements Running {
       const { heartbeatPeriodMs } = sessionTiming(view(), 0);
       const clusterId = view().cluster()?.id ?? '';
       await session.write({ welcome: { heartbeatPeriodMs, clusterId, busAddresses }, ...this.#attachments.initial() });
+      if (view().count('FLOATING_IP') > 0) session.send({ hasFloatingIps: true });
       session.flush();
       this.#claims.noteSession(session, before);
       await untilAborted(Promise.race([this.#readMessages(messages, session), session.ended]), context.signal);

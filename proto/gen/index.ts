@@ -1,6 +1,7 @@
 import type * as AcmeAccount_ from './tallship/v1/AcmeAccount.ts';
 import type * as AddCertificateRequest_ from './tallship/v1/AddCertificateRequest.ts';
 import type * as AddCertificateResponse_ from './tallship/v1/AddCertificateResponse.ts';
+import type * as AddFloatingIpRequest_ from './tallship/v1/AddFloatingIpRequest.ts';
 import type * as AddressPool_ from './tallship/v1/AddressPool.ts';
 import type * as AgentMessage_ from './tallship/v1/AgentMessage.ts';
 import type * as AnonymousHolder_ from './tallship/v1/AnonymousHolder.ts';
@@ -80,6 +81,16 @@ import type * as FeedPage_ from './tallship/v1/FeedPage.ts';
 import type * as FeedUpdate_ from './tallship/v1/FeedUpdate.ts';
 import type * as FetchContentRequest_ from './tallship/v1/FetchContentRequest.ts';
 import type * as FileReference_ from './tallship/v1/FileReference.ts';
+import type * as FloatingGrant_ from './tallship/v1/FloatingGrant.ts';
+import type * as FloatingGrants_ from './tallship/v1/FloatingGrants.ts';
+import type * as FloatingIp_ from './tallship/v1/FloatingIp.ts';
+import type * as FloatingIpEvent_ from './tallship/v1/FloatingIpEvent.ts';
+import type * as FloatingIpList_ from './tallship/v1/FloatingIpList.ts';
+import type * as FloatingIpSpec_ from './tallship/v1/FloatingIpSpec.ts';
+import type * as FloatingIpStatus_ from './tallship/v1/FloatingIpStatus.ts';
+import type * as FloatingLease_ from './tallship/v1/FloatingLease.ts';
+import type * as FloatingRenewal_ from './tallship/v1/FloatingRenewal.ts';
+import type * as FloatingReport_ from './tallship/v1/FloatingReport.ts';
 import type * as Flow_ from './tallship/v1/Flow.ts';
 import type * as FlowPeer_ from './tallship/v1/FlowPeer.ts';
 import type * as GenericResource_ from './tallship/v1/GenericResource.ts';
@@ -128,6 +139,7 @@ import type * as ListCertificatesRequest_ from './tallship/v1/ListCertificatesRe
 import type * as ListCertificatesResponse_ from './tallship/v1/ListCertificatesResponse.ts';
 import type * as ListCredentialsRequest_ from './tallship/v1/ListCredentialsRequest.ts';
 import type * as ListFilter_ from './tallship/v1/ListFilter.ts';
+import type * as ListFloatingIpsRequest_ from './tallship/v1/ListFloatingIpsRequest.ts';
 import type * as ListOutagesRequest_ from './tallship/v1/ListOutagesRequest.ts';
 import type * as ListRequest_ from './tallship/v1/ListRequest.ts';
 import type * as ListStackRevisionsRequest_ from './tallship/v1/ListStackRevisionsRequest.ts';
@@ -142,6 +154,7 @@ import type * as ManagerStatus_ from './tallship/v1/ManagerStatus.ts';
 import type * as MetricsAnswer_ from './tallship/v1/MetricsAnswer.ts';
 import type * as MetricsRequest_ from './tallship/v1/MetricsRequest.ts';
 import type * as Mount_ from './tallship/v1/Mount.ts';
+import type * as MoveFloatingIpRequest_ from './tallship/v1/MoveFloatingIpRequest.ts';
 import type * as MoveMember_ from './tallship/v1/MoveMember.ts';
 import type * as MoveVolumeRequest_ from './tallship/v1/MoveVolumeRequest.ts';
 import type * as Network_ from './tallship/v1/Network.ts';
@@ -208,6 +221,8 @@ import type * as RecoveryKey_ from './tallship/v1/RecoveryKey.ts';
 import type * as ReloadStatus_ from './tallship/v1/ReloadStatus.ts';
 import type * as RemoveCertificateRequest_ from './tallship/v1/RemoveCertificateRequest.ts';
 import type * as RemoveCertificateResponse_ from './tallship/v1/RemoveCertificateResponse.ts';
+import type * as RemoveFloatingIpRequest_ from './tallship/v1/RemoveFloatingIpRequest.ts';
+import type * as RemoveFloatingIpResponse_ from './tallship/v1/RemoveFloatingIpResponse.ts';
 import type * as RemoveNotifyTargetResponse_ from './tallship/v1/RemoveNotifyTargetResponse.ts';
 import type * as RenewCertificateRequest_ from './tallship/v1/RenewCertificateRequest.ts';
 import type * as ReplicaCleanup_ from './tallship/v1/ReplicaCleanup.ts';
@@ -322,6 +337,7 @@ export interface MessageTypes {
   AcmeAccount: { input: AcmeAccount_.AcmeAccountInput; output: AcmeAccount_.AcmeAccount };
   AddCertificateRequest: { input: AddCertificateRequest_.AddCertificateRequestInput; output: AddCertificateRequest_.AddCertificateRequest };
   AddCertificateResponse: { input: AddCertificateResponse_.AddCertificateResponseInput; output: AddCertificateResponse_.AddCertificateResponse };
+  AddFloatingIpRequest: { input: AddFloatingIpRequest_.AddFloatingIpRequestInput; output: AddFloatingIpRequest_.AddFloatingIpRequest };
   AddressPool: { input: AddressPool_.AddressPoolInput; output: AddressPool_.AddressPool };
   AgentMessage: { input: AgentMessage_.AgentMessageInput; output: AgentMessage_.AgentMessage };
   AnonymousHolder: { input: AnonymousHolder_.AnonymousHolderInput; output: AnonymousHolder_.AnonymousHolder };
@@ -401,6 +417,16 @@ export interface MessageTypes {
   FeedUpdate: { input: FeedUpdate_.FeedUpdateInput; output: FeedUpdate_.FeedUpdate };
   FetchContentRequest: { input: FetchContentRequest_.FetchContentRequestInput; output: FetchContentRequest_.FetchContentRequest };
   FileReference: { input: FileReference_.FileReferenceInput; output: FileReference_.FileReference };
+  FloatingGrant: { input: FloatingGrant_.FloatingGrantInput; output: FloatingGrant_.FloatingGrant };
+  FloatingGrants: { input: FloatingGrants_.FloatingGrantsInput; output: FloatingGrants_.FloatingGrants };
+  FloatingIp: { input: FloatingIp_.FloatingIpInput; output: FloatingIp_.FloatingIp };
+  FloatingIpEvent: { input: FloatingIpEvent_.FloatingIpEventInput; output: FloatingIpEvent_.FloatingIpEvent };
+  FloatingIpList: { input: FloatingIpList_.FloatingIpListInput; output: FloatingIpList_.FloatingIpList };
+  FloatingIpSpec: { input: FloatingIpSpec_.FloatingIpSpecInput; output: FloatingIpSpec_.FloatingIpSpec };
+  FloatingIpStatus: { input: FloatingIpStatus_.FloatingIpStatusInput; output: FloatingIpStatus_.FloatingIpStatus };
+  FloatingLease: { input: FloatingLease_.FloatingLeaseInput; output: FloatingLease_.FloatingLease };
+  FloatingRenewal: { input: FloatingRenewal_.FloatingRenewalInput; output: FloatingRenewal_.FloatingRenewal };
+  FloatingReport: { input: FloatingReport_.FloatingReportInput; output: FloatingReport_.FloatingReport };
   Flow: { input: Flow_.FlowInput; output: Flow_.Flow };
   FlowPeer: { input: FlowPeer_.FlowPeerInput; output: FlowPeer_.FlowPeer };
   GenericResource: { input: GenericResource_.GenericResourceInput; output: GenericResource_.GenericResource };
@@ -449,6 +475,7 @@ export interface MessageTypes {
   ListCertificatesResponse: { input: ListCertificatesResponse_.ListCertificatesResponseInput; output: ListCertificatesResponse_.ListCertificatesResponse };
   ListCredentialsRequest: { input: ListCredentialsRequest_.ListCredentialsRequestInput; output: ListCredentialsRequest_.ListCredentialsRequest };
   ListFilter: { input: ListFilter_.ListFilterInput; output: ListFilter_.ListFilter };
+  ListFloatingIpsRequest: { input: ListFloatingIpsRequest_.ListFloatingIpsRequestInput; output: ListFloatingIpsRequest_.ListFloatingIpsRequest };
   ListOutagesRequest: { input: ListOutagesRequest_.ListOutagesRequestInput; output: ListOutagesRequest_.ListOutagesRequest };
   ListRequest: { input: ListRequest_.ListRequestInput; output: ListRequest_.ListRequest };
   ListStackRevisionsRequest: { input: ListStackRevisionsRequest_.ListStackRevisionsRequestInput; output: ListStackRevisionsRequest_.ListStackRevisionsRequest };
@@ -463,6 +490,7 @@ export interface MessageTypes {
   MetricsAnswer: { input: MetricsAnswer_.MetricsAnswerInput; output: MetricsAnswer_.MetricsAnswer };
   MetricsRequest: { input: MetricsRequest_.MetricsRequestInput; output: MetricsRequest_.MetricsRequest };
   Mount: { input: Mount_.MountInput; output: Mount_.Mount };
+  MoveFloatingIpRequest: { input: MoveFloatingIpRequest_.MoveFloatingIpRequestInput; output: MoveFloatingIpRequest_.MoveFloatingIpRequest };
   MoveMember: { input: MoveMember_.MoveMemberInput; output: MoveMember_.MoveMember };
   MoveVolumeRequest: { input: MoveVolumeRequest_.MoveVolumeRequestInput; output: MoveVolumeRequest_.MoveVolumeRequest };
   Network: { input: Network_.NetworkInput; output: Network_.Network };
@@ -529,6 +557,8 @@ export interface MessageTypes {
   ReloadStatus: { input: ReloadStatus_.ReloadStatusInput; output: ReloadStatus_.ReloadStatus };
   RemoveCertificateRequest: { input: RemoveCertificateRequest_.RemoveCertificateRequestInput; output: RemoveCertificateRequest_.RemoveCertificateRequest };
   RemoveCertificateResponse: { input: RemoveCertificateResponse_.RemoveCertificateResponseInput; output: RemoveCertificateResponse_.RemoveCertificateResponse };
+  RemoveFloatingIpRequest: { input: RemoveFloatingIpRequest_.RemoveFloatingIpRequestInput; output: RemoveFloatingIpRequest_.RemoveFloatingIpRequest };
+  RemoveFloatingIpResponse: { input: RemoveFloatingIpResponse_.RemoveFloatingIpResponseInput; output: RemoveFloatingIpResponse_.RemoveFloatingIpResponse };
   RemoveNotifyTargetResponse: { input: RemoveNotifyTargetResponse_.RemoveNotifyTargetResponseInput; output: RemoveNotifyTargetResponse_.RemoveNotifyTargetResponse };
   RenewCertificateRequest: { input: RenewCertificateRequest_.RenewCertificateRequestInput; output: RenewCertificateRequest_.RenewCertificateRequest };
   ReplicaCleanup: { input: ReplicaCleanup_.ReplicaCleanupInput; output: ReplicaCleanup_.ReplicaCleanup };
@@ -698,6 +728,16 @@ export interface ServiceTypes {
     FetchContent: { kind: 'serverStream'; request: 'FetchContentRequest'; response: 'TunnelFrame' };
     ReplicateContent: { kind: 'unary'; request: 'ReplicateContentRequest'; response: 'ReplicationStatus' };
     FindAttachableNetwork: { kind: 'unary'; request: 'NetworkReference'; response: 'Network' };
+  };
+  FloatingIps: {
+    AddFloatingIp: { kind: 'unary'; request: 'AddFloatingIpRequest'; response: 'FloatingIpStatus' };
+    RemoveFloatingIp: { kind: 'unary'; request: 'RemoveFloatingIpRequest'; response: 'RemoveFloatingIpResponse' };
+    MoveFloatingIp: { kind: 'unary'; request: 'MoveFloatingIpRequest'; response: 'FloatingIpStatus' };
+    ListFloatingIps: { kind: 'unary'; request: 'ListFloatingIpsRequest'; response: 'FloatingIpList' };
+    WatchFloatingIps: { kind: 'serverStream'; request: 'ListFloatingIpsRequest'; response: 'FloatingIpEvent' };
+  };
+  FloatingLeases: {
+    Renew: { kind: 'unary'; request: 'FloatingRenewal'; response: 'FloatingGrants' };
   };
   ImageRetention: {
     List: { kind: 'unary'; request: 'RetainedImagesRequest'; response: 'RetainedImages' };

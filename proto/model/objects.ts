@@ -41,6 +41,7 @@ export const fieldOfStoredKind = {
   UPCOMING_SERVICE: 'upcomingService',
   NODE_STORAGE: 'nodeStorage',
   DEPLOYMENT: 'deployment',
+  FLOATING_IP: 'floatingIp',
   REPLICATION: 'replication',
   BACKUP_CONFIG: 'backupConfig',
   BACKUP_RUN: 'backupRun',

@@ -98,6 +98,8 @@ const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefi
   Certificates: ['manager', 'operator'],
   Control: ['manager', 'operator'],
   Dispatcher: ['manager', 'worker'],
+  FloatingIps: ['manager', 'operator'],
+  FloatingLeases: ['manager', 'worker'],
   RaftTransport: ['manager'],
   Telemetry: ['manager', 'operator'],
   LogStore: ['manager', 'worker'],

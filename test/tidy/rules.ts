@@ -21,7 +21,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['raft', 'store'],
     ['routes'],
     ['orchestrator', 'allocator', 'scheduler', 'volumes', 'dispatcher', 'ca', 'bus', 'notifications'],
-    ['deployments', 'certificates'],
+    ['deployments', 'certificates', 'floating'],
     ['backups'],
     ['api'],
   ],
@@ -29,7 +29,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['host'],
     ['runtime', 'image', 'build', 'network', 'dns', 'volume', 'logs', 'content', 'legacy'],
     ['worker', 'engine-api', 'session', 'telemetry', 'metrics', 'membership', 'encryption'],
-    ['backup', 'ingress'],
+    ['backup', 'ingress', 'floating'],
     ['routes'],
   ],
   cli: [

@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { certCommand } from './cert.ts';
 import { configureCommand } from './configure.ts';
+import { ipCommand } from './ip.ts';
 import { inspectCommand, listCommand, nodesCommand } from './list.ts';
 
 export function ingressCommand(context: Context): Command {
@@ -9,6 +10,7 @@ export function ingressCommand(context: Context): Command {
     .description('Manage the domains of services and their certificates')
     .addCommand(listCommand(context))
     .addCommand(inspectCommand(context))
+    .addCommand(ipCommand(context))
     .addCommand(nodesCommand(context))
     .addCommand(certCommand(context))
     .addCommand(configureCommand(context));

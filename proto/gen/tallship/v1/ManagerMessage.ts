@@ -41,6 +41,10 @@ export interface ManagerMessageInput {
    * Complete. Sent when it changes; empty at the start of a session.
    */
   'bridges'?: (_tallship_v1_ExtendedBridgesInput);
+  /**
+   * The agent calls FloatingLeases.Renew from now on, until a response has no address.
+   */
+  'hasFloatingIps'?: (boolean);
   'content'?: (_tallship_v1_ContentCommandInput);
 }
 
@@ -74,5 +78,9 @@ export interface ManagerMessage {
    * Complete. Sent when it changes; empty at the start of a session.
    */
   'bridges'?: (_tallship_v1_ExtendedBridges);
+  /**
+   * The agent calls FloatingLeases.Renew from now on, until a response has no address.
+   */
+  'hasFloatingIps'?: (boolean);
   'content'?: (_tallship_v1_ContentCommand);
 }

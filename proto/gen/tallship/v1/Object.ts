@@ -29,6 +29,7 @@ import type { IngressSettingsInput as _tallship_v1_IngressSettingsInput, Ingress
 import type { CertificateInput as _tallship_v1_CertificateInput, Certificate as _tallship_v1_Certificate } from '../../tallship/v1/Certificate.ts';
 import type { IssuanceInput as _tallship_v1_IssuanceInput, Issuance as _tallship_v1_Issuance } from '../../tallship/v1/Issuance.ts';
 import type { AcmeAccountInput as _tallship_v1_AcmeAccountInput, AcmeAccount as _tallship_v1_AcmeAccount } from '../../tallship/v1/AcmeAccount.ts';
+import type { FloatingIpInput as _tallship_v1_FloatingIpInput, FloatingIp as _tallship_v1_FloatingIp } from '../../tallship/v1/FloatingIp.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -65,6 +66,7 @@ export interface ObjectInput {
   'certificate'?: (_tallship_v1_CertificateInput);
   'issuance'?: (_tallship_v1_IssuanceInput);
   'acmeAccount'?: (_tallship_v1_AcmeAccountInput);
+  'floatingIp'?: (_tallship_v1_FloatingIpInput);
 }
 
 /**
@@ -102,4 +104,5 @@ export interface Object {
   'certificate'?: (_tallship_v1_Certificate);
   'issuance'?: (_tallship_v1_Issuance);
   'acmeAccount'?: (_tallship_v1_AcmeAccount);
+  'floatingIp'?: (_tallship_v1_FloatingIp);
 }

@@ -1,0 +1,28 @@
+// @ts-nocheck
+// Original file: floating-ip.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+export interface FloatingIpEventInput {
+  'address'?: (string);
+  /**
+   * `added`, `assigned`, `released`, `hook-failed` or `removed`.
+   */
+  'action'?: (string);
+  'message'?: (string);
+  'actor'?: (string);
+  'version'?: (number | string | Long);
+  'atMs'?: (number | string | Long);
+}
+
+export interface FloatingIpEvent {
+  'address': (string);
+  /**
+   * `added`, `assigned`, `released`, `hook-failed` or `removed`.
+   */
+  'action': (string);
+  'message': (string);
+  'actor': (string);
+  'version': (number);
+  'atMs': (number);
+}
