@@ -104,6 +104,7 @@ async function clusterEvents(context: Context, flags: EventsFlags): Promise<void
   backupEvents(context, flags, signal).catch(() => undefined);
   floatingIpEvents(context, flags, signal).catch(() => undefined);
   using _ = { [Symbol.dispose]: () => ended.abort() };
+  certificateEvents(context, flags, signal).catch(() => undefined);
   let isNew = false;
   const changes = control.api.watch({ withReplication: true }, { signal });
   for await (const { action, object, replication, version, actor } of changes) {
@@ -127,6 +128,17 @@ async function clusterEvents(context: Context, flags: EventsFlags): Promise<void
       `${time} ${kind} ${event.action} ${describe(found.object)}${actor && ` by ${actor}`}`,
       flags,
     );
+  }
+}
+
+async function certificateEvents(context: Context, flags: EventsFlags, signal: AbortSignal): Promise<void> {
+  const matches = matcherOf(eventFilters, flags.filter ?? []);
+  const events = (await context.control()).service('Certificates').watchCertificates({}, { signal });
+  for await (const { name: id, action, message, actor, version, atMs } of events) {
+    const time = new Date(atMs).toISOString();
+    const event = { time, type: 'certificate', action, version, actor, object: { id, message } };
+    const line = `${time} certificate ${action} ${describe(event.object)}${actor && ` by ${actor}`}`;
+    if (id !== '' && matches(event)) await printEvent(context, event, line, flags);
   }
 }
 
