@@ -23,6 +23,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   network: () => import('./network.ts'),
   'network-scale': () => import('./network-scale.ts'),
   encryption: () => import('./encryption.ts'),
+  ingress: () => import('./ingress.ts'),
   runtime: () => import('./runtime.ts'),
   'replicated-volume': () => import('./replicated-volume.ts'),
   transfer: () => import('./transfer.ts'),
