@@ -15,7 +15,7 @@ import type { Exchange } from '../engine-api/index.ts';
 import { mount, runOrThrow, unmount } from '../host/index.ts';
 import { backupRoutes } from '../routes/backup.ts';
 import type { ContainerConfig, Runtime } from '../runtime/index.ts';
-import { inOwnMounts } from '../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { makeTestHost, type TestHost } from '../runtime/testing/test-host.ts';
 import { openVolumeStore } from '../volume/index.ts';
 import { capture, type Captured, type CaptureOptions, type CaptureParts } from './capture.ts';

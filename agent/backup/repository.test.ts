@@ -14,7 +14,7 @@ import { backupItem, type BackupRun, type BackupTarget } from '../../proto/model
 import { decode } from '../../proto/rpc/index.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import { killGroup, run, runOrThrow, spawnProcess, type Child } from '../host/index.ts';
-import { inOwnMounts } from '../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { serveDirectory } from './directory-server.ts';
 import { forget, verify } from './maintenance.ts';
 import { requireMounted } from './probe.ts';

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
 import Docker from 'dockerode';
 import { tarOf } from '../image/testing/images.ts';
-import { inOwnMounts } from '../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { startEngine } from './testing/test-engine.ts';
 import type { TestEngine } from './testing/test-engine.ts';
 

@@ -8,7 +8,7 @@ import { PassThrough, Readable } from 'node:stream';
 import type { Duplex } from 'node:stream';
 import Docker from 'dockerode';
 import { WebSocket } from 'ws';
-import { inOwnMounts } from '../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { tarOf } from '../image/testing/images.ts';
 import { startEngine } from './testing/test-engine.ts';
 import type { TestEngine } from './testing/test-engine.ts';

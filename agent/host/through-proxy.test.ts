@@ -15,7 +15,7 @@ import { openImageStore } from '../image/index.ts';
 import { tarOf } from '../image/testing/images.ts';
 import { startRegistry } from '../image/testing/registry.ts';
 import { eventually } from '../network/testing/lab.ts';
-import { inOwnMounts } from '../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { download } from './download.ts';
 import { Transport } from '../../proto/http/transport.ts';
 

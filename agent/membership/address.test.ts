@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { test } from 'node:test';
-import { inOwnMounts } from '../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { chooseAdvertiseAddress, defaultJoinAddress } from './address.ts';
 
 const ip = (line: string): void => void execFileSync('ip', line.split(' '));

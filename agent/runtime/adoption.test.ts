@@ -5,7 +5,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { Runtime } from './index.ts';
-import { inOwnMounts } from './testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { logText, makeTestHost } from './testing/test-host.ts';
 
 if (inOwnMounts(import.meta.filename)) {

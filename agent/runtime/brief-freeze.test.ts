@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Runtime } from './index.ts';
-import { inOwnMounts } from './testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { makeTestHost, type TestHost } from './testing/test-host.ts';
 
 const freezingAgent = `

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { onSmallDisk } from '../image/testing/full-disk.ts';
-import { inOwnMounts } from './testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { makeTestHost } from './testing/test-host.ts';
 
 if (inOwnMounts(import.meta.filename)) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { inOwnMounts } from './testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { makeTestHost, runToEnd } from './testing/test-host.ts';
 
 const skip = skipUnless(findProgram('catatonit'), 'catatonit is not installed');

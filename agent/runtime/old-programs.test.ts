@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { skipUnless } from '../../proto/testing/requirements.ts';
 import { mount, mountFlags, unmount } from '../host/index.ts';
-import { inOwnMounts } from './testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { makeTestHost, runToEnd } from './testing/test-host.ts';
 
 /** conmon 2.0.25 and crun 0.17, the versions of Ubuntu 22.04. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { AppError } from '../../proto/rpc/error.ts';
 import { loopbackNetwork } from './testing/fake-network.ts';
-import { inOwnMounts } from './testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { makeTestHost } from './testing/test-host.ts';
 
 if (inOwnMounts(import.meta.filename)) {

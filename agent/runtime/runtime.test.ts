@@ -8,7 +8,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { run } from '../host/index.ts';
 import { collectOutput } from './collect.ts';
 import type { Runtime } from './index.ts';
-import { inOwnMounts } from './testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { logText, makeTestHost, runToEnd } from './testing/test-host.ts';
 
 if (inOwnMounts(import.meta.filename)) {

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '../../proto/base/index.ts';
 import { stopContainersForShutdown } from './index.ts';
 import type { ContainerConfig } from './index.ts';
-import { inOwnMounts } from './testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { logText, makeTestHost } from './testing/test-host.ts';
 
 const command = ['sh', '-c', 'trap "sleep 0.3; echo saved; exit 0" USR1; echo up; sleep 1000 & wait'];

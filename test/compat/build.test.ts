@@ -24,7 +24,7 @@ import type { TestEngine } from '../../agent/engine-api/testing/test-engine.ts';
 import { imageOf, tarOf } from '../../agent/image/testing/images.ts';
 import { startRegistry } from '../../agent/image/testing/registry.ts';
 import { startScriptedRegistry } from '../../agent/image/testing/scripted-registry.ts';
-import { inOwnMounts } from '../../agent/runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { runTsctl } from '../../cli/testing/run-tsctl.ts';
 import type { Outcome } from '../../cli/testing/run-tsctl.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';

@@ -11,7 +11,7 @@ import { after, afterEach, before, test } from 'node:test';
 import Docker from 'dockerode';
 import { startEngine } from '../../agent/engine-api/testing/test-engine.ts';
 import type { TestEngine } from '../../agent/engine-api/testing/test-engine.ts';
-import { inOwnMounts } from '../../agent/runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 
 /*
  * The published ways out of containers, tried with the agent's own parts, crun and the kernel. All of them aim at one folder of the

@@ -3,7 +3,7 @@ import { PassThrough, Writable } from 'node:stream';
 import { after, before, test } from 'node:test';
 import Docker from 'dockerode';
 import { startEngine, type TestEngine } from '../../agent/engine-api/testing/test-engine.ts';
-import { inOwnMounts } from '../../agent/runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { run } from '../../cli/run.ts';
 import type { Outcome } from '../../cli/testing/run-tsctl.ts';
 

@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test';
 import Docker from 'dockerode';
 import { startEngine } from '../../agent/engine-api/testing/test-engine.ts';
 import type { TestEngine } from '../../agent/engine-api/testing/test-engine.ts';
-import { inOwnMounts } from '../../agent/runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 
 /* Watchtower and Portainer recreate a container by sending what inspect shows to create. Needs root. */
 

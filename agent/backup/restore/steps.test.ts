@@ -12,7 +12,7 @@ import type { ItemAction, ItemReference, RestoreReply } from '../../../proto/mod
 import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts';
 import { ContentStore } from '../../content/store.ts';
 import type { Container } from '../../runtime/index.ts';
-import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { directoryDriver } from '../../volume/directory-driver.ts';
 import { openVolumeStore, type VolumeStore } from '../../volume/index.ts';
 import { saveTree } from '../repository.ts';

@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
 import { hasIpv6 } from '../../host/index.ts';
-import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { certificateOf, configOf, serviceOf } from './testing/configs.ts';
 import { echo, openWebSocket, reached, send, skip, TestNode } from './testing/test-node.ts';
 

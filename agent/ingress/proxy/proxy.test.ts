@@ -11,7 +11,7 @@ import { test } from 'node:test';
 import { systemClock, type Clock } from '../../../proto/base/index.ts';
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
 import { pollUntil } from '../../host/index.ts';
-import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { oldWorkersMax } from './proxy.ts';
 import { certificateOf, configOf, serviceOf } from './testing/configs.ts';
 import { echo, open, openWebSocket, reached, send, skip, TestNode, type TestTask } from './testing/test-node.ts';

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { systemClock } from '../../../proto/base/index.ts';
 import { VirtualClock } from '../../../proto/base/virtual-clock.ts';
 import { pollUntil, unmount } from '../../host/index.ts';
-import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { makeHost, mebibyte, signal, skip } from '../../worker/replica/testing/test-node.ts';
 import { backUp, restore } from '../index.ts';
 

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { getAttribute, setAttribute } from '../../host/index.ts';
-import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { awkwardFiles, data, describeFiles, makeHost, skip, type TestNode } from './testing/test-node.ts';
 
 const convert = (node: TestNode, isFinal: boolean): Promise<unknown> =>

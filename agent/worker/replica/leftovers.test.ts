@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../../proto/base/index.ts';
 import { pollUntil } from '../../host/index.ts';
-import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { followLeftovers, showLeftovers } from './leftovers.ts';
 import { data, makeHost, skip, type TestNode } from './testing/test-node.ts';
 

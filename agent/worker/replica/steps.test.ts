@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test';
 import { systemClock } from '../../../proto/base/index.ts';
 import { capture } from '../../backup/capture.ts';
 import { unmount } from '../../host/index.ts';
-import { inOwnMounts } from '../../runtime/testing/own-mounts.ts';
+import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { awkwardFiles, data, describeFiles, makeHost, signal, skip, type TestNode } from './testing/test-node.ts';
 
 const at = (generation: number): typeof data => ({ name: 'data', generation });

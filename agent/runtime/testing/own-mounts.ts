@@ -1,1 +1,0 @@
-export { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
