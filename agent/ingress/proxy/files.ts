@@ -14,6 +14,7 @@ const names = {
   challengesMap: 'challenges.map',
   /** `<service ID>/<slot>` to the ID of the last task in that slot. */
   tasksMap: 'tasks.map',
+  bucketsMap: 'buckets.map',
   trustedList: 'trusted.list',
   certificateList: 'certificates.list',
   certificates: 'certificates',

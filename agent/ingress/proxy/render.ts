@@ -1,7 +1,7 @@
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
 import type { IngressServer } from '../../../proto/gen/tallship/v1/IngressServer.ts';
 import type { IngressService } from '../../../proto/gen/tallship/v1/IngressService.ts';
-import { frontendLogRules, requestRules, requestSections } from '../requests/haproxy-config.ts';
+import { frontendLogRules, latencyBuckets, requestRules, requestSections } from '../requests/haproxy-config.ts';
 import { certificateFile, type ProxyFiles } from './files.ts';
 import { challengePath, challengesOf, slotCount, targetOf } from './plan.ts';
 
@@ -40,6 +40,7 @@ export function render(config: IngressConfig, files: ProxyFiles, fingerprint: st
     [files.wildcardsMap, routeEntries(config).flatMap((entry) => (entry.startsWith('*.') ? [entry.slice(2)] : []))],
     [files.challengesMap, [...challengesOf(config)].map((entry) => entry.join(' '))],
     [files.tasksMap, tasks],
+    [files.bucketsMap, latencyBuckets],
     [files.trustedList, config.settings?.trustedBalancers ?? []],
     // The first certificate is the default. One line for each host keeps the lines short.
     [
@@ -221,7 +222,7 @@ function backend(service: IngressService, servers: readonly IngressServer[], fil
     // A request that a task may have received is repeated only if that is harmless.
     'retry-on conn-failure empty-response',
     'http-request disable-l7-retry unless { method GET HEAD OPTIONS }',
-    ...requestRules({ accessLog: service.accessLog, tasksMap: files.tasksMap }),
+    ...requestRules(service, files),
     ...(service.stripPrefix ? stripRules(service) : []),
     ...(service.sticky ? stickyRules(service) : []),
     `http-response set-var(txn.slot) srv_name if ${isStream}`,

@@ -24,7 +24,7 @@ export interface Reading {
   readonly backends: ReadonlyMap<string, Backend>;
   /** By `<backend>/<server>`. */
   readonly servers: ReadonlyMap<string, Server>;
-  /** By `<backend>/<first digit>/<digits>` of the milliseconds. */
+  /** By `<bucket>/<backend>`. */
   readonly latencies: ReadonlyMap<string, number>;
 }
 
@@ -78,9 +78,8 @@ export function requestsBetween(
     all.set(serviceId, { serviceId, service, responses, latencies: [...latencyBoundsMs, 0].fill(0), tasks: {} });
   }
   for (const [key, count] of after.latencies) {
-    const [backend = '', digit, digits] = key.split('/');
-    const lowMs = Number(digit) * 10 ** (Number(digits) - 1);
-    const at = latencyBoundsMs.findLastIndex((boundMs) => boundMs <= lowMs) + 1;
+    const [bucket, backend = ''] = key.split('/');
+    const at = Number(bucket);
     const latencies = all.get(backend)?.latencies;
     if (latencies) latencies[at] = (latencies[at] ?? 0) + growth(before?.latencies.get(key), count);
   }

@@ -1,4 +1,5 @@
 /** The lines of HAProxy's configuration that measure and log requests. */
+import { latencyBoundsMs } from '../../../proto/model/requests.ts';
 
 export const latencyTable = 'request-latencies';
 /** In the directory to which the worker is chrooted. */
@@ -33,15 +34,21 @@ export function frontendLogRules(hasAccessLog: boolean): string[] {
   ];
 }
 
+/** The lines of a map from ranges of milliseconds to the buckets of the histogram. */
+export const latencyBuckets = [0, ...latencyBoundsMs].map((lowMs, at) => {
+  const boundMs = latencyBoundsMs[at];
+  return `${lowMs}:${boundMs === undefined ? '' : boundMs - 1} ${at}`;
+});
+
 /** For the backend of a service. `tasksMap` is the file that maps `<backend>/<server>` to a task's ID. */
-export function requestRules({ accessLog, tasksMap }: { accessLog: boolean; tasksMap: string }): string[] {
-  // HAProxy has no histogram, so a table counts the responses by the first digit and the length of their milliseconds.
+export function requestRules(
+  { id, accessLog }: { readonly id: string; readonly accessLog: boolean },
+  { tasksMap, bucketsMap }: { readonly tasksMap: string; readonly bucketsMap: string },
+): string[] {
+  // HAProxy has no histogram, so a table counts the responses of each bucket.
   const latency = [
     '  http-request set-var(txn.start_ms) date(0,ms)',
-    '  http-response set-var(txn.ms) date(0,ms),sub(txn.start_ms)',
-    '  http-response set-var(txn.digits) var(txn.ms),length',
-    '  http-response set-var(txn.digit) var(txn.ms),lower,bytes(0,1)',
-    `  http-response track-sc2 be_name,concat(/,txn.digit),concat(/,txn.digits) table ${latencyTable}`,
+    `  http-response track-sc2 date(0,ms),sub(txn.start_ms),map_int(${bucketsMap},0),concat(/${id}) table ${latencyTable}`,
   ];
   if (!accessLog) return latency;
   return [

@@ -12,7 +12,7 @@ import { systemClock as clock } from '../../../proto/base/index.ts';
 import { latencyBoundsMs, sumRequests } from '../../../proto/model/requests.ts';
 import type { LogSource } from '../../logs/index.ts';
 import { AccessLogs, parseAccessLine } from './access-log.ts';
-import { frontendLogRules, requestRules, requestSections } from './haproxy-config.ts';
+import { frontendLogRules, latencyBuckets, requestRules, requestSections } from './haproxy-config.ts';
 import { RequestCounter } from './request-counter.ts';
 import { WorkerConnection } from './worker-connection.ts';
 
@@ -26,7 +26,11 @@ async function until(condition: () => boolean | Promise<boolean>): Promise<void>
 /** HAProxy before one application, which answers with the status in the path and holds `/held`. The task `dead` refuses connections. */
 async function startProxy(t: TestContext) {
   const root = await mkdtemp(join(tmpdir(), 'tallship-requests-'));
-  const files = { workerSocket: `${root}/worker.sock`, tasksMap: `${root}/tasks.map` };
+  const files = {
+    workerSocket: `${root}/worker.sock`,
+    tasksMap: `${root}/tasks.map`,
+    bucketsMap: `${root}/buckets.map`,
+  };
   const held: ServerResponse[] = [];
   const app = createServer(({ url = '' }, response) => {
     if (url === '/held') held.push(response);
@@ -35,7 +39,7 @@ async function startProxy(t: TestContext) {
   await once(app.listen(`${root}/app.sock`), 'listening');
   const backend = (name: string, accessLog: boolean): string[] => [
     `backend ${name}`,
-    ...requestRules({ accessLog, tasksMap: files.tasksMap }),
+    ...requestRules({ id: name, accessLog }, files),
     'server s1 unix@/app.sock',
   ];
   const config = [
@@ -48,6 +52,7 @@ async function startProxy(t: TestContext) {
     [...backend('trial', false), 'server s2 unix@/missing.sock', ''],
   ];
   await writeFile(files.tasksMap, 'shop/s1 web1\ntrial/s1 old\ntrial/s2 dead\n');
+  await writeFile(files.bucketsMap, `${latencyBuckets.join('\n')}\n`);
   await writeFile(`${root}/haproxy.cfg`, config.flat().join('\n'));
   const master = spawn('haproxy', ['-W', '-f', `${root}/haproxy.cfg`], { stdio: 'ignore' });
   t.after(async () => {
