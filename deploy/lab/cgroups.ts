@@ -44,6 +44,13 @@ async function passControllersDown(folder: string, path: string): Promise<void> 
   }
 }
 
+/** Gives a group this many times the default share of a busy CPU. */
+export async function weighGroup(path: string, factor: number): Promise<void> {
+  for (const folder of await groupDirectories(path))
+    for (const [file, weight] of Object.entries({ 'cpu.shares': 1024, 'cpu.weight': 100 }))
+      if (existsSync(join(folder, file))) await writeFile(join(folder, file), String(weight * factor));
+}
+
 /** Stops or continues every process of a group and of the groups below it. */
 export async function freezeGroup(path: string, frozen: boolean): Promise<void> {
   for (const folder of await groupDirectories(path)) {

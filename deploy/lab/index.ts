@@ -3,7 +3,7 @@ export { destroy, exec, execAttached, execResult, pause, powerOff, powerOn } fro
 export { initOf } from './init.ts';
 export { describeLab, loadLab } from './lab-state.ts';
 export type { Lab } from './lab-state.ts';
-export { cut, down, heal, saveLogs, up } from './lab.ts';
+export { cut, down, heal, prioritize, saveLogs, up } from './lab.ts';
 export { findLeftovers } from './leftovers.ts';
 export { addressesOf, hostNames, mainAddress, routerName } from './plan.ts';
 export { registryAddress } from './registry.ts';

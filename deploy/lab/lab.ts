@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { removeGroup } from './cgroups.ts';
+import { removeGroup, weighGroup } from './cgroups.ts';
 import { withFault, withoutFaults } from './faults.ts';
 import type { Fault } from './faults.ts';
 import { knownHosts, powerOff, powerOn } from './host.ts';
@@ -27,6 +27,11 @@ export async function up(lab: Lab, role: HostRole): Promise<void> {
     await down(lab);
     throw error;
   }
+}
+
+/** Lets the lab's hosts run ahead of the machine's other work, for a test of a deadline that the product promises. */
+export function prioritize(lab: Lab): Promise<void> {
+  return weighGroup(`tslab-${lab.spec.name}`, 10);
 }
 
 /** Ends a lab and takes away all that belongs to it, also after a crash of `up`. Throws when something stays behind. */

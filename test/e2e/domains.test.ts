@@ -91,6 +91,7 @@ describe('a site with a domain', { skip }, () => {
   before(async () => {
     directory = mkdtempSync(join(tmpdir(), 'tallship-domains-'));
     cluster = await openOwnCluster('domains', { hostCount: 3, managerCount: 3 });
+    await lab.prioritize(cluster.lab);
     const overlay = join(import.meta.dirname, 'domains/app');
     const app = { name: 'test/app:1', programs: [process.execPath], overlay, command: [process.execPath, '/app.ts'] };
     [image] = await Promise.all([pushImage(cluster.lab, app), startInternet(), tolerateStalls(cluster)]);
