@@ -5,6 +5,7 @@ import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentSta
 import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import { isGlobal, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
+import { isRolledBack } from '../../proto/model/judge.ts';
 import { lastWorking } from '../../proto/model/revisions.ts';
 import { listChanges, planLines } from '../../proto/model/stack-changes.ts';
 import { planStack } from '../../proto/model/stack-plan.ts';
@@ -176,11 +177,26 @@ export class DeploymentUpdate {
       return this.#end('DEPLOYMENT_FAILED');
     const working = lastWorkingOf(this.#record('failed', error.message));
     if (status.rollback !== undefined) return this.#end('DEPLOYMENT_FAILED');
-    this.#setStatus({ workingRevision: working?.summary.revision ?? 0 });
+    this.#setStatus({
+      workingRevision: working === undefined || this.#isBackAt(working) ? 0 : working.summary.revision,
+    });
     if (!options.rollbackOnFailure) return this.#end('DEPLOYMENT_FAILED');
     if (working !== undefined) return this.beginRollback(working);
     this.#warn([`stack ${status.stack} has no earlier revision that worked; it is left as it is`]);
     this.#end('DEPLOYMENT_FAILED');
+  }
+
+  /** The deploy followed `working` and changed only services that have rolled themselves back, so nothing is left to undo. */
+  #isBackAt(working: Revision): boolean {
+    const { status, services } = this.#deployment;
+    const isUndone = ({ kind, name }: DeploymentStatus['changes'][number]): boolean => {
+      const expected = kind === 'service' ? services.find((one) => one.name === name) : undefined;
+      if (expected === undefined) return false;
+      const service = this.#tx.get('SERVICE', expected.id);
+      return service !== undefined && isRolledBack(service, expected.specVersion);
+    };
+    const { revision, changes } = status;
+    return revision === working.summary.revision + 1 && changes.length > 0 && changes.every(isUndone);
   }
 
   /** Nothing is rolled back, because that would undo the other change too. */

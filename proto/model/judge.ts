@@ -14,6 +14,8 @@ export interface Progress {
   readonly detail: string;
   /** The tasks of an earlier spec that still run. */
   readonly outdated?: number;
+  /** The update was rolled back: `running` counts the previous version, and `outdated` the one that failed. */
+  readonly isBack?: boolean;
   /** Some tasks that `running` leaves out do run, but are not healthy. */
   readonly hasUnhealthy?: boolean;
   /** The task that failed last. */
@@ -77,7 +79,9 @@ export function judge(
   const outdated = live.filter((task) => task.status.state === 'RUNNING' && !isUpToDate(task, service)).length;
   const hasUnhealthy = goal === 'healthy' && current.some((task) => isGood(task, 'started') && !task.status.healthy);
   const counts = { running, wanted, ...(outdated > 0 && { outdated }), ...(hasUnhealthy && { hasUnhealthy }) };
-  if (failure !== undefined) return { state: 'failed', ...counts, detail: failure, ...(failedTask && { failedTask }) };
+  const back = isRolledBack(service, before.specVersion) && { isBack: true };
+  if (failure !== undefined)
+    return { state: 'failed', ...counts, ...back, detail: failure, ...(failedTask && { failedTask }) };
   const canary = service.specVersion === before.specVersion ? service.update.canary : undefined;
   const shown = { ...counts, ...(canary && { canary: describeCanary(canary) }) };
   if (canary?.state === 'CANARY_RUNNING' && canary.startedAtMs !== 0)
@@ -136,14 +140,19 @@ export function completedTasks(service: Service, own: readonly Task[]): readonly
   return ended.filter((task) => isWanted(task) && isUpToDate(task, service));
 }
 
-function updateFailure({ update, specVersion }: Service, before: Service): string | undefined {
+/** Whether the spec that had `specVersion` has given way to its predecessor. */
+export function isRolledBack(service: Service, specVersion: number): boolean {
+  return service.specVersion !== specVersion && ['ROLLING_BACK', 'ROLLBACK_COMPLETED'].includes(service.update.state);
+}
+
+function updateFailure(service: Service, before: Service): string | undefined {
+  const { update, specVersion } = service;
   if (update.specVersion === specVersion && ['UPDATE_PAUSED', 'ROLLBACK_PAUSED'].includes(update.state)) {
     return update.message;
   }
-  const isBack = specVersion !== before.specVersion && ['ROLLING_BACK', 'ROLLBACK_COMPLETED'].includes(update.state);
   // The old tasks of a failed canary still run, so its rollback completes at once and replaces the message.
   const reason = update.canary?.state === 'CANARY_FAILED' ? describeCanary(update.canary) : update.message;
-  return isBack ? `the update failed and was rolled back (${reason})` : undefined;
+  return isRolledBack(service, before.specVersion) ? `the update failed and was rolled back (${reason})` : undefined;
 }
 
 function latestOf(tasks: readonly Task[]): Task | undefined {
@@ -182,17 +191,21 @@ function waitingFor(waiting: Task): string {
 export const stuckMs = 15_000;
 
 /** `shop_web: 1/2 running` */
-export function progressLine({ name, mode }: ServiceSpec, { running, wanted, outdated, canary }: Progress): string {
-  const previous = outdated === undefined ? '' : `, and ${outdated} of the previous version`;
+export function progressLine(
+  { name, mode }: ServiceSpec,
+  { running, wanted, outdated, canary, isBack }: Progress,
+): string {
+  const previous = outdated === undefined ? '' : `, and ${outdated} of the ${isBack ? 'failed' : 'previous'} version`;
   return `${name}: ${running}/${wanted} ${isJob(mode) ? 'completed' : 'running'}${previous}${canary ? `; ${canary}` : ''}`;
 }
 
 /** Why a service is not done. */
 export function progressProblem(
   { name }: ServiceSpec,
-  { running, wanted, outdated, hasUnhealthy, detail }: Progress,
+  { running, wanted, outdated, hasUnhealthy, detail, isBack }: Progress,
 ): string {
   const [state, on] = hasUnhealthy ? ['healthy', 'on '] : ['running', ''];
+  if (isBack) return `${name} has ${running} of ${wanted} tasks ${state} ${on}the previous version; ${detail}`;
   const previous = outdated === undefined ? '' : ` ${on}the new version, and ${outdated} ${on}the previous one`;
   return `${name} has ${running} of ${wanted} tasks ${state}${previous}; ${detail}`;
 }

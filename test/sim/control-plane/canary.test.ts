@@ -121,6 +121,8 @@ describe('a canary', { concurrency: true }, () => {
     const { code, err } = await site.deploy('v2:40');
     assert.equal(code, 1);
     assert.match(err, /canary failed: \d+ of \d+ requests \(40.0%\) failed on the new version, and 0 of \d+ requests/);
+    assert.match(err, /shop_web has 12 of 12 tasks running the previous version; the update failed/);
+    assert.doesNotMatch(err, /to roll back/);
     await site.until(({ serving }) => serving.length === 12);
     assert.deepEqual(
       site.serving.map(({ id }) => id),
@@ -129,6 +131,13 @@ describe('a canary', { concurrency: true }, () => {
     assert.equal(site.service.spec.task.container.image, 'v1:0');
     assert.ok((site.served.get('v2:40') ?? 0) <= 60 && site.shareOf('v2:40') <= 0.11);
     assert.equal((await site.deploy('v2:40')).code, 1, 'the same release is judged again');
+  });
+
+  it('names the command that undoes the rest of a failed deploy', async (t) => {
+    const site = await Site.start(t);
+    const services = { web: { image: 'v2:100', ...site.web }, worker: { image: 'worker' } };
+    const { err } = await site.cli.tsctl('stack deploy --no-resolve-image -c - shop', { services });
+    assert.match(err, /to roll back, run: tsctl stack rollback shop 1\n.*was rolled back \(canary failed/);
   });
 
   it('passes if the old version fails as often', async (t) => {
