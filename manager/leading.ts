@@ -32,12 +32,13 @@ export interface LeadingOptions {
   readonly bus: Pick<Bus, 'publish' | 'addresses'>;
   readonly reports: NotifierOptions['reports'];
   readonly stats?: NotifierOptions['reports'];
+  readonly ownNodeId?: string;
   /** How volume moves reach the agents. Default: through the dispatcher's tunnels. */
   readonly runMoveSteps?: RunMoveSteps;
 }
 
 /** Everything that only the leader runs, for one term. The components communicate through the store and the ports passed here. */
-export function startLeading({ store, raft, bus, reports, stats, runMoveSteps }: LeadingOptions): {
+export function startLeading({ store, raft, bus, reports, stats, ownNodeId, runMoveSteps }: LeadingOptions): {
   dispatcher: Dispatcher;
   floating: FloatingLeases;
   backups: BackupLeader;
@@ -61,6 +62,7 @@ export function startLeading({ store, raft, bus, reports, stats, runMoveSteps }:
     busAddresses: () => bus.addresses(),
     attach: (nodeId, requests) => allocator.attach(nodeId, requests),
     confirmTerm,
+    ownNodeId,
     standbyNeeds,
   });
   const floating = new FloatingLeases({ ...common('floating'), confirmTerm });

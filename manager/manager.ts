@@ -50,7 +50,8 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     log,
     onFailure,
     start: () => {
-      term = startLeading({ store, raft, bus, reports: bus.telemetry.reports, stats: bus.telemetry.stats });
+      const { reports, stats } = bus.telemetry;
+      term = startLeading({ store, raft, bus, reports, stats, ownNodeId: config.nodeId });
       return term.running;
     },
   });

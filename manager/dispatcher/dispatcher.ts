@@ -25,7 +25,7 @@ import { isHostAlive } from './reachable.ts';
 import { sessionTiming } from './session-timing.ts';
 import { SessionIndex } from './session-index.ts';
 import { AgentSession, type AgentStream, type Sources } from './session.ts';
-import { HeartbeatMonitor } from './heartbeat-monitor.ts';
+import { HeartbeatMonitor, type HeartbeatMonitorOptions } from './heartbeat-monitor.ts';
 import { StatusWriter } from './status-writer.ts';
 import { Tunnels, type Endpoint, type NodeTunnel } from './tunnels.ts';
 
@@ -33,6 +33,7 @@ export interface DispatcherOptions
   extends
     Pick<LeaseOptions, 'confirmTerm'>,
     Pick<AttachmentOptions, 'attach'>,
+    Pick<HeartbeatMonitorOptions, 'ownNodeId'>,
     Pick<ContentReplicatorOptions, 'standbyNeeds'> {
   readonly store: Store;
   readonly clock: Clock;

@@ -31,6 +31,26 @@ for (const stallMs of [2900, 3100, 10_000]) {
   });
 }
 
+it("the leader's own node is down only after its agent has been silent for 15 seconds", async () => {
+  const clock = new VirtualClock(0);
+  const store = createMemoryStore();
+  const liveness = new Liveness(periodMs, [], 0);
+  const ids = ['own', 'other'];
+  for (const id of ids) {
+    await store.update((tx) => tx.create('NODE', { id, status: { state: 'READY' } }));
+    liveness.heard(id, 0);
+  }
+  const log = createLog({ component: 'test', level: 'fatal' });
+  const hosts = { ownNodeId: 'own', hasSession: () => true, isHostAlive: () => Promise.resolve(true) };
+  const monitor = new HeartbeatMonitor({ store, clock, log, periodMs, liveness, ...hosts });
+  const states = (): unknown[] => ids.map((id) => store.view().get('NODE', id)?.status.state);
+  await clock.advance(14_900);
+  assert.deepEqual(states(), ['READY', 'DOWN']);
+  await clock.advance(2000);
+  assert.deepEqual(states(), ['DOWN', 'DOWN']);
+  monitor.stop();
+});
+
 it('a node that reconnects while its host is probed keeps its full deadline', () => {
   const liveness = new Liveness(periodMs, [], 0);
   liveness.heard('a', 0);

@@ -12,6 +12,8 @@ export interface HeartbeatMonitorOptions {
   readonly log: Log;
   readonly periodMs: () => number;
   readonly liveness: Liveness;
+  /** The node that this manager runs on. */
+  readonly ownNodeId?: string | undefined;
   readonly hasSession: (nodeId: string) => boolean;
   readonly isHostAlive: (address: string) => Promise<boolean>;
 }
@@ -60,10 +62,12 @@ export class HeartbeatMonitor {
 
   /**
    * A session that is open and silent means a dead or frozen host. Where the agent has closed it and the host still
-   * responds, the agent is restarting and its containers keep running.
+   * responds, the agent is restarting and its containers keep running. The leader's own host is alive, so its agent,
+   * which competes with the manager for the CPU, gets as long as one that restarts.
    */
   async #isRestarting(nodeId: string): Promise<boolean> {
-    const { store, clock, liveness, hasSession, isHostAlive } = this.#options;
+    const { store, clock, liveness, hasSession, isHostAlive, ownNodeId } = this.#options;
+    if (nodeId === ownNodeId) return liveness.wait(nodeId, clock.now());
     if (hasSession(nodeId)) return false;
     const address = store.view().get('NODE', nodeId)?.status.address ?? '';
     return (await isHostAlive(address)) && liveness.wait(nodeId, clock.now());
