@@ -74,7 +74,9 @@ export function restoreCommand(context: Context): Command {
     if (empty !== undefined) throw new AppError('invalid', `${empty === 'source' ? 'VOLUME' : `--${empty}`} is empty`);
     const repository = await repositoryOf(context, flags);
     if (flags.cancel) {
-      const { id } = await settle(context, await call(context, (api, options) => api.cancelRestore({}, options)));
+      const cancelled = await call(context, (api, options) => api.cancelRestore({}, options));
+      const { id, phase } = await settle(context, cancelled);
+      if (phase === 'RESTORE_FAILED') note(context.io, 'The restore has ended; no data was replaced.');
       return print(context.io, shortId(id));
     }
     const status = flags.wait

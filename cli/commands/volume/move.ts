@@ -42,7 +42,8 @@ export function moveCommand(context: Context): Command {
         node: node ?? '',
       });
       if (move.phase === 'done' && move.from === move.to) note(context.io, `${source} is already on ${move.to}`);
-      else if (!detach && !flags.cancel) await followMove(context, move, flags);
+      else if (flags.cancel) note(context.io, `cancelled the move to ${move.to}; the data stays on ${move.from}`);
+      else if (!detach) await followMove(context, move, flags);
       print(context.io, source);
     });
 }

@@ -342,7 +342,8 @@ test('the command asks on a terminal, and can cancel and follow a restore', asyn
   await cluster.begin({ source: 'shop_data' });
   await cluster.data.settle();
   cluster.stepMs = 0;
-  assert.equal((await cluster.tsctl('--cancel')).code, 0);
+  const { code, err } = await cluster.tsctl('--cancel');
+  assert.deepEqual([code, err], [0, 'The restore has ended; no data was replaced.\n']);
   assert.match((await cluster.tsctl('--wait')).err, /volume shop_data: it was cancelled; no data was replaced/);
   assert.deepEqual(seen(cluster), ['node1: new', 'node2: new']);
 });

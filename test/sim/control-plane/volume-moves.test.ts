@@ -4,6 +4,7 @@ import { moveVolume } from '../../../manager/api/volumes.ts';
 import { adoptCopy, markRestored } from '../../../manager/volumes/index.ts';
 import type { MoveVolumeRequest } from '../../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
+import { attachCli } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
 
 let requests = 0;
@@ -69,6 +70,17 @@ for (const [name, fault] of Object.entries(faults)) {
     }
   });
 }
+
+test('cancelling a move says where the data stays', async (t) => {
+  const cluster = await start(t);
+  const cli = await attachCli(cluster.sim);
+  t.after(cli.stop);
+  // The move gets no further while nobody runs its steps.
+  await cluster.sim.abdicate();
+  await move(cluster, 'node2');
+  const { code, out, err } = await cli.tsctl('volume move data --cancel');
+  assert.deepEqual([code, out, err], [0, 'data\n', 'cancelled the move to node2; the data stays on node1\n']);
+});
 
 test('the copy of a failed move is kept while the source is down, and can be adopted', async (t) => {
   const cluster = await start(t);
