@@ -35,3 +35,24 @@ test('stack rm --volumes leaves the volumes that a failover or a restore has set
   assert.deepEqual([code, [...volumes.keys()]], [0, ['shop_db-diverged']], err);
   assert.match(err, /not deleting volume shop_db-diverged on h1: .*`tsctl --node h1 volume rm shop_db-diverged`/);
 });
+
+test('stack rm --volumes names standbys and nodes that are down before it asks', async (t) => {
+  const engine = await FakeEngine.start({
+    'GET /volumes': { Volumes: [{ Name: 'shop_db', Labels: { [stackLabel]: 'shop' } }] },
+  });
+  const copies = [
+    { source: 'shop_db', nodeId: 'n1', hostname: 'h1', protection: { standbys: [{ hostname: 'h2' }] } },
+    { source: 'shop_files', nodeId: 'n2', hostname: 'h2' },
+  ];
+  const manager = await FakeManager.start({
+    onTunnel: (stream) => serveTunnel(stream, { n1: engine }),
+    methods: { ListVolumes: async () => ({ copies }) },
+  });
+  t.after(() => Promise.all([manager.stop(), engine.stop()]));
+  manager.put('NODE', { id: 'n1', description: { hostname: 'h1' }, status: { state: 'READY' } });
+  manager.put('NODE', { id: 'n2', description: { hostname: 'h2' }, status: { state: 'DOWN' } });
+  const options = { env: manager.env, cwd: manager.directory, interactive: true, stdin: 'n\n' };
+  const { err } = await runTsctl('stack rm --volumes shop', options);
+  assert.match(err, /deleting volume shop_db on h1 and its standby on h2\n/);
+  assert.match(err, /h2 is down; .* shop_files on h2 will not be deleted\n.*Continue\?[^]*nothing was removed/);
+});

@@ -94,12 +94,23 @@ async function labelsOf(context: Context, copies: readonly VolumeCopy[]): Promis
 }
 
 /** Lists the copies, and on a terminal asks unless `force` is set. */
-export async function confirmDeletion({ io }: Context, copies: readonly VolumeCopy[], force: boolean): Promise<void> {
-  for (const { source, hostname, isDatabase } of copies)
-    note(io, `deleting volume ${source} on ${hostname}${isDatabase ? ' (a database)' : ''}`);
-  if (copies.length === 0 || force || !isTerminal(io.stdin)) return;
+export async function confirmDeletion(context: Context, copies: readonly VolumeCopy[], force: boolean): Promise<void> {
+  if (copies.length === 0) return;
+  const { io } = context;
+  const nodes = await (await context.control()).list('NODE');
+  const reachable = new Set(nodes.filter(({ status }) => status.state !== 'DOWN').map(({ id }) => id));
+  for (const copy of copies) note(io, describeDeletion(copy, reachable.has(copy.nodeId)));
+  if (force || !isTerminal(io.stdin)) return;
   if (!(await askYesNo(io, 'Their data cannot be recovered. Continue?')))
     throw new AppError('cancelled', 'nothing was removed');
+}
+
+function describeDeletion({ source, hostname, isDatabase, protection }: VolumeCopy, isReachable: boolean): string {
+  const volume = `volume ${source} on ${hostname}${isDatabase ? ' (a database)' : ''}`;
+  if (!isReachable) return `${hostname} is down; unless it returns first, ${volume} will not be deleted`;
+  const standbys = protection?.standbys.map((standby) => standby.hostname) ?? [];
+  if (standbys.length === 0) return `deleting ${volume}`;
+  return `deleting ${volume} and its ${standbys.length === 1 ? 'standby' : 'standbys'} on ${standbys.join(', ')}`;
 }
 
 /** Returns once the managers know of the removal, so that a deploy right after it starts with empty volumes. */
