@@ -14,7 +14,7 @@ export function preparationOf(source: string, view: View): VolumePreparation | u
   if (volume === undefined || volume.isUnverified) return undefined;
   const { ownerNodeId } = volume;
   const converting = {
-    message: `preparing volume ${source} for copies; existing data takes one restart`,
+    message: `preparing volume ${source} for copies; if it already has data, this takes one restart`,
     hasFailed: false,
   };
   if (record === undefined)

@@ -59,7 +59,7 @@ describe("a change of a volume's labels", { concurrency: true }, () => {
     };
     assert.match(
       await deploy(cli, two),
-      /shop_db: preparing volume shop_data for copies; existing data takes one restart/,
+      /shop_db: preparing volume shop_data for copies; if it already has data, this takes one restart/,
     );
     await assertStarts(cli, 2);
     for (const labels of [{ ...two, 'tallship.copies.interval': '5s' }, {}, two]) await deploy(cli, labels);
