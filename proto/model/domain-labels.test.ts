@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseDomainLabels } from './domain-labels.ts';
 import { formatRoute } from './domain-name.ts';
+import { hostLabel } from './host-ties.ts';
 import { matchRoute } from './routes.ts';
 
 const parse = (domain: string, more: Record<string, string> = {}) =>
@@ -57,13 +58,17 @@ test('misspelt keys and invalid options are refused, and other labels are left a
     'tallship.domains': 'tallship.domain',
     'Tallship.Domain': 'tallship.domain',
     'talship.domian': 'tallship.domain',
-    'tallship.host': 'tallship.domain',
+    'tallship.hostname': 'tallship.domain',
     'tallship.port': 'tallship.domain.port',
     'tallship.domain-port': 'tallship.domain.port',
     'tallship.domain.access_log': 'tallship.domain.access-log',
   }))
     assert.deepEqual(parseDomainLabels({ [key]: 'x' }).problems, [`unknown label "${key}"; did you mean ${meant}?`]);
-  assert.deepEqual(parseDomainLabels({ 'tallship.backup': '', domain: '', 'my.domain': '' }).problems, []);
+  assert.deepEqual(
+    parseDomainLabels({ 'tallship.backup': '', [hostLabel]: 'node2', domain: '', 'my.domain': '' }).problems,
+    [],
+  );
+  assert.match(parseDomainLabels({ 'tallship.domain: a.org': '' }).problems.join(), /write KEY=VALUE/);
   assert.match(parseDomainLabels({ 'tallship.domain.port': '80' }).problems.join(), /needs the label tallship.domain/);
   for (const [suffix, value] of Object.entries({ port: '8080:80', https: 'maybe', sticky: '', 'strip-prefix': 'true' }))
     assert.match(parse('a.org', { [`tallship.domain.${suffix}`]: value }).problems.join(), new RegExp(`\\.${suffix} `));

@@ -32,10 +32,10 @@ export interface DomainLabels {
   readonly problems: readonly string[];
 }
 
-/** Includes misspellings such as `tallship.domains` and `tallship.port`, which would otherwise do nothing. */
+/** Includes misspellings such as `tallship.domains` and `tallship.port`, which would otherwise do nothing. `tallship.host` is a label of its own. */
 export function isDomainLabel(key: string): boolean {
   const name = key.trim().toLowerCase();
-  if (/^tallship[._-](domain|(host(name)?s?|port|https|sticky|url)$)/.test(name)) return true;
+  if (/^tallship[._-](domain|(hosts|hostnames?|port|https|sticky|url)$)/.test(name)) return true;
   const start = name.split('.').slice(0, 2).join('.');
   const [first = '', second = ''] = start.split('.');
   return closestWord(first, ['tallship'], 2) !== undefined && closestWord(second, ['domain'], 2) !== undefined;
@@ -86,6 +86,8 @@ export function parseDomainLabels(labels: Labels): DomainLabels {
 function unknownLabel(key: string): string {
   const name = key.trim().toLowerCase();
   const last = name.split(/[._-]/).at(-1) ?? '';
+  if (name.startsWith(domainLabel) && /:\s/.test(name))
+    return `unknown label ${JSON.stringify(key)}; in a list of labels, write KEY=VALUE`;
   const guess =
     known.find((one) => one.endsWith(`.${last}`)) ??
     (/^tallship.(host|url)/.test(name) ? domainLabel : closestWord(name, known, 3));
