@@ -19,12 +19,16 @@ const serverAuthOrAny = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0'];
 export function parseCertificate(chainText: string, keyText: string, nowMs: number): ParsedCertificate {
   if (Math.max(chainText.length, keyText.length) > pemBytesMax) throw invalid('a file is larger than 64 KiB');
   const [leaf, ...issuers] = parseChain(chainText);
-  if (leaf === undefined) throw invalid('the certificate file has no PEM block "BEGIN CERTIFICATE"');
+  if (leaf === undefined)
+    throw invalid(`the certificate file has no PEM block "BEGIN CERTIFICATE"; ${adviceFor(chainText)}`);
   const key = parseKey(keyText);
-  if (issuers.some((one) => one.checkPrivateKey(key)) && !leaf.checkPrivateKey(key))
-    throw invalid("the chain is in the wrong order; put the domain's certificate first, then each issuer");
-  if (!leaf.checkPrivateKey(key)) throw invalid(`the key does not belong to the certificate of ${nameOf(leaf)}`);
   const chain = [leaf, ...issuers];
+  const owner = chain.find((one) => one.checkPrivateKey(key));
+  if (owner === undefined) throw invalid(`the key does not belong to the certificate of ${nameOf(leaf)}`);
+  if (owner !== leaf && chain.some((one) => one !== owner && one.checkIssued(owner)))
+    throw invalid(`the key belongs to the issuer ${nameOf(owner)}, not to the domain's certificate`);
+  if (owner !== leaf)
+    throw invalid("the chain is in the wrong order; put the domain's certificate first, then each issuer");
   for (const [index, issuer] of issuers.entries()) {
     const issued = chain[index] ?? leaf;
     if (!issued.checkIssued(issuer) || !issued.verify(issuer.publicKey))
@@ -41,6 +45,13 @@ export function parseCertificate(chainText: string, keyText: string, nowMs: numb
   const pem = { chain: chain.join(''), key: String(key.export({ format: 'pem', type: 'pkcs8' })) };
   const isAlone = issuers.length === 0 && !leaf.verify(leaf.publicKey);
   return { ...pem, names: namesOf(leaf), issuer: commonName(leaf.issuer), startsAtMs, expiresAtMs, isAlone };
+}
+
+function adviceFor(text: string): string {
+  if (text.includes('PRIVATE KEY-')) return 'it holds a key, which belongs after --key';
+  if (text.includes('CERTIFICATE REQUEST-'))
+    return 'it holds a signing request; use the certificate that the authority returned';
+  return 'convert DER with `openssl x509 -inform der`, or PKCS #12 with `openssl pkcs12 -nodes`';
 }
 
 function parseChain(text: string): X509Certificate[] {

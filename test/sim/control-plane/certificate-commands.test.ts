@@ -123,7 +123,10 @@ test('a certificate that would not work is refused with the cause', async (t) =>
   const good = issue('DNS:shop.org');
   const leaf = good.cert.replace(middle.cert, '');
   const cases: [Pem, RegExp, flags?: string][] = [
-    [{ cert: good.key, key: good.cert }, /has no PEM block "BEGIN CERTIFICATE"/],
+    [{ cert: good.key, key: good.cert }, /has no PEM block "BEGIN CERTIFICATE"; it holds a key/],
+    [{ ...good, cert: leaf.replaceAll('CERTIFICATE', 'CERTIFICATE REQUEST') }, /holds a signing request/],
+    [{ ...good, cert: '0\u0002' }, /convert DER with/],
+    [{ ...good, key: middle.key }, /key belongs to the issuer "middle"/],
     [{ ...good, key: good.cert }, /no private key in PEM format/],
     [{ ...good, key: root.key }, /key does not belong to the certificate of "leaf"/],
     [{ ...good, key: good.key.replaceAll('PRIVATE', 'ENCRYPTED PRIVATE') }, /has a passphrase/],
