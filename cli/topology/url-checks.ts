@@ -1,6 +1,7 @@
 /** Judges each step on the way from a URL to a task. */
 import { closestWord } from '../../proto/base/closest-word.ts';
 import type { IngressNodeStatus } from '../../proto/gen/tallship/v1/IngressNodeStatus.ts';
+import type { IngressOverview } from '../../proto/gen/tallship/v1/IngressOverview.ts';
 import type { RouteStatus } from '../../proto/gen/tallship/v1/RouteStatus.ts';
 import { domainLabel } from '../../proto/model/domain-labels.ts';
 import { coversHost, formatRoute } from '../../proto/model/domain-name.ts';
@@ -72,7 +73,7 @@ export function isProxy(outcome: Outcome): outcome is Answer {
 }
 
 /** An address need not be a node's: it may be a floating IP, a load balancer or a router. So only the answer counts. */
-export function checkProxies(url: URL, probed: readonly Probed[], nodes: readonly IngressNodeStatus[]): UrlCheck {
+export function checkProxies(url: URL, probed: readonly Probed[], { nodes, settings }: IngressOverview): UrlCheck {
   const step = 'proxy';
   const port = url.port || (url.protocol === 'https:' ? 443 : 80);
   const working = probed.filter(({ outcome }) => isProxy(outcome)).map(({ address }) => nameOf(address, nodes));
@@ -91,6 +92,13 @@ export function checkProxies(url: URL, probed: readonly Probed[], nodes: readonl
     'error' in outcome
       ? `${where}: ${errors[outcome.error] ?? outcome.error}`
       : `another server answers on ${where} (HTTP ${outcome.status})`;
+  if (settings.proxyProtocol && 'error' in outcome && outcome.error === 'ECONNRESET' && !node?.error)
+    return {
+      step,
+      detail: `${detail}; the PROXY protocol is expected from ${settings.trustedProxies.join(', ')}`,
+      advice:
+        'trace from another address, or check that the trusted proxies are exactly the load balancers that send it',
+    };
   if (node === undefined)
     return { step, detail: `${detail}; no ingress node has that address`, advice: pointAt(url.hostname, nodes) };
   if (node.state === 'down')

@@ -21,7 +21,7 @@ function overviewOf(route: RouteStatusInput = {}): IngressOverview {
     { hostname: 'vm3', address: '192.0.2.3', state: 'failed', error: 'port 80 is in use' },
   ];
   const routes = [{ host: 'localhost', ...healthy, ...route }];
-  return decode('IngressOverview', encode('IngressOverview', { routes, nodes }));
+  return decode('IngressOverview', encode('IngressOverview', { routes, nodes, settings: {} }));
 }
 
 const routeOf = (route: RouteStatusInput): IngressOverview['routes'][number] =>
@@ -56,7 +56,8 @@ test('a trace sends one request without credentials, and prints neither them nor
 });
 
 test('every address must lead to a proxy', () => {
-  const { nodes } = overviewOf();
+  const overview = overviewOf();
+  const { nodes, settings } = overview;
   const check = (address: string, outcome: Outcome): string =>
     textOf(
       checkProxies(
@@ -65,7 +66,7 @@ test('every address must lead to a proxy', () => {
           { address: '198.51.100.1', outcome: ok },
           { address, outcome },
         ],
-        nodes,
+        overview,
       ),
     );
   assert.match(textOf(checkDns('a.test', { error: 'ENOTFOUND' }, nodes)), /no address => point .* 192.0.2.1 \(vm1\)/);
@@ -74,6 +75,9 @@ test('every address must lead to a proxy', () => {
   assert.match(check('192.0.2.2', { error: 'EHOSTUNREACH' }), /the node is down => start vm2/);
   assert.match(check('192.0.2.3', { error: 'ECONNREFUSED' }), /connection refused; port 80 is in use/);
   assert.match(check('2001:db8::1', { error: 'ENETUNREACH' }), /no route to 2001:db8::1 => undefined/);
+  assert.match(check('192.0.2.1', { error: 'ECONNRESET' }), /connection closed => open port 443/);
+  Object.assign(settings, { proxyProtocol: true, trustedProxies: ['192.0.2.0/24'] });
+  assert.match(check('192.0.2.1', { error: 'ECONNRESET' }), /PROXY protocol is expected from 192.0.2.0\/24 => trace/);
 });
 
 test('a certificate must exist, be valid and be trusted', () => {

@@ -33,7 +33,8 @@ export function parseUrl(text: string): URL {
 }
 
 /** Only a domain of this cluster is contacted. */
-export async function traceUrl(given: URL, { routes, nodes }: IngressOverview, signal: AbortSignal): Promise<UrlTrace> {
+export async function traceUrl(given: URL, overview: IngressOverview, signal: AbortSignal): Promise<UrlTrace> {
+  const { routes, nodes } = overview;
   const url = new URL(given);
   const find = (all: typeof routes): (typeof routes)[number] | undefined => matchRoute(all, url.hostname, url.pathname);
   const route = find(routes.filter(({ health }) => health !== 'inactive')) ?? find(routes);
@@ -58,8 +59,8 @@ export async function traceUrl(given: URL, { routes, nodes }: IngressOverview, s
     );
   const probed = await ask(url);
   if (addresses.length > 0) {
-    const plain = isRedirected ? checkProxies(given, await ask(given), nodes) : undefined;
-    checks.push(plain?.advice === undefined ? checkProxies(url, probed, nodes) : plain);
+    const plain = isRedirected ? checkProxies(given, await ask(given), overview) : undefined;
+    checks.push(plain?.advice === undefined ? checkProxies(url, probed, overview) : plain);
   }
   const answers = probed.map(({ outcome }) => outcome).filter(isProxy);
   if (url.protocol === 'https:')

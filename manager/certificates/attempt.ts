@@ -83,10 +83,11 @@ export class Attempt {
     await this.#untilServed(version);
     if (!proxies.nodes().some(({ status }) => status.serving))
       return { isWrong: true, doubt: 'no ingress node runs its proxy; see `tsctl ingress inspect`' };
-    if (challenge === undefined || ingressSettingsOf(store.view()).skipDnsCheck) return { isWrong: false, doubt: '' };
+    const { skipDnsCheck, proxyProtocol: usesProxyProtocol } = ingressSettingsOf(store.view());
+    if (challenge === undefined || skipDnsCheck) return { isWrong: false, doubt: '' };
     const nodeAt = (address: string): Probe['node'] => nodeWithAddress(store.view(), address);
     const usesHostsFile = !isPublicAuthority(directory);
-    return checkDns({ host, challenge, usesHostsFile, nodeAt, clock, signal: this.#signal });
+    return checkDns({ host, challenge, usesHostsFile, usesProxyProtocol, nodeAt, clock, signal: this.#signal });
   }
 
   async #order(): Promise<ParsedCertificate> {

@@ -11,6 +11,7 @@ export interface DnsCheckOptions {
   readonly challenge: HttpChallenge;
   /** A private authority may well see the same hosts file as the leader. */
   readonly usesHostsFile: boolean;
+  readonly usesProxyProtocol: boolean;
   readonly nodeAt: (address: string) => Probe['node'];
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -106,6 +107,9 @@ async function probe(address: string, options: DnsCheckOptions): Promise<Pick<Pr
     const code = codeOf(error);
     if (['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(code))
       return { outcome: 'untested', detail: 'network unreachable' };
+    // The leader may be among the trusted proxies, which must send a PROXY header. The authority is not.
+    if (options.usesProxyProtocol && code === 'ECONNRESET')
+      return { outcome: 'untested', detail: 'connection reset; the PROXY protocol may be expected from its address' };
     return { outcome: 'silent', detail: reasons[code] ?? code };
   } finally {
     cancel();

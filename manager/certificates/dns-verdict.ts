@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net';
 
 export interface Probe {
   readonly address: string;
-  /** `untested`: the leader has no route, as for IPv6 on many hosts. */
+  /** `untested`: the leader has no route, as for IPv6 on many hosts, or is taken for a load balancer. */
   readonly outcome: 'served' | 'other' | 'silent' | 'untested';
   readonly detail: string;
   /** The node that has the address. */

@@ -141,6 +141,18 @@ describe('the issuer, with Pebble', { skip }, () => {
     await leader.certificate(host);
   });
 
+  it('asks the authority if a node expects the PROXY protocol from the leader', async (t) => {
+    const leader = await Leader.start(t, internet);
+    await listen(t, '127.0.0.3', ({ socket }) => socket.destroy());
+    const direct = 'direct.shop.test';
+    zone.set(direct, ['127.0.0.3']);
+    internet.outside.set(direct, ['127.0.0.2']);
+    await route(leader.store, 'web', direct);
+    assert.match(await leader.error(direct), /whose proxy does not answer \(connection reset\)/);
+    await leader.configure({ trustedProxies: ['127.0.0.0/24'], proxyProtocol: true });
+    await leader.certificate(direct);
+  });
+
   it('backs off after a refusal through elections and a redeploy, until DNS changes or a user asks', async (t) => {
     const leader = await Leader.start(t, internet);
     const far = 'far.shop.test';

@@ -3,6 +3,7 @@ import type { ConfigureIngressRequest } from '../../proto/gen/tallship/v1/Config
 import type { IngressSpec } from '../../proto/gen/tallship/v1/IngressSpec.ts';
 import { bitsOf, cidrAt, formatCidr, parseAddress, parseCidr } from '../../proto/model/cidr.ts';
 import { parseConstraint } from '../../proto/model/constraint.ts';
+import { isInSubnet } from '../../proto/model/floating-ip.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { ingressSettingsId, ingressSettingsOf, isIngressNode } from '../../proto/model/ingress-settings.ts';
 import { activeRoutes } from '../../proto/model/routes.ts';
@@ -41,6 +42,21 @@ export function settingsAfter(view: View, { spec: given, fields }: ConfigureIngr
   ];
   if (problems.length > 0) throw new AppError('invalid', problems.join('; '));
   return { ...merged, trustedProxies: [...new Set(merged.trustedProxies.flatMap((text) => subnetOf(text) ?? []))] };
+}
+
+/** A node sends no PROXY header, so one that is trusted cannot reach the domains at a node's address. */
+export function warningsOfProxies(view: View, { trustedProxies, proxyProtocol }: IngressSpec): string[] {
+  const trusted = (proxyProtocol ? view.list('NODE') : []).filter(({ status }) => {
+    const address = parseAddress(status.address);
+    return address !== undefined && trustedProxies.some((subnet) => isInSubnet(address, subnet));
+  });
+  const [first] = trusted;
+  if (first === undefined) return [];
+  const others = trusted.length > 1 ? ` and ${trusted.length - 1} more` : '';
+  return [
+    `the trusted proxies include node ${first.description.hostname}${others}; without the PROXY protocol, ` +
+      'programs there reach the domains only through the load balancer',
+  ];
 }
 
 function problemsOfAcme({ acmeDirectory, acmeCa, acmeEmail, acmeEabId, acmeEabKey }: IngressSpec): string[] {
