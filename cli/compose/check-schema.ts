@@ -1,4 +1,5 @@
 import { closestWord } from '../../proto/base/closest-word.ts';
+import { domainLabel } from '../../proto/model/domain-labels.ts';
 import { schemaKeys, validate, type SchemaError } from '../schema/validate.ts';
 import { limits } from './limits.ts';
 import { sections } from './normalize.ts';
@@ -89,6 +90,7 @@ function messageOf(group: readonly SchemaError[], path: readonly string[]): stri
       return unknownKeyMessage(String(params['additionalProperty']), path);
     case 'type': {
       const types = [...new Set(group.flatMap((one) => one.params['type'] as string | string[]))];
+      if (path.at(-1) === domainLabel) return 'must be a string; separate several domains with commas';
       return `must be ${types.map((type) => typeNames[type] ?? type).join(' or ')}`;
     }
     case 'required':

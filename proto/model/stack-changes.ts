@@ -1,6 +1,9 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+import { formatRoute } from './domain-name.ts';
 import type { Service } from './objects.ts';
+import { portOfSpec } from './routes.ts';
+import { optionsOf } from './service-options.ts';
 import type { StackPlan, Step } from './stack-plan.ts';
 import { imageLabel, stackLabel } from './stack.ts';
 
@@ -49,8 +52,17 @@ function shorten(line: string): string {
     .replace(/sha256:([0-9a-f]{12})[0-9a-f]{52}\b/g, '$1');
 }
 
+/** The port is often inferred, and YAML can split a list of domains, so the plan says what was understood. */
+function domainLines(step: Step<ServiceSpec>): string[] {
+  if (step.action === 'extra') return [];
+  const spec = 'spec' in step ? step.spec : step.stored.spec;
+  const [port, routes = []] = [portOfSpec(spec), optionsOf(spec).domain?.routes];
+  return port === undefined ? [] : [`      serves ${routes.map(formatRoute).join(', ')} from container port ${port}`];
+}
+
 /** The plan for display. With `prunes`, extra objects are removed. */
 export function planLines(plan: StackPlan, prunes: boolean): string[] {
+  const domains = new Map(plan.services.map((step) => [step.name, domainLines(step)]));
   return sections.flatMap((section) =>
     plan[section].flatMap((step) => {
       const kind = fields[section];
@@ -62,7 +74,8 @@ export function planLines(plan: StackPlan, prunes: boolean): string[] {
           : 'keep (not in the file; --prune removes it)';
       const words = { create: 'create', update: 'update', unchanged: 'unchanged', extra }[step.action];
       const differences = step.action === 'update' ? step.differences.map((line) => `      ${shorten(line)}`) : [];
-      return [`  ${signs[step.action]} ${kind} ${step.name}: ${words}`, ...differences];
+      const served = section === 'services' ? (domains.get(step.name) ?? []) : [];
+      return [`  ${signs[step.action]} ${kind} ${step.name}: ${words}`, ...served, ...differences];
     }),
   );
 }

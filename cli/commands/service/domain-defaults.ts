@@ -29,6 +29,7 @@ export interface DomainDefaults extends PinFlags {
 /** Completes a spec in place, after its image has been resolved. */
 export async function applyDomainDefaults(context: Context, spec: ServiceSpec, options: DomainDefaults): Promise<void> {
   if (optionsOf(spec).domain === undefined || isJob(spec.mode)) return;
+  warnOfPublishedPort(context, spec);
   const lacksPort = portOfSpec(spec) === undefined && declaredPorts(spec).length === 0;
   const unordered = canRunTwice(spec, []) ? options.unordered : [];
   if (!lacksPort && unordered.length === 0) return;
@@ -39,6 +40,17 @@ export async function applyDomainDefaults(context: Context, spec: ServiceSpec, o
   if (lacksPort) spec.labels[domainPortLabel] = String(onlyPort(spec, image));
   if (image === undefined || !canRunTwice(spec, Object.keys(image.Volumes ?? {}))) return;
   for (const policy of unordered.flatMap((name) => spec[name] ?? [])) policy.order = 'START_FIRST';
+}
+
+/** Not an error, because the container may listen on that port too. */
+function warnOfPublishedPort({ io }: Context, spec: ServiceSpec): void {
+  const port = portOfSpec(spec);
+  const mapping = spec.ports.find(({ protocol, publishedPort }) => protocol === 'TCP' && publishedPort === port);
+  if (mapping === undefined || declaredPorts(spec).includes(mapping.publishedPort)) return;
+  note(
+    io,
+    `warning: service ${spec.name}: ${domainPortLabel} is the published port ${port}; the container's is ${mapping.targetPort}`,
+  );
 }
 
 /** Whether an old and a new task can run side by side. `volumes` are the paths that the image declares. */

@@ -58,7 +58,11 @@ export function convertService(
     configs: convertReferences(fields, 'config', sections.configs, conversion),
   };
   const { attachments, canPublish } = convertAttachments(fields, { key, ...relations }, sections.networks, conversion);
-  const labels = convertDomain(fields, { service: deployment.labels, container: container.labels ?? {} });
+  const labels = convertDomain(
+    fields,
+    { service: deployment.labels, container: container.labels ?? {} },
+    conversion.warn,
+  );
   const spec = {
     name: serviceName(key, conversion),
     labels: { [behaviorLabel]: 'compose', ...labels.service, [stackLabel]: conversion.stack },

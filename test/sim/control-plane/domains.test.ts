@@ -72,6 +72,29 @@ describe('domains', { concurrency: 4 }, () => {
       assert.match(await deploy('t', { web, other: { image: 'web' } }), error);
   });
 
+  it('the plan shows domains and ports, and warns of labels that would not do what was meant', async (t) => {
+    const { deploy, run } = await startDomainCluster(t);
+    const web = site('A.test,b.test/api');
+    const served = '      serves a.test, b.test/api from container port 8000\n';
+    assert.ok((await deploy('shop', { web })).includes(`shop_web: create\n${served}`));
+    assert.ok((await deploy('--dry-run shop', { web })).includes(`shop_web: unchanged\n${served}`));
+    const plan = (keys: string): Promise<string> =>
+      run('stack deploy --no-resolve-image --dry-run -c - s', `services:\n  web: { image: web, ${keys} }`);
+    const labelled = 'labels: { tallship.domain: c.test, tallship.domain.port: 8080 }';
+    for (const [keys, expected] of Object.entries({
+      [`ports: ['8080:80'], ${labelled}`]: /^0 .*is the published port 8080; the container's is 80/s,
+      'deploy: { labels: { tallship.domain: c.test, d.test } }': /^0 .*YAML reads d.test as a label/s,
+      'labels: [tallship.domain=c.test, d.test/api]': /^0 .*YAML reads d.test\/api as a label/s,
+      'environment: [tallship.domain=c.test]': /^0 .*web.environment: tallship.domain routes nothing here/s,
+      'annotations: { tallship.domain: c.test }': /^0 .*web.annotations: tallship.domain routes nothing here/s,
+      'build: { labels: { tallship.domain: c.test } }': /web.build.labels: tallship.domain routes nothing here/,
+      'labels: { tallship.domain: [c.test, d.test] }': /^[1-9].*separate several domains with commas/s,
+    }))
+      assert.match(await plan(keys), expected);
+    assert.doesNotMatch(await plan(`ports: ['8080:8080'], ${labelled}`), /warning/);
+    assert.match(await plan('deploy: { labels: { tallship.host: node2 } }'), /^0 /);
+  });
+
   it('a host has one owner, also for simultaneous writes and rollbacks', async (t) => {
     const { deploy, run, service, cluster } = await startDomainCluster(t);
     await deploy('shop', { web: site('a.test') });
@@ -170,6 +193,8 @@ describe('domains', { concurrency: 4 }, () => {
     const { run } = await startDomainCluster(t);
     const configure = (flags: string, stdin = ''): Promise<string> => run(`ingress configure ${flags}`, stdin);
     assert.match(await configure('--trusted-proxy 10.0.0.0/24,fd00::1 --proxy-protocol'), /10.0.0.0\/24, fd00::1\/128/);
+    assert.match(await configure('--trusted-proxy 192.168.0.0/24'), /^0 warning: .* include node node\d and 1 more/);
+    assert.doesNotMatch(await configure('--trusted-proxy 10.0.0.0/24'), /warning/);
     const bound = await configure(
       '--acme-email me@a.org --acme-eab-id kid --acme-eab-key-file - -o json',
       'c2VjcmV0\n',
