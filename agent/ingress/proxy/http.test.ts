@@ -133,6 +133,7 @@ if (inOwnMounts(import.meta.filename)) {
       const { task, url, headers } = JSON.parse(
         await text(session.request({ ':authority': 'shop.test', ':path': '/api/v2/a?b' })),
       );
+      assert.equal(session.remoteSettings.initialWindowSize, 2 ** 20);
       session.close();
       assert.deepEqual([task, url, headers.host], ['v2', '/a?b', 'shop.test']);
     });

@@ -77,6 +77,8 @@ function globalSection(files: ProxyFiles, fingerprint: string): string[] {
     `maxconn ${connectionsMax}`,
     'no strict-limits',
     'hard-stop-after 24h',
+    // The default of 64 KiB per round trip throttles uploads.
+    `tune.h2.initial-window-size ${2 ** 20}`,
     'ssl-load-extra-files none',
     'ssl-default-bind-options ssl-min-ver TLSv1.2',
     'ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20',
