@@ -25,3 +25,12 @@ test('the text plan names a rebuilt image instead of its label', () => {
   const [, line] = planLines(planStack({ ...others, services: [specOf('b')] }, stored), false);
   assert.equal(line?.trim(), 'built image: aaaaaaaaaaaa -> bbbbbbbbbbbb');
 });
+
+test('a label without a value differs from no label', () => {
+  const specOf = (labels: Record<string, string>) =>
+    decode('ServiceSpec', encode('ServiceSpec', { name: 'web', labels }));
+  const others = { networks: [], secrets: [], configs: [] };
+  const stored = { ...others, services: [{ id: 'web', version: 1, spec: specOf({}) }] };
+  const [, line] = planLines(planStack({ ...others, services: [specOf({ flag: '' })] }, stored), false);
+  assert.equal(line?.trim(), 'labels.flag: (none) -> (empty)');
+});

@@ -145,7 +145,10 @@ function differencesOf(before: unknown, after: unknown, path: string): string[] 
     if (gone.length + added.length === 0) return [`${path}: reordered`];
     return [...gone.map((item) => `${path}: - ${textOf(item)}`), ...added.map((item) => `${path}: + ${textOf(item)}`)];
   }
-  return [`${path}: ${textOf(before)} -> ${textOf(after)}`];
+  const [from, to] = [before, after].map((value) =>
+    value === '' && [before, after].includes(undefined) ? '(empty)' : textOf(value),
+  );
+  return [`${path}: ${from} -> ${to}`];
 }
 
 function isTable(value: unknown): value is Record<string, unknown> {
