@@ -6,11 +6,15 @@ import type { Listener } from '../../proto/model/index.ts';
 const startMsMax = 90_000;
 /** A server may listen on localhost while it initializes, as the images of some databases do. */
 const loopbackMsMax = 15_000;
+/** A server may open its metrics port before its main one. */
+const otherPortMsMax = 15_000;
 const portsShownMax = 5;
 
 export interface PortWait {
   readonly reason: string;
   readonly isOverdue: boolean;
+  /** It has listened only on other ports for long enough that the label is probably wrong. */
+  readonly isSuspect: boolean;
 }
 
 /** Undefined if the proxy can connect. */
@@ -19,7 +23,7 @@ export function judgePort(port: number, listeners: readonly Listener[], ranMs: n
   if (open.includes(port)) return undefined;
   if (listeners.some((listener) => listener.port === port)) {
     const reason = `it listens on port ${port} only at localhost, which its domain cannot reach; make it listen on 0.0.0.0`;
-    return { reason, isOverdue: ranMs >= loopbackMsMax };
+    return { reason, isOverdue: ranMs >= loopbackMsMax, isSuspect: false };
   }
   const others = open.toSorted((a, b) => a - b).slice(0, portsShownMax);
   const advice = others.length === 0 ? '' : `; it listens on ${others.join(', ')}, so check ${domainPortLabel}`;
@@ -27,5 +31,6 @@ export function judgePort(port: number, listeners: readonly Listener[], ranMs: n
   return {
     reason: `${isOverdue ? 'nothing listens' : 'waiting for it to listen'} on port ${port}${advice}`,
     isOverdue,
+    isSuspect: others.length > 0 && ranMs >= otherPortMsMax,
   };
 }

@@ -190,10 +190,12 @@ export class TaskRunner {
     if (wait === undefined) return true;
     const { status } = this.#task;
     const { id: containerId, pid } = container;
+    const error = wait.isSuspect ? wait.reason : '';
     if (wait.isOverdue || status.state === 'RUNNING') {
       if (wait.reason !== status.error)
         this.#set('RUNNING', { ...this.#started(container), error: wait.reason, checkFailure: 'CHECK_FAILS' });
-    } else if (wait.reason !== status.message) this.#set('STARTING', { containerId, pid, message: wait.reason });
+    } else if (wait.reason !== status.message || error !== status.error)
+      this.#set('STARTING', { containerId, pid, message: wait.reason, error });
     return false;
   }
 

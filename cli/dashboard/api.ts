@@ -47,6 +47,7 @@ export interface Service extends Named {
   readonly health: Health;
   readonly rollout: string;
   readonly ports: string;
+  readonly domains: readonly string[];
   readonly networkIds: readonly string[];
   readonly labels: readonly string[];
 }

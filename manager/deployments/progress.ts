@@ -1,7 +1,14 @@
 import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { WaitCondition } from '../../proto/gen/tallship/v1/WaitCondition.ts';
 import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
-import { compareTaskStates, isFinal, type Deployment, type Task } from '../../proto/model/index.ts';
+import {
+  compareTaskStates,
+  isFinal,
+  isUpToDate,
+  type Deployment,
+  type Service,
+  type Task,
+} from '../../proto/model/index.ts';
 import {
   healthWarning,
   judge,
@@ -10,7 +17,8 @@ import {
   restartWarning,
   type Goal,
 } from '../../proto/model/judge.ts';
-import { hasFailed } from '../../proto/model/task-status.ts';
+import { awaitsOtherPort } from '../../proto/model/routes.ts';
+import { hasFailed, isActive } from '../../proto/model/task-status.ts';
 import type { View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { holdsOldPort } from './handover.ts';
@@ -116,7 +124,7 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
     name,
     summary: progressLine(service.spec, condition.unchanged ? withoutCanary : progress),
     detail: state === 'working' ? detail : '',
-    warning: restartWarning(service, tasks) ?? healthWarning(service, tasks) ?? '',
+    warning: restartWarning(service, tasks) ?? healthWarning(service, tasks) ?? startWarning(service, tasks) ?? '',
   };
   const preparation = state === 'failed' ? undefined : preparationFor(service, view);
   // Only a deploy tries the conversion again, so a rollback or a start does not fail with it.
@@ -163,4 +171,17 @@ function whereIs(view: View, task: Task | undefined): string {
   const node = view.get('NODE', task?.nodeId ?? '');
   if (node === undefined) return '';
   return `a task is on node ${node.description.hostname}${node.status.state === 'DOWN' ? ', which is down' : ''}`;
+}
+
+/** A task that starts has an error if it listens on another port than its domain's. Logs show no other detail of a wait. */
+function startWarning(service: Service, tasks: readonly Task[]): string | undefined {
+  const stuck = tasks.find(
+    (task) =>
+      task.status.state === 'STARTING' &&
+      task.status.error !== '' &&
+      isActive(task) &&
+      isUpToDate(task, service) &&
+      !awaitsOtherPort(task, service),
+  );
+  return stuck && `${service.spec.name}: ${stuck.status.error}`;
 }

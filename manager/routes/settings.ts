@@ -94,7 +94,9 @@ function subnetOf(text: string): string | undefined {
 function problemsOfProxies({ trustedProxies, proxyProtocol }: IngressSpec): string[] {
   if (trustedProxies.length > listItemsMax) return [`at most ${listItemsMax} proxies can be trusted; use subnets`];
   if (proxyProtocol && trustedProxies.length === 0)
-    return ["the PROXY protocol is accepted only from trusted proxies; name the load balancer's addresses"];
+    return [
+      "the PROXY protocol is accepted only from trusted proxies; name the load balancer's addresses, or set --proxy-protocol=false",
+    ];
   return trustedProxies
     .filter((text) => subnetOf(text) === undefined)
     .map((text) => `trusted proxy ${JSON.stringify(text)} must be an IP address, or a subnet such as 10.0.0.0/24`);

@@ -3,6 +3,7 @@ import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListReques
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import {
   compareTaskStates,
+  optionsOf,
   isFinal,
   isGlobal,
   isJob,
@@ -143,7 +144,7 @@ const taskListing: Listing<TaskRow> = {
         shorten(
           reasonOf(task) || (describeCrashLoop(task, nowMs) ?? ''),
           80,
-          full || task.status.state === 'PENDING' || isAdoptable(task),
+          full || task.status.state === 'PENDING' || isAdoptable(task) || awaitsDomain(task),
         ),
     },
     { title: 'CONTAINER', wide: true, value: ({ task }, full) => shortId(task.status.containerId, full) },
@@ -169,9 +170,15 @@ function stateName(state: string): string {
 /** The states in which the message adds something: why the task waits for a node, or why it ended. */
 const statesWithReason = new Set(['NEW', 'PENDING', 'FAILED', 'REJECTED', 'ORPHANED']);
 
-function reasonOf({ status, storage }: Task): string {
+/** Its message says which port or check it waits for. */
+function awaitsDomain(task: Task): boolean {
+  return task.status.state === 'STARTING' && task.status.pid !== 0 && optionsOf(task).domain !== undefined;
+}
+
+function reasonOf(task: Task): string {
+  const { status, storage } = task;
   if (status.error !== '') return status.error;
-  return statesWithReason.has(status.state) ? status.message : (storage?.warning ?? '');
+  return statesWithReason.has(status.state) || awaitsDomain(task) ? status.message : (storage?.warning ?? '');
 }
 
 export function hostnames(nodes: readonly Node[]): ReadonlyMap<string, string> {

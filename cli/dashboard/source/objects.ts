@@ -1,7 +1,9 @@
 import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
+import { formatRoute } from '../../../proto/model/domain-name.ts';
 import { isEncrypted } from '../../../proto/model/encryption.ts';
 import { isFinal, isGlobal, isJob } from '../../../proto/model/index.ts';
 import type { Cluster, Endpoint, Network, Node, Service, Task } from '../../../proto/model/index.ts';
+import { domainOf } from '../../../proto/model/routes.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { hasFailed, isActive, isUnplaced, slotOf } from '../../../proto/model/task-status.ts';
 import { pairLines, shortId } from '../../output/units.ts';
@@ -116,7 +118,8 @@ function taskStatus(
   const isOverdue = isUnplaced(task) && nowMs - task.createdAtMs > placementMsMax;
   // With `stopFirst`, it waits only for its predecessor to stop.
   const isBlocked = (status.blocked === true || isOverdue) && !task.storage?.stopFirst;
-  return { state, health: isBlocked ? 'degraded' : 'unknown', message: status.error || status.message };
+  const isStuck = status.checkFailure !== undefined || (status.state === 'STARTING' && status.error !== '');
+  return { state, health: isBlocked || isStuck ? 'degraded' : 'unknown', message: status.error || status.message };
 }
 
 function describeService(service: Service, tasks: readonly api.Task[]): api.Service {
@@ -143,6 +146,7 @@ function describeService(service: Service, tasks: readonly api.Task[]): api.Serv
     ports: service.ports
       .map((port) => `${port.publishedPort || 'any'} → ${port.targetPort}/${words(port.protocol)}`)
       .join(', '),
+    domains: domainOf(service)?.routes.map(formatRoute) ?? [],
     networkIds: spec.task.networks.map(({ network }) => network),
     labels: pairLines(spec.labels),
   };

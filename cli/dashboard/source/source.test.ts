@@ -55,6 +55,15 @@ test('a starting service is no fault, but a crashing or unschedulable one is', (
   assert.equal(rate({ status: { state: 'PENDING' }, storage: { stopFirst: true } }), '1/2 running unknown');
   assert.equal(rate(failed, { status: { state: 'STARTING' } }), '1/2 running degraded');
   assert.equal(rate(failed), '1/2 running degraded');
+  assert.equal(rate({ status: { state: 'STARTING' } }), '1/2 running unknown');
+  assert.equal(rate({ status: { state: 'STARTING', error: 'it listens on 80' } }), '1/2 running degraded');
+  assert.equal(rate({ status: { state: 'RUNNING', checkFailure: 'CHECK_FAILS' } }), '1/2 running degraded');
+});
+
+test('a service has its domains', () => {
+  const objects = objectsWith(running);
+  for (const { spec } of objects.services) spec.labels['tallship.domain'] = 'A.test,b.test/api';
+  assert.deepEqual(describeObjects(objects, 0).services[0]?.domains, ['a.test', 'b.test/api']);
 });
 
 test('a task in a crash loop is shown as such', () => {

@@ -85,6 +85,7 @@ function sampleService(stack: string, tier: string, replicas: number): Service {
     health: 'ok',
     rollout: 'none',
     ports: '',
+    domains: [],
     networkIds: [stack],
     labels: [`tier=${tier}`],
   };

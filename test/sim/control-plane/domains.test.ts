@@ -183,9 +183,17 @@ describe('domains', { concurrency: 4 }, () => {
   });
 
   it('a task that waits for the wrong port is replaced when the label is corrected', async (t) => {
-    const { deploy, run, cluster } = await startDomainCluster(t);
+    const { deploy, run, cluster, service } = await startDomainCluster(t);
     cluster.fate = ({ options }) => (options?.domain?.port === 80 ? 'RUNNING' : 'STARTING');
     assert.match(await deploy('--timeout 20s shop', { web: site('a.test') }), /^[1-9]/);
+    const { id, status } = cluster.tasks(service('shop_web').id)[0] ?? assert.fail();
+    const report = (fields: object): Promise<number> =>
+      cluster.store.update((tx) => tx.patch('TASK', id, { status: { ...status, pid: 1, ...fields } }));
+    const reason = 'waiting for it to listen on port 8000; it listens on 80, so check tallship.domain.port';
+    await report({ message: reason });
+    assert.match(await run('service ps shop_web'), new RegExp(reason));
+    await report({ error: reason });
+    assert.ok((await deploy('--timeout 20s shop', { web: site('a.test') })).includes(`warning: shop_web: ${reason}`));
     assert.match(await run('service update --label-add tallship.domain.port=80 shop_web'), /^0 .*1\/1 running/s);
   });
 
@@ -210,7 +218,7 @@ describe('domains', { concurrency: 4 }, () => {
       '--acme-eab-id kid': /needs both/,
       '--acme-ca-file -': /certificates in PEM/,
       '--trusted-proxy 10.0.0.1/24': /must be an IP address, or a subnet/,
-      "--trusted-proxy '' --proxy-protocol": /only from trusted proxies/,
+      "--trusted-proxy '' --proxy-protocol": /only from trusted proxies.*--proxy-protocol=false/,
       '--constraint zone': /invalid constraint/,
       '--constraint node.labels.a==b': /no node meets/,
     }))

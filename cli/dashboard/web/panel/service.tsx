@@ -26,6 +26,7 @@ export function ServicePanel(props: ObjectProps): VNode {
           State: service.state,
           Rollout: service.rollout,
           Image: service.image,
+          Domains: service.domains.join('\n'),
           Ports: service.ports,
           'DNS errors': lookups.map(({ name, reason, count }) => `${name}: ${reason} (${count}×)`).join('\n'),
         }}
