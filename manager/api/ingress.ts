@@ -1,7 +1,7 @@
 import type { IngressNodeState } from '../../proto/model/ingress-nodes.ts';
 import type { Implementation } from '../../proto/rpc/index.ts';
 import type { RaftNode } from '../raft/index.ts';
-import { configureIngress, ingressOverview, settingsAfter, warningsOfProxies } from '../routes/index.ts';
+import { configureIngress, ingressOverview, settingsAfter, warningsOfSettings } from '../routes/index.ts';
 import type { Store } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { checkIngressHosts } from './ingress-hosts.ts';
@@ -30,8 +30,9 @@ export function createIngress({ store, raft, openTunnel, proxies }: IngressOptio
       const change = { before: view, after: view, settings: settingsAfter(view, request) };
       const { errors, warnings } = await checkIngressHosts(openTunnel, change);
       if (errors[0] !== undefined) throw errors[0];
+      const cautions = warningsOfSettings(store.view(), change.settings);
       await store.update((tx) => configureIngress(tx, request), actorOf(context));
-      return { warnings: [...warnings, ...warningsOfProxies(view, change.settings)] };
+      return { warnings: [...warnings, ...cautions] };
     },
   };
 }

@@ -1,3 +1,3 @@
 export { claimRoutes, findDuplicateRoutes } from './claims.ts';
 export { ingressOverview } from './overview.ts';
-export { configureIngress, settingsAfter, warningsOfProxies } from './settings.ts';
+export { configureIngress, settingsAfter, warningsOfSettings } from './settings.ts';

@@ -13,6 +13,7 @@ import { lockRoutes } from './claims.ts';
 import { takenIngressPort } from './problems.ts';
 
 const listItemsMax = 200;
+const namesMax = 5;
 const caCharactersMax = 64 * 1024;
 
 export function configureIngress(tx: Transaction, request: ConfigureIngressRequest): void {
@@ -44,8 +45,26 @@ export function settingsAfter(view: View, { spec: given, fields }: ConfigureIngr
   return { ...merged, trustedProxies: [...new Set(merged.trustedProxies.flatMap((text) => subnetOf(text) ?? []))] };
 }
 
+/** For settings that are valid, but may make a domain unreachable. */
+export function warningsOfSettings(view: View, settings: IngressSpec): string[] {
+  return [...warningsOfConstraints(view, settings), ...warningsOfProxies(view, settings)];
+}
+
+function warningsOfConstraints(view: View, settings: IngressSpec): string[] {
+  const before = ingressSettingsOf(view);
+  const dropped = view.list('NODE').filter((node) => isIngressNode(node, before) && !isIngressNode(node, settings));
+  if (dropped.length === 0 || activeRoutes(view.routedServices()).length === 0) return [];
+  const names = dropped
+    .slice(0, namesMax)
+    .map(({ description, status }) => `${description.hostname} (${status.address})`);
+  const others = dropped.length > namesMax ? ` and ${dropped.length - namesMax} more` : '';
+  return [
+    `domains are no longer served on ${names.join(', ')}${others}; change the DNS records and load balancers that lead there`,
+  ];
+}
+
 /** A node sends no PROXY header, so one that is trusted cannot reach the domains at a node's address. */
-export function warningsOfProxies(view: View, { trustedProxies, proxyProtocol }: IngressSpec): string[] {
+function warningsOfProxies(view: View, { trustedProxies, proxyProtocol }: IngressSpec): string[] {
   const trusted = (proxyProtocol ? view.list('NODE') : []).filter(({ status }) => {
     const address = parseAddress(status.address);
     return address !== undefined && trustedProxies.some((subnet) => isInSubnet(address, subnet));

@@ -70,6 +70,8 @@ test('misspelt keys and invalid options are refused, and other labels are left a
   );
   assert.match(parseDomainLabels({ 'tallship.domain: a.org': '' }).problems.join(), /write KEY=VALUE/);
   assert.match(parseDomainLabels({ 'tallship.domain.port': '80' }).problems.join(), /needs the label tallship.domain/);
+  const strays = { 'tallship.domain.sticky': 'true', 'tallship.domain.port': '80' };
+  assert.match(parseDomainLabels(strays).problems.join(), /^labels tallship.domain.port, tallship.domain.sticky need/);
   for (const [suffix, value] of Object.entries({ port: '8080:80', https: 'maybe', sticky: '', 'strip-prefix': 'true' }))
     assert.match(parse('a.org', { [`tallship.domain.${suffix}`]: value }).problems.join(), new RegExp(`\\.${suffix} `));
 });

@@ -54,8 +54,9 @@ export function parseDomainLabels(labels: Labels): DomainLabels {
   const problems = keys.filter((key) => !known.includes(key)).map(unknownLabel);
   const text = labels[domainLabel];
   if (text === undefined) {
-    const [stray] = keys;
-    if (stray !== undefined && problems.length === 0) problems.push(`label ${stray} needs the label ${domainLabel}`);
+    const strays = keys.length === 1 ? `label ${keys.join()} needs` : `labels ${keys.toSorted().join(', ')} need`;
+    if (keys.length > 0 && problems.length === 0)
+      problems.push(`${strays} the label ${domainLabel}; set or remove them together`);
     return { options: undefined, problems };
   }
   const read = <T>(suffix: string, expected: string, parse: (word: string) => T | undefined): T | undefined => {

@@ -159,7 +159,10 @@ describe('domains', { concurrency: 4 }, () => {
     const deployment = { placement: { constraints: [`node.id==${two}`] } };
     const proxy = { image: 'traefik', ports: [{ target: 80, published: 80, mode: 'host' }], deploy: deployment };
     assert.match(await deploy('https', { proxy }), /port 80\/tcp on \S+ serves domains/);
-    assert.match(await run(`ingress configure --constraint node.id==${one}`), /^0 Nodes: +node.id==/);
+    assert.match(
+      await run(`ingress configure --constraint node.id==${one}`),
+      /^0 warning: domains are no longer served on node\d \(192.168.0.\d\); .*\nNodes: +node.id==/,
+    );
     assert.match(await deploy('https', { proxy }), /^0 /);
     assert.match(await run("ingress configure --constraint ''"), /which service https_proxy publishes/);
     await run('stack rm https');
