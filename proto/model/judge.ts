@@ -1,6 +1,7 @@
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { compareErrors, describeCanary } from './canary.ts';
 import { isFinal, isGlobal, isJob, isUpToDate, isWanted, optionsOf, type Service, type Task } from './index.ts';
+import { awaitsOtherPort, portOfSpec } from './routes.ts';
 import { stackLabel } from './stack.ts';
 import { hasFailed, isActive, isFailingCheck, isUnplaced, slotOf } from './task-status.ts';
 
@@ -60,7 +61,8 @@ export function judge(
   const wanted = isGlobal(mode) ? Math.max(1, live.length + ended.length) : replicas;
   const recovered = new Set(good.map(slotOf));
   const failures = own.filter((task) => hasFailed(task) && task.version > before.version && isUpToDate(task, service));
-  const unhealthy = goal === 'healthy' ? current.filter(isFailingCheck) : [];
+  const unhealthy =
+    goal === 'healthy' ? current.filter((task) => isFailingCheck(task) && !hasOldPort(task, service)) : [];
   const isAllUp = live.length === current.length && running + unhealthy.length >= wanted;
   const hopeless = unhealthy.find(
     ({ status }) => status.checkFailure === 'CHECK_CANNOT_RUN' || (isAllUp && !awaitsSlowStart),
@@ -91,9 +93,16 @@ export function judge(
   const skipsUpdate = goal === 'started' && optionsOf(service).compose && good.some((task) => !task.status.healthy);
   const done =
     running >= wanted && (skipsUpdate || (settled && live.length === current.length && live.length <= wanted));
-  const waiting = done ? undefined : (unhealthy[0] ?? current.find((task) => !isGood(task, goal)));
+  const waiting = done
+    ? undefined
+    : (unhealthy[0] ?? current.find((task) => !isGood(task, goal) && !hasOldPort(task, service)));
   if (waiting === undefined) return { state: done ? 'done' : 'working', ...shown, detail: '' };
   return { state: 'working', ...shown, detail: waitingFor(waiting), isUnplaced: isUnplaced(waiting) };
+}
+
+/** It fails because of a label that has been corrected, and is being replaced. Clients get tasks without their options. */
+function hasOldPort(task: Task, service: Service): boolean {
+  return awaitsOtherPort({ ...task, options: optionsOf(task) }, service);
 }
 
 function isReloading({ reload, status }: Task): boolean {
@@ -213,10 +222,15 @@ export function progressProblem(
 /** Says at once why a wait may take until its timeout. The text stays the same while the check's output changes. */
 export function healthWarning(service: Service, own: readonly Task[]): string | undefined {
   const isWaitedFor = (task: Task): boolean =>
-    isActive(task) && task.status.checkFailure === 'CHECK_FAILS' && isUpToDate(task, service);
+    isActive(task) &&
+    task.status.checkFailure === 'CHECK_FAILS' &&
+    isUpToDate(task, service) &&
+    !hasOldPort(task, service);
   if (!own.some(isWaitedFor)) return undefined;
   const { name } = service.spec;
-  return `${name} fails its health check, and is left running in case it is slow to start; see \`tsctl service ps ${name}\``;
+  const port = portOfSpec(service.spec);
+  const unbound = port === undefined ? '' : `does not listen on port ${port} or `;
+  return `${name} ${unbound}fails its health check, and is left running in case it is slow to start; see \`tsctl service ps ${name}\``;
 }
 
 /** For a service that exits with code 0 and is started again, which is rarely intended. */
