@@ -11,7 +11,7 @@ import { serviceCall } from '../../client/call-service.ts';
 import type { Context } from '../../context.ts';
 import { shortId } from '../../output/units.ts';
 import { take } from '../shared/flags.ts';
-import { parseTimestamp } from '../shared/timestamp.ts';
+import { parseUtcTimestamp } from '../shared/timestamp.ts';
 import { waitForPreparation } from '../volume/preparation.ts';
 import { keptLines, planLines } from './restore-text.ts';
 import { readRecoveryKey, readTarget, refuseOtherFlags, withTargetFlags, type TargetFlags } from './target.ts';
@@ -117,7 +117,7 @@ async function start(
     skip: flags.skip ?? [],
     loadCommands: loadCommandsOf(flags),
   };
-  const time = flags.time === undefined ? {} : { atMs: take('--time', parseTimestamp(flags.time, Date.now())) };
+  const time = flags.time === undefined ? {} : { atMs: take('--time', parseUtcTimestamp(flags.time, Date.now())) };
   if (flags.from !== undefined && !context.hasManager) await createCluster(context, flags);
   const plan = await call(context, (api, options) =>
     api.startRestore({ ...request, ...time, backup, dryRun: true }, options),

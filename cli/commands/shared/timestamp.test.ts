@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { good } from '../../values/parsed.ts';
-import { parseTimestamp } from './timestamp.ts';
+import { parseUtcTimestamp } from './timestamp.ts';
 
 test('a time without a zone is UTC, wherever the client is', () => {
   process.env['TZ'] = 'Asia/Tokyo';
   for (const text of ['2026-01-02T10:00:00', '2026-01-02 10:00', '2026-01-02T11:00:00+01:00'])
-    assert.deepEqual(parseTimestamp(text, 0), good(Date.UTC(2026, 0, 2, 10)), text);
+    assert.deepEqual(parseUtcTimestamp(text, 0), good(Date.UTC(2026, 0, 2, 10)), text);
 });
