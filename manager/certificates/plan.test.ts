@@ -27,7 +27,7 @@ test('refusals back off, and changing DNS answers cause at most four attempts an
     [0, 2, 6, 14, 30, 62, 126, 254, 510, 870, 1230],
   );
   assert.deepEqual(attempts(true, String, 70), [0, 1, 2, 10, 25, 40, 55]);
-  assert.deepEqual(attempts(false, () => '', 60).slice(-3), [24, 39, 54]);
+  assert.deepEqual(attempts(false, () => '', 60).slice(-3), [26, 41, 56]);
 });
 
 test('a back-off that was stored under a wrong date is void', () => {

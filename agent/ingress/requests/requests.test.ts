@@ -129,9 +129,10 @@ test(
   options,
   async (t) => {
     const proxy = await startProxy(t);
+    // HAProxy reads the clock once per turn of its loop, which may have begun with the reading of its counters.
+    const startMs = performance.now();
     const counter = counterOf(t, proxy);
     await counter.read();
-    const startMs = performance.now();
     const slow = proxy.send('shop', '/held');
     await until(() => proxy.held.length > 0);
     await sleep(120);
