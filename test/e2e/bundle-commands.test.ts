@@ -122,6 +122,8 @@ const mayBeEmpty = new Set([
   'backup ls',
   'cluster notify show',
   'ingress ls',
+  'ingress cert ls',
+  'ingress ip ls',
   'network flows',
   'network outages',
   'service stats',
