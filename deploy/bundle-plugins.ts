@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import type { Plugin } from 'esbuild';
-import { SerialQueue } from '../proto/base/index.ts';
 import { readDescriptors } from '../proto/rpc/parse-protos.ts';
 
 /**
@@ -52,8 +51,6 @@ function builtinModule(name: string, extra: readonly string[]): string {
 export const dynamicPackages: Plugin = {
   name: 'dynamic-packages',
   setup(hooks) {
-    // One package requires another, which fails while an import of that one is still under way.
-    const imports = new SerialQueue();
     hooks.onResolve({ filter: /^[^./]/ }, ({ path, kind, importer }) =>
       kind === 'dynamic-import' && !isBuiltin(path) && importer.endsWith('.ts')
         ? { path, namespace: 'package' }
@@ -62,9 +59,7 @@ export const dynamicPackages: Plugin = {
     hooks.onLoad({ filter: /./, namespace: 'package' }, async ({ path }) => {
       // @peculiar/x509 refuses to load without this polyfill.
       await import('reflect-metadata');
-      const names = Object.keys(await imports.run(() => import(path) as Promise<object>)).filter((name) =>
-        /^(?!__)[\w$]+$/.test(name),
-      );
+      const names = Object.keys((await import(path)) as object).filter((name) => /^(?!__)[\w$]+$/.test(name));
       return {
         contents: `export { ${names.join(', ')} } from ${JSON.stringify(path)};`,
         resolveDir: import.meta.dirname,

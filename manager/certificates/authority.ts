@@ -25,7 +25,7 @@ export class AuthorityError extends Error {
 export async function loadAcme(): Promise<Pick<typeof Acme, 'Client' | 'crypto'>> {
   // Its X.509 library needs this polyfill.
   await import('reflect-metadata');
-  return import('acme-client');
+  return import('./acme-library.ts');
 }
 
 export interface Connection {
