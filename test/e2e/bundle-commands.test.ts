@@ -103,7 +103,6 @@ const samples: Record<string, string> = {
   network: 'all_default',
   image: '$IMAGE',
   from: 'all_web',
-  to: 'web:80',
 };
 
 /** Optional arguments that a command needs here, such as flags that end a stream. */
@@ -112,6 +111,7 @@ const extraArguments: Readonly<Record<string, string>> = {
   stats: '--no-stream all',
   'service stats': '--no-stream all_web',
   'node stats': '--no-stream',
+  'network trace': 'web:80',
   deploy: 'all',
   diff: 'all',
   rollback: '1',
