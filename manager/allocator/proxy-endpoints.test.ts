@@ -30,9 +30,15 @@ const putNode = (id: string, state: 'READY' | 'DOWN' = 'READY', capabilities = [
 const putService = (id: string, networks: NetworkWishInput[], own: Record<string, string> = labels): Promise<void> =>
   change((tx) => tx.put('SERVICE', { id, spec: { name: id, labels: own, task: { networks } } }));
 
-const addTask = (id: string, serviceId: string, wish: NetworkWishInput): Promise<void> =>
+const addTask = (id: string, serviceId: string, attachment: NetworkWishInput): Promise<void> =>
   change((tx) =>
-    tx.create('TASK', { id, serviceId, desiredState: 'RUNNING', status: { state: 'NEW' }, spec: { networks: [wish] } }),
+    tx.create('TASK', {
+      id,
+      serviceId,
+      desiredState: 'RUNNING',
+      status: { state: 'NEW' },
+      spec: { networks: [attachment] },
+    }),
   );
 
 const endTask = (id: string): Promise<void> => change((tx) => tx.remove('TASK', id));
@@ -136,9 +142,9 @@ it('counts the ingress nodes when it predicts that a network is too small', asyn
 
 it('gives up an address that a service asks for', async () => {
   await putService('web', [{ network: 'front' }]);
-  const wish = { network: 'front', ipv4: endpoints()[0]?.ipv4 ?? '' };
-  await putService('db', [wish], {});
-  await addTask('fixed', 'db', wish);
-  assert.equal(store.view().endpointsOfTask('fixed')[0]?.ipv4, wish.ipv4);
+  const attachment = { network: 'front', ipv4: endpoints()[0]?.ipv4 ?? '' };
+  await putService('db', [attachment], {});
+  await addTask('fixed', 'db', attachment);
+  assert.equal(store.view().endpointsOfTask('fixed')[0]?.ipv4, attachment.ipv4);
   assert.deepEqual(places(), ['a front', 'b front']);
 });

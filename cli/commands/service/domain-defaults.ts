@@ -20,7 +20,7 @@ export interface ImageConfig {
 export interface DomainDefaults extends PinFlags {
   /** The policies for which the user gave no order. */
   readonly unordered: readonly ('update' | 'rollback')[];
-  /** It stands in for an image that cannot be read. */
+  /** Used instead when the image cannot be read. */
   readonly deployed?: ServiceSpec | undefined;
   /** In a dry run, the image may not exist yet. */
   readonly isUnbuilt?: boolean;

@@ -2,7 +2,7 @@ import * as lab from '../../../deploy/lab/index.ts';
 import { eventually, onHost, type Cluster } from '../cluster.ts';
 import { asUser, userHome } from '../ssh-access.ts';
 
-/** Pebble on the lab's router stands in for Let's Encrypt. Every name leads to h3, and the reader's curl trusts Pebble's root. */
+/** Pebble on the lab's router replaces Let's Encrypt. Every name leads to h3, and the reader's curl trusts Pebble's root. */
 export async function startAuthority(cluster: Cluster, domain: string): Promise<void> {
   const [router, target] = [lab.routerName, 'h3'].map(lab.mainAddress);
   const pebble = {
