@@ -3,7 +3,7 @@ import { overviewOf, requireConfig, watchBackups, type BackupLeader } from '../b
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
-import { intercept } from './intercept.ts';
+import { callByName, intercept } from './intercept.ts';
 import type { LeaderClient } from './leader-client.ts';
 
 type Backups = Implementation<'Backups'>;
@@ -34,8 +34,7 @@ export function backupsService({ store, raft, leader, backups }: BackupsServiceO
   return intercept('Backups', own, async ({ name, input, context }, next) => {
     requireOperator(context, store.view());
     if (name === 'WatchBackups') return next(input, context);
-    if (!leader.isLeading)
-      return Reflect.get(leader.to('Backups', context), name.charAt(0).toLowerCase() + name.slice(1))(input);
+    if (!leader.isLeading) return callByName(leader.to('Backups', context), name, input);
     await raft.linearizableRead(context.signal);
     return next(input, context);
   });

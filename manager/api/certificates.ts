@@ -10,7 +10,7 @@ import {
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
-import { intercept } from './intercept.ts';
+import { callByName, intercept } from './intercept.ts';
 import type { LeaderClient } from './leader-client.ts';
 
 type Certificates = Implementation<'Certificates'>;
@@ -50,8 +50,7 @@ export function certificatesService(
   return intercept('Certificates', own, async ({ name, input, context }, next) => {
     requireOperator(context, store.view());
     if (name === 'WatchCertificates') return next(input, context);
-    if (!leader.isLeading)
-      return Reflect.get(leader.to('Certificates', context), name.charAt(0).toLowerCase() + name.slice(1))(input);
+    if (!leader.isLeading) return callByName(leader.to('Certificates', context), name, input);
     await raft.linearizableRead(context.signal);
     return next(input, context);
   });

@@ -4,7 +4,7 @@ import { eventsOf, FloatingRequests, type FloatingLeases } from '../floating/ind
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
-import { intercept } from './intercept.ts';
+import { callByName, intercept } from './intercept.ts';
 import type { LeaderClient } from './leader-client.ts';
 import { find } from './resolve.ts';
 
@@ -54,8 +54,7 @@ export function floatingServices({ store, raft, leader, floating }: FloatingServ
     FloatingIps: intercept('FloatingIps', own, async ({ name, input, context }, next) => {
       requireOperator(context, store.view());
       if (name === 'WatchFloatingIps') return next(input, context);
-      if (!leader.isLeading)
-        return Reflect.get(leader.to('FloatingIps', context), name.charAt(0).toLowerCase() + name.slice(1))(input);
+      if (!leader.isLeading) return callByName(leader.to('FloatingIps', context), name, input);
       await raft.linearizableRead(context.signal);
       return next(input, context);
     }),

@@ -3,7 +3,7 @@ import type { Duplex, Implementation } from '../../proto/rpc/index.ts';
 import type { Store } from '../store/index.ts';
 import { requireOperator } from './access.ts';
 import { requireUpgraded } from './feature-gate.ts';
-import { intercept } from './intercept.ts';
+import { callByName, intercept } from './intercept.ts';
 import type { LeaderClient } from './leader-client.ts';
 
 type Control = Implementation<'Control'>;
@@ -17,7 +17,7 @@ export function forwardToLeader(own: Control, leader: LeaderClient, store: Store
     if (leader.isLeading) return next(input, context);
     requireOperator(context, store.view());
     const client = leader.to('Control', context);
-    if (name !== 'Tunnel') return Reflect.get(client, name.charAt(0).toLowerCase() + name.slice(1))(input);
+    if (name !== 'Tunnel') return callByName(client, name, input);
     const [stream, onward] = [input as Duplex<TunnelFrame, TunnelFrameInput>, client.tunnel()];
     // Each direction stays open after the other has ended.
     return Promise.all([pump(stream, onward).then(() => onward.end()), pump(onward, stream)]);

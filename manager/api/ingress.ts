@@ -5,7 +5,7 @@ import { configureIngress, ingressOverview, settingsAfter, warningsOfSettings } 
 import type { Store } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { checkIngressHosts } from './ingress-hosts.ts';
-import { intercept } from './intercept.ts';
+import { callByName, intercept } from './intercept.ts';
 import type { LeaderClient } from './leader-client.ts';
 import type { OpenTunnel } from './tunnel.ts';
 
@@ -41,6 +41,6 @@ export function ingressService(options: IngressOptions, leader: Pick<LeaderClien
   return intercept('Ingress', createIngress(options), async ({ name, input, context }, next) => {
     requireOperator(context, options.store.view());
     if (leader.isLeading) return next(input, context);
-    return Reflect.get(leader.to('Ingress', context), name.charAt(0).toLowerCase() + name.slice(1))(input);
+    return callByName(leader.to('Ingress', context), name, input);
   });
 }

@@ -24,3 +24,8 @@ export function intercept<Name extends ServiceName>(
   });
   return Object.fromEntries(entries) as Implementation<Name>;
 }
+
+/** Passes an intercepted call on to a client, whose methods start with a lowercase letter. */
+export function callByName(client: object, name: string, input: unknown): unknown {
+  return Reflect.get(client, name.charAt(0).toLowerCase() + name.slice(1))(input);
+}

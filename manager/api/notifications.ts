@@ -12,7 +12,7 @@ import {
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
-import { intercept } from './intercept.ts';
+import { callByName, intercept } from './intercept.ts';
 import type { LeaderClient } from './leader-client.ts';
 
 type Notifications = Implementation<'Notifications'>;
@@ -46,7 +46,7 @@ export function notificationsService(
   return intercept('Notifications', own, async ({ name, input, context }, next) => {
     requireOperator(context, store.view());
     if (leader.isLeading) return next(input, context);
-    return Reflect.get(leader.to('Notifications', context), name.charAt(0).toLowerCase() + name.slice(1))(input);
+    return callByName(leader.to('Notifications', context), name, input);
   });
 }
 

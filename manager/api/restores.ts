@@ -3,7 +3,7 @@ import type { RestoreRequests } from '../backups/restore/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
-import { intercept } from './intercept.ts';
+import { callByName, intercept } from './intercept.ts';
 import type { LeaderClient } from './leader-client.ts';
 
 type Restores = Implementation<'Restores'>;
@@ -29,8 +29,7 @@ export function restoresService({ store, raft, leader, restores }: RestoresServi
   };
   return intercept('Restores', own, async ({ name, input, context }, next) => {
     requireOperator(context, store.view());
-    if (!leader.isLeading)
-      return Reflect.get(leader.to('Restores', context), name.charAt(0).toLowerCase() + name.slice(1))(input);
+    if (!leader.isLeading) return callByName(leader.to('Restores', context), name, input);
     await raft.linearizableRead(context.signal);
     return next(input, context);
   });
