@@ -18,6 +18,8 @@ export interface TsctlOptions {
   /** Makes standard input a terminal, on which `stdin` is typed. */
   readonly interactive?: boolean;
   readonly signal?: AbortSignal;
+  /** Is given each piece of output as the command writes it. */
+  readonly onOutput?: (text: string) => void;
 }
 
 /** Runs one command line inside the test's process; blanks and quotes separate words as in a shell. */
@@ -27,6 +29,7 @@ export async function runTsctl(line: string, options: TsctlOptions = {}): Promis
     new Writable({
       write(chunk: Buffer, _encoding, done) {
         text[name] += chunk.toString();
+        options.onOutput?.(chunk.toString());
         done();
       },
     });

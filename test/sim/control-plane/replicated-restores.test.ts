@@ -16,7 +16,12 @@ test('a restore gives a replicated volume a higher generation, and its standby t
   // The restored volume is outside the pool.
   cluster.onStep = ({ type }) =>
     type === 'swap' && data.agent(1).machine.disk.moveTree(`${stateDirectory}/volumes/data/basis`);
-  const { code, err } = await cluster.tsctl('data');
+  // The command polls in real time, so the conversion waits until it has been seen.
+  const seen = Promise.withResolvers<void>();
+  data.sim.replicas.beforeStep = ({ type }) => type === 'convert' && seen.promise;
+  const { code, err } = await cluster.tsctl('data', {
+    onOutput: (text) => void (text.includes('preparing volume') && seen.resolve()),
+  });
   assert.match(err, /preparing volume data for copies/);
   assert.deepEqual([code, data.record().pooledNodeId, data.nodesOf('db')], [0, 'node1', [1]]);
   await data.settle();

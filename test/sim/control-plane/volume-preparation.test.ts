@@ -95,6 +95,9 @@ describe("a change of a volume's labels", { concurrency: true }, () => {
     const cli = await start(t);
     for (const name of ['a', 'b'])
       await run(cli, `service create --no-resolve-image --name ${name} --mount src=${name}-data,dst=/data app`);
+    const { replicas, clock } = cli.cluster;
+    // Long enough for the command, which polls in real time, to see it.
+    replicas.beforeStep = ({ type }) => type === 'convert' && new Promise<void>((done) => clock.after(20_000, done));
     assert.match(
       await run(cli, 'volume update --label-add tallship.copies=2 a-data'),
       /preparing volume a-data for copies/,
