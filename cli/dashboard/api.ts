@@ -50,6 +50,41 @@ export interface Service extends Named {
   readonly domains: readonly string[];
   readonly networkIds: readonly string[];
   readonly labels: readonly string[];
+  /** Absent for a job. A global service cannot be scaled. */
+  readonly replicas?: { readonly running: number; readonly wanted: number; readonly isGlobal: boolean } | undefined;
+  readonly autoscale?: Autoscale | undefined;
+  /** Present while an update or a rollback runs or is paused. */
+  readonly progress?: Progress | undefined;
+}
+
+export interface Autoscale {
+  readonly min: number;
+  readonly max: number;
+  /** Such as `cpu 60%`. */
+  readonly targets: string;
+  /** Why it last acted, or why it cannot. */
+  readonly message: string;
+  readonly health: Health;
+}
+
+export interface Progress {
+  /** `updating`, `update paused`, `rolling back` or `rollback paused`. */
+  readonly state: string;
+  readonly message: string;
+  readonly startedAtMs: number;
+  readonly wanted: number;
+  /** The target first, even without a task, and then older versions, newest first. */
+  readonly versions: readonly Version[];
+}
+
+/** The tasks of a service that have the same spec. */
+export interface Version {
+  readonly image: string;
+  readonly isTarget: boolean;
+  readonly running: number;
+  readonly starting: number;
+  readonly failed: number;
+  readonly taskIds: readonly string[];
 }
 
 export interface Task extends Named {
@@ -103,6 +138,8 @@ export interface Flow extends Traffic {
   readonly to: Peer;
   readonly protocol: string;
   readonly port: number;
+  /** Attempts that a network policy dropped, and the rule that did. */
+  readonly denied?: { readonly count: number; readonly rule: string } | undefined;
   /** How to reproduce it. */
   readonly trace: TraceRequest;
 }

@@ -9,6 +9,7 @@ import { hasFailed, isActive, isUnplaced, slotOf } from '../../../proto/model/ta
 import { pairLines, shortId } from '../../output/units.ts';
 import type * as api from '../api.ts';
 import { isFaulty } from '../view/health.ts';
+import { imageOf, versionsOf, type RatedTask } from './progress.ts';
 
 export interface StoredObjects {
   readonly cluster?: Cluster | undefined;
@@ -35,11 +36,7 @@ export function describeObjects(
     .map((service) => ({
       service,
       tasks: currentTasks(service, stored.get(service.id) ?? []).map(({ task, previous }) => ({
-        id: task.id,
-        name: `${service.spec.name}.${task.slot || shortId(task.nodeId)}`,
-        serviceId: service.id,
-        hostId: task.nodeId,
-        addresses: (endpoints.get(task.id) ?? []).flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]).filter(Boolean),
+        task,
         ...taskStatus(task, previous, downIds, nowMs),
       })),
     }));
@@ -53,7 +50,16 @@ export function describeObjects(
       encrypted: isEncrypted(network, objects.cluster),
     })),
     services: rows.map(({ service, tasks }) => describeService(service, tasks)),
-    tasks: rows.flatMap(({ tasks }) => tasks),
+    tasks: rows.flatMap(({ service, tasks }) =>
+      tasks.map(({ task, ...status }) => ({
+        id: task.id,
+        name: `${service.spec.name}.${task.slot || shortId(task.nodeId)}`,
+        serviceId: service.id,
+        hostId: task.nodeId,
+        addresses: (endpoints.get(task.id) ?? []).flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]).filter(Boolean),
+        ...status,
+      })),
+    ),
   };
 }
 
@@ -122,7 +128,7 @@ function taskStatus(
   return { state, health: isBlocked || isStuck ? 'degraded' : 'unknown', message: status.error || status.message };
 }
 
-function describeService(service: Service, tasks: readonly api.Task[]): api.Service {
+function describeService(service: Service, tasks: readonly (RatedTask & Pick<api.Task, 'state'>)[]): api.Service {
   const { spec, update } = service;
   const wanted = isGlobal(spec.mode) ? tasks.length : spec.replicas;
   const good = tasks.filter(({ health }) => health === 'ok');
@@ -132,12 +138,13 @@ function describeService(service: Service, tasks: readonly api.Task[]): api.Serv
   const isRolling = isPaused || update.state === 'UPDATING' || update.state === 'ROLLING_BACK';
   let health: api.Health = good.length >= wanted ? 'ok' : 'unknown';
   if (isPaused || tasks.some(isFaulty)) health = good.length === 0 ? 'failed' : 'degraded';
+  const running = good.filter(({ state }) => state === goal).length;
   return {
     id: service.id,
     name: spec.name,
     stack: spec.labels[stackLabel] ?? '',
-    image: spec.task.container.image.replace(/@.*/, ''),
-    state: `${good.filter(({ state }) => state === goal).length}/${wanted} ${isRolling ? `· ${words(update.state)}` : goal}`,
+    image: imageOf(spec.task),
+    state: `${running}/${wanted} ${isRolling ? `· ${words(update.state)}` : goal}`,
     health,
     rollout:
       update.state === 'UPDATE_NONE'
@@ -149,6 +156,16 @@ function describeService(service: Service, tasks: readonly api.Task[]): api.Serv
     domains: domainOf(service)?.routes.map(formatRoute) ?? [],
     networkIds: spec.task.networks.map(({ network }) => network),
     labels: pairLines(spec.labels),
+    replicas: isJob(spec.mode) ? undefined : { running, wanted, isGlobal: isGlobal(spec.mode) },
+    progress: isRolling
+      ? {
+          state: words(update.state),
+          message: update.message,
+          startedAtMs: update.startedAtMs,
+          wanted,
+          versions: versionsOf(service, tasks),
+        }
+      : undefined,
   };
 }
 

@@ -1,0 +1,48 @@
+import { useEffect, useState } from 'preact/hooks';
+
+export const views = ['map', 'links', 'services', 'hosts', 'volumes', 'domains', 'logs'] as const;
+export type View = (typeof views)[number];
+
+/** The page's address, such as `#logs?stack=shop&service=shop_web`. A fragment never reaches the server. */
+export interface Route {
+  readonly view: View;
+  /** Undefined for all stacks. Empty for the services outside any. */
+  readonly stack?: string | undefined;
+  /** The log view's service and task, by name, and its search. */
+  readonly service?: string | undefined;
+  readonly task?: string | undefined;
+  readonly search?: string | undefined;
+  /** A column's title, after a `-` for descending order. */
+  readonly sort?: string | undefined;
+}
+
+const keys = ['stack', 'service', 'task', 'search', 'sort'] as const;
+
+function currentRoute(): Route {
+  const [, name, query] = /^#([^?]*)(.*)$/.exec(location.hash) ?? [];
+  const parameters = new URLSearchParams(query);
+  const pairs = keys.map((key) => [key, parameters.get(key) ?? undefined] as const);
+  return { ...Object.fromEntries(pairs), view: views.find((view) => view === name) ?? 'map' };
+}
+
+export function hrefOf(route: Route): string {
+  const pairs = keys.flatMap((key) => (route[key] === undefined ? [] : [[key, route[key]]]));
+  return `#${route.view}${pairs.length === 0 ? '' : '?'}${new URLSearchParams(pairs).toString()}`;
+}
+
+/** `replace` leaves no entry for the Back button. */
+export type Navigate = (route: Route, how?: 'replace') => void;
+
+export function useRoute(): readonly [Route, Navigate] {
+  const [route, setRoute] = useState(currentRoute);
+  useEffect(() => {
+    const update = (): void => setRoute(currentRoute());
+    addEventListener('hashchange', update);
+    return () => removeEventListener('hashchange', update);
+  }, []);
+  const navigate: Navigate = (next, how) => {
+    if (hrefOf(next) !== location.hash) history[how ? 'replaceState' : 'pushState'](null, '', hrefOf(next));
+    setRoute(next);
+  };
+  return [route, navigate];
+}
