@@ -117,7 +117,13 @@ function describeEndpoint(endpoint: Endpoint, view: View): NetworkEndpoint {
   // A standalone container is ready as long as its endpoint exists.
   const ready = endpoint.taskId === '' || isServing(task, view.get('NODE', nodeId));
   const starting = isStarting(task, view.get('NODE', nodeId));
-  return { id, ipv4, ipv6, mac, nodeId, serviceId, names, ready, aliases, ...(starting ? { starting } : {}) };
+  const { policy, oneOffService } = (view.get('SERVICE', serviceId) ?? task)?.options ?? {};
+  const optional = {
+    ...(starting && { starting }),
+    ...(policy && { policy }),
+    ...(oneOffService && { oneOffService }),
+  };
+  return { id, ipv4, ipv6, mac, nodeId, serviceId, names, ready, aliases, ...optional };
 }
 
 /** The container's name, and the slot's, which stays when the task is replaced. */

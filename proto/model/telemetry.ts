@@ -44,11 +44,13 @@ export class FlowTotals {
 
   /** Returns the running total, which later calls update in place. */
   addFlow(flow: Flow): Flow {
-    const key = `${peerKey(flow.source)} ${peerKey(flow.destination)} ${flow.protocol} ${flow.port} ${flow.via} ${flow.network}`;
+    const key = `${peerKey(flow.source)} ${peerKey(flow.destination)} ${flow.protocol} ${flow.port} ${flow.via} ${flow.network} ${flow.denial?.rule} ${flow.denial?.audit}`;
     const known = this.#flows.get(key);
     const total = known ?? { ...flow };
     if (known === undefined) this.#flows.set(key, total);
     else for (const counter of counters) total[counter] += flow[counter];
+    if (known?.denial && flow.denial)
+      known.denial = { ...flow.denial, attempts: known.denial.attempts + flow.denial.attempts };
     return total;
   }
 
@@ -63,11 +65,8 @@ export class FlowTotals {
   /** What fits into one report: flows that failed come first, then the largest. */
   limited(): { flows: Flow[]; dnsFailures: DnsFailure[]; dropped: number } {
     const bytes = (flow: Flow): number => flow.bytesSent + flow.bytesReceived;
-    const flows = largest(
-      this.#flows,
-      flowsPerReportMax,
-      (a, b) => failureCount(b) - failureCount(a) || bytes(b) - bytes(a),
-    );
+    const failures = (flow: Flow): number => failureCount(flow) + (flow.denial?.attempts ?? 0);
+    const flows = largest(this.#flows, flowsPerReportMax, (a, b) => failures(b) - failures(a) || bytes(b) - bytes(a));
     const dnsFailures = largest(this.#dnsFailures, dnsFailuresPerReportMax, (a, b) => b.count - a.count);
     const dropped = this.#flows.size - flows.length + this.#dnsFailures.size - dnsFailures.length;
     return { flows, dnsFailures, dropped };
