@@ -5,6 +5,8 @@ import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { normalizeSource } from './data-source.ts';
 import { domainLabel, parseDomainLabels } from './domain-labels.ts';
 import type { Task } from './objects.ts';
+import { allowFromLabel, allowToLabel, parsePolicyLabels } from './policy-labels.ts';
+import { stackLabel } from './stack.ts';
 
 export const outagePolicyLabel = 'tallship.outage-policy';
 /** When a job runs: as in crontab(5), optionally with seconds first, and with a prefix such as `CRON_TZ=Europe/Berlin`. */
@@ -15,6 +17,8 @@ export const disposableLabel = 'tallship.disposable';
 export const behaviorLabel = 'tallship.behavior';
 /** The stack for which `stack run` made a job. The job is no part of that stack's plans or revisions. */
 export const oneOffLabel = 'tallship.one-off';
+/** The service that such a job was made from. */
+export const oneOffServiceLabel = `${oneOffLabel}.service`;
 
 export const outagePolicies: ReadonlyMap<string, OutagePolicy> = new Map([
   ['replace', 'OUTAGE_REPLACE'],
@@ -45,7 +49,10 @@ export function parseOptions(labels: Task['labels']): ServiceOptions | undefined
   const compose = labels[behaviorLabel] === 'compose';
   const oneOff = oneOffLabel in labels;
   const domain = domainLabel in labels && !oneOff ? parseDomainLabels(labels).options : undefined;
-  if ((policy ?? cron ?? disposable ?? domain) === undefined && !compose && !oneOff) return undefined;
+  const hasRules = allowFromLabel in labels || allowToLabel in labels;
+  const networkPolicy = hasRules ? parsePolicyLabels(labels, stackOfLabels(labels)).policy : undefined;
+  if ((networkPolicy ?? policy ?? cron ?? disposable ?? domain) === undefined && !compose && !oneOff) return undefined;
+  const oneOffService = oneOff ? labels[oneOffServiceLabel] : undefined;
   const [, timezone = 'UTC', pattern = cron] = /^CRON_TZ=(\S+)\s+(.+)$/.exec(cron ?? '') ?? [];
   const mounts = disposable === 'true' ? [] : (disposable?.split(',') ?? []);
   return {
@@ -56,7 +63,14 @@ export function parseOptions(labels: Task['labels']): ServiceOptions | undefined
     compose,
     oneOff,
     ...(domain && { domain }),
+    ...(networkPolicy && { policy: networkPolicy }),
+    ...(oneOffService !== undefined && { oneOffService }),
   };
+}
+
+/** The stack of a service or a one-off job. */
+export function stackOfLabels(labels: Task['labels']): string | undefined {
+  return labels[stackLabel] ?? labels[oneOffLabel];
 }
 
 export function problemsOfBehavior({ labels }: Pick<ServiceSpec, 'labels'>): string[] {

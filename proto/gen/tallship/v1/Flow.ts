@@ -2,6 +2,7 @@
 // Original file: telemetry.proto
 
 import type { FlowPeerInput as _tallship_v1_FlowPeerInput, FlowPeer as _tallship_v1_FlowPeer } from '../../tallship/v1/FlowPeer.ts';
+import type { FlowDenialInput as _tallship_v1_FlowDenialInput, FlowDenial as _tallship_v1_FlowDenial } from '../../tallship/v1/FlowDenial.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -48,6 +49,10 @@ export interface FlowInput {
    * Packets sent on established TCP connections in an interval in which nothing came back.
    */
   'stalled'?: (number | string | Long);
+  /**
+   * Marks a record from the node that applied a network policy. Its other counters are 0, because the attempts are also in an ordinary flow.
+   */
+  'denial'?: (_tallship_v1_FlowDenialInput);
 }
 
 /**
@@ -94,4 +99,8 @@ export interface Flow {
    * Packets sent on established TCP connections in an interval in which nothing came back.
    */
   'stalled': (number);
+  /**
+   * Marks a record from the node that applied a network policy. Its other counters are 0, because the attempts are also in an ordinary flow.
+   */
+  'denial'?: (_tallship_v1_FlowDenial);
 }

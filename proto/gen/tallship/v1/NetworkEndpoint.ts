@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: dispatcher.proto
 
+import type { NetworkPolicyInput as _tallship_v1_NetworkPolicyInput, NetworkPolicy as _tallship_v1_NetworkPolicy } from '../../tallship/v1/NetworkPolicy.ts';
 
 export interface NetworkEndpointInput {
   'id'?: (string);
@@ -25,6 +26,15 @@ export interface NetworkEndpointInput {
    * Set until the task first becomes ready. It gets its service's internal traffic only while no endpoint is ready.
    */
   'starting'?: (boolean);
+  /**
+   * The current policy of the task's service. It is part of the endpoint so that no host knows an address without its rules, even
+   * while the service leaves the network or is removed.
+   */
+  'policy'?: (_tallship_v1_NetworkPolicyInput);
+  /**
+   * As in ServiceOptions.
+   */
+  'oneOffService'?: (string);
 }
 
 export interface NetworkEndpoint {
@@ -50,4 +60,13 @@ export interface NetworkEndpoint {
    * Set until the task first becomes ready. It gets its service's internal traffic only while no endpoint is ready.
    */
   'starting'?: (boolean);
+  /**
+   * The current policy of the task's service. It is part of the endpoint so that no host knows an address without its rules, even
+   * while the service leaves the network or is removed.
+   */
+  'policy'?: (_tallship_v1_NetworkPolicy);
+  /**
+   * As in ServiceOptions.
+   */
+  'oneOffService'?: (string);
 }

@@ -4,6 +4,7 @@
 import type { OutagePolicyInput as _tallship_v1_OutagePolicyInput, OutagePolicy as _tallship_v1_OutagePolicy } from '../../tallship/v1/OutagePolicy.ts';
 import type { JobScheduleInput as _tallship_v1_JobScheduleInput, JobSchedule as _tallship_v1_JobSchedule } from '../../tallship/v1/JobSchedule.ts';
 import type { DomainOptionsInput as _tallship_v1_DomainOptionsInput, DomainOptions as _tallship_v1_DomainOptions } from '../../tallship/v1/DomainOptions.ts';
+import type { NetworkPolicyInput as _tallship_v1_NetworkPolicyInput, NetworkPolicy as _tallship_v1_NetworkPolicy } from '../../tallship/v1/NetworkPolicy.ts';
 
 /**
  * The `tallship.*` labels of a service or task, parsed. Users set the labels, which older nodes and Docker's clients preserve.
@@ -25,6 +26,11 @@ export interface ServiceOptionsInput {
    */
   'oneOff'?: (boolean);
   'domain'?: (_tallship_v1_DomainOptionsInput);
+  'policy'?: (_tallship_v1_NetworkPolicyInput);
+  /**
+   * The name of the service that a one-off job was made from.
+   */
+  'oneOffService'?: (string);
 }
 
 /**
@@ -47,4 +53,9 @@ export interface ServiceOptions {
    */
   'oneOff': (boolean);
   'domain'?: (_tallship_v1_DomainOptions);
+  'policy'?: (_tallship_v1_NetworkPolicy);
+  /**
+   * The name of the service that a one-off job was made from.
+   */
+  'oneOffService'?: (string);
 }
