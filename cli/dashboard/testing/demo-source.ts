@@ -1,0 +1,23 @@
+import type { Snapshot, TracedPath } from '../api.ts';
+import type { Source } from '../routes.ts';
+
+/** Answers the page from a sample cluster, with made-up charts, logs and traces. */
+export function demoSource(snapshot: () => Snapshot): Source {
+  const lastMinutes = (count: number): number[] =>
+    Array.from({ length: count }, (_, index) => Date.now() - ((count - index) * 300_000) / count);
+  return {
+    snapshot: async ({ atMs = Date.now() }) => ({ ...snapshot(), atMs }),
+    history: async () => ({ oldestMs: Date.now() - 3_600_000, nowMs: Date.now(), outages: [] }),
+    usage: async () =>
+      lastMinutes(60).map((atMs) => ({
+        atMs,
+        cpuPercent: 40 + 15 * Math.sin(atMs / 40_000) + 4 * Math.sin(atMs / 3000),
+        memoryBytes: 3e8 + 2e7 * Math.sin(atMs / 90_000),
+      })),
+    logs: async (serviceId) =>
+      lastMinutes(40).map((atMs, index) => ({ atMs, task: `${serviceId}.1`, text: `GET /items/${index} 200` })),
+    trace: async ({ from, to }): Promise<TracedPath[]> => [
+      { title: `${from} → ${to}`, health: 'unknown', verdict: 'A sample cluster sends no packets.', hops: [] },
+    ],
+  };
+}
