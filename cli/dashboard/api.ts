@@ -55,6 +55,14 @@ export interface Service extends Named {
   readonly autoscale?: Autoscale | undefined;
   /** Present while an update or a rollback runs or is paused. */
   readonly progress?: Progress | undefined;
+  readonly policy?: Policy | undefined;
+}
+
+/** An absent list allows everything, and an empty one nothing. */
+export interface Policy {
+  readonly isAudit: boolean;
+  readonly allowFrom?: readonly string[] | undefined;
+  readonly allowTo?: readonly string[] | undefined;
 }
 
 export interface Autoscale {
@@ -75,6 +83,8 @@ export interface Progress {
   readonly wanted: number;
   /** The target first, even without a task, and then older versions, newest first. */
   readonly versions: readonly Version[];
+  /** Present during a canary trial: the share of the requests that the new version gets. */
+  readonly canaryPercent?: number | undefined;
 }
 
 /** The tasks of a service that have the same spec. */
@@ -138,8 +148,8 @@ export interface Flow extends Traffic {
   readonly to: Peer;
   readonly protocol: string;
   readonly port: number;
-  /** Attempts that a network policy dropped, and the rule that did. */
-  readonly denied?: { readonly count: number; readonly rule: string } | undefined;
+  /** Attempts that a network policy denied, and the rule that did. In audit mode they were let through. */
+  readonly denied?: { readonly count: number; readonly rule: string; readonly isAudit: boolean } | undefined;
   /** How to reproduce it. */
   readonly trace: TraceRequest;
 }
@@ -201,6 +211,8 @@ export interface TracedPath {
   readonly title: string;
   readonly health: Health;
   readonly verdict: string;
+  /** A network policy stopped it, which is not a fault. */
+  readonly isDenied?: boolean;
   readonly hops: readonly {
     readonly host: string;
     readonly label: string;
