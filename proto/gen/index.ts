@@ -12,6 +12,8 @@ import type * as AppendLogsResponse_ from './tallship/v1/AppendLogsResponse.ts';
 import type * as Assignments_ from './tallship/v1/Assignments.ts';
 import type * as AttachmentRequests_ from './tallship/v1/AttachmentRequests.ts';
 import type * as AttachmentResults_ from './tallship/v1/AttachmentResults.ts';
+import type * as AutoscalePolicy_ from './tallship/v1/AutoscalePolicy.ts';
+import type * as AutoscaleStatus_ from './tallship/v1/AutoscaleStatus.ts';
 import type * as BackupConfig_ from './tallship/v1/BackupConfig.ts';
 import type * as BackupEvent_ from './tallship/v1/BackupEvent.ts';
 import type * as BackupItem_ from './tallship/v1/BackupItem.ts';
@@ -352,6 +354,8 @@ export interface MessageTypes {
   Assignments: { input: Assignments_.AssignmentsInput; output: Assignments_.Assignments };
   AttachmentRequests: { input: AttachmentRequests_.AttachmentRequestsInput; output: AttachmentRequests_.AttachmentRequests };
   AttachmentResults: { input: AttachmentResults_.AttachmentResultsInput; output: AttachmentResults_.AttachmentResults };
+  AutoscalePolicy: { input: AutoscalePolicy_.AutoscalePolicyInput; output: AutoscalePolicy_.AutoscalePolicy };
+  AutoscaleStatus: { input: AutoscaleStatus_.AutoscaleStatusInput; output: AutoscaleStatus_.AutoscaleStatus };
   BackupConfig: { input: BackupConfig_.BackupConfigInput; output: BackupConfig_.BackupConfig };
   BackupEvent: { input: BackupEvent_.BackupEventInput; output: BackupEvent_.BackupEvent };
   BackupItem: { input: BackupItem_.BackupItemInput; output: BackupItem_.BackupItem };

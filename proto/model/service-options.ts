@@ -2,6 +2,7 @@
 import type { OutagePolicy } from '../gen/tallship/v1/OutagePolicy.ts';
 import type { ServiceOptions } from '../gen/tallship/v1/ServiceOptions.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+import { parseAutoscale } from './autoscale.ts';
 import { normalizeSource } from './data-source.ts';
 import { domainLabel, parseDomainLabels } from './domain-labels.ts';
 import type { Task } from './objects.ts';
@@ -51,7 +52,9 @@ export function parseOptions(labels: Task['labels']): ServiceOptions | undefined
   const domain = domainLabel in labels && !oneOff ? parseDomainLabels(labels).options : undefined;
   const hasRules = allowFromLabel in labels || allowToLabel in labels;
   const networkPolicy = hasRules ? parsePolicyLabels(labels, stackOfLabels(labels)).policy : undefined;
-  if ((networkPolicy ?? policy ?? cron ?? disposable ?? domain) === undefined && !compose && !oneOff) return undefined;
+  const autoscale = oneOff ? undefined : parseAutoscale(labels).policy;
+  if ((autoscale ?? networkPolicy ?? policy ?? cron ?? disposable ?? domain) === undefined && !compose && !oneOff)
+    return undefined;
   const oneOffService = oneOff ? labels[oneOffServiceLabel] : undefined;
   const [, timezone = 'UTC', pattern = cron] = /^CRON_TZ=(\S+)\s+(.+)$/.exec(cron ?? '') ?? [];
   const mounts = disposable === 'true' ? [] : (disposable?.split(',') ?? []);
@@ -63,6 +66,7 @@ export function parseOptions(labels: Task['labels']): ServiceOptions | undefined
     compose,
     oneOff,
     ...(domain && { domain }),
+    ...(autoscale && { autoscale }),
     ...(networkPolicy && { policy: networkPolicy }),
     ...(oneOffService !== undefined && { oneOffService }),
   };

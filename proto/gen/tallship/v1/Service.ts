@@ -7,6 +7,7 @@ import type { VirtualAddressInput as _tallship_v1_VirtualAddressInput, VirtualAd
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
 import type { ServiceOptionsInput as _tallship_v1_ServiceOptionsInput, ServiceOptions as _tallship_v1_ServiceOptions } from '../../tallship/v1/ServiceOptions.ts';
 import type { TaskCountsInput as _tallship_v1_TaskCountsInput, TaskCounts as _tallship_v1_TaskCounts } from '../../tallship/v1/TaskCounts.ts';
+import type { AutoscaleStatusInput as _tallship_v1_AutoscaleStatusInput, AutoscaleStatus as _tallship_v1_AutoscaleStatus } from '../../tallship/v1/AutoscaleStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface ServiceInput {
@@ -49,6 +50,18 @@ export interface ServiceInput {
    * Never stored; set in a list that asks for it.
    */
   'taskCounts'?: (_tallship_v1_TaskCountsInput);
+  /**
+   * Scaling changes `spec.replicas` but not `spec_version`. While it differs, this is the count from before, which revisions record.
+   */
+  'declaredReplicas'?: (number);
+  /**
+   * An update that was made from an older `version` has missed a change of the count.
+   */
+  'scaledVersion'?: (number | string | Long);
+  /**
+   * Written by the autoscaler.
+   */
+  'autoscale'?: (_tallship_v1_AutoscaleStatusInput);
   /**
    * Set by `stack stop`: it runs no task, but keeps its spec, slots, addresses and ports.
    */
@@ -95,6 +108,18 @@ export interface Service {
    * Never stored; set in a list that asks for it.
    */
   'taskCounts'?: (_tallship_v1_TaskCounts);
+  /**
+   * Scaling changes `spec.replicas` but not `spec_version`. While it differs, this is the count from before, which revisions record.
+   */
+  'declaredReplicas'?: (number);
+  /**
+   * An update that was made from an older `version` has missed a change of the count.
+   */
+  'scaledVersion'?: (number);
+  /**
+   * Written by the autoscaler.
+   */
+  'autoscale'?: (_tallship_v1_AutoscaleStatus);
   /**
    * Set by `stack stop`: it runs no task, but keeps its spec, slots, addresses and ports.
    */

@@ -5,6 +5,7 @@ import type { OutagePolicyInput as _tallship_v1_OutagePolicyInput, OutagePolicy 
 import type { JobScheduleInput as _tallship_v1_JobScheduleInput, JobSchedule as _tallship_v1_JobSchedule } from '../../tallship/v1/JobSchedule.ts';
 import type { DomainOptionsInput as _tallship_v1_DomainOptionsInput, DomainOptions as _tallship_v1_DomainOptions } from '../../tallship/v1/DomainOptions.ts';
 import type { NetworkPolicyInput as _tallship_v1_NetworkPolicyInput, NetworkPolicy as _tallship_v1_NetworkPolicy } from '../../tallship/v1/NetworkPolicy.ts';
+import type { AutoscalePolicyInput as _tallship_v1_AutoscalePolicyInput, AutoscalePolicy as _tallship_v1_AutoscalePolicy } from '../../tallship/v1/AutoscalePolicy.ts';
 
 /**
  * The `tallship.*` labels of a service or task, parsed. Users set the labels, which older nodes and Docker's clients preserve.
@@ -31,6 +32,7 @@ export interface ServiceOptionsInput {
    * The name of the service that a one-off job was made from.
    */
   'oneOffService'?: (string);
+  'autoscale'?: (_tallship_v1_AutoscalePolicyInput);
 }
 
 /**
@@ -58,4 +60,5 @@ export interface ServiceOptions {
    * The name of the service that a one-off job was made from.
    */
   'oneOffService'?: (string);
+  'autoscale'?: (_tallship_v1_AutoscalePolicy);
 }
