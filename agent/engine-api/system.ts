@@ -97,6 +97,8 @@ export function showInfo({ runtime, images, host, clock }: ApiContext, version: 
     CPUShares: true,
     CPUSet: true,
     PidsLimit: true,
+    // Not in Docker's API. An agent without it ignores the keys for bandwidth limits.
+    BandwidthLimit: true,
     IPv4Forwarding: true,
     // Older command lines warn when they miss them.
     ...(atLeast(version, '1.50') ? {} : { BridgeNfIptables: true, BridgeNfIp6tables: true }),

@@ -1,3 +1,4 @@
+import type { Bandwidth } from '../../proto/model/bandwidth.ts';
 import type { ContainerSpec } from '../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { Access } from '../../proto/model/data-access.ts';
 import type { IdMap } from '../host/index.ts';
@@ -169,7 +170,7 @@ export interface FileSpec {
   readonly mode: number;
 }
 
-export interface Limits {
+export interface Limits extends Bandwidth {
   readonly memoryBytes?: number;
   readonly memoryReservationBytes?: number;
   /** Memory and swap together; -1 for no limit on swap; default twice the memory limit. */

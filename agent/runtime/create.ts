@@ -11,7 +11,7 @@ import { newContainerId } from './container-id.ts';
 import { timestamp } from './context.ts';
 import type { Context } from './context.ts';
 import { withDefaults } from './host-defaults.ts';
-import { possibleLimits } from './update.ts';
+import { checkBandwidth, possibleLimits } from './update.ts';
 import { mergeImage } from './merge-image.ts';
 import { rootsOf, resolveMounts } from './mounts.ts';
 import { makeName } from './names.ts';
@@ -24,6 +24,7 @@ import { idMapOf, withUserNamespace } from './user-namespace.ts';
 export async function createContainer(context: Context, request: ContainerConfig): Promise<ContainerEntry> {
   const image = context.images.inspect(request.image);
   checkRequest(request, image);
+  checkBandwidth(request);
   const completed = mergeImage(withDefaults(request, context.defaults), image.config.config ?? {});
   const merged = withUserNamespace(completed, context.userNamespace);
   const limits = possibleLimits(merged.limits ?? {}, context.facts);

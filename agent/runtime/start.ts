@@ -1,5 +1,6 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { bandwidthOf, hasBandwidthLimit } from '../../proto/model/bandwidth.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { prepareCgroupMove, unmount } from '../host/index.ts';
 import type { LogTarget } from '../logs/types.ts';
@@ -136,7 +137,7 @@ async function launch(context: Context, entry: ContainerEntry): Promise<number> 
 const netAdmin = 'CAP_NET_ADMIN';
 
 export function sandboxRequest(context: Context, entry: ContainerEntry): SandboxRequest {
-  const { network = { mode: 'networks' }, sysctls = {}, security = {} } = entry.container.config;
+  const { network = { mode: 'networks' }, sysctls = {}, security = {}, limits } = entry.container.config;
   const own = Object.entries(sysctls).filter(([name]) => name.startsWith('net.'));
   return {
     containerId: entry.id,
@@ -155,6 +156,7 @@ export function sandboxRequest(context: Context, entry: ContainerEntry): Sandbox
     sysctls: Object.fromEntries(own),
     idMap: idMapOf(entry.container.config),
     previous: entry.internal.addresses,
+    ...(hasBandwidthLimit(limits) ? { bandwidth: bandwidthOf(limits) } : {}),
     ...(capabilityNames(security, [netAdmin]).includes(netAdmin) ? { ownMaster: true } : {}),
   };
 }

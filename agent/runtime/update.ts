@@ -1,6 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { bandwidthOf, problemsOfBandwidth } from '../../proto/model/bandwidth.ts';
 import { withoutV1Limits } from '../../proto/model/cgroup-limits.ts';
+import { isEqual } from '../../proto/model/equal.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { HostFacts } from '../host/index.ts';
 import type { ContainerConfig, Limits } from './config.ts';
@@ -25,6 +27,11 @@ export function possibleLimits(
   return possible;
 }
 
+export function checkBandwidth({ limits, network }: ContainerConfig): void {
+  const [problem] = problemsOfBandwidth(limits, network?.mode);
+  if (problem !== undefined) throw new AppError('invalid', problem);
+}
+
 /** Changes limits and the restart policy, at once for a running container. The caller holds its lock. */
 export async function updateContainer(context: Context, entry: ContainerEntry, change: ContainerUpdate): Promise<void> {
   const { config } = entry.container;
@@ -37,10 +44,25 @@ export async function updateContainer(context: Context, entry: ContainerEntry, c
   if (next.autoRemove === true && change.restart !== undefined && change.restart.name !== 'no') {
     throw new AppError('invalid', 'Restart policy cannot be updated because AutoRemove is enabled for the container');
   }
-  if (entry.alive && limits !== undefined) await applyLimits(context, entry, limits);
+  checkBandwidth(next);
+  if (entry.alive && limits !== undefined) await applyAllLimits(context, entry, limits);
   entry.change({ config: next });
   await saveRecord(context.paths, entry);
   context.events.emit(entry.container, 'update');
+}
+
+/** The bandwidth goes first, because it can be set back if the kernel rejects another limit. */
+async function applyAllLimits(context: Context, entry: ContainerEntry, limits: Limits): Promise<void> {
+  const present = entry.container.config.limits;
+  const [before, after] = [bandwidthOf(present), bandwidthOf({ ...present, ...limits })];
+  if (isEqual(before, after)) return applyLimits(context, entry, limits);
+  try {
+    await context.network.limitBandwidth(entry.id, after);
+    await applyLimits(context, entry, limits);
+  } catch (error) {
+    await context.network.limitBandwidth(entry.id, before).catch(() => undefined);
+    throw error;
+  }
 }
 
 async function applyLimits(context: Context, entry: ContainerEntry, limits: Limits): Promise<void> {

@@ -146,6 +146,10 @@ export class Fields {
     return [...this.#entries.keys()].filter((key) => !this.#taken.has(key) && !key.startsWith('x-'));
   }
 
+  unreadExtensions(): string[] {
+    return [...this.#entries.keys()].filter((key) => !this.#taken.has(key) && key.startsWith('x-'));
+  }
+
   /** Refuses every key that was not read. */
   finish(): void {
     for (const key of this.unread()) this.refuse(key, 'not supported here');

@@ -27,6 +27,16 @@ export async function requireVolumeData(agent: Agent, node: Node | undefined, ac
   if (isTooOld) throw new AppError('unsupported', `the volume's node is too old for \`volume ${action}\`; upgrade it`);
 }
 
+/** An older agent ignores the keys of `HostConfig` that it does not know. */
+export async function requireBandwidthLimits(
+  agent: Agent,
+  limits: { readonly InboundBitsPerSecond?: number; readonly OutboundBitsPerSecond?: number },
+): Promise<void> {
+  if (!limits.InboundBitsPerSecond && !limits.OutboundBitsPerSecond) return;
+  if ((await agent.json<{ BandwidthLimit?: boolean }>('GET', '/info')).BandwidthLimit === true) return;
+  throw new AppError('unsupported', "the node's tsagent is too old for bandwidth limits; upgrade and restart it");
+}
+
 /** An agent without `/tallship/cluster` names its cluster only through its manager, which needs a leader. */
 export async function clusterIdFromInfo(agent: Agent): Promise<string> {
   return (await agent.json<{ Swarm?: { Cluster?: { ID: string } } }>('GET', '/info')).Swarm?.Cluster?.ID ?? '';

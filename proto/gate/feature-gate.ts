@@ -13,6 +13,8 @@ const featureNames: Readonly<Record<string, string>> = {
   project: 'project files',
   forceRotate: 'root CA rotation',
   generic: 'generic resources',
+  inboundBitsPerSecond: 'bandwidth limits',
+  outboundBitsPerSecond: 'bandwidth limits',
   ROTATE: 'rotation',
 };
 

@@ -167,10 +167,10 @@ async function wait(context: ApiContext, exchange: Exchange): Promise<void> {
 async function update(context: ApiContext, exchange: Exchange): Promise<void> {
   const body = await exchange.json(object);
   const id = exchange.parameter('id');
-  // Clients send every field, with 0 for "leave it"; only for processes it means "no limit".
+  // Clients send every field, with 0 for "leave it"; only for processes and bandwidth it means "no limit".
   const limits = Object.fromEntries(
     Object.entries(toLimits(body, context.runtime.get(id).config.limits)).filter(
-      ([name, value]) => name === 'pids' || !isEmpty(value),
+      ([name, value]) => name === 'pids' || name.endsWith('BitsPerSecond') || !isEmpty(value),
     ),
   );
   const hasPolicy = key('RestartPolicy.Name', word).read(body, {}) !== undefined;

@@ -20,7 +20,7 @@ import {
   type Computed,
   type Mapping,
 } from './mapping.ts';
-import { flag, map, number, pids, plain, text, texts, word, words } from './values.ts';
+import { count, flag, map, number, pids, plain, text, texts, word, words } from './values.ts';
 
 /** The parts of a container's `Config` and `HostConfig` that need more than a new name. Error messages are Docker's. */
 
@@ -102,6 +102,9 @@ export const limits = fields<runtime.Limits>({
   blkioReadIops: key('BlkioDeviceReadIOps', rates, []),
   blkioWriteIops: key('BlkioDeviceWriteIOps', rates, []),
   ulimits: key('Ulimits', ulimits, []),
+  // These two are not in Docker's API.
+  inboundBitsPerSecond: sparse('InboundBitsPerSecond', count),
+  outboundBitsPerSecond: sparse('OutboundBitsPerSecond', count),
 });
 
 export const security = fields<runtime.Security>({

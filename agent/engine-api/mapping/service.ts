@@ -37,8 +37,19 @@ export const genericResources = sparse(
 );
 
 const cpuAndMemory = { nanoCpus: sparse('NanoCPUs', number), memoryBytes: sparse('MemoryBytes', number) };
-const limits = fields<Resources>({ ...cpuAndMemory, pids: since('1.41', sparse('Pids', pids)), generic: 'unmapped' });
-const reservations = fields<Resources>({ ...cpuAndMemory, pids: 'unmapped', generic: since('1.32', genericResources) });
+const bandwidth = { inboundBitsPerSecond: 'unmapped', outboundBitsPerSecond: 'unmapped' } as const;
+const limits = fields<Resources>({
+  ...cpuAndMemory,
+  ...bandwidth,
+  pids: since('1.41', sparse('Pids', pids)),
+  generic: 'unmapped',
+});
+const reservations = fields<Resources>({
+  ...cpuAndMemory,
+  ...bandwidth,
+  pids: 'unmapped',
+  generic: since('1.32', genericResources),
+});
 
 const restart = fields<RestartPolicy>({
   condition: key('Condition', choice({ RESTART_ANY: 'any', RESTART_ON_FAILURE: 'on-failure', RESTART_NONE: 'none' })),

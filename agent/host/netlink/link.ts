@@ -18,7 +18,7 @@ import type { Attribute, Attributes, Message } from './wire.ts';
 
 /** A link's type and its options. Absent options have the kernel's defaults. */
 export type LinkKind =
-  | { readonly kind: 'bridge' | 'wireguard' }
+  | { readonly kind: 'bridge' | 'wireguard' | 'ifb' }
   | { readonly kind: 'veth'; readonly peer: VethPeer }
   | { readonly kind: 'macvlan'; readonly parentIndex: number; readonly mode: keyof typeof macvlanModes }
   | { readonly kind: 'vlan'; readonly parentIndex: number; readonly vlanId: number }
@@ -115,6 +115,7 @@ function kindData(kind: LinkKind): Attribute[] {
   switch (kind.kind) {
     case 'bridge':
     case 'wireguard':
+    case 'ifb':
       return [];
     case 'veth':
       return [{ type: 1, value: Buffer.concat([header({}), encodeAttributes(commonAttributes(kind.peer))]) }];

@@ -24,6 +24,7 @@ export function loopbackNetwork(directory: string): ContainerNetwork {
     },
     connect: () => Promise.reject(new AppError('unsupported', 'no networks here')),
     disconnect: () => Promise.reject(new AppError('unsupported', 'no networks here')),
+    limitBandwidth: () => Promise.reject(new AppError('unsupported', 'no networks here')),
     rename: () => Promise.resolve(),
     sandbox: (id) => sandboxes.get(id),
   };

@@ -3,6 +3,7 @@ import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import type { EndpointRequest } from '../../../proto/gen/tallship/v1/EndpointRequest.ts';
 import type { ManagerMessage } from '../../../proto/gen/tallship/v1/ManagerMessage.ts';
 import { attachmentPrefix } from '../../../proto/model/attachable.ts';
+import type { Bandwidth } from '../../../proto/model/bandwidth.ts';
 import { isGatewayName } from '../../../proto/model/gateway-bridge.ts';
 import { subnetsOverlap, type Network } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
@@ -96,6 +97,10 @@ export class Attachments implements ContainerNetwork {
 
   rename(containerId: string, name: string): Promise<void> {
     return this.#change(containerId, () => this.#network.rename(containerId, name));
+  }
+
+  limitBandwidth(containerId: string, bandwidth: Bandwidth): Promise<void> {
+    return this.#network.limitBandwidth(containerId, bandwidth);
   }
 
   sandbox(containerId: string): Sandbox | undefined {

@@ -32,6 +32,8 @@ interface PortBinding {
 export interface HostBody extends Omit<HostConfig, 'Mounts'> {
   Binds: string[];
   CgroupnsMode?: string;
+  InboundBitsPerSecond?: number;
+  OutboundBitsPerSecond?: number;
   Mounts: object[];
   PortBindings: Record<string, PortBinding[]>;
   CapAdd: string[];

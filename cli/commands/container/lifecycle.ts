@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Query } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
+import { requireBandwidthLimits } from '../../legacy/agents.ts';
 import { note, print } from '../../base/io.ts';
 import { applyFlags, addFlags } from '../shared/flags.ts';
 import { explainSlip } from '../shared/slips.ts';
@@ -116,6 +117,7 @@ export function updateCommand(context: Context): Command {
     const policy = restart === undefined ? {} : { RestartPolicy: { Name: name, MaximumRetryCount: Number(count) } };
     const body = { ...Object.fromEntries(given), ...policy };
     const engine = await context.engine();
+    await requireBandwidthLimits(engine, limits);
     for (const container of containers) {
       const path = `/containers/${container}/update`;
       const { Warnings: warnings } = await engine.json<{ Warnings: string[] | null }>('POST', path, { body });

@@ -1,4 +1,5 @@
 import { AppError } from '../../../proto/rpc/error.ts';
+import { parseBitRate } from '../../values/bit-rate.ts';
 import { bad, good, type Parsed } from '../../values/parsed.ts';
 import { parseCount, parseCpus, parseSize } from '../../values/quantity.ts';
 import { parsedFlag, take } from '../shared/flags.ts';
@@ -31,6 +32,18 @@ export const updatableFlags: readonly ContainerFlag[] = [
   ),
   hostFields.parsed('--pids-limit <count>', 'maximum number of processes (-1: unlimited)', 'PidsLimit', signed),
   hostFields.parsed('--blkio-weight <weight>', 'relative block I/O weight, 10 to 1000', 'BlkioWeight', parseCount),
+  hostFields.parsed(
+    '--bandwidth-in <rate>',
+    'limit on received traffic, e.g. 10mbit (0: unlimited)',
+    'InboundBitsPerSecond',
+    parseBitRate,
+  ),
+  hostFields.parsed(
+    '--bandwidth-out <rate>',
+    'limit on sent traffic, e.g. 10mbit (0: unlimited)',
+    'OutboundBitsPerSecond',
+    parseBitRate,
+  ),
   hostFields.text('--cpuset-cpus <cores>', 'allowed CPUs, e.g. 0-2,4', 'CpusetCpus'),
   hostFields.text('--cpuset-mems <nodes>', 'allowed NUMA memory nodes', 'CpusetMems'),
 ];

@@ -6,6 +6,7 @@ import { attachConsole } from '../../client/console.ts';
 import type { Engine, HijackedStream } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
+import { requireBandwidthLimits } from '../../legacy/agents.ts';
 import { addFlags, applyFlags } from '../shared/flags.ts';
 import { pullImage } from '../image/pull.ts';
 import { repeated } from '../shared/repeated.ts';
@@ -96,6 +97,7 @@ function bodyOf(image: string, args: string[], flags: RunFlags, self: Command): 
 
 async function createContainer(context: Context, body: CreateBody, flags: CreateFlags): Promise<string> {
   const engine = await context.engine();
+  await requireBandwidthLimits(engine, body.HostConfig);
   const request = { query: { name: flags.name, platform: flags.platform }, body };
   const pull = (): Promise<void> => pullImage(context, body.Image, { ...flags, toStderr: true });
   if (flags.pull === 'always') await pull();

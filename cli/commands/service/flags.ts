@@ -4,6 +4,7 @@ import { isGlobal, scheduleLabel } from '../../../proto/model/index.ts';
 import { outagePolicyLabel } from '../../../proto/model/outage.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { withDefaults } from '../../client/defaults.ts';
+import { parseOptionalBitRate } from '../../values/bit-rate.ts';
 import { bad, good } from '../../values/parsed.ts';
 import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../../values/quantity.ts';
 import { splitWords } from '../../values/words.ts';
@@ -101,6 +102,18 @@ const resourceFlags: readonly ServiceFlag[] = [
   limits.parsed('--limit-cpu <cores>', 'CPU limit per task', 'nanoCpus', parseCpus),
   limits.parsed('--limit-memory <size>', 'memory limit per task', 'memoryBytes', parseSize),
   limits.parsed('--limit-pids <count>', 'process limit per task', 'pids', parseCount),
+  limits.parsed(
+    '--limit-bandwidth-in <rate>',
+    'limit on received traffic per task, e.g. 10mbit (0: unlimited)',
+    'inboundBitsPerSecond',
+    parseOptionalBitRate,
+  ),
+  limits.parsed(
+    '--limit-bandwidth-out <rate>',
+    'limit on sent traffic per task, e.g. 10mbit (0: unlimited)',
+    'outboundBitsPerSecond',
+    parseOptionalBitRate,
+  ),
   reservations.parsed('--reserve-cpu <cores>', 'CPUs to reserve per task', 'nanoCpus', parseCpus),
   reservations.parsed('--reserve-memory <size>', 'memory to reserve per task', 'memoryBytes', parseSize),
 ];

@@ -8,6 +8,7 @@ import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
 import { bad, good, type Parsed } from '../../values/parsed.ts';
 import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../../values/quantity.ts';
+import { convertBandwidth, warnOfUnreadBandwidth } from './bandwidth.ts';
 import { requestedDevices } from './devices.ts';
 
 /** A service's `deploy` section, with the older service-level keys that mean the same. */
@@ -38,6 +39,7 @@ export function convertDeployment(service: Fields, conversion: Conversion): Depl
   }
   const resources = deploy?.table('resources');
   const reservations = resources?.table('reservations');
+  const limits = resources?.table('limits');
   const deployment: Deployment = {
     mode,
     replicas: isGlobal(mode) ? 0 : (replicas ?? 1),
@@ -45,7 +47,7 @@ export function convertDeployment(service: Fields, conversion: Conversion): Depl
     labels: deploy?.pairs('labels') ?? {},
     update: deploy?.section('update_config', policyOf) ?? { parallelism: 1 },
     rollback: deploy?.section('rollback_config', policyOf),
-    limits: limitsOf(service, resources?.table('limits')),
+    limits: limitsOf(service, limits),
     reservations: {
       nanoCpus: reservations?.optional('cpus', parseCpus) ?? 0,
       memoryBytes: eitherOf([service, 'mem_reservation'], [reservations, 'memory'], parseSize) ?? 0,
@@ -55,6 +57,7 @@ export function convertDeployment(service: Fields, conversion: Conversion): Depl
     restart: restartOf(service, deploy?.table('restart_policy'), conversion),
     placement: placementOf(deploy?.table('placement')),
   };
+  warnOfUnreadBandwidth([service, deploy, resources, limits, reservations], conversion);
   reservations?.finish();
   resources?.finish();
   deploy?.finish();
@@ -96,6 +99,7 @@ function limitsOf(service: Fields, limits: Fields | undefined): ResourcesInput {
     nanoCpus: eitherOf([service, 'cpus'], [limits, 'cpus'], parseCpus) ?? 0,
     memoryBytes: eitherOf([service, 'mem_limit'], [limits, 'memory'], parseSize) ?? 0,
     pids: Math.max(0, pids ?? 0),
+    ...convertBandwidth(limits),
   };
   limits?.finish();
   return result;

@@ -1,0 +1,79 @@
+import { requestFlag, type KernelRequest } from './socket.ts';
+import { encodeAttributes, text, type Attribute } from './wire.ts';
+
+/** Sends all packets of one device to another, with a clsact qdisc, tc-u32(8) and tc-mirred(8). */
+
+const message = { newDiscipline: 36, removeDiscipline: 37, newFilter: 44, removeFilter: 45, getFilter: 46 };
+const attribute = { kind: 1, options: 2 };
+const u32Attribute = { selector: 5, actions: 7 };
+const mirredParameters = 2;
+const clsact = { handle: 0xffff_0000, parent: 0xffff_fff1 };
+const hooks = { ingress: 0xffff_fff2, egress: 0xffff_fff3 } as const;
+/** Priority 1, and ETH_P_ALL in network byte order. */
+const allProtocols = 0x1_0300;
+const terminal = 1;
+const stolen = 4;
+const egressRedirect = 1;
+
+export interface FilterHook {
+  readonly index: number;
+  readonly hook: keyof typeof hooks;
+}
+
+/** struct tcmsg */
+function header(index: number, { handle = 0, parent = 0, info = 0 }): Buffer {
+  return Buffer.from(Uint32Array.of(0, index, handle, parent, info).buffer);
+}
+
+/** The qdisc that holds a device's filters. */
+export function addFilterHooks(index: number): KernelRequest {
+  return {
+    action: 'add a clsact qdisc',
+    type: message.newDiscipline,
+    flags: requestFlag.create | requestFlag.exclusive,
+    body: Buffer.concat([header(index, clsact), encodeAttributes([{ type: attribute.kind, value: text('clsact') }])]),
+  };
+}
+
+/** Also removes the filters. */
+export function removeFilterHooks(index: number): KernelRequest {
+  return { action: 'remove a clsact qdisc', type: message.removeDiscipline, flags: 0, body: header(index, clsact) };
+}
+
+/** The target transmits the packets. An IFB device hands them back to the hook that they came from, past its filters. */
+export function addRedirect({ index, hook }: FilterHook, targetIndex: number): KernelRequest {
+  // struct tc_u32_sel; without keys, it matches every packet
+  const selector = Buffer.alloc(16);
+  selector.writeUInt8(terminal);
+  // struct tc_mirred
+  const parameters = Buffer.from(Uint32Array.of(0, 0, stolen, 0, 0, egressRedirect, targetIndex).buffer);
+  const action: Attribute[] = [
+    { type: attribute.kind, value: text('mirred') },
+    { type: attribute.options, value: [{ type: mirredParameters, value: parameters }] },
+  ];
+  const options: Attribute[] = [
+    { type: u32Attribute.selector, value: selector },
+    { type: u32Attribute.actions, value: [{ type: 1, value: action }] },
+  ];
+  return {
+    action: 'add a u32 filter with a mirred action',
+    type: message.newFilter,
+    flags: requestFlag.create | requestFlag.exclusive,
+    body: Buffer.concat([
+      header(index, { parent: hooks[hook], info: allProtocols }),
+      encodeAttributes([
+        { type: attribute.kind, value: text('u32') },
+        { type: attribute.options, value: options },
+      ]),
+    ]),
+  };
+}
+
+export function removeFilters({ index, hook }: FilterHook): KernelRequest {
+  const body = header(index, { parent: hooks[hook] });
+  return { action: `remove the ${hook} filters`, type: message.removeFilter, flags: 0, body };
+}
+
+export function filterDump({ index, hook }: FilterHook): { readonly type: number; readonly body: Buffer } {
+  return { type: message.getFilter, body: header(index, { parent: hooks[hook] }) };
+}

@@ -1,0 +1,157 @@
+import type { Bandwidth } from '../../../proto/model/bandwidth.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import {
+  Netlink,
+  addFilterHooks,
+  addRedirect,
+  changeLink,
+  createLink,
+  filterDump,
+  hasIpv6,
+  isNamespace,
+  limitEgressRate,
+  removeFilterHooks,
+  removeFilters,
+  removeLink,
+  type KernelRequest,
+  type Link,
+} from '../../host/index.ts';
+import { attachVeth, type VethConfig } from '../attach.ts';
+import { ensureNamespace, readLink, readLinks, withNamespace } from '../kernel.ts';
+import type { EndpointRecord, SandboxRecord } from '../records.ts';
+import { setSysctls } from '../sysctl.ts';
+
+/*
+ * Bandwidth limits. A container's bridge ports are in several namespaces and cannot share a queue, and in its own namespace it could
+ * remove one. So each of its interfaces passes through a namespace of its own, the shaper:
+ *
+ *   container        shaper                                  host or overlay
+ *   eth0 ---veth---  eth0-inner  --> outbound -->  eth0-outer  ---veth--- bridge port
+ *                                <-- inbound  <--
+ *
+ * `inbound` and `outbound` are IFB devices with a token bucket, which all interfaces share. An unlimited direction skips its device.
+ */
+
+export const shaperOf = (namespace: string): string => `${namespace}.shaper`;
+
+const innerOf = (device: string): string => `${device}-inner`;
+const outerOf = (device: string): string => `${device}-outer`;
+
+/** Each queue, with the end that transmits its packets. */
+const directions = [
+  { queue: 'inbound', limit: 'inboundBitsPerSecond', endOf: innerOf },
+  { queue: 'outbound', limit: 'outboundBitsPerSecond', endOf: outerOf },
+] as const;
+
+/** The largest that a veth takes, so that only the MTUs of the container and the bridge port count. */
+const shaperMtu = 65_535;
+
+/** Creates the shaper if there is none, and sets its limits. Throws `unsupported` with what the kernel lacks. */
+export async function applyLimits({ path, endpoints }: SandboxRecord, bandwidth: Bandwidth): Promise<void> {
+  ensureNamespace(shaperOf(path));
+  using shaper = Netlink.open(shaperOf(path));
+  // Otherwise its interfaces would announce link-local addresses.
+  if (hasIpv6()) setSysctls(shaperOf(path), { 'net.ipv6.conf.default.disable_ipv6': '1' });
+  for (const { queue, limit } of directions) {
+    await applyOrExplain(shaper, createLink({ name: queue, kind: { kind: 'ifb' }, up: true }), 'ifb');
+    const bytesPerSecond = Math.round((bandwidth[limit] ?? 0) / 8);
+    if (bytesPerSecond === 0) continue;
+    const { index } = await readLink(shaper, queue);
+    await applyOrExplain(shaper, limitEgressRate(index, bytesPerSecond, `${queue} traffic`), 'sch_tbf');
+  }
+  await probeFilters(shaper);
+  const links = await readLinks(shaper);
+  for (const { endpoint } of endpoints)
+    if (isWired(links, endpoint.device)) await selectQueues(shaper, endpoint.device, bandwidth);
+}
+
+/** On the unused loopback interface, so that a running container's interfaces are not touched in vain. */
+async function probeFilters(shaper: Netlink): Promise<void> {
+  const { index } = await readLink(shaper, 'lo');
+  if (await hasEgressFilter(shaper, index)) return;
+  await applyOrExplain(shaper, addFilterHooks(index), 'sch_ingress');
+  await applyOrExplain(shaper, addRedirect({ index, hook: 'egress' }, index), 'cls_u32 or act_mirred');
+}
+
+async function hasEgressFilter(shaper: Netlink, index: number): Promise<boolean> {
+  const { type, body } = filterDump({ index, hook: 'egress' });
+  return (await shaper.dump(type, body)).length > 0;
+}
+
+/** The kernel loads a module on demand, and reports an unknown kind of link, qdisc, filter or action if it has none. */
+export async function applyOrExplain(netlink: Netlink, request: KernelRequest, module: string): Promise<void> {
+  const [error] = await netlink.apply([request]);
+  if (error === undefined || error.errno === 'EEXIST') return;
+  if (!['ENOENT', 'ENOTSUP', 'EOPNOTSUPP'].includes(error.errno)) throw error;
+  throw new AppError('unsupported', `cannot limit bandwidth: this host's kernel lacks the module ${module}`, error);
+}
+
+/** Sends an interface's packets through the queues of the limited directions only. */
+async function selectQueues(shaper: Netlink, device: string, bandwidth: Bandwidth): Promise<void> {
+  for (const { queue, limit, endOf } of directions) {
+    const hook = { index: (await readLink(shaper, endOf(device))).index, hook: 'egress' } as const;
+    const isQueued = await hasEgressFilter(shaper, hook.index);
+    if (isQueued === Boolean(bandwidth[limit])) continue;
+    await shaper.applyAll([isQueued ? removeFilters(hook) : addRedirect(hook, (await readLink(shaper, queue)).index)]);
+  }
+}
+
+/**
+ * Like `attachVeth`, through the shaper. An interface that the container already has stays as it is, with its addresses, routes and
+ * connections: its bridge port moves into the shaper, and a new one takes its place.
+ */
+export async function attachShaped(netlink: Netlink, config: VethConfig, bandwidth: Bandwidth): Promise<void> {
+  const { namespace, device, port, mac, mtu } = config;
+  const [path, inner, outer] = [shaperOf(namespace), innerOf(device), outerOf(device)];
+  using shaper = Netlink.open(path);
+  using inside = Netlink.open(namespace);
+  const has = async (socket: Netlink, name: string): Promise<boolean> =>
+    (await readLinks(socket)).some((link) => link.name === name);
+  await shaper.applyAll([removeLink(outer)], ['ENODEV']);
+  if (!(await has(inside, device))) {
+    await shaper.applyAll([removeLink(inner)], ['ENODEV']);
+    await withNamespace(namespace, (descriptor) => {
+      const peer = { name: device, mac, mtu, namespace: descriptor };
+      return shaper.applyAll([createLink({ name: inner, kind: { kind: 'veth', peer } })]);
+    });
+  } else if (!(await has(shaper, inner))) {
+    const { index } = await readLink(netlink, port);
+    await withNamespace(path, (descriptor) =>
+      netlink.applyAll([changeLink(index, { namespace: descriptor, name: inner }, port)]),
+    );
+  }
+  await attachVeth(netlink, { ...config, namespace: path, device: outer });
+  const [{ index: innerIndex }, { index: outerIndex }] = [await readLink(shaper, inner), await readLink(shaper, outer)];
+  // Its filters may name an earlier outer end. Kernels differ in the error for a missing qdisc.
+  await shaper.applyAll([removeFilterHooks(innerIndex)], ['ENOENT', 'EINVAL']);
+  await shaper.applyAll([
+    addFilterHooks(innerIndex),
+    addFilterHooks(outerIndex),
+    addRedirect({ index: innerIndex, hook: 'ingress' }, outerIndex),
+    addRedirect({ index: outerIndex, hook: 'ingress' }, innerIndex),
+  ]);
+  await selectQueues(shaper, device, bandwidth);
+  // Last, so that no packet passes before the limit holds, and an interrupted run can be recognized.
+  await shaper.applyAll([
+    changeLink(innerIndex, { up: true, mtu: shaperMtu }, inner),
+    changeLink(outerIndex, { up: true, mtu: shaperMtu }, outer),
+  ]);
+}
+
+function isWired(links: readonly Link[], device: string): boolean {
+  return [innerOf(device), outerOf(device)].every((end) => links.some(({ name, up }) => name === end && up));
+}
+
+/** The endpoints of a limited container that do not pass through its shaper. */
+export async function unshapedEndpoints({ path, endpoints }: SandboxRecord): Promise<EndpointRecord[]> {
+  using shaper = Netlink.open(shaperOf(path));
+  const links = await readLinks(shaper);
+  return endpoints.filter(({ endpoint }) => !isWired(links, endpoint.device));
+}
+
+/** Removes the container's end of an endpoint, which no longer goes with the bridge port. */
+export async function detachShaped(path: string, device: string): Promise<void> {
+  if (!isNamespace(shaperOf(path))) return;
+  using shaper = Netlink.open(shaperOf(path));
+  await shaper.applyAll([removeLink(innerOf(device))], ['ENODEV']);
+}
