@@ -18,6 +18,7 @@ import {
 } from '../e2e/cluster.ts';
 import { officialImages } from '../e2e/compose-project/images.ts';
 import { countOption, interleaved, Results } from './comparison.ts';
+import { installPrograms } from './peer-programs.ts';
 
 /** HTTPS requests per second through three proxies on one host, to the same nginx container. The lab's router runs wrk. */
 
@@ -105,8 +106,8 @@ async function requestsPerSecond(cluster: Cluster, port: number, size: number, s
 export async function run(_: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
   const [rounds, seconds] = [countOption(given, 'rounds', 9), countOption(given, 'seconds', 4)];
   const traefikProgram = findProgram('traefik');
-  if (traefikProgram === undefined || findProgram('wrk') === undefined)
-    throw new Error('this needs the package wrk, and traefik, which test/install-programs installs');
+  if (traefikProgram === undefined) throw new Error('this needs traefik, which test/install-programs installs');
+  installPrograms(['wrk']);
   const directory = mkdtempSync(join(tmpdir(), 'tallship-bench-'));
   const cluster = await openOwnCluster('ingress', { hostCount: 1, managerCount: 1 });
   try {

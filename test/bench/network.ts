@@ -2,6 +2,7 @@ import { exec, until } from '../../deploy/lab/index.ts';
 import { countOption, interleaved, pinClient, Results } from './comparison.ts';
 import { measureLatency } from './network-latency.ts';
 import { NetworkService, trafficPort, type ServicePath } from './network-service.ts';
+import { installPrograms } from './peer-programs.ts';
 import { withBothSystems, type System } from './two-systems.ts';
 
 /**
@@ -62,5 +63,6 @@ async function compare(systems: readonly System[], rounds: number): Promise<void
 
 export function run(_: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
   const rounds = countOption(given, 'rounds', 5);
+  installPrograms(['iperf3']);
   return withBothSystems({ name: 'network', hostCount: 3, managerCount: 1 }, (systems) => compare(systems, rounds));
 }

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
@@ -38,4 +38,17 @@ function download(name: string): string {
   const file = readdirSync(target).find((one) => one.startsWith(`${name}_`) && one.endsWith('.deb'));
   if (file === undefined) throw new Error(`apt-get did not download ${name}`);
   return join(target, file);
+}
+
+/** Installs the missing programs from Debian's packages of the same names. Unlike `fetchPrograms`, this brings their libraries. */
+export function installPrograms(names: readonly string[]): void {
+  const missing = names.filter((name) => spawnSync(name, ['--version']).error !== undefined);
+  if (missing.length === 0) return;
+  // Without a terminal to ask at, iperf3's package does not start its daemon.
+  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
+  const apt = (...args: readonly string[]): void => {
+    execFileSync('apt-get', ['-q', '-y', ...args], { env, stdio: ['ignore', 'ignore', 'inherit'] });
+  };
+  apt('update');
+  apt('install', '--no-install-recommends', ...missing);
 }
