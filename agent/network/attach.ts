@@ -23,7 +23,7 @@ interface InterfaceConfig {
   readonly mtu: number;
 }
 
-interface VethConfig extends InterfaceConfig {
+export interface VethConfig extends InterfaceConfig {
   /** The name of the outer end. */
   readonly port: string;
   readonly bridge: string;

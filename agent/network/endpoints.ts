@@ -1,5 +1,7 @@
+import { problemsOfLimitedNetwork } from '../../proto/model/bandwidth.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { Netlink, changeLink, changePort, isNamespace, removeLink, type PortChange } from '../host/index.ts';
+import { applyLimits, attachShaped, detachShaped, unshapedEndpoints } from './bandwidth/shaper.ts';
 import type { BaseContext } from './base-context.ts';
 import type { Context } from './context.ts';
 import { mtuOf } from './host-plan.ts';
@@ -12,8 +14,10 @@ import { rateOf } from './rate.ts';
 import { isIccEnabled, isOverlay, type EndpointRecord, type NetworkRecord, type SandboxRecord } from './records.ts';
 import { bridgeCallsIptables } from './sysctl.ts';
 
-export async function attachEndpoint(context: Context, path: string, record: EndpointRecord): Promise<void> {
+export async function attachEndpoint(context: Context, sandbox: SandboxRecord, record: EndpointRecord): Promise<void> {
+  const { path, request } = sandbox;
   const { endpoint, port, attachment } = record;
+  if (request.bandwidth !== undefined) requireLimitable(context, [record]);
   const network = context.model.network(endpoint.networkId);
   const rate = rateOf(attachment);
   const config = { namespace: path, device: endpoint.device, mac: endpoint.mac };
@@ -26,7 +30,8 @@ export async function attachEndpoint(context: Context, path: string, record: End
     const [bridge, portOptions] = isOverlay(network) ? [overlayBridge] : [network.device, portOptionsOf(network)];
     const reconciler = await namespaceOf(context, network);
     await reconciler.exclusive(async (netlink) => {
-      await attachVeth(netlink, { ...config, port, bridge, portOptions, mtu: endpointMtu(context, network) });
+      const veth = { ...config, port, bridge, portOptions, mtu: endpointMtu(context, network) };
+      await (request.bandwidth ? attachShaped(netlink, veth, request.bandwidth) : attachVeth(netlink, veth));
       if (rate !== undefined) await limitDevice(netlink, port, rate);
     });
   }
@@ -34,6 +39,20 @@ export async function attachEndpoint(context: Context, path: string, record: End
   if (rate === undefined) return;
   using inside = Netlink.open(path);
   await limitDevice(inside, endpoint.device, rate);
+}
+
+export function requireLimitable({ model }: BaseContext, endpoints: readonly EndpointRecord[]): void {
+  const [problem] = endpoints.flatMap(({ endpoint }) => problemsOfLimitedNetwork(model.network(endpoint.networkId)));
+  if (problem !== undefined) throw new AppError('unsupported', problem);
+}
+
+/** Applies a container's bandwidth limits, and returns the endpoints that had to be attached to its shaper. */
+export async function shapeEndpoints(context: Context, sandbox: SandboxRecord): Promise<EndpointRecord[]> {
+  if (sandbox.request.bandwidth === undefined) return [];
+  await applyLimits(sandbox, sandbox.request.bandwidth);
+  const unshaped = await unshapedEndpoints(sandbox);
+  for (const record of unshaped) await attachEndpoint(context, sandbox, record);
+  return unshaped;
 }
 
 function macvlanMode({ name, options }: NetworkRecord): 'private' | 'vepa' | 'bridge' | 'passthru' {
@@ -104,17 +123,20 @@ export async function detachEndpoint(
   const network = context.model.networks.get(endpoint.networkId);
   const reconciler = network?.driver === 'overlay' ? context.overlays.reconciler(network.id) : context.host;
   await reconciler?.exclusive((netlink) => netlink.applyAll([removeLink(port)], ['ENODEV']));
+  await detachShaped(path, endpoint.device);
 }
 
 /** Restores a container's missing interfaces, addresses and routes, and returns their descriptions. Additions stay. */
-export async function repairEndpoints(context: Context, { path, endpoints }: SandboxRecord): Promise<string[]> {
+export async function repairEndpoints(context: Context, sandbox: SandboxRecord): Promise<string[]> {
+  const { path, endpoints } = sandbox;
+  const cut = (await shapeEndpoints(context, sandbox)).map(({ endpoint }) => `${endpoint.device} is disconnected`);
   const before = await readInside(path, endpoints);
-  const lost = containerNetworkDrift(endpoints, before);
+  const lost = [...cut, ...containerNetworkDrift(endpoints, before)];
   if (lost.length === 0) return [];
   for (const record of endpoints) {
     if (before.devices.some(({ name }) => name === record.endpoint.device))
       await configureDevice(path, record.endpoint);
-    else await attachEndpoint(context, path, record);
+    else await attachEndpoint(context, sandbox, record);
   }
   await setRoutes(path, missingRoutes(endpoints, await readInside(path, endpoints)));
   return lost;

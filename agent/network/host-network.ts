@@ -7,9 +7,11 @@ import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedServ
 import { Notifier, type Clock, type Input, type Reconciler } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import type { Bandwidth } from '../../proto/model/bandwidth.ts';
 import { hasInactiveEncryption, inactiveEncryptionMessage } from '../../proto/model/encryption.ts';
 import type { Observation } from '../../proto/model/index.ts';
 import { Netlink, changeLink, deleteNamespace, hasIpv6, removeLink } from '../host/index.ts';
+import { shaperOf } from './bandwidth/shaper.ts';
 import type { BaseContext } from './base-context.ts';
 import type { Context } from './context.ts';
 import { Firewall } from './firewall.ts';
@@ -246,6 +248,10 @@ export class HostNetwork implements ContainerNetwork {
     return this.#sandboxes.rename(containerId, name);
   }
 
+  limitBandwidth(containerId: string, bandwidth: Bandwidth): Promise<void> {
+    return this.#sandboxes.limitBandwidth(containerId, bandwidth);
+  }
+
   sandbox(containerId: string): Sandbox | undefined {
     return this.#sandboxes.sandbox(containerId);
   }
@@ -407,7 +413,8 @@ async function prepareHost({ model, hostNetlink, namespaces, report }: BaseConte
   }
   // A crash between creating a namespace and saving its record leaves it behind.
   const overlays = [...model.networks.values()].filter(isOverlay).map(({ id }) => overlayNamespaceOf(id));
-  const known = new Set([wireguardNamespace, ...model.sandboxes.keys(), ...overlays]);
+  const containers = [...model.sandboxes.keys()];
+  const known = new Set([wireguardNamespace, ...containers, ...containers.map(shaperOf), ...overlays]);
   const names = existsSync(namespaces) ? readdirSync(namespaces) : [];
   for (const name of names) if (!known.has(name)) deleteNamespace(join(namespaces, name));
 }

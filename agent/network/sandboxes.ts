@@ -1,13 +1,22 @@
 import { join } from 'node:path';
 import type { Reconciler } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { hasBandwidthLimit, type Bandwidth } from '../../proto/model/bandwidth.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { createNamespace, createOwnedNamespace, deleteNamespace, isNamespace } from '../host/index.ts';
+import { applyLimits, shaperOf } from './bandwidth/shaper.ts';
 import { ContainerReconciler } from './container-reconciler.ts';
 import { defaultRoutes } from './container-state.ts';
 import type { Context } from './context.ts';
 import { EndpointAllocator } from './endpoint-allocator.ts';
-import { attachEndpoint, detachEndpoint, repairEndpoints, updateMtus } from './endpoints.ts';
+import {
+  attachEndpoint,
+  detachEndpoint,
+  repairEndpoints,
+  requireLimitable,
+  shapeEndpoints,
+  updateMtus,
+} from './endpoints.ts';
 import { isEncrypted } from './host-plan.ts';
 import { HostPorts } from './host-ports.ts';
 import { readIfExists, type HostResolver } from './host-resolver.ts';
@@ -104,7 +113,7 @@ export class Sandboxes {
       const after = { ...before, endpoints: [...before.endpoints, ...added] };
       this.#context.model.reserveSandbox(after);
       try {
-        for (const record of added) await attachEndpoint(this.#context, before.path, record);
+        for (const record of added) await attachEndpoint(this.#context, before, record);
         await this.#commit(after);
       } catch (error) {
         await this.#revert(before, added);
@@ -144,6 +153,20 @@ export class Sandboxes {
       }));
       const request = { ...record.request, containerName: name };
       await this.#context.model.saveSandbox({ ...record, request, endpoints });
+    });
+  }
+
+  limitBandwidth(containerId: string, bandwidth: Bandwidth): Promise<void> {
+    return this.#lock.run(containerId, async () => {
+      const { model } = this.#context;
+      if (!hasBandwidthLimit(bandwidth) && model.sandboxes.get(containerId)?.request.bandwidth === undefined) return;
+      const before = this.#live(containerId);
+      const after = { ...before, request: { ...before.request, bandwidth } };
+      requireLimitable(this.#context, before.endpoints);
+      // This fails on a kernel that cannot enforce limits, before the record says that it must.
+      await applyLimits(before, bandwidth);
+      await model.saveSandbox(after);
+      await shapeEndpoints(this.#context, after);
     });
   }
 
@@ -254,8 +277,9 @@ export class Sandboxes {
       else await createOwnedNamespace(path, request.idMap);
       setSysctls(path, { ...defaultSysctls, ...request.sysctls });
       await configureDevice(path, { device: 'lo', ipv4: '', ipv6: '' });
+      if (request.bandwidth !== undefined) await applyLimits(record, request.bandwidth);
       // In order, because programs announce the address of the first interface that the kernel lists.
-      for (const endpoint of endpoints) await attachEndpoint(this.#context, path, endpoint);
+      for (const endpoint of endpoints) await attachEndpoint(this.#context, record, endpoint);
       return await this.#commit(record, { isNew: true });
     } catch (error) {
       await this.#tearDownNow(record);
@@ -387,6 +411,8 @@ export class Sandboxes {
     if (record.endpoints.length === 0) return;
     await this.#context.model.saveSandbox(await this.#startServices(record));
     await attempted(this.#reconcilers.get(containerId)?.applied());
+    // The previous agent may have stopped in the middle of a change of limits.
+    await shapeEndpoints(this.#context, record);
   }
 
   async #tearDownNow(record: SandboxRecord): Promise<void> {
@@ -405,6 +431,7 @@ export class Sandboxes {
       // This deletes the interfaces in one batch; one at a time, each would cost an RCU grace period of 20 ms or more. If a
       // process keeps the namespace alive, the namespace reconcilers remove its bridge ports.
       deleteNamespace(record.path);
+      if (isNamespace(shaperOf(record.path))) deleteNamespace(shaperOf(record.path));
     }
   }
 

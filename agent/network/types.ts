@@ -1,6 +1,7 @@
 /** The network's interface for the runtime, which gets a configured namespace before a container's first process starts. */
 
 import type { Input } from '../../proto/base/index.ts';
+import type { Bandwidth } from '../../proto/model/bandwidth.ts';
 import type { IdMap } from '../host/index.ts';
 
 /** The sandbox of the ingress proxy. It has only the overlays that it is connected to: no gateway, DNS, names or load balancing. */
@@ -63,6 +64,8 @@ export interface SandboxRequest {
   readonly idMap?: IdMap | undefined;
   /** The container has `CAP_NET_ADMIN`, so addresses and routes that it removes are not restored. */
   readonly ownMaster?: boolean;
+  /** Present if the container has had a limit since it started. */
+  readonly bandwidth?: Bandwidth;
   /** The addresses of earlier runs, by network ID. The container gets them again if they are free. */
   readonly previous?: Readonly<Record<string, EndpointAddresses>> | undefined;
 }
@@ -111,6 +114,8 @@ export interface ContainerNetwork {
   disconnect(containerId: string, network: string): Promise<void>;
   /** Changes the DNS name of a running container. */
   rename(containerId: string, name: string): Promise<void>;
+  /** Replaces the bandwidth limits of a running container. Its connections stay open. */
+  limitBandwidth(containerId: string, bandwidth: Bandwidth): Promise<void>;
   sandbox(containerId: string): Sandbox | undefined;
   /** Reports that the `resolvConf` of sandboxes may have changed. */
   readonly resolverChanges?: Input;

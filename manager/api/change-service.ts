@@ -1,5 +1,6 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
+import { hasBandwidthLimit, problemsOfLimitedNetwork } from '../../proto/model/bandwidth.ts';
 import { isEqual, isJob, optionsOf, problemsOfService, type Network, type Service } from '../../proto/model/index.ts';
 import { dockerHub, registryOf } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/index.ts';
@@ -60,6 +61,10 @@ function problemsOfNetworks(spec: ServiceSpec, networks: readonly Network[]): st
     const names = networks.map((network) => `${network.spec.name} (${network.spec.driver})`).join(', ');
     const advice = alone === undefined ? 'add an overlay network' : 'remove the ports';
     problems.push(`service ${spec.name} publishes ports, which network ${names} does not support; ${advice}`);
+  }
+  if (hasBandwidthLimit(spec.task.limits)) {
+    const unlimitable = networks.flatMap((network) => problemsOfLimitedNetwork(network.spec));
+    problems.push(...unlimitable.map((problem) => `service ${spec.name}: ${problem}`));
   }
   if (new Set(networks.map((network) => network.id)).size < networks.length) {
     problems.push(`service ${spec.name} lists the same network twice`);

@@ -1,6 +1,7 @@
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
 import type { UpdatePolicy } from '../gen/tallship/v1/UpdatePolicy.ts';
+import { hasBandwidthLimit, problemsOfBandwidth } from './bandwidth.ts';
 import { parseConstraint } from './constraint.ts';
 import { parseAddress } from './cidr.ts';
 import { problemsOfGenericResources } from './generic-resources.ts';
@@ -79,8 +80,9 @@ function problemsOfAddresses({ mode, replicas, update, rollback, task }: Service
   return problems;
 }
 
-function problemsOfResources({ limits, reservations }: TaskSpec): string[] {
-  const problems: string[] = [];
+function problemsOfResources({ limits, reservations, container }: TaskSpec): string[] {
+  const problems = problemsOfBandwidth(limits, container.networkMode);
+  if (hasBandwidthLimit(reservations)) problems.push('bandwidth can be limited, but not reserved');
   if (limits.memoryBytes !== 0 && limits.memoryBytes < memoryBytesMin) {
     problems.push(`the memory limit ${limits.memoryBytes} is below the minimum of ${memoryBytesMin} bytes`);
   }

@@ -22,6 +22,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   flows: () => import('./flows.ts'),
   network: () => import('./network.ts'),
   'network-scale': () => import('./network-scale.ts'),
+  bandwidth: () => import('./bandwidth.ts'),
   encryption: () => import('./encryption.ts'),
   ingress: () => import('./ingress.ts'),
   runtime: () => import('./runtime.ts'),

@@ -37,6 +37,7 @@ type Methods =
   | 'tearDown'
   | 'connect'
   | 'disconnect'
+  | 'limitBandwidth'
   | 'serve'
   | 'createNetwork'
   | 'removeNetwork'

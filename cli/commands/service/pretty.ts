@@ -5,6 +5,7 @@ import { isGlobal, type Service } from '../../../proto/model/index.ts';
 import type { Control } from '../../client/control.ts';
 import { withNames } from '../../../proto/model/stack.ts';
 import { renderOutline, type Outline } from '../../output/outline.ts';
+import { formatBitRate } from '../../../proto/model/bandwidth.ts';
 import { binarySize, pairLines } from '../../output/units.ts';
 import { portsOf } from './show.ts';
 import { referenceNames } from './update.ts';
@@ -82,11 +83,14 @@ function policyOutline(policy: UpdatePolicy): Outline {
   };
 }
 
-function resourcesOutline({ nanoCpus, memoryBytes, pids }: Resources): Outline {
+function resourcesOutline(resources: Resources): Outline {
+  const { nanoCpus, memoryBytes, pids, inboundBitsPerSecond, outboundBitsPerSecond } = resources;
   return {
     CPU: nanoCpus / 1e9 || undefined,
     Memory: memoryBytes === 0 ? undefined : binarySize(memoryBytes),
     PIDs: pids || undefined,
+    'Bandwidth in': inboundBitsPerSecond ? formatBitRate(inboundBitsPerSecond) : undefined,
+    'Bandwidth out': outboundBitsPerSecond ? formatBitRate(outboundBitsPerSecond) : undefined,
   };
 }
 

@@ -12,6 +12,11 @@ export interface ResourcesInput {
    */
   'pids'?: (number);
   /**
+   * Only as limits: what a task receives and sends over all of its networks. Absent: none.
+   */
+  'inboundBitsPerSecond'?: (number | string | Long);
+  'outboundBitsPerSecond'?: (number | string | Long);
+  /**
    * What a node offers or a task reserves. Not valid as a limit.
    */
   'generic'?: (_tallship_v1_GenericResourceInput)[];
@@ -24,6 +29,11 @@ export interface Resources {
    * Only as a limit; 0: none.
    */
   'pids': (number);
+  /**
+   * Only as limits: what a task receives and sends over all of its networks. Absent: none.
+   */
+  'inboundBitsPerSecond'?: (number);
+  'outboundBitsPerSecond'?: (number);
   /**
    * What a node offers or a task reserves. Not valid as a limit.
    */
