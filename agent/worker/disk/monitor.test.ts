@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { statfsSync } from 'node:fs';
 import { test } from 'node:test';
 import { createLog } from '../../../proto/base/index.ts';
 import { VirtualClock } from '../../../proto/base/virtual-clock.ts';
 import { DiskMonitor } from './monitor.ts';
+import { fullestOf } from './space.ts';
 
 test('a full pool is reported while it lasts, and does not keep tasks off the node', async (t) => {
   const pool = { isFull: true };
@@ -22,4 +24,26 @@ test('a full pool is reported while it lasts, and does not keep tasks off the no
   pool.isFull = false;
   await monitor.start();
   assert.deepEqual([monitor.describe(), changes], [{}, 2]);
+});
+
+test('the statistics have the fullest file system, without the blocks that are reserved for root', async (t) => {
+  const large = { blocks: 1000, bfree: 500, bavail: 500, bsize: 10 };
+  const small = { blocks: 100, bfree: 15, bavail: 10, bsize: 10 };
+  const virtual = { blocks: 0, bfree: 0, bavail: 0, bsize: 10 };
+  assert.deepEqual(fullestOf([virtual, large, small]), { diskBytes: 850, diskTotalBytes: 950 });
+
+  const monitor = new DiskMonitor({
+    stateDirectory: import.meta.dirname,
+    disk: { minFree: '0', collectImages: false, unusedImageHours: 1 },
+    collector: { collect: () => assert.fail() },
+    onChange: () => undefined,
+    clock: new VirtualClock(),
+    log: createLog({ component: 'test', level: 'silent' }),
+  });
+  t.after(() => monitor.stop());
+  assert.equal(monitor.usage(), undefined);
+  await monitor.start();
+  const { diskBytes = 0, diskTotalBytes = 0 } = monitor.usage() ?? {};
+  const { blocks, bsize } = statfsSync(import.meta.dirname);
+  assert.ok(diskBytes > 0 && diskBytes <= diskTotalBytes && diskTotalBytes <= blocks * bsize);
 });

@@ -1,9 +1,10 @@
+import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import type { Pool } from '../../volume/index.ts';
 import type { DiskOptions, ImageCollector } from './collector.ts';
-import { margins, shortageOf } from './space.ts';
+import { fullestOf, margins, shortageOf, type DiskStats } from './space.ts';
 
 export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
   readonly stateDirectory: string;
@@ -27,6 +28,8 @@ export class DiskMonitor {
   #pressure: string | undefined;
   #isPoolFull = false;
   #collectedMs: number;
+  /** By task directory, from the last check. */
+  readonly #spaces = new Map<string, StatsFs>();
 
   constructor(options: DiskMonitorOptions) {
     const { clock, log } = options;
@@ -54,6 +57,11 @@ export class DiskMonitor {
       ...(this.#pressure !== undefined && { diskPressure: this.#pressure }),
       ...(this.#isPoolFull && { poolPressure: 'the pool of replicated volumes is almost full, and cannot grow' }),
     };
+  }
+
+  /** For the node's statistics. */
+  usage(): DiskStats | undefined {
+    return fullestOf([...this.#spaces.values()]);
   }
 
   async #check(): Promise<void> {
@@ -88,6 +96,8 @@ export class DiskMonitor {
   async #shortage(name: string, margin: number): Promise<string | undefined> {
     const path = join(this.#options.stateDirectory, name);
     const space = await statfs(path).catch(() => undefined);
+    if (space === undefined) this.#spaces.delete(name);
+    else this.#spaces.set(name, space);
     const shortage = space && shortageOf(space, this.#options.disk.minFree, margin);
     return shortage && `${path} is low on ${shortage}`;
   }

@@ -1,3 +1,4 @@
+import type { StatsFs } from 'node:fs';
 import type { DiskUsage, Space } from '../../../proto/base/free-space.ts';
 import { parseSize } from '../../../proto/base/size.ts';
 
@@ -30,4 +31,22 @@ export function shortageOf(space: Space, minFree: string | undefined, margin: nu
   const { bytes, inodes } = minimumOf(space, minFree);
   if (space.bavail * space.bsize < bytes * margin) return 'space';
   return space.ffree < inodes * margin ? 'inodes' : undefined;
+}
+
+export interface DiskStats {
+  readonly diskBytes: number;
+  readonly diskTotalBytes: number;
+}
+
+/** As in `df`, blocks that are reserved for root count neither as used nor as free. */
+export function fullestOf(
+  spaces: readonly Pick<StatsFs, 'blocks' | 'bfree' | 'bavail' | 'bsize'>[],
+): DiskStats | undefined {
+  return spaces
+    .map(({ blocks, bfree, bavail, bsize }) => ({
+      diskBytes: (blocks - bfree) * bsize,
+      diskTotalBytes: (blocks - bfree + bavail) * bsize,
+    }))
+    .filter(({ diskTotalBytes }) => diskTotalBytes > 0)
+    .sort((a, b) => b.diskBytes / b.diskTotalBytes - a.diskBytes / a.diskTotalBytes)[0];
 }
