@@ -1,4 +1,4 @@
-import { actorKey, parseActor } from '../../proto/rpc/actor.ts';
+import { actorKey, parseActor, viaDashboard } from '../../proto/rpc/actor.ts';
 import { AppError, type CallContext } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
 
@@ -19,7 +19,8 @@ export function requireOperator({ peer }: CallContext, view: View): void {
 
 /** The caller's name for events. A credential's name is verified; root and managers are trusted to supply theirs. */
 export function actorOf({ peer, metadata }: CallContext): string {
-  if (typeof peer !== 'object') return peer === 'local' ? parseActor(metadata.get(actorKey)[0]) || 'local' : '';
-  if (peer.role === 'operator') return `credential:${peer.nodeId}`;
-  return (peer.role === 'manager' && parseActor(metadata.get(actorKey)[0])) || `node:${peer.nodeId}`;
+  const claimed = parseActor(metadata.get(actorKey)[0]);
+  if (typeof peer !== 'object') return peer === 'local' ? claimed || 'local' : '';
+  if (peer.role === 'operator') return `credential:${peer.nodeId}${claimed.endsWith(viaDashboard) ? viaDashboard : ''}`;
+  return (peer.role === 'manager' && claimed) || `node:${peer.nodeId}`;
 }

@@ -1,6 +1,9 @@
 /** The HTTP header and gRPC metadata key that names who is making a request. Its value is percent-encoded. */
 export const actorKey = 'tallship-actor';
 
+/** Ends the actor of a change that was made on the dashboard. */
+export const viaDashboard = '/dashboard';
+
 const actorLengthMax = 128;
 
 export function actorHeader(actor: string): Record<string, string> {
