@@ -34,9 +34,20 @@ export class Context {
   #failover: Failover | undefined;
   #remoteHasManager = true;
   #control: Promise<Control> | undefined;
+  #parent: Context | undefined;
+  #actor: string | undefined;
 
   constructor(io: Io) {
     this.io = io;
+  }
+
+  /** For a command within a command. It keeps this target and its connection, even if the current context has changed since. */
+  fork(io: Io, actor: string): Context {
+    const fork = new Context(io);
+    fork.#target = this.target;
+    fork.#parent = this;
+    fork.#actor = actor;
+    return fork;
   }
 
   /** Called before the action of `command`, such as `volume ls`. */
@@ -92,7 +103,7 @@ export class Context {
   async engine(node = this.node, { isBulk = false } = {}): Promise<Engine> {
     const { Engine, localDialer } = await import('./client/engine.ts');
     const dialer = node === undefined && !this.isRemote ? localDialer(this.io) : await this.#remoteDialer(node, isBulk);
-    return new Engine(dialer, this.io.signal, actorOf(this.io, this.target));
+    return new Engine(dialer, this.io.signal, this.#actor ?? actorOf(this.io, this.target));
   }
 
   /** The Engine API of a manager, which serves the cluster's objects in Docker's form. */
@@ -114,7 +125,7 @@ export class Context {
 
   async #openControl(): Promise<Control> {
     const { manager, managerSocket } = settingsOf(this.io);
-    const actor = actorOf(this.io, this.target);
+    const actor = this.#actor ?? actorOf(this.io, this.target);
     const { Control } = await import('./client/control.ts');
     if (!this.isRemote && (manager !== undefined || !isDenied(managerSocket))) return new Control(this.io, actor);
     const { openRelay } = await import('./client/remote/relay.ts');
@@ -131,6 +142,7 @@ export class Context {
 
   /** Only contexts learn, and not those of a socket, which may be forwarded to another cluster each time. */
   async #openFailover(): Promise<Failover | undefined> {
+    if (this.#parent !== undefined) return this.#parent.#openFailover();
     const { name, endpoints } = this.target;
     if (name === undefined || !this.isRemote || endpoints.some(({ kind }) => kind === 'unix')) return undefined;
     const { Failover } = await import('./machine/failover.ts');
@@ -138,6 +150,7 @@ export class Context {
   }
 
   async #openRemote(): Promise<Remote> {
+    if (this.#parent !== undefined) return this.#parent.#openRemote();
     const { Remote } = await import('./client/remote/remote.ts');
     // Members of the socket group reach the local manager through the agent.
     const local: Target = { ...this.target, endpoints: [{ kind: 'unix', path: settingsOf(this.io).agentSocket }] };

@@ -5,17 +5,32 @@ import { note, print } from '../base/io.ts';
 
 export function dashboardCommand(context: Context): Command {
   return new Command('dashboard')
-    .description('Serve a live, read-only map of the cluster on this computer, and print its URL')
+    .description('Serve a live dashboard of the cluster on this computer, and print its URL')
     .option('-p, --port <port>', 'port on 127.0.0.1 (default: a free one)', parsePort)
-    .action(async ({ port = 0 }: { port?: number }) => {
+    .option('--allow-changes', 'let the page scale, restart, roll back and drain (default: read-only)')
+    .action(async ({ port = 0, allowChanges }: { port?: number; allowChanges?: boolean }) => {
       const { io } = context;
       const { startDashboard } = await import('../dashboard/index.ts');
-      const server = await startDashboard(context, port);
+      const server = await startDashboard(context, port, allowChanges ? runCommand : undefined);
       print(io, server.url);
       note(io, 'Open this URL in a browser. It contains an access token, so keep it private. Press Ctrl-C to stop.');
+      if (allowChanges) note(io, 'Anyone on this computer who has the URL can change the cluster in your name.');
       if (!io.signal.aborted) await once(io.signal, 'abort');
       server.close();
     });
+}
+
+/** The page's actions are these commands, so they have the same checks and warnings. */
+async function runCommand(context: Context, [group, ...args]: readonly string[]): Promise<void> {
+  const load = async (): Promise<Command> => {
+    if (group === 'node') return (await import('./node.ts')).nodeCommand(context);
+    if (group === 'stack') return (await import('./stack/index.ts')).stackCommand(context);
+    return (await import('./service/index.ts')).serviceCommand(context);
+  };
+  const command = await load();
+  // A usage error must not end the dashboard's process.
+  for (const one of [command, ...command.commands]) one.exitOverride();
+  await command.parseAsync(args, { from: 'user' });
 }
 
 function parsePort(text: string): number {

@@ -26,6 +26,8 @@ export interface Named {
 }
 
 export interface Host extends Named {
+  /** Absent while it takes tasks. */
+  readonly availability?: 'pause' | 'drain' | undefined;
   readonly address: string;
   readonly role: string;
   readonly state: string;

@@ -1,5 +1,6 @@
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Responses, TraceRequest } from './api.ts';
+import { actionNames, type ActionRequest, type LogBatch, type LogQuery, type TableResponses } from './tables-api.ts';
 
 export interface Query {
   /** Undefined for the present. */
@@ -7,7 +8,7 @@ export interface Query {
   readonly signal: AbortSignal;
 }
 
-/** Everything that the page can ask for. None of it changes the cluster. */
+/** Everything that the map and its panel can ask for. None of it changes the cluster. */
 export interface Source {
   snapshot(query: Query): Promise<Responses['snapshot']>;
   history(query: Query): Promise<Responses['history']>;
@@ -16,17 +17,45 @@ export interface Source {
   trace(request: TraceRequest): Promise<Responses['trace']>;
 }
 
-/** A trace sends packets, so following a link must not start one. */
-export function methodOf(path: string): 'GET' | 'POST' {
-  return path === 'api/trace' ? 'POST' : 'GET';
+/** What the other views ask for. It is about the present, and changes nothing either. */
+export interface Tables {
+  resources(): Promise<TableResponses['resources']>;
+  volumes(): Promise<TableResponses['volumes']>;
+  domains(): Promise<TableResponses['domains']>;
+  log(query: LogQuery, signal: AbortSignal): AsyncIterable<LogBatch>;
 }
 
-export function callSource(
-  source: Source,
+export interface Actions {
+  readonly actor: string;
+  plan(request: ActionRequest): Promise<TableResponses['plan']>;
+  apply(ticket: string): Promise<TableResponses['apply']>;
+}
+
+export interface Backend {
+  readonly source: Source;
+  readonly tables?: Tables | undefined;
+  /** Absent if the dashboard is read-only. */
+  readonly actions?: Actions | undefined;
+}
+
+export function isAction(path: string): boolean {
+  return path === 'api/plan' || path === 'api/apply';
+}
+
+/** A trace sends packets, so following a link must not start one. */
+export function methodOf(path: string): 'GET' | 'POST' {
+  return path === 'api/trace' || isAction(path) ? 'POST' : 'GET';
+}
+
+/** Resolves to a value, or to an async iterable of values. */
+export async function callBackend(
+  backend: Backend,
   path: string,
   parameters: URLSearchParams,
   signal: AbortSignal,
 ): Promise<unknown> {
+  const { source } = backend;
+  const tables = (): Tables => backend.tables ?? noSuchPage();
   const read = (name: string, pattern: RegExp, expected: string): string => {
     const value = parameters.get(name) ?? '';
     if (!pattern.test(value)) throw new AppError('invalid', `the parameter "${name}" must be ${expected}`);
@@ -52,7 +81,41 @@ export function callSource(
           ? read('untestedPort', /^\d+\/\w+$/, 'a port such as 53/udp')
           : undefined,
       });
+    case 'api/resources':
+      return tables().resources();
+    case 'api/volumes':
+      return tables().volumes();
+    case 'api/domains':
+      return tables().domains();
+    case 'api/log': {
+      const task = read('task', /^\w*$/, 'a slot or a short node ID');
+      const search = read('search', /^.{0,200}$/, 'one line of at most 200 characters');
+      return tables().log({ serviceId: serviceId(), task, search, untilMs: atMs }, signal);
+    }
+    case 'api/access':
+      return { actor: backend.actions?.actor };
+    case 'api/plan': {
+      const actions = requireActions(backend);
+      const action = read('action', new RegExp(`^(${actionNames.join('|')})$`), `one of ${actionNames.join(', ')}`);
+      return actions.plan({
+        action: action as ActionRequest['action'],
+        id: read('id', /^\w+$/, 'a service or node ID'),
+        replicas:
+          action === 'scale' ? Number(read('replicas', /^\d{1,6}$/, 'a whole number below a million')) : undefined,
+      });
+    }
+    case 'api/apply':
+      return requireActions(backend).apply(read('ticket', /^\w+$/, 'the ticket of a plan'));
     default:
-      throw new AppError('notFound', 'no such page');
+      return noSuchPage();
   }
+}
+
+function requireActions({ actions }: Backend): Actions {
+  if (actions !== undefined) return actions;
+  throw new AppError('forbidden', 'this dashboard is read-only; start it with `tsctl dashboard --allow-changes`');
+}
+
+function noSuchPage(): never {
+  throw new AppError('notFound', 'no such page');
 }

@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { extname } from 'node:path';
+import { pipeline } from 'node:stream/promises';
 import { AppError, errorCodes, toAppError } from '../../proto/rpc/error.ts';
 import type { Assets } from './assets.ts';
-import { callSource, methodOf, type Source } from './routes.ts';
+import { callBackend, isAction, methodOf, type Backend } from './routes.ts';
 
 export interface DashboardServer {
   /** Contains the token. */
@@ -13,16 +14,15 @@ export interface DashboardServer {
   readonly close: () => void;
 }
 
-interface ServerOptions {
+interface ServerOptions extends Backend {
   /** 0 picks a free port. */
   readonly port: number;
   readonly assets: Assets;
-  readonly source: Source;
 }
 
 interface Reply {
   readonly status: number;
-  readonly body: string | Buffer;
+  readonly body: string | Buffer | AsyncIterable<unknown>;
   readonly extension?: string;
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -33,10 +33,12 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.css': 'text/css',
   '.svg': 'image/svg+xml',
   '.json': 'application/json',
+  '.ndjson': 'application/x-ndjson',
 };
 
 const securityHeaders = {
   'content-security-policy': "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
   'x-content-type-options': 'nosniff',
   // With no-referrer, a browser may send `Origin: null` on the page's own POST requests.
@@ -75,7 +77,7 @@ export async function serveDashboard(options: ServerOptions): Promise<DashboardS
 async function answer(
   { headers: { host = '', origin }, url = '', method }: IncomingMessage,
   token: string,
-  { assets, source }: ServerOptions,
+  { assets, ...backend }: ServerOptions,
   signal: AbortSignal,
 ): Promise<Reply> {
   if (!loopbackHost.test(host)) return { status: 403, body: 'the Host header must be 127.0.0.1 or localhost' };
@@ -89,11 +91,18 @@ async function answer(
   if (path === undefined) return { status: 307, body: '', headers: { location: `/${token}/` } };
   const allow = methodOf(path);
   if ((method === 'HEAD' ? 'GET' : method) !== allow) return { status: 405, body: `use ${allow}`, headers: { allow } };
+  // Browsers send it with every POST, so a request without one is not the page's.
+  if (isAction(path) && origin === undefined) return { status: 403, body: 'changes need an Origin header' };
   const name = path || 'index.html';
   const asset = assets.get(name);
   if (asset !== undefined) return { status: 200, body: asset, extension: extname(name) };
-  const result = await callSource(source, path, new URLSearchParams(query), signal);
+  const result = await callBackend(backend, path, new URLSearchParams(query), signal);
+  if (isStream(result)) return { status: 200, body: result, extension: '.ndjson' };
   return { status: 200, body: JSON.stringify(result), extension: '.json' };
+}
+
+function isStream(value: unknown): value is AsyncIterable<unknown> {
+  return Symbol.asyncIterator in Object(value);
 }
 
 function isSame(a: Buffer, b: Buffer): boolean {
@@ -110,5 +119,12 @@ function errorReply(error: unknown): Reply {
 
 function send(response: ServerResponse, { status, body, extension = '', headers }: Reply): void {
   const type = `${contentTypes[extension] ?? 'text/plain'}; charset=utf-8`;
-  response.writeHead(status, { ...securityHeaders, ...headers, 'content-type': type }).end(body);
+  response.writeHead(status, { ...securityHeaders, ...headers, 'content-type': type });
+  // It fails only when the page has gone away.
+  if (isStream(body)) pipeline(jsonLines(body), response).catch(() => undefined);
+  else response.end(body);
+}
+
+async function* jsonLines(values: AsyncIterable<unknown>): AsyncGenerator<string> {
+  for await (const value of values) yield `${JSON.stringify(value)}\n`;
 }

@@ -17,6 +17,7 @@ const usage = `usage: lab [--name NAME] [--root DIR] COMMAND …
   status                                   show hosts, addresses and network faults
   exec HOST [COMMAND…]                     run a command on a host as root (default: a shell)
   dashboard [HOST] [--port PORT]           serve the dashboard on this machine, through a manager (h1)
+            [--allow-changes]              let its page change the cluster
   cut A [B] [--loss PERCENT]               partition A from B or from all hosts, or add packet loss
   heal [A] [B]                             remove network faults
   pause HOST, resume HOST                  freeze or resume all processes on a host
@@ -44,6 +45,7 @@ async function main(args: string[]): Promise<number> {
       bare: { type: 'boolean', default: false },
       loss: { type: 'string', default: '100' },
       port: { type: 'string', default: '0' },
+      'allow-changes': { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
@@ -67,7 +69,10 @@ async function main(args: string[]): Promise<number> {
   }
   const lab = await loadLab(values.name, values.root);
   if (verb === 'exec') return execAttached(lab, host(lab, names[0]), commandOrShell(args.slice(execAt + 2)));
-  if (verb === 'dashboard') return runDashboard(lab, host(lab, names[0] ?? 'h1'), values.port);
+  if (verb === 'dashboard') {
+    const flags = ['--port', values.port, ...(values['allow-changes'] ? ['--allow-changes'] : [])];
+    return runDashboard(lab, host(lab, names[0] ?? 'h1'), flags);
+  }
   return change(lab, verb, names, {
     lossPercent: count(values.loss, 1, 100, '--loss'),
     role: values.bare ? 'bare' : 'agent',

@@ -84,7 +84,7 @@ export function problemOf({ error, items }: BackupRun): string {
   return `${first.name}: ${first.error}${failed.length > 1 ? ` (and ${failed.length - 1} more)` : ''}`;
 }
 
-const overdueMs = 3_600_000;
+export const overdueMs = 3_600_000;
 
 /** What an operator should know about backups that are on, in one sentence. */
 export function backupProblem(

@@ -59,7 +59,7 @@ export function planStack(wanted: StackSpecs, stored: StoredStack): StackPlan {
     secrets: stepsOf(wanted.secrets, stored.secrets, keepData),
     configs: stepsOf(wanted.configs, stored.configs, keepData),
     services: stepsOf(wanted.services, stored.services, preserveDeployedFields, (before, after) =>
-      differencesOf(readable(before), readable(after), ''),
+      specDifferences(before, after),
     ),
   };
 }
@@ -115,6 +115,10 @@ function stepsOf<Spec extends { readonly name: string }>(
   });
   const extra = [...byName.values()].map((one) => ({ action: 'extra', name: one.spec.name, stored: one }) as const);
   return [...steps, ...extra];
+}
+
+export function specDifferences(before: ServiceSpec, after: ServiceSpec): string[] {
+  return differencesOf(readable(before), readable(after), '');
 }
 
 /**

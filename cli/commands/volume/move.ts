@@ -110,7 +110,8 @@ async function poll(context: Context, { id }: VolumeMoveStatus, delayMs = pollPe
   return callOrRefuse(await context.control(), 'moveVolume', { id });
 }
 
-async function copiesOn(context: Context, { id }: Node): Promise<VolumeCopy[]> {
+/** The data that a node's tasks are or may become pinned to. */
+export async function copiesOn(context: Context, { id }: Node): Promise<VolumeCopy[]> {
   const copies = await listVolumeCopies(await context.control());
   return copies.filter(({ nodeId, status }) => nodeId === id && !['stale', 'unpinned', 'missing'].includes(status));
 }
@@ -141,8 +142,8 @@ export async function moveVolumesOff(context: Context, node: Node): Promise<void
 export async function moveReplicatedOff(context: Context, node: Node): Promise<void> {
   if (node.status.state !== 'READY') return;
   const tried = new Set<string>();
-  for (const { source, services, protection } of await copiesOn(context, node)) {
-    if (services.length === 0 || tried.has(source) || volumeOptionsOf(protection?.labels ?? {}).copies === 1) continue;
+  for (const { source } of (await copiesOn(context, node)).filter((copy) => movesWithDrain(node, copy))) {
+    if (tried.has(source)) continue;
     try {
       for (const one of (await moveOff(context, node, source)).sources) tried.add(one);
     } catch (error) {
@@ -151,6 +152,10 @@ export async function moveReplicatedOff(context: Context, node: Node): Promise<v
       note(context.io, `warning: ${toAppError(error).message}`);
     }
   }
+}
+
+export function movesWithDrain({ status }: Node, { services, protection }: VolumeCopy): boolean {
+  return status.state === 'READY' && services.length > 0 && volumeOptionsOf(protection?.labels ?? {}).copies > 1;
 }
 
 function noteUnchanged({ io }: Context, { description }: Node): void {

@@ -1,18 +1,24 @@
 import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '../../../proto/model/telemetry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
 import { objectOfKind, type Control } from '../../client/control.ts';
 import { watchLive, type Live } from '../../client/live.ts';
 import type { Context } from '../../context.ts';
 import { explainTelemetryError } from '../../legacy/managers.ts';
 import type { History, LogLine, Outage, Snapshot, TracedPath, TraceRequest, UsageSample } from '../api.ts';
-import type { Query, Source } from '../routes.ts';
+import type { Query, Source, Tables } from '../routes.ts';
+import type { Domain, LogBatch, LogQuery, Resources, Volumes } from '../tables-api.ts';
 import { byName } from '../view/text.ts';
+import { describeDomain } from './domains.ts';
 import { Feeds } from './feeds.ts';
+import { logRequestOf, searchLog } from './log-search.ts';
 import { describeObjects, type StoredObjects } from './objects.ts';
+import { resourcesOf } from './resources.ts';
 import { recentLogs, recentReports } from './streams.ts';
 import { trace } from './trace.ts';
 import { describeTraffic } from './traffic.ts';
 import { usageOf, usageSpanMs } from './usage.ts';
+import { describeVolumes } from './volumes.ts';
 
 /** Calls are not retried here: the page reports a failure at once, and asks again. */
 const callOptions = { timeoutMs: 5000 };
@@ -24,7 +30,7 @@ const watchedKinds = ['CLUSTER', 'NETWORK', 'SERVICE', 'TASK', 'ENDPOINT'] as co
 const noObjects: StoredObjects = { nodes: [], networks: [], services: [], tasks: [], endpoints: [] };
 
 /** Answers the page through the current context. */
-export class ClusterSource implements Source {
+export class ClusterSource implements Source, Tables {
   readonly #context: Context;
   readonly #control: Control;
   readonly #objects: Feeds<Live>;
@@ -98,6 +104,34 @@ export class ClusterSource implements Source {
     return trace(this.#context, request);
   }
 
+  async resources(): Promise<Resources> {
+    const [objects, reports] = await Promise.all([
+      this.#presentObjects([]),
+      this.#reports.stat.read().catch(this.#explain),
+    ]);
+    return resourcesOf(objects, reports(), this.#nowMs());
+  }
+
+  async volumes(): Promise<Volumes> {
+    const [list, backups] = await Promise.all([
+      this.#control.api.listVolumes({}, callOptions).catch(ifTooOld),
+      this.#control.service('Backups').getBackups({}, callOptions).catch(ifTooOld),
+    ]);
+    if (list === undefined) throw new AppError('unsupported', 'the managers are too old to list volumes; upgrade them');
+    return describeVolumes(list.copies, backups, this.#nowMs());
+  }
+
+  async domains(): Promise<Domain[]> {
+    const ingress = await this.#control.service('Ingress').getIngress({}, callOptions).catch(ifTooOld);
+    return ingress?.routes.map(describeDomain) ?? [];
+  }
+
+  log(query: LogQuery, closed: AbortSignal): AsyncIterable<LogBatch> {
+    const signal = AbortSignal.any([closed, this.#control.signal]);
+    const records = resumeLogs((next) => this.#control.api.logs(next, { signal }), logRequestOf(query), signal);
+    return searchLog(records, query, signal);
+  }
+
   readonly #explain = (error: unknown): Promise<never> => explainTelemetryError(this.#control, error);
 
   #nowMs(): number {
@@ -146,6 +180,12 @@ export class ClusterSource implements Source {
     const window = { endMs: atMs, spanMs: spansMs[kind], follow: false };
     return (await Array.fromAsync(recentReports(this.#control, kind, window, signal))).flatMap((read) => read());
   }
+}
+
+/** Managers that predate a feature have none of its objects. */
+function ifTooOld(error: unknown): undefined {
+  if (toAppError(error).code !== 'unsupported') throw error;
+  return undefined;
 }
 
 function describeOutage({ startMs, endMs, state, paths, impacts }: NetworkOutage): Outage {

@@ -77,6 +77,7 @@ function describeNode({ id, description, spec, status, manager }: Node): api.Hos
     name: description.hostname || id,
     address: status.address,
     role,
+    availability: spec.availability === 'ACTIVE' ? undefined : spec.availability === 'DRAIN' ? 'drain' : 'pause',
     labels: pairLines(spec.labels),
     ...condition(),
   };

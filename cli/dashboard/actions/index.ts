@@ -1,0 +1,53 @@
+import { Writable } from 'node:stream';
+import { viaDashboard } from '../../../proto/rpc/actor.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { note } from '../../base/io.ts';
+import { actorOf } from '../../client/target.ts';
+import type { Context } from '../../context.ts';
+import type { Actions } from '../routes.ts';
+import type { Outcome } from '../tables-api.ts';
+import { prepare } from './prepare.ts';
+import { Tickets } from './tickets.ts';
+
+/** Runs a command of `tsctl`, and throws if it fails. */
+export type RunCommand = (context: Context, args: readonly string[]) => Promise<void>;
+
+const outputLengthMax = 16_000;
+const checkTimeoutMs = 5000;
+
+/** Fails for a credential that is not an admin's. */
+export async function openActions(context: Context, runCommand: RunCommand): Promise<Actions> {
+  await requireAdmin(context);
+  const actor = actorOf(context.io, context.target) + viaDashboard;
+  const run = async (args: readonly string[]): Promise<Outcome> => {
+    let output = '';
+    const stream = new Writable({
+      write(chunk: Buffer, _encoding, done) {
+        output = (output + chunk.toString()).slice(-outputLengthMax);
+        done();
+      },
+    });
+    const own = context.fork({ ...context.io, stdout: stream, stderr: stream }, actor);
+    note(context.io, `running: tsctl ${args.join(' ')}`);
+    try {
+      await runCommand(own, args);
+      return { isDone: own.exitCode === 0, output: output.trim() };
+    } catch (error) {
+      return { isDone: false, output: `${output}${toAppError(error).message}` };
+    } finally {
+      own.close();
+    }
+  };
+  return new Tickets({ actor, run, prepare: (request) => prepare(context, request) });
+}
+
+/** A manager refuses this call by role before it needs a leader. After any other error, it still checks every change. */
+async function requireAdmin(context: Context): Promise<void> {
+  const { api } = await context.control();
+  const error = await api.listCredentials({}, { timeoutMs: checkTimeoutMs }).then(() => undefined, toAppError);
+  if (error?.code !== 'forbidden') return;
+  throw new AppError(
+    'forbidden',
+    `--allow-changes needs an admin credential (${error.message}); omit it for a read-only dashboard`,
+  );
+}

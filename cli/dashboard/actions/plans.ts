@@ -1,0 +1,149 @@
+/** Says what each action would do, and which command does it. The command itself has the last word. */
+import { isGlobal, isJob, optionsOf, type Node, type Service, type Task } from '../../../proto/model/index.ts';
+import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { stoppedWarnings } from '../../../proto/model/stack-changes.ts';
+import { specDifferences } from '../../../proto/model/stack-plan.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { isActive } from '../../../proto/model/task-status.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { restartNote } from '../../commands/stack/project-copies.ts';
+import { shortName } from '../../commands/stack/select.ts';
+import { movesWithDrain } from '../../commands/volume/move.ts';
+import { listSome } from '../../output/units.ts';
+import { counted } from '../view/text.ts';
+
+export interface Step {
+  /** The arguments of `tsctl`. */
+  readonly args: readonly string[];
+  readonly effects: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+const namesMax = 8;
+
+export function refuse(reason: string): never {
+  throw new AppError('failedPrecondition', reason);
+}
+
+export function scaleStep(service: Service, replicas: number): Step {
+  const { name, replicas: before } = service.spec;
+  if (replicas === before) refuse(`${name} has ${counted(before, 'replica')} already`);
+  const change = `${replicas > before ? 'Starts' : 'Stops'} ${counted(Math.abs(replicas - before), 'task')}`;
+  return {
+    args: ['service', 'scale', '--detach', `${name}=${replicas}`],
+    effects: [`${change}: ${name} goes from ${before} to ${counted(replicas, 'replica')}.`],
+    warnings: [
+      ...(replicas === 0 ? [`${name} will be down until it is scaled up again. Its named volumes are kept.`] : []),
+      ...stoppedWarnings([service]),
+    ],
+  };
+}
+
+export function restartStep(service: Service): Step {
+  const { name, labels, mode, replicas, update } = service.spec;
+  const stack = labels[stackLabel];
+  if (!stack)
+    refuse(`${name} is in no stack, so only an update can restart it: \`tsctl service update --force ${name}\``);
+  if (optionsOf(service).schedule !== undefined)
+    refuse(`${name} runs only on its schedule; to run it now, use \`tsctl stack run\``);
+  const pace = update.parallelism === 0 ? 'all at once' : `in batches, and waits for each batch to be healthy`;
+  const key = shortName(stack, name);
+  const isSingle = !isGlobal(mode) && replicas === 1;
+  const effect = (): string => {
+    if (service.stopped) return `Starts ${name}, which is stopped.`;
+    if (isJob(mode)) return `Runs the job ${name} again.`;
+    return isSingle ? `Replaces the only task of ${name}.` : `Replaces the tasks of ${name} ${pace}.`;
+  };
+  const isInterrupted = !service.stopped && !isJob(mode) && (isSingle || update.parallelism === 0);
+  return {
+    args: ['stack', 'restart', '--detach', `--project-name=${stack}`, ...(key.startsWith('-') ? ['--'] : []), key],
+    effects: [
+      effect(),
+      'Its image, settings and named volumes stay. Files written elsewhere in its containers are lost.',
+      'Services that depend on it with `restart: true` restart too.',
+    ],
+    warnings: [
+      isInterrupted && `${name} may be down until a new task has started.`,
+      restartNote([service.spec]),
+    ].filter((one) => typeof one === 'string'),
+  };
+}
+
+/** `target` is the spec that the rollback would write. */
+export function rollbackStep({ spec, update, ...service }: Service, target: Service['spec']): Step {
+  const [from, to] = [spec, target].map(({ task }) => task.container.image.replace(/(@sha256:.{12}).*/, '$1'));
+  // Only the names, because values may be passwords.
+  const paths = specDifferences(spec, target).map((line) =>
+    line.replace(/: .*/s, '').replace(/^task\.(container\.)?/, ''),
+  );
+  const others = [...new Set(paths)].filter((path) => path !== 'image' && path !== 'replicas');
+  if (paths.length === 0) refuse(`the previous spec of ${spec.name} is the same as its current one`);
+  const isRepeat = ['ROLLING_BACK', 'ROLLBACK_PAUSED', 'ROLLBACK_COMPLETED'].includes(update.state);
+  return {
+    args: ['service', 'rollback', '--detach', spec.name],
+    effects: [
+      from === to ? `The image stays ${to}.` : `The image goes from ${from} back to ${to}.`,
+      ...(paths.includes('replicas') ? [`The replicas go from ${spec.replicas} to ${target.replicas}.`] : []),
+      ...(others.length === 0 ? [] : [`Restores the previous ${listSome(others, namesMax)}.`]),
+      'Data in volumes is not rolled back, and neither are the other services of its stack.',
+    ],
+    warnings: [
+      ...(isRepeat ? ['Its last change was a rollback. This one returns to the spec that was rolled back.'] : []),
+      ...stoppedWarnings([{ ...service, spec, update }]),
+    ],
+  };
+}
+
+interface Drain {
+  readonly node: Node;
+  readonly nodes: readonly Node[];
+  readonly tasks: readonly Task[];
+  readonly copies: readonly VolumeCopy[];
+}
+
+export function drainStep({ node, nodes, tasks, copies }: Drain): Step {
+  const name = node.description.hostname;
+  if (node.spec.availability === 'DRAIN') refuse(`${name} is drained already`);
+  const { moved = [], pinned = [] } = Object.groupBy(copies, (copy) =>
+    movesWithDrain(node, copy) ? 'moved' : 'pinned',
+  );
+  const services = [...new Set(tasks.filter(isActive).map(({ serviceName }) => serviceName))].sort();
+  const hasOther = nodes.some(
+    (one) => one.id !== node.id && one.status.state === 'READY' && one.spec.availability === 'ACTIVE',
+  );
+  const waiting = pinned.filter((copy) => copy.services.length > 0);
+  return {
+    args: ['node', 'update', '--availability=drain', node.id],
+    effects: [
+      `${name} gets no new tasks until it is activated again.`,
+      services.length === 0
+        ? 'It runs no task now.'
+        : `Stops its tasks of ${listSome(services, namesMax)}. Those that can run on another host start there.`,
+      ...moved.map(
+        ({ source }) =>
+          `First moves the replicated volume ${source} to another host, which briefly stops its services.`,
+      ),
+    ],
+    warnings: [
+      ...(hasOther ? [] : ['No other host is ready and active, so these tasks have nowhere to go.']),
+      ...waiting.map(
+        ({ source, services: users }) => `${source} stays on ${name}: ${users.join(', ')} will wait for this host.`,
+      ),
+      ...(waiting.length === 0
+        ? []
+        : [`To take the data along, run \`tsctl node update --availability drain --move-volumes ${name}\` instead.`]),
+    ],
+  };
+}
+
+export function activateStep({ id, description: { hostname }, spec }: Node): Step {
+  if (spec.availability === 'ACTIVE') refuse(`${hostname} is active already`);
+  return {
+    args: ['node', 'update', '--availability=active', id],
+    effects: [
+      `${hostname} takes tasks again, including those that wait for its data.`,
+      'Tasks that have moved stay where they are; `tsctl service rebalance` spreads them again.',
+    ],
+    warnings: [],
+  };
+}

@@ -1,0 +1,49 @@
+import type { VolumePlan } from '../../../proto/gen/tallship/v1/VolumePlan.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import { setReplicas } from '../../commands/service/update.ts';
+import { copiesOn } from '../../commands/volume/move.ts';
+import type { Context } from '../../context.ts';
+import { callIfSupported } from '../../legacy/managers.ts';
+import type { ActionRequest } from '../tables-api.ts';
+import { activateStep, drainStep, refuse, restartStep, rollbackStep, scaleStep, type Step } from './plans.ts';
+
+export interface Prepared extends Step {
+  /** Changes whenever someone changes the service or host. */
+  readonly basis: unknown;
+}
+
+/** Plans an action from the leader's current state, and changes nothing. Throws if it cannot be done. */
+export async function prepare(context: Context, request: ActionRequest): Promise<Prepared> {
+  const control = await context.control();
+  const { action, id } = request;
+  if (action === 'drain' || action === 'activate') {
+    const node = await control.getExact('NODE', id);
+    if (action === 'activate') return { ...activateStep(node), basis: node.spec };
+    const [nodes, tasks, copies] = await Promise.all([
+      control.list('NODE'),
+      control.list('TASK', { nodeIds: [node.id] }),
+      copiesOn(context, node),
+    ]);
+    return { ...drainStep({ node, nodes, tasks, copies }), basis: node.spec };
+  }
+  const service = await control.getExact('SERVICE', id);
+  if (service.removing) refuse(`service ${service.spec.name} is being removed`);
+  const step = action === 'restart' ? restartStep(service) : await specChange(context, service, request);
+  return { ...step, basis: [service.specVersion, service.stopped] };
+}
+
+/** The manager previews what the new spec means for the service's data, as it does for a deploy. */
+async function specChange(context: Context, service: Service, { replicas }: ActionRequest): Promise<Step> {
+  const target = structuredClone(replicas === undefined ? service.previousSpec : service.spec);
+  if (target === undefined) refuse(`service ${service.spec.name} has no previous spec to roll back to`);
+  if (replicas !== undefined) setReplicas(target, replicas);
+  const step = replicas === undefined ? rollbackStep(service, target) : scaleStep(service, replicas);
+  const control = await context.control();
+  const preview = (spec: Service['spec']): Promise<VolumePlan | undefined> =>
+    callIfSupported(control, 'planVolumes', { services: [spec], dryRun: true });
+  const [before, after] = await Promise.all([preview(service.spec), preview(target)]);
+  // A problem that the service has already must not prevent the change that helps it.
+  const errors = after?.errors.filter((error) => !before?.errors.includes(error)) ?? [];
+  if (errors.length > 0) refuse(errors.join('\n'));
+  return { ...step, warnings: [...step.warnings, ...(after?.warnings ?? [])] };
+}

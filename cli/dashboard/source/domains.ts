@@ -1,0 +1,35 @@
+import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
+import { formatRoute } from '../../../proto/model/domain-name.ts';
+import type { Health } from '../api.ts';
+import type { Domain } from '../tables-api.ts';
+import { worstHealth } from '../view/health.ts';
+
+/** The states of routes and of certificates. */
+const healthOfState: Readonly<Record<string, Health>> = {
+  healthy: 'ok',
+  valid: 'ok',
+  degraded: 'degraded',
+  inactive: 'degraded',
+  expiring: 'degraded',
+  unavailable: 'degraded',
+  down: 'failed',
+  expired: 'failed',
+  failing: 'failed',
+};
+
+export function describeDomain(status: RouteStatus): Domain {
+  const { serviceId, service, stack, health: state, readyTasks, desiredTasks } = status;
+  const { state: text = 'HTTP only', issuer = '', expiresAtMs = 0, error = '' } = status.certificate ?? {};
+  const route = { text: `${state}, ${readyTasks}/${desiredTasks} tasks`, health: healthOfState[state] ?? 'unknown' };
+  const certificate = { text, health: healthOfState[text] ?? 'unknown', issuer, expiresAtMs: expiresAtMs || undefined };
+  return {
+    name: formatRoute(status),
+    serviceId,
+    service,
+    stack,
+    health: worstHealth(status.certificate === undefined ? [route] : [route, certificate]),
+    route,
+    certificate,
+    error: [status.error, error].filter(Boolean).join('; '),
+  };
+}

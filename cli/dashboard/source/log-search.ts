@@ -1,0 +1,67 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { stripVTControlCharacters } from 'node:util';
+import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
+import type { LogsRequestInput } from '../../../proto/gen/tallship/v1/LogsRequest.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
+import { printable } from '../../base/io.ts';
+import { shorten, shortId } from '../../output/units.ts';
+import { logEntriesMax, newestEntries, type LogBatch, type LogEntry, type LogQuery } from '../tables-api.ts';
+
+const batchPeriodMs = 250;
+const lineLengthMax = 2000;
+/** Kept before a match that lies beyond the end of a shortened line. */
+const contextLength = 200;
+
+/** A search reads the whole history, because any line may match. */
+export function logRequestOf({ serviceId, search, untilMs }: LogQuery): LogsRequestInput {
+  const range = untilMs === undefined ? { follow: true } : { untilMs };
+  return { serviceIds: [serviceId], ...range, ...(search === '' && { tail: logEntriesMax }) };
+}
+
+/** Yields the newest matches since the last batch. Memory is bounded, however fast the log is and however slow the page. */
+export async function* searchLog(
+  records: AsyncIterable<LogRecord>,
+  query: LogQuery,
+  signal: AbortSignal,
+): AsyncGenerator<LogBatch> {
+  const state: { entries: LogEntry[]; read: number; end?: { error?: string } } = { entries: [], read: 0 };
+  const read = async (): Promise<void> => {
+    for await (const record of records) {
+      state.read += 1;
+      const entry = entryOf(record, state.read, query);
+      if (entry !== undefined) state.entries.push(entry);
+      if (state.entries.length >= 2 * logEntriesMax) state.entries = newestEntries(state.entries);
+    }
+  };
+  read().then(
+    () => (state.end = {}),
+    (error: unknown) => (state.end = { error: toAppError(error).message }),
+  );
+  for (let sent = -1; !signal.aborted;) {
+    await sleep(batchPeriodMs);
+    if (state.read === sent && state.end === undefined) continue;
+    const batch = { ...state, entries: newestEntries(state.entries) };
+    [state.entries, sent] = [[], state.read];
+    yield batch;
+    if (batch.end !== undefined) return;
+  }
+}
+
+function entryOf(record: LogRecord, key: number, query: LogQuery): LogEntry | undefined {
+  const task = String(record.slot || shortId(record.nodeId));
+  if (query.task !== '' && query.task !== task) return undefined;
+  const line = stripVTControlCharacters(Buffer.from(record.line).toString()).replace(/\r$/, '');
+  const index = line.toLowerCase().indexOf(query.search.toLowerCase());
+  // The missing lines may have matched.
+  if (index < 0 && !record.gap) return undefined;
+  const shown = index + query.search.length < lineLengthMax ? line : `…${line.slice(index - contextLength)}`;
+  const stream = record.gap ? 'gap' : record.stream === 2 ? 'stderr' : 'stdout';
+  // A slice would keep the whole line in memory.
+  return {
+    key,
+    atMs: record.atMs,
+    task,
+    text: Buffer.from(printable(shorten(shown, lineLengthMax))).toString(),
+    stream,
+  };
+}
