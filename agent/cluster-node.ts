@@ -119,7 +119,8 @@ export class ClusterNode {
     const collector = new ImageCollector({ ...options, retained: retainedImages(managers, credentials) });
     this.#diskMonitor = new DiskMonitor({ ...options, collector, onChange: () => this.#session.reportDescription() });
     const takeRequests = () => this.#ingress.requestCounter?.take();
-    this.#telemetry = new NodeTelemetry(nodeId, this.#bus, { ...options, takeRequests });
+    const diskUsage = () => this.#diskMonitor.usage();
+    this.#telemetry = new NodeTelemetry(nodeId, this.#bus, { ...options, diskUsage, takeRequests });
   }
 
   get nodeId(): string {

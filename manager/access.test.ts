@@ -8,6 +8,7 @@ import { Readable } from 'node:stream';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectBus } from 'nats';
+import { actorHeader } from '../proto/rpc/actor.ts';
 import * as certificates from '../proto/rpc/certificates.ts';
 import { AppError, connect } from '../proto/rpc/index.ts';
 import type { Client, ConnectOptions, Credentials, ServiceName } from '../proto/rpc/index.ts';
@@ -173,6 +174,18 @@ describe('a client credential', () => {
       if (event.action === 'CREATED') break;
     }
     assert.equal(actor, 'credential:ci');
+  });
+
+  it('may add that a change comes from the dashboard, and nothing else', async () => {
+    const change = { action: 'CREATE', object: { config: { spec: { name: 'd', data: Buffer.from('x') } } } } as const;
+    const metadata = actorHeader('credential:other/dashboard');
+    let actor = '';
+    for await (const event of manager.control.watch({ kinds: ['CONFIG'] })) {
+      if (event.action === 'CAUGHT_UP') await open('Control', 'admin').change({ changes: [change] }, { metadata });
+      ({ actor } = event);
+      if (event.object?.config?.spec.name === 'd') break;
+    }
+    assert.equal(actor, 'credential:ci/dashboard');
   });
 
   it('gets no join tokens, secrets or registry logins when it is read-only', async () => {

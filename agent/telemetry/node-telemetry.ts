@@ -29,6 +29,7 @@ export interface TelemetryOptions {
   readonly runDirectory: string;
   /** The requests that this node's proxy has completed since the last call. */
   readonly takeRequests?: () => Promise<RequestStats[]> | undefined;
+  readonly diskUsage?: () => { diskBytes: number; diskTotalBytes: number } | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -124,7 +125,8 @@ export class NodeTelemetry {
       flowWarning: 'flows are turned off in agent.yaml',
     };
     this.droppedRecords += flow.publish({ ...header, ...flows, paths });
-    stat.publish({ ...header, ...this.#sampler.sample(), requests });
+    const { stats, containers } = this.#sampler.sample();
+    stat.publish({ ...header, stats: { ...stats, ...this.#options.diskUsage?.() }, containers, requests });
   }
 
   async #openPublisher(kind: ReportKind): Promise<ReportPublisher> {

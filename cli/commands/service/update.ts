@@ -89,7 +89,7 @@ function parseChange(text: string): { reference: string; count: number } {
   return { reference, count: take(reference, parseCount(count)) };
 }
 
-function setReplicas(spec: ServiceSpec, count: number): void {
+export function setReplicas(spec: ServiceSpec, count: number): void {
   if (isGlobal(spec.mode)) {
     throw new AppError('invalid', `${spec.name} is global: it has one task on every node and cannot be scaled`);
   }

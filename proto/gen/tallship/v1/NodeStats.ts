@@ -14,6 +14,11 @@ export interface NodeStatsInput {
    */
   'memoryBytes'?: (number | string | Long);
   'memoryTotalBytes'?: (number | string | Long);
+  /**
+   * The fullest file system that tasks write to. As in `df`, blocks reserved for root are left out of the total.
+   */
+  'diskBytes'?: (number | string | Long);
+  'diskTotalBytes'?: (number | string | Long);
 }
 
 export interface NodeStats {
@@ -27,4 +32,9 @@ export interface NodeStats {
    */
   'memoryBytes': (number);
   'memoryTotalBytes': (number);
+  /**
+   * The fullest file system that tasks write to. As in `df`, blocks reserved for root are left out of the total.
+   */
+  'diskBytes'?: (number);
+  'diskTotalBytes'?: (number);
 }
