@@ -39,6 +39,10 @@ export function isPolicyLabel(key: string): boolean {
   return closestWord(name, ['allow-from', 'allow-to', 'policy'], 2) !== undefined;
 }
 
+export function pickPolicyLabels(labels: Labels): Record<string, string> {
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => isPolicyLabel(key)));
+}
+
 /** `stack` is the one that the labelled service belongs to, if any. */
 export function parsePolicyLabels(labels: Labels, stack: string | undefined): PolicyLabels {
   const strays = Object.keys(labels).filter((key) => !known.includes(key) && isPolicyLabel(key));

@@ -10,6 +10,8 @@ export type { NetworkPolicy, PolicyRule };
 
 /** In a node's capabilities, if its agent and kernel can enforce policies. */
 export const policyCapability = 'network-policy';
+/** Otherwise the agent may report this, followed by what its host lacks. */
+export const policyMissingPrefix = `${policyCapability}-missing:`;
 
 export type PolicyDirection = 'allow-from' | 'allow-to';
 
@@ -68,12 +70,12 @@ function check(connection: PolicyConnection, direction: PolicyDirection): Policy
   const [{ service = '', policy }, peer] = direction === 'allow-to' ? [source, destination] : [destination, source];
   const rules = (direction === 'allow-to' ? policy?.allowTo : policy?.allowFrom)?.rules;
   if (rules === undefined) return [];
-  const rule = rules.find((one) => matchesPort(one, connection) && matchesPeer(one, peer, connection.isOverlay));
+  const rule = rules.find((one) => coversPort(one, connection) && matchesPeer(one, peer, connection.isOverlay));
   const refusal = policy?.audit ? 'audited' : 'denied';
   return [{ service, direction, outcome: rule === undefined ? refusal : 'allowed', rule, rules }];
 }
 
-function matchesPort(rule: PolicyRule, { protocol, port }: PolicyConnection): boolean {
+export function coversPort(rule: PolicyRule, { protocol, port }: Pick<PolicyConnection, 'protocol' | 'port'>): boolean {
   if (rule.protocol === '') return true;
   return rule.protocol === protocol && (protocol === 'icmp' || (rule.firstPort <= port && port <= rule.lastPort));
 }
