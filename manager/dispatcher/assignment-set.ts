@@ -32,7 +32,7 @@ export const emptyAssignmentSet: AssignmentSet = {
 };
 
 /**
- * `isHeld` says which tasks the agent must not stop yet. Nor must it start a task while the previous one of its slot
+ * `isHeld` says which tasks the agent must not stop yet, or not start yet. Nor must it start a task while the previous one of its slot
  * still stops there: a host that returns after an outage gets both changes at once, and both containers
  * would write to one volume.
  */
@@ -57,8 +57,8 @@ export function assignmentSetOf(
   const endpoints = live.flatMap((task) => task.endpointIds);
   const occupied = new Set(live.filter((task) => compareTaskStates(task.desiredState, 'RUNNING') > 0).map(slotOf));
   const assignmentOf = (task: Task): Task => {
-    if (isAdoptable(task) || isHeld(task)) return { ...task, desiredState: 'RUNNING' };
-    return isToStart(task) && occupied.size > 0 && occupied.has(slotOf(task))
+    if (!isToStart(task)) return isAdoptable(task) || isHeld(task) ? { ...task, desiredState: 'RUNNING' } : task;
+    return (occupied.size > 0 && occupied.has(slotOf(task))) || isHeld(task)
       ? { ...task, desiredState: 'TASK_READY' }
       : task;
   };
@@ -76,7 +76,7 @@ function slotOf({ serviceId, slot }: Task): string {
   return `${serviceId} ${slot}`;
 }
 
-function isToStart({ desiredState, status }: Task): boolean {
+export function isToStart({ desiredState, status }: Task): boolean {
   return desiredState === 'RUNNING' && compareTaskStates(status.state, 'STARTING') < 0;
 }
 

@@ -7,6 +7,7 @@ import { isEqual } from '../../proto/model/index.ts';
 import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
 import { networkState } from '../legacy/legacy-sender.ts';
 import { putInventory, type Batch, type ChangeEvent, type Store, type Transaction } from '../store/index.ts';
+import { isToStart } from './assignment-set.ts';
 import { Attachments, type AttachmentOptions } from './attachments.ts';
 import { Broadcaster } from './broadcaster.ts';
 import { relayContent } from './content-relay.ts';
@@ -26,6 +27,7 @@ import { sessionTiming } from './session-timing.ts';
 import { SessionIndex } from './session-index.ts';
 import { AgentSession, type AgentStream, type Sources } from './session.ts';
 import { HeartbeatMonitor, type HeartbeatMonitorOptions } from './heartbeat-monitor.ts';
+import { StartHolds } from './start-holds.ts';
 import { StatusWriter } from './status-writer.ts';
 import { Tunnels, type Endpoint, type NodeTunnel } from './tunnels.ts';
 
@@ -45,7 +47,7 @@ export interface DispatcherOptions
   readonly isHostAlive?: (address: string) => Promise<boolean>;
 }
 
-const drainReviewMs = 100;
+const holdReviewMs = 100;
 
 /** Sends agents their assignments, records their reports and detects missed heartbeats. Runs on the leader, for one term. */
 export class Dispatcher implements Running {
@@ -106,8 +108,9 @@ export class Dispatcher implements Running {
   #version = 0;
   #events: ChangeEvent[] = [];
   readonly #drains: Drains;
+  readonly #starts: StartHolds;
   readonly #heartbeatMonitor: HeartbeatMonitor;
-  readonly #drainReconciler: Reconciler;
+  readonly #holdReconciler: Reconciler;
   #isStopped = false;
 
   constructor(options: DispatcherOptions) {
@@ -151,9 +154,15 @@ export class Dispatcher implements Running {
     });
     this.#drains = new Drains(
       () => clock.now(),
-      () => this.#drainReconciler.markDirty(),
+      () => this.#holdReconciler.markDirty(),
     );
-    this.#drainReconciler = new Reconciler({ reconcile: () => this.#reviewDrains(), onError, clock });
+    this.#starts = new StartHolds({
+      now: () => clock.now(),
+      onFirst: () => this.#holdReconciler.markDirty(),
+      hasPolicies: (id) => this.#cache.hasPolicies(id),
+      acknowledgedVersion: (id) => this.acknowledgedVersion(id),
+    });
+    this.#holdReconciler = new Reconciler({ reconcile: () => this.#reviewHolds(), onError, clock });
     const hosts = { isHostAlive: options.isHostAlive ?? isHostAlive };
     this.#claims = new HostClaims({ ...options, ...hosts, sessionOf: (id) => this.#sessions.get(id) });
     this.#heartbeatMonitor = new HeartbeatMonitor({
@@ -196,7 +205,7 @@ export class Dispatcher implements Running {
     this.#content.stop();
     for (const session of this.#sessions.values())
       session.end(new NotLeaderError('this manager is no longer the leader'));
-    await Promise.all([this.#running.stop(), this.#statusWriter.stop(), this.#drainReconciler.stop()]);
+    await Promise.all([this.#running.stop(), this.#statusWriter.stop(), this.#holdReconciler.stop()]);
   }
 
   #collect(batch: Batch): void {
@@ -284,7 +293,7 @@ export class Dispatcher implements Running {
     const sources: Sources = {
       view,
       ingress: () => this.#ingress,
-      isHeld: (task) => this.#drains.isHeld(task, view()),
+      isHeld: (task) => (isToStart(task) ? this.#starts : this.#drains).isHeld(task, view()),
       network: (id) => this.#cache.feed(id),
       proxy: () => (this.ingress.includes(nodeId) ? this.#proxies.feed : undefined),
       onMore: () => this.#broadcaster.requeue(session),
@@ -399,13 +408,16 @@ export class Dispatcher implements Running {
     });
   }
 
-  /** Releases delayed stops until none is left; see Drains. */
-  #reviewDrains(): number | undefined {
+  /** Releases delayed stops and starts until none is left; see Drains and StartHolds. */
+  #reviewHolds(): number | undefined {
     const feeds = { mesh: this.#ingress.published.version, ingress: this.#proxies.feed.version, upTo: this.#version };
-    const nodeIds = this.#drains.review(this.#options.store.view(), (id) => this.acknowledgedVersion(id), feeds);
+    const view = this.#options.store.view();
+    const nodeIds = this.#drains
+      .review(view, (id) => this.acknowledgedVersion(id), feeds)
+      .union(this.#starts.review(view));
     const sessions = [...nodeIds].flatMap((id) => this.#sessions.get(id) ?? []);
     if (sessions.length > 0) this.#broadcaster.add([], sessions);
-    return this.#drains.isEmpty ? undefined : drainReviewMs;
+    return this.#drains.isEmpty && this.#starts.isEmpty ? undefined : holdReviewMs;
   }
 }
 

@@ -1,4 +1,12 @@
-import { compareTaskStates, isFinal, type Endpoint, type Node, type Task } from '../../proto/model/index.ts';
+import {
+  compareTaskStates,
+  isEqual,
+  isFinal,
+  type Endpoint,
+  type Node,
+  type Service,
+  type Task,
+} from '../../proto/model/index.ts';
 import { isProxyEndpoint } from '../../proto/model/ingress-nodes.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
 import type { Feed } from './feed.ts';
@@ -32,8 +40,7 @@ export class AffectedObjects {
       case 'ENDPOINT':
         return this.#endpoint(event.object, action, cache);
       case 'SERVICE':
-        this.services.add(object.id);
-        return;
+        return this.#service(event.object, event.previous, view);
       case 'DEPLOYMENT':
         this.deployments.add(object.id);
         return;
@@ -74,6 +81,12 @@ export class AffectedObjects {
     if (ingress.updateNodes(this.nodeAddresses, view)) changed.push(ingress.nodes);
     if (ingress.updatePublished(this.services, this.tasks, view)) changed.push(ingress.published);
     return changed;
+  }
+
+  #service(service: Service, previous: Service | undefined, view: View): void {
+    this.services.add(service.id);
+    if (isEqual(service.options?.policy, previous?.options?.policy)) return;
+    for (const task of view.tasksOfService(service.id)) for (const id of task.endpointIds) this.endpoints.add(id);
   }
 
   #task(task: Task, previous: Task | undefined): void {

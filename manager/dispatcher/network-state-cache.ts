@@ -21,6 +21,8 @@ export class NetworkStateCache {
   readonly #serviceNetworks = new Map<string, readonly string[]>();
   /** By deployment: placeholder entries for the services it has yet to write, each with its network. */
   readonly #reserved = new Map<string, ReadonlyMap<string, string>>();
+  /** By network: the endpoints that have a policy. Networks without any have no entry. */
+  readonly #policyEndpoints = new Map<string, Set<string>>();
 
   static *build(view: View): Steps<NetworkStateCache> {
     const cache = new NetworkStateCache();
@@ -42,12 +44,24 @@ export class NetworkStateCache {
     if (endpoint === undefined) return;
     const described = endpoint.released || endpoint.nodeId === '' ? undefined : describeEndpoint(endpoint, view);
     if (this.feed(endpoint.networkId)?.set('endpoints', id, described) === true) this.#touch(endpoint.networkId);
+    this.#notePolicy(endpoint, described?.policy !== undefined);
+  }
+
+  hasPolicies(networkId: string): boolean {
+    return this.#policyEndpoints.has(networkId);
+  }
+
+  #notePolicy({ id, networkId }: Endpoint, hasPolicy: boolean): void {
+    const ids = this.#policyEndpoints.get(networkId);
+    if (hasPolicy) this.#policyEndpoints.set(networkId, (ids ?? new Set<string>()).add(id));
+    else if (ids?.delete(id) && ids.size === 0) this.#policyEndpoints.delete(networkId);
   }
 
   /** Always gives the network a new version, which hosts must acknowledge before the address is reused. */
-  removeEndpoint({ id, networkId }: Endpoint): void {
-    this.feed(networkId)?.set('endpoints', id, undefined);
-    this.#touch(networkId);
+  removeEndpoint(endpoint: Endpoint): void {
+    this.feed(endpoint.networkId)?.set('endpoints', endpoint.id, undefined);
+    this.#touch(endpoint.networkId);
+    this.#notePolicy(endpoint, false);
   }
 
   updateService(id: string, view: View): void {

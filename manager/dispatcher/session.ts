@@ -29,7 +29,7 @@ export interface Sources {
   readonly onUse: (id: string, isUsed: boolean) => void;
   /** The last message was full; `flush` sends the next. */
   readonly onMore: () => void;
-  /** Whether the agent must not learn yet that the task is to stop. */
+  /** Whether the agent must not learn yet that the task is to stop or to start. */
   readonly isHeld: (task: Task) => boolean;
 }
 

@@ -1,5 +1,6 @@
 import { isUpToDate, isWanted, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { isEncrypted, wireguardCapability } from '../../proto/model/encryption.ts';
+import { isEnforced } from '../../proto/model/policy-problems.ts';
 import type { View } from '../store/index.ts';
 import { permanentRejection, temporaryRejection, Reasons, type Requirements } from './filters.ts';
 import type { SchedulerModel } from './model.ts';
@@ -26,7 +27,8 @@ export function requirementsOf(task: Task, service: Service | undefined, view: V
   if (networks.some((network) => isEncrypted(network, view.cluster()))) capabilities.push(wireguardCapability);
   // A change of placement alone creates no tasks, but applies to pending ones. A task restarted with an old spec keeps its own.
   const isCurrent = service !== undefined && isUpToDate(task, service);
-  return { task, placement: isCurrent ? service.spec.task.placement : task.spec.placement, capabilities };
+  const placement = isCurrent ? service.spec.task.placement : task.spec.placement;
+  return { task, placement, capabilities, needsPolicies: isEnforced((service ?? task).options?.policy) };
 }
 
 const capabilityOf: Readonly<Record<string, string[]>> = { overlay: ['vxlan'], macvlan: ['macvlan'] };

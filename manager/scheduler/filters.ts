@@ -1,6 +1,7 @@
 import { missingFeature } from '../../proto/gate/feature-gate.ts';
 import { lackingPlacement, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import type { Reason } from '../../proto/model/constraint.ts';
+import { appliesPolicies, whyNoPolicies } from '../../proto/model/policy-problems.ts';
 import { portKey, type NodeLoad } from './node-load.ts';
 
 /** What a node must have for the tasks of one group. */
@@ -10,6 +11,8 @@ export interface Requirements {
   readonly placement: Service['spec']['task']['placement'];
   /** Capabilities that the task's networks ask of a host. */
   readonly capabilities: readonly string[];
+  /** The service has a network policy that is not in audit mode. */
+  readonly needsPolicies: boolean;
 }
 
 const mebibyte = 1024 * 1024;
@@ -35,9 +38,13 @@ function lackingReadiness({ status, spec }: Node): Reason | undefined {
   return spec.availability === 'PAUSE' ? { one: 'is paused', many: 'are paused' } : undefined;
 }
 
-function lackingCapability(node: Node, { task, capabilities }: Requirements): Reason | undefined {
+function lackingCapability(node: Node, { task, capabilities, needsPolicies }: Requirements): Reason | undefined {
   const feature = missingFeature(node, task);
   if (feature !== undefined) return { one: `needs an upgrade ${feature}`, many: `need an upgrade ${feature}` };
+  if (needsPolicies && !appliesPolicies(node)) {
+    const reason = `cannot enforce network policies: ${whyNoPolicies(node)}`;
+    return { one: reason, many: reason };
+  }
   const known = node.description.capabilities;
   // An agent that reports no capabilities is assumed to have all.
   const missing = known.length === 0 ? undefined : capabilities.find((name) => !known.includes(name));
