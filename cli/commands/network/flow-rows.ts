@@ -64,10 +64,28 @@ export class FlowSummary {
 
   rows(): FlowRow[] {
     const compare = (a: FlowPeer, b: FlowPeer): number => peerName(a).localeCompare(peerName(b));
-    return [...this.#seen]
-      .map(([total, seen]) => ({ ...total, ...seen }))
-      .toSorted((a, b) => compare(a.source, b.source) || compare(a.destination, b.destination) || a.port - b.port);
+    return withDenials([...this.#seen].map(([total, seen]) => ({ ...total, ...seen }))).toSorted(
+      (a, b) => compare(a.source, b.source) || compare(a.destination, b.destination) || a.port - b.port,
+    );
   }
+}
+
+/** Joins what a policy's node reported to the flow that the source reported, if that is among the rows. */
+function withDenials(rows: readonly FlowRow[]): FlowRow[] {
+  const denials = rows.filter(({ denial }) => denial !== undefined);
+  if (denials.length === 0) return [...rows];
+  const keyOf = ({ source, destination, protocol, port, network }: FlowRow): string =>
+    [peerName(source, true), peerName(destination, true), protocol, port, network].join(' ');
+  const unjoined = Map.groupBy(denials, keyOf);
+  const joined = rows
+    .filter(({ denial }) => denial === undefined)
+    // The same peers may have a row for the virtual IP and one for the task's address.
+    .toSorted((a, b) => failureCount(b) - failureCount(a))
+    .map((row) => {
+      const denial = unjoined.get(keyOf(row))?.shift()?.denial;
+      return denial === undefined ? row : { ...row, denial };
+    });
+  return [...joined, ...[...unjoined.values()].flat()];
 }
 
 function peerName({ name, address }: FlowPeer, full: boolean = false): string {
@@ -76,9 +94,15 @@ function peerName({ name, address }: FlowPeer, full: boolean = false): string {
 
 function failuresOf(row: FlowRow): string {
   if (row.dnsError !== undefined) return `${row.connections} ${row.dnsError}`;
-  return (['refused', 'unanswered', 'stalled'] as const)
-    .flatMap((kind) => (row[kind] > 0 ? `${row[kind]} ${kind}` : []))
-    .join(', ');
+  const { denial } = row;
+  // The source counts a denied attempt as refused.
+  const counts = { ...row, refused: row.refused - (denial?.audit === false ? denial.attempts : 0) };
+  return [
+    ...(denial ? [`${denial.attempts} ${denial.audit ? 'would be denied' : 'denied'} by ${denial.rule}`] : []),
+    ...(['refused', 'unanswered', 'stalled'] as const).flatMap((kind) =>
+      counts[kind] > 0 ? `${counts[kind]} ${kind}` : [],
+    ),
+  ].join(', ');
 }
 
 export function flowListing(hostnames: Hostnames): Listing<FlowRow> {
@@ -108,13 +132,16 @@ export function flowListing(hostnames: Hostnames): Listing<FlowRow> {
   };
 }
 
-const hasFailed = (row: FlowRow): boolean => row.dnsError !== undefined || failureCount(row) > 0;
+const isDenied = ({ denial }: FlowRow): boolean => denial?.audit === false;
+const hasFailed = (row: FlowRow): boolean => row.dnsError !== undefined || failureCount(row) > 0 || isDenied(row);
 const statuses: Readonly<Record<string, (row: FlowRow) => boolean>> = {
   ok: (row) => !hasFailed(row),
   failed: hasFailed,
   refused: ({ refused }) => refused > 0,
   unanswered: ({ unanswered }) => unanswered > 0,
   stalled: ({ stalled }) => stalled > 0,
+  denied: isDenied,
+  audited: ({ denial }) => denial?.audit === true,
 };
 
 const choices: Readonly<Record<string, readonly [pattern: RegExp, description: string]>> = {

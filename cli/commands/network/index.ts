@@ -13,6 +13,7 @@ import { checkCommand } from './check.ts';
 import { connectCommand, disconnectCommand } from './connect.ts';
 import { flowsCommand } from './flows.ts';
 import { outagesCommand } from './outages.ts';
+import { policyCommand } from './policy.ts';
 import { topologyCommand } from './topology.ts';
 import { traceCommand } from './trace.ts';
 import { forEachArgument } from '../shared/for-each.ts';
@@ -31,6 +32,7 @@ export function networkCommand(context: Context): Command {
     .addCommand(pruneCommand(context, 'networks'))
     .addCommand(topologyCommand(context))
     .addCommand(flowsCommand(context))
+    .addCommand(policyCommand(context))
     .addCommand(outagesCommand(context))
     .addCommand(traceCommand(context))
     .addCommand(checkCommand(context));

@@ -1,0 +1,96 @@
+/** The part of a deploy's plan that shows which recorded traffic its new rules would block. */
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isEqual, optionsOf, type Service } from '../../../proto/model/index.ts';
+import { nameRules } from '../../../proto/model/policy.ts';
+import { historyMs } from '../../../proto/model/telemetry.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
+import { note, print } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { FlowGaps } from './flow-gaps.ts';
+import { localTime } from './history-time.ts';
+import { describeConnection, hasWorked, judgeRecorded, RecordedTraffic, type Connection } from './recorded-traffic.ts';
+
+export interface BlockedFlow {
+  readonly flow: string;
+  readonly rule: string;
+  readonly audit: boolean;
+  readonly connections: number;
+  readonly lastSeenMs: number;
+}
+
+/** A large cluster's history must not hold up a deploy. */
+const readMsMax = 15_000;
+const listedMax = 20;
+
+/** Reads nothing unless a deployed service gets other rules. Missing history only gives a warning. */
+export async function previewPolicies(
+  context: Context,
+  specs: readonly ServiceSpec[],
+  stored: readonly Service[],
+): Promise<BlockedFlow[]> {
+  const { io } = context;
+  const before = new Map(stored.map(({ spec }) => [spec.name, spec]));
+  const changed = specs.filter((spec) => {
+    const [{ policy }, old] = [optionsOf(spec), before.get(spec.name)];
+    return policy !== undefined && old !== undefined && !isEqual(policy, optionsOf(old).policy);
+  });
+  if (changed.length === 0) return [];
+  const traffic = new RecordedTraffic(new Set(changed.map(({ name }) => name)), new Set(before.keys()));
+  const gaps = new FlowGaps();
+  const control = await context.control();
+  const sinceMs = Date.now() - historyMs;
+  const timeout = AbortSignal.timeout(readMsMax);
+  try {
+    const { streamReports } = await import('../../client/telemetry.ts');
+    const signal = AbortSignal.any([control.signal, timeout]);
+    for await (const { reports } of streamReports(control, 'flow', { sinceMs, signal }))
+      for (const report of reports) for (const collector of [gaps, traffic]) collector.add(report);
+  } catch (error) {
+    if (io.signal.aborted) throw error;
+    const cause = timeout.aborted ? 'reading them takes too long' : toAppError(error).message;
+    note(io, `warning: the new network policy was not checked against all recorded flows: ${cause}`);
+  }
+  for (const line of gaps.take()) note(io, `warning: flows are incomplete: ${line}`);
+  const after = new Map(changed.map((spec) => [spec.name, spec]));
+  const blocked = blockedFlows(traffic.list(), before, after);
+  if (traffic.endMs === 0) return blocked;
+  const since = `since ${localTime(Math.max(sinceMs, traffic.startMs))}`;
+  print(
+    io,
+    `  network policy: ${blocked.length === 0 ? 'the new rules block no' : 'the new rules do not allow this'} traffic recorded ${since}`,
+  );
+  for (const { flow, rule, audit, connections, lastSeenMs } of blocked.slice(0, listedMax)) {
+    const count =
+      connections === 0 ? 'open connection' : `${connections} ${connections === 1 ? 'connection' : 'connections'}`;
+    print(
+      io,
+      `    ! ${flow}: ${audit ? 'audited' : 'blocked'} by ${rule} (${count}, last seen ${localTime(lastSeenMs)})`,
+    );
+  }
+  if (blocked.length > listedMax) print(io, `    and ${blocked.length - listedMax} more`);
+  return blocked;
+}
+
+/** What has worked, and what the `changed` specs treat more strictly than those `before`. */
+function blockedFlows(
+  connections: readonly Connection[],
+  before: ReadonlyMap<string, ServiceSpec>,
+  changed: ReadonlyMap<string, ServiceSpec>,
+): BlockedFlow[] {
+  const after = new Map([...before, ...changed]);
+  const found = new Map<string, BlockedFlow>();
+  for (const connection of connections.filter(hasWorked)) {
+    const { cause } = judgeRecorded(connection, after);
+    if (cause === undefined || ['denied', cause.outcome].includes(judgeRecorded(connection, before).outcome)) continue;
+    const [flow, rule] = [describeConnection(connection), nameRules(cause)];
+    const known = found.get(flow + rule);
+    found.set(flow + rule, {
+      flow,
+      rule,
+      audit: cause.outcome === 'audited',
+      connections: connection.connections + (known?.connections ?? 0),
+      lastSeenMs: Math.max(connection.lastSeenMs, known?.lastSeenMs ?? 0),
+    });
+  }
+  return [...found.values()].toSorted((a, b) => a.flow.localeCompare(b.flow));
+}

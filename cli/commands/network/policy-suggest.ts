@@ -1,0 +1,76 @@
+import { optionsOf } from '../../../proto/model/index.ts';
+import { policyModeLabel } from '../../../proto/model/policy-labels.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { historyMs } from '../../../proto/model/telemetry.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { note, print } from '../../base/io.ts';
+import { streamReports } from '../../client/telemetry.ts';
+import type { Context } from '../../context.ts';
+import { FlowGaps } from './flow-gaps.ts';
+import { localTime, parseHistoryRange } from './history-time.ts';
+import { suggestPolicies, type Suggestion } from './policy-suggestion.ts';
+import { hasWorked, RecordedTraffic } from './recorded-traffic.ts';
+
+export interface SuggestFlags {
+  readonly since?: string;
+  readonly until?: string;
+  readonly audit?: boolean;
+}
+
+/** Standard output gets only the override, and nothing on failure. */
+export async function suggest(context: Context, stack: string, flags: SuggestFlags): Promise<void> {
+  const { io } = context;
+  const range = parseHistoryRange(flags, historyMs);
+  const control = await context.control();
+  const all = (await control.list('SERVICE')).filter((one) => !one.removing && !optionsOf(one).oneOff);
+  const services = all
+    .filter(({ spec }) => spec.labels[stackLabel] === stack)
+    .toSorted((a, b) => a.spec.name.localeCompare(b.spec.name));
+  if (services.length === 0) throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);
+  const [nodes, networks, tasks] = await Promise.all([
+    control.list('NODE'),
+    control.list('NETWORK'),
+    control.list('TASK', { serviceIds: services.map(({ id }) => id) }),
+  ]);
+  const names = new Set(all.map(({ spec }) => spec.name));
+  const traffic = new RecordedTraffic(new Set(services.map(({ spec }) => spec.name)), names);
+  const gaps = new FlowGaps();
+  // Earlier flows are those of a removed stack of the same name.
+  const sinceMs = Math.max(range.sinceMs, Math.min(...services.map(({ createdAtMs }) => createdAtMs)));
+  const untilMs = Math.min(range.untilMs || Infinity, Date.now());
+  if (range.untilMs !== 0 && range.untilMs < sinceMs)
+    throw new AppError('invalid', `--until is before stack ${stack} was deployed, at ${localTime(sinceMs)}`);
+  for await (const { reports } of streamReports(control, 'flow', { ...range, sinceMs }))
+    for (const report of reports) for (const collector of [gaps, traffic]) collector.add(report);
+  for (const line of [...gaps.take(), ...gaps.finishStored(nodes, sinceMs, untilMs)]) note(io, `warning: ${line}`);
+  const connections = traffic.list();
+  if (!connections.some(hasWorked))
+    throw new AppError(
+      'failedPrecondition',
+      `no traffic of stack ${stack} was recorded since ${localTime(sinceMs)}; use the application, wait a few seconds and try again`,
+    );
+  const [startMs, endMs] = [Math.max(sinceMs, traffic.startMs), traffic.endMs];
+  const drivers = new Map(networks.map(({ id, spec }) => [id, spec.driver]));
+  const known = new Set([...names, ...traffic.jobSources]);
+  const suggestion = suggestPolicies({ stack, services, tasks, drivers, known, connections, startMs, endMs });
+  for (const line of suggestion.warnings) note(io, `warning: ${line}`);
+  const period = `from ${localTime(startMs)} to ${localTime(endMs)}`;
+  print(io, `# Allows the traffic of stack ${stack} that was recorded ${period}.`);
+  for (const line of await overrideLines(stack, suggestion, flags.audit === true)) print(io, line);
+  note(io, `The rules cover the traffic ${period}. Add what happens less often, such as weekly jobs.`);
+}
+
+/** Compose merges labels by key, whether the other file has a list or a mapping. */
+async function overrideLines(stack: string, { services }: Suggestion, isAudit: boolean): Promise<string[]> {
+  const { stringify } = await import('yaml');
+  const entries = services.map(({ spec, labels }) => {
+    const key = spec.task.container.labels['com.docker.compose.service'] ?? spec.name.slice(stack.length + 1);
+    const setsMode = isAudit || policyModeLabel in spec.labels;
+    const mode = setsMode ? { [policyModeLabel]: isAudit ? 'audit' : 'enforce' } : {};
+    return [key, { deploy: { labels: { ...labels, ...mode } } }] as const;
+  });
+  const options = { lineWidth: 0, defaultStringType: 'QUOTE_DOUBLE', defaultKeyType: 'PLAIN' } as const;
+  return stringify({ services: Object.fromEntries(entries) }, options)
+    .trimEnd()
+    .split('\n');
+}

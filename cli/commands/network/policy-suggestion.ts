@@ -1,0 +1,170 @@
+/** PURE. The rules that allow a stack's recorded traffic and nothing else, and what may be missing from them. */
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { bitsOf, containsAddress, formatAddress, parseAddress, parseCidr } from '../../../proto/model/cidr.ts';
+import { isFinal, isJob, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
+import { allowFromLabel, allowToLabel, formatRule, formatRules } from '../../../proto/model/policy-labels.ts';
+import { problemsOfPolicyNetworks } from '../../../proto/model/policy-problems.ts';
+import { coversPort, type PolicyRule } from '../../../proto/model/policy.ts';
+import type { FlowPeer } from '../../../proto/model/telemetry.ts';
+import { listSome } from '../../output/units.ts';
+import { describeConnection, hasWorked, type Connection } from './recorded-traffic.ts';
+
+export interface SuggestionInput {
+  readonly stack: string;
+  readonly services: readonly Service[];
+  readonly tasks: readonly Task[];
+  /** By network ID. */
+  readonly drivers: ReadonlyMap<string, string>;
+  /** The services that rules can name. */
+  readonly known: ReadonlySet<string>;
+  readonly connections: readonly Connection[];
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+export interface Suggestion {
+  readonly services: readonly { readonly spec: ServiceSpec; readonly labels: Readonly<Record<string, string>> }[];
+  readonly warnings: readonly string[];
+}
+
+type Peer = Pick<PolicyRule, 'kind' | 'peer'>;
+
+/** A peer with more ports than this picks them at random, as passive FTP does. */
+const portsPerPeerMax = 16;
+const listedMax = 5;
+const external: Peer = { kind: 'PEER_EXTERNAL', peer: '' };
+/** RFC 1918, 6598, 3927, 4193 and 4291. */
+const privateSubnets = [
+  '10.0.0.0/8',
+  '172.16.0.0/12',
+  '192.168.0.0/16',
+  '100.64.0.0/10',
+  '169.254.0.0/16',
+  'fc00::/7',
+  'fe80::/10',
+];
+
+export function suggestPolicies(input: SuggestionInput): Suggestion {
+  const warnings: string[] = [];
+  const leaveOut = (connections: readonly Connection[], reason: string): void => {
+    const names = [...new Set(connections.map(describeConnection))].toSorted();
+    if (names.length > 0) warnings.push(`not allowed, because ${reason}: ${listSome(names, listedMax)}`);
+  };
+  const worked = input.connections.filter(hasWorked);
+  const working = new Set(worked.map(describeConnection));
+  leaveOut(
+    input.connections.filter((one) => !working.has(describeConnection(one))),
+    'every attempt failed',
+  );
+  const peersOf = (one: Connection): string[] => (one.isOverlay ? [one.source.service, one.destination.service] : []);
+  const isStandalone = (one: Connection): boolean => peersOf(one).includes('');
+  const isGone = (one: Connection): boolean => peersOf(one).some((name) => name !== '' && !input.known.has(name));
+  leaveOut(worked.filter(isStandalone), 'only a subnet or "any" matches a container outside services');
+  leaveOut(worked.filter(isGone), 'the service no longer exists');
+  const allowed = worked.filter((one) => !isStandalone(one) && !isGone(one));
+  const services = input.services.flatMap((service) => {
+    const { spec } = service;
+    const labels = labelsOf(service, allowed, input, (warning) => warnings.push(`service ${spec.name}: ${warning}`));
+    return labels === undefined ? [] : { spec, labels };
+  });
+  return { services, warnings };
+}
+
+function labelsOf(
+  service: Service,
+  connections: readonly Connection[],
+  input: SuggestionInput,
+  warn: (warning: string) => void,
+): Record<string, string> | undefined {
+  const { name, ports } = service.spec;
+  const { policy } = optionsOf(service);
+  const inbound = connections.filter(({ destination }) => destination.service === name);
+  const outbound = connections.filter(({ source }) => source.service === name);
+  const obstacle = obstacleOf(service, input, inbound.length + outbound.length > 0);
+  if (obstacle !== undefined) {
+    warn(obstacle);
+    return undefined;
+  }
+  const from = [
+    ...inbound.filter(({ via }) => via !== 'published').map((one) => ruleFor(peerOf(one.source, one), one)),
+    // A published port is meant to be reached, also if nobody did in this period.
+    ...ports.map(({ protocol, targetPort: port }) => ruleFor(external, { protocol: protocol.toLowerCase(), port })),
+  ];
+  const to = outbound.map((one) => ruleFor(peerOf(one.destination, one), one));
+  const lists = [
+    [allowFromLabel, keepRestrictions(from, policy?.allowFrom?.rules), policy?.allowFrom?.rules],
+    [allowToLabel, to, policy?.allowTo?.rules],
+  ] as const;
+  const labels = lists.map(([label, wanted, current = []]) => {
+    const rules = mergePorts(wanted);
+    const kept = new Set(rules.map((rule) => formatRule(rule)));
+    const dropped = current.filter((rule) => !kept.has(formatRule(rule)));
+    if (dropped.length > 0) warn(`${label} no longer has ${formatRules(dropped, input.stack)}`);
+    return [label, formatRules(rules, input.stack)] as const;
+  });
+  return Object.fromEntries(labels);
+}
+
+/** Why a service gets no rules. */
+function obstacleOf(service: Service, input: SuggestionInput, hasTraffic: boolean): string | undefined {
+  const { task, mode } = service.spec;
+  const drivers = task.networks.map(({ network }) => input.drivers.get(network) ?? '');
+  const [problem] = problemsOfPolicyNetworks(task, drivers);
+  if (problem !== undefined) return `it gets no rules; ${problem}`;
+  if (hasTraffic || hasRun(service, input)) return undefined;
+  const what = optionsOf(service).schedule ? 'the scheduled job' : isJob(mode) ? 'the job' : 'it';
+  return `${what} did not run in this period, so it gets no rules; add it to those of the services that it uses`;
+}
+
+function hasRun({ id }: Service, { tasks, startMs, endMs }: SuggestionInput): boolean {
+  return tasks.some(({ serviceId, createdAtMs, status: { state, atMs, exitCode } }) => {
+    if (serviceId !== id || createdAtMs > endMs) return false;
+    return state === 'RUNNING' || (isFinal(state) && exitCode !== undefined && atMs >= startMs);
+  });
+}
+
+/** A published port that the present rules limit to subnets is not opened to everyone. */
+function keepRestrictions(rules: readonly PolicyRule[], current: readonly PolicyRule[] = []): PolicyRule[] {
+  return rules.flatMap((rule) => {
+    const admitting = current.filter(
+      (one) => one.kind !== 'PEER_SERVICE' && coversPort(one, { protocol: rule.protocol, port: rule.firstPort }),
+    );
+    const isLimited = admitting.length > 0 && admitting.every(({ kind }) => kind === 'PEER_SUBNET');
+    return rule.kind === 'PEER_EXTERNAL' && isLimited ? admitting : [rule];
+  });
+}
+
+/** Public addresses are not listed, because those behind a name change. */
+function peerOf({ kind, service, address: text }: FlowPeer, { isOverlay }: Connection): Peer {
+  if (isOverlay) return { kind: 'PEER_SERVICE', peer: service };
+  const address = parseAddress(text);
+  if (address === undefined) return external;
+  const isPrivate = privateSubnets.flatMap((one) => parseCidr(one) ?? []).some((one) => containsAddress(one, address));
+  if (kind === 'external' && !isPrivate) return external;
+  return { kind: 'PEER_SUBNET', peer: `${formatAddress(address)}/${bitsOf(address.family)}` };
+}
+
+/** Rules cannot name other protocols, so those need one without a port. */
+function ruleFor(peer: Peer, { protocol, port }: Pick<Connection, 'protocol' | 'port'>): PolicyRule {
+  if (port !== 0 && ['tcp', 'udp', 'sctp'].includes(protocol))
+    return { ...peer, protocol, firstPort: port, lastPort: port };
+  return { ...peer, protocol: protocol === 'icmp' ? protocol : '', firstPort: 0, lastPort: 0 };
+}
+
+/** Sorts the rules, and joins duplicates and adjacent ports. */
+function mergePorts(rules: readonly PolicyRule[]): PolicyRule[] {
+  const groups = Map.groupBy(
+    rules,
+    ({ kind, peer, protocol }) => `${kind === 'PEER_SERVICE' ? 0 : 1} ${peer} ${protocol}`,
+  );
+  return [...groups.keys()].toSorted().flatMap((key) => {
+    const ranges: PolicyRule[] = [];
+    for (const rule of groups.get(key)?.toSorted((a, b) => a.firstPort - b.firstPort) ?? []) {
+      const last = ranges.at(-1);
+      if (last === undefined || rule.firstPort > last.lastPort + 1) ranges.push({ ...rule });
+      else last.lastPort = Math.max(last.lastPort, rule.lastPort);
+    }
+    const [first, last] = [ranges[0], ranges.at(-1)];
+    return first && last && ranges.length > portsPerPeerMax ? { ...first, lastPort: last.lastPort } : ranges;
+  });
+}

@@ -1,0 +1,103 @@
+/** PURE. Recorded flows as the connections that a policy judges. */
+import { judgeConnection, partyOfService } from '../../../proto/model/policy.ts';
+import type { PolicyParty, PolicyVerdict } from '../../../proto/model/policy.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { Flow, FlowPeer, NodeReport } from '../../../proto/model/telemetry.ts';
+
+/** The flows between two addresses to one port, added up over time. A peer's `service` is the name by which rules match it. */
+export interface Connection extends Pick<Flow, 'source' | 'destination' | 'protocol' | 'port' | 'via'> {
+  readonly isOverlay: boolean;
+  connections: number;
+  lastSeenMs: number;
+  wasAnswered: boolean;
+  wasRefused: boolean;
+}
+
+/** A busy published port has any number of clients. Beyond this, new outside addresses are added up without their address. */
+const connectionsMax = 100_000;
+
+export class RecordedTraffic {
+  /** The services that `stack run` jobs were made from, which need not be deployed. */
+  readonly jobSources = new Set<string>();
+  /** The time that the reports cover. */
+  startMs = Infinity;
+  endMs = 0;
+  readonly #connections = new Map<string, Connection>();
+  readonly #wanted: ReadonlySet<string>;
+  readonly #services: ReadonlySet<string>;
+
+  /** Keeps the flows from and to the `wanted` services. `services` names all that exist, without one-off jobs. */
+  constructor(wanted: ReadonlySet<string>, services: ReadonlySet<string>) {
+    this.#wanted = wanted;
+    this.#services = services;
+  }
+
+  add({ flows, startMs, endMs }: NodeReport): void {
+    this.startMs = Math.min(this.startMs, startMs);
+    this.endMs = Math.max(this.endMs, endMs);
+    for (const flow of flows) if (flow.denial?.audit !== true) this.#addFlow(flow, endMs);
+  }
+
+  list(): Connection[] {
+    return [...this.#connections.values()];
+  }
+
+  #addFlow(flow: Flow, endMs: number): void {
+    const { protocol, port, via, connections, refused } = flow;
+    const isOverlay = flow.network !== '';
+    // A container's connection to a published port goes to a host. The part from there to the task is a flow of its own.
+    const isToHost = !isOverlay && flow.destination.kind === 'service' && flow.source.kind === 'container';
+    const source = this.#peerOf(flow.source);
+    const destination = this.#peerOf(
+      isToHost ? { ...flow.destination, kind: 'node', name: '', service: '' } : flow.destination,
+    );
+    if (!this.#wanted.has(source.service) && !this.#wanted.has(destination.service)) return;
+    const key = [
+      source.service,
+      source.address,
+      destination.service,
+      destination.address,
+      protocol,
+      port,
+      isOverlay,
+    ].join(' ');
+    const counts = { connections: 0, lastSeenMs: 0, wasAnswered: false, wasRefused: false };
+    const total = this.#connections.get(key) ?? { source, destination, protocol, port, via, isOverlay, ...counts };
+    this.#connections.set(key, total);
+    total.connections += connections;
+    total.lastSeenMs = Math.max(total.lastSeenMs, endMs);
+    total.wasAnswered ||= flow.bytesReceived > 0 && (refused === 0 || connections > refused);
+    total.wasRefused ||= refused > 0 || flow.denial !== undefined;
+  }
+
+  #peerOf(peer: FlowPeer): FlowPeer {
+    if (peer.kind === 'external' && this.#connections.size >= connectionsMax) return { ...peer, address: '' };
+    // A finished job leaves only its name, `SERVICE-run-N`.
+    const source = this.#services.has(peer.service) ? undefined : /^(.+)-run-\d+$/.exec(peer.service)?.[1];
+    if (source === undefined) return peer;
+    this.jobSources.add(source);
+    return { ...peer, service: source };
+  }
+}
+
+/** Datagrams need no answer. */
+export function hasWorked({ protocol, wasAnswered, wasRefused }: Connection): boolean {
+  return wasAnswered || (protocol !== 'tcp' && !wasRefused);
+}
+
+export function judgeRecorded(connection: Connection, specs: ReadonlyMap<string, ServiceSpec>): PolicyVerdict {
+  const partyOf = ({ service, address }: FlowPeer): PolicyParty => {
+    const spec = specs.get(service);
+    return spec === undefined ? { service, address } : partyOfService({ spec }, address);
+  };
+  const { source, destination } = connection;
+  return judgeConnection({ ...connection, source: partyOf(source), destination: partyOf(destination) });
+}
+
+/** Such as `shop_web -> shop_db:5432/tcp`. */
+export function describeConnection({ source, destination, protocol, port }: Connection): string {
+  const from = source.kind === 'external' ? 'external' : source.service || source.name || source.address;
+  const name = destination.service || destination.name || destination.address || 'external';
+  if (port === 0) return `${from} -> ${name} (${/^\d/.test(protocol) ? 'protocol ' : ''}${protocol})`;
+  return `${from} -> ${name.includes(':') ? `[${name}]` : name}:${port}/${protocol}`;
+}
