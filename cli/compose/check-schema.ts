@@ -1,5 +1,6 @@
 import { closestWord } from '../../proto/base/closest-word.ts';
 import { domainLabel } from '../../proto/model/domain-labels.ts';
+import { allowFromLabel, allowToLabel } from '../../proto/model/policy-labels.ts';
 import { schemaKeys, validate, type SchemaError } from '../schema/validate.ts';
 import { limits } from './limits.ts';
 import { sections } from './normalize.ts';
@@ -91,6 +92,8 @@ function messageOf(group: readonly SchemaError[], path: readonly string[]): stri
     case 'type': {
       const types = [...new Set(group.flatMap((one) => one.params['type'] as string | string[]))];
       if (path.at(-1) === domainLabel) return 'must be a string; separate several domains with commas';
+      if ([allowFromLabel, allowToLabel].includes(path.at(-1) ?? ''))
+        return 'must be a string; separate several rules with commas';
       return `must be ${types.map((type) => typeNames[type] ?? type).join(' or ')}`;
     }
     case 'required':

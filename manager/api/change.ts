@@ -10,6 +10,7 @@ import { createNetwork, removeNetwork, updateNetwork } from './change-network.ts
 import { removeNode, updateCluster, updateNode } from './change-node.ts';
 import { createService, rollBackService, updateService } from './change-service.ts';
 import { refuseDataPathPort } from './data-path-port.ts';
+import { policyErrors } from './network-policy.ts';
 import { find, References } from './resolve.ts';
 import { rotateData } from './rotate-data.ts';
 import { dropHistoryOfEmptyStacks } from './stack-history.ts';
@@ -39,6 +40,7 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
   const specs = services.filter(({ removing }) => !removing).map(({ spec }) => spec);
   const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
   refuse(claimRoutes(tx, services));
+  refuse(policyErrors(tx, services));
   refuse(new DataPreview(tx.view, specs).errors(removed));
   refuse(applyMountLabels(tx, services));
   dropHistoryOfEmptyStacks(tx, services);

@@ -1,5 +1,6 @@
 /** A stop-first update keeps the old task running while its successor pulls the image and creates its container. */
 import { missingFeature } from '../../proto/gate/feature-gate.ts';
+import { appliesPolicies, isEnforced } from '../../proto/model/policy-problems.ts';
 import { isUpToDate, lackingPlacement, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
@@ -54,6 +55,7 @@ function couldBePlaced(successor: Task, { nodeId }: Task, { service, findNode, n
       node.description.diskPressure === undefined &&
       lackingPlacement(node, service.spec.task) === undefined &&
       missingFeature(node, successor) === undefined &&
+      (appliesPolicies(node) || !isEnforced(service.options?.policy)) &&
       memoryBytes <= node.description.resources.memoryBytes &&
       nanoCpus <= node.description.resources.nanoCpus,
   );

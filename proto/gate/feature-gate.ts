@@ -4,6 +4,7 @@ import { parseEncryptedOption } from '../model/encryption.ts';
 import { isOlderThan, versionOf } from '../model/format.ts';
 import type { Node, Task } from '../model/objects.ts';
 import { isFenced } from '../model/outage.ts';
+import { allowFromLabel, allowToLabel } from '../model/policy-labels.ts';
 import { pickVolumeLabels } from '../model/replication-options.ts';
 import type { ServiceName } from '../rpc/protocol.ts';
 import { featuresOf, markOf, type Feature } from './marks.ts';
@@ -39,7 +40,10 @@ export function featuresOfChange({ object, ...change }: ChangeInput): Feature[] 
   // Labels and driver options have no mark.
   const mounts = change.action === 'DELETE' ? [] : (object?.service?.spec?.task?.container?.mounts ?? []);
   const labels = mounts.flatMap(({ volumeLabels }) => Object.keys(pickVolumeLabels(volumeLabels ?? {})));
-  if (change.action !== 'DELETE' && domainLabel in (object?.service?.spec?.labels ?? {})) labels.push(domainLabel);
+  if (change.action !== 'DELETE')
+    labels.push(
+      ...[domainLabel, allowFromLabel, allowToLabel].filter((key) => key in (object?.service?.spec?.labels ?? {})),
+    );
   features.push(...labels.map((name) => ({ name, version: 3 })));
   const isEncrypted = isCreated && parseEncryptedOption(object?.network?.spec?.driverOptions) === true;
   return isEncrypted ? [{ name: 'encrypted networks', version: 2 }, ...features] : features;

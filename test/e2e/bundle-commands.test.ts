@@ -126,6 +126,7 @@ const mayBeEmpty = new Set([
   'ingress ip ls',
   'network flows',
   'network outages',
+  'network policy ls',
   'service stats',
   'node stats',
 ]);

@@ -16,6 +16,7 @@ import {
 import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
 import { nodesByAnyId } from '../../../proto/model/node-ids.ts';
 import { isAdoptable } from '../../../proto/model/outage.ts';
+import { appliesPolicies, isEnforced } from '../../../proto/model/policy-problems.ts';
 import { listCountedServices, narrowByFilters, type CountedService } from '../../../proto/rpc/list.ts';
 import { isTerminal, note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
@@ -105,6 +106,8 @@ export interface TaskRow {
   /** The hostname, or the ID of a removed node. */
   readonly node: string;
   readonly nowMs: number;
+  /** Its service has a network policy that its node does not enforce. */
+  readonly isUnprotected?: boolean;
 }
 
 const taskListing: Listing<TaskRow> = {
@@ -140,9 +143,10 @@ const taskListing: Listing<TaskRow> = {
     {
       title: 'ERROR',
       detail: true,
-      value: ({ task, nowMs }, full) =>
+      value: ({ task, nowMs, isUnprotected }, full) =>
         shorten(
-          reasonOf(task) || (describeCrashLoop(task, nowMs) ?? ''),
+          reasonOf(task) ||
+            (describeCrashLoop(task, nowMs) ?? (isUnprotected ? 'its node does not enforce the network policy' : '')),
           80,
           full || task.status.state === 'PENDING' || isAdoptable(task) || awaitsDomain(task),
         ),
@@ -187,7 +191,9 @@ export function hostnames(nodes: readonly Node[]): ReadonlyMap<string, string> {
 
 /** Sorted by service and slot, the newest task of each slot first. */
 async function taskRows(context: Context, tasks: readonly Task[]): Promise<TaskRow[]> {
-  const names = hostnames(await (await context.control()).list('NODE'));
+  const nodes = await (await context.control()).list('NODE');
+  const names = hostnames(nodes);
+  const unprotected = await unprotectedTasks(context, tasks, nodes);
   const order = (a: Task, b: Task): number =>
     a.serviceName.localeCompare(b.serviceName) ||
     a.slot - b.slot ||
@@ -195,7 +201,21 @@ async function taskRows(context: Context, tasks: readonly Task[]): Promise<TaskR
     (a.slot === 0 ? a.nodeId.localeCompare(b.nodeId) : 0) ||
     b.createdAtMs - a.createdAtMs;
   const nowMs = Date.now();
-  return tasks.toSorted(order).map((task) => ({ task, node: names.get(task.nodeId) ?? task.nodeId, nowMs }));
+  return tasks.toSorted(order).map((task) => ({
+    task,
+    node: names.get(task.nodeId) ?? task.nodeId,
+    nowMs,
+    isUnprotected: unprotected.has(task),
+  }));
+}
+
+async function unprotectedTasks(context: Context, tasks: readonly Task[], nodes: readonly Node[]): Promise<Set<Task>> {
+  const unable = new Set(nodes.filter((node) => !appliesPolicies(node)).map(({ id }) => id));
+  const exposed = tasks.filter(({ nodeId, status }) => status.state === 'RUNNING' && unable.has(nodeId));
+  const ids = [...new Set(exposed.map(({ serviceId }) => serviceId))];
+  const services = ids.length === 0 ? [] : await (await context.control()).list('SERVICE', { ids });
+  const ruled = new Set(services.filter((service) => isEnforced(optionsOf(service).policy)).map(({ id }) => id));
+  return new Set(exposed.filter(({ serviceId }) => ruled.has(serviceId)));
 }
 
 export type TaskFlags = ShowFlags & { readonly resolve: boolean; readonly all?: boolean };

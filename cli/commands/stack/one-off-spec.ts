@@ -1,6 +1,6 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { withoutDomainLabels } from '../../../proto/model/domain-labels.ts';
-import { oneOffLabel, scheduleLabel } from '../../../proto/model/service-options.ts';
+import { oneOffLabel, oneOffServiceLabel, scheduleLabel } from '../../../proto/model/service-options.ts';
 import { imageLabel, stackLabel } from '../../../proto/model/stack.ts';
 import { withDefaults } from '../../client/defaults.ts';
 
@@ -36,6 +36,7 @@ export function oneOffSpec({ name, labels, task }: ServiceSpec, options: OneOffO
     labels: {
       ...pick(withoutDomainLabels(labels), (key) => key.startsWith('tallship.') && key !== scheduleLabel),
       [oneOffLabel]: options.stack,
+      [oneOffServiceLabel]: name,
     },
     mode: 'REPLICATED_JOB',
     replicas: 1,

@@ -17,6 +17,7 @@ import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { callIfSupported, noRehearsal } from '../../legacy/managers.ts';
+import { previewPolicies } from '../network/policy-preview.ts';
 import { shareNetworks } from '../network/stack-networks.ts';
 import type { WaitFlags } from '../service/create.ts';
 import { applyDomainDefaults } from '../service/domain-defaults.ts';
@@ -96,6 +97,8 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   print(context.io, `stack ${project.name}`);
   for (const { name } of builds) print(context.io, `  * image ${name}: build; its services are updated if it changes`);
   for (const line of [...planLines(plan, prune), ...fileLines]) print(context.io, line);
+  const blocked = await previewPolicies(context, specs.services, stored);
+  if (blocked.length > 0) report.blockedFlows = blocked;
   warnOfRotatedData(context, plan);
   const desired = desiredStack(project, specs, { prune, inactiveServices });
   const rehearsal = await callIfSupported(control, 'planDeployment', { stack: project.name, desired });

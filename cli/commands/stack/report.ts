@@ -4,6 +4,7 @@ import type { Context } from '../../context.ts';
 import { exitCodeOf, exitCodes } from '../../base/exit-codes.ts';
 import { print } from '../../base/io.ts';
 import type { PlannedChange } from '../../../proto/model/stack-changes.ts';
+import type { BlockedFlow } from '../network/policy-preview.ts';
 
 /** What `--output json` prints. A command fills it in as it goes; deploy/docs/continuous-deployment.md describes the fields. */
 export interface Report {
@@ -25,6 +26,7 @@ export interface Report {
   error: string | null;
   rollbackError: string | null;
   urls?: readonly string[];
+  blockedFlows?: readonly BlockedFlow[];
 }
 
 export interface ReportFlags {

@@ -17,6 +17,7 @@ import { convertMounts, type Volumes } from './mounts.ts';
 import { serviceName } from './names.ts';
 import type { NetworkDefinitions } from './networks.ts';
 import { convertExposed, convertPorts } from './ports.ts';
+import { convertPolicy } from './policy.ts';
 import { convertRelations, type ServiceNames } from './relations.ts';
 
 /** The top-level sections of the file, by the names that services use. */
@@ -58,11 +59,12 @@ export function convertService(
     configs: convertReferences(fields, 'config', sections.configs, conversion),
   };
   const { attachments, canPublish } = convertAttachments(fields, { key, ...relations }, sections.networks, conversion);
-  const labels = convertDomain(
+  const routed = convertDomain(
     fields,
     { service: deployment.labels, container: container.labels ?? {} },
     conversion.warn,
   );
+  const labels = convertPolicy(fields, routed, conversion);
   const spec = {
     name: serviceName(key, conversion),
     labels: { [behaviorLabel]: 'compose', ...labels.service, [stackLabel]: conversion.stack },
