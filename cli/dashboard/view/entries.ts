@@ -1,6 +1,6 @@
 import type { Health, Host, Network, Service, Task } from '../api.ts';
 import type { Selection } from './graph.ts';
-import { describeFlows, describeTunnel, type Connection, type Link, type Model } from './model.ts';
+import { describeFlows, describeTunnel, type Connection, type Denial, type Link, type Model } from './model.ts';
 import { shortList } from './text.ts';
 
 /** A row in one of the side panel's lists. */
@@ -8,6 +8,8 @@ export interface Entry {
   readonly title: string;
   readonly detail: string;
   readonly health: Health;
+  /** Shown in place of the health. */
+  readonly mark?: Denial | 'rollout' | undefined;
   readonly selection: Selection;
 }
 
@@ -45,12 +47,13 @@ export function linkEntry({ from, to, name, health, tunnels }: Link): Entry {
   };
 }
 
-export function connectionEntry({ from, to, health, flows }: Connection): Entry {
+export function connectionEntry({ from, to, health, denial, flows }: Connection): Entry {
   const ports = shortList(flows.map(({ port, protocol }) => (port === 0 ? protocol : `${port}/${protocol}`)));
   return {
     title: `${shortList(flows.map((flow) => flow.from.name))} → ${shortList(flows.map((flow) => flow.to.name))}`,
-    detail: `${ports} · ${describeFlows(flows)}`,
+    detail: `${ports} · ${describeFlows(flows)}${denial ? ` by ${shortList(flows.flatMap(({ denied }) => denied?.rule ?? []))}` : ''}`,
     health,
+    mark: denial,
     selection: { kind: 'connections', from: [from.id], to: [to.id] },
   };
 }

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Flow, Health } from '../api.ts';
 import { sampleCluster } from '../testing/sample-cluster.ts';
-import { place, ring, route, wrapRows, type Positions } from './geometry.ts';
-import { selectedId, type Graph } from './graph.ts';
-import { groupContaining, servicesShownMax } from './groups.ts';
+import { demoCluster } from '../testing/demo-cluster.ts';
+import { selectedId } from './graph.ts';
+import { pathTo, type Scope } from './groups.ts';
 import { isFaulty } from './health.ts';
 import { hostGraph } from './host-graph.ts';
 import { modelOf } from './model.ts';
@@ -12,6 +12,7 @@ import { problemsOf } from './problems.ts';
 import { search } from './search.ts';
 import { serviceGraph } from './service-graph.ts';
 
+const all: Scope = { stack: undefined, path: [], area: { width: 858, height: 524 } };
 const small = { hosts: 4, stacks: 1, replicas: 1 };
 const large = sampleCluster({ hosts: 100, stacks: 20, replicas: 25, cuts: ['h17 h42', 'h91 h92'] });
 
@@ -50,7 +51,7 @@ test('a link is not called healthy or encrypted without evidence', () => {
   const snapshot = sampleCluster({ ...small, hosts: 2 });
   const encrypted = snapshot.tunnels.map((tunnel) => ({ ...tunnel, encrypted: true }));
   const edges = [[], snapshot.tunnels, [...snapshot.tunnels, ...encrypted], encrypted].flatMap(
-    (tunnels) => hostGraph(modelOf({ ...snapshot, tunnels }), '').edges,
+    (tunnels) => hostGraph(modelOf({ ...snapshot, tunnels }), all).edges,
   );
   assert.deepEqual(
     edges.map((edge) => `${edge.health} ${edge.encryptedShare}`),
@@ -60,7 +61,7 @@ test('a link is not called healthy or encrypted without evidence', () => {
 
 test('100 hosts are grouped without hiding a fault', () => {
   const model = modelOf(large);
-  const { nodes, edges } = hostGraph(model, '');
+  const { nodes, edges } = hostGraph(model, all);
   assert.equal(nodes.length, 10);
   assert.deepEqual(
     edges.filter(isFaulty).map(({ label }) => label),
@@ -72,52 +73,104 @@ test('100 hosts are grouped without hiding a fault', () => {
   );
   const opened = problemsOf(model)
     .slice(0, 2)
-    .map(({ selection }) => selectedId(hostGraph(model, groupContaining(model, 'hosts', selection)), selection));
+    .map(({ selection }) =>
+      selectedId(hostGraph(model, { ...all, path: pathTo(model, all, selection) ?? [] }), selection),
+    );
   assert.deepEqual(opened, ['h17 other-hosts', 'h91 h92']);
-  assert.equal(hostGraph(model, 'hosts:9').edges.find(isFaulty)?.label, 'down');
+  assert.equal(hostGraph(model, { ...all, path: ['range:9'] }).edges.find(isFaulty)?.label, 'down');
 });
 
-test('every service is in one small group, with many stacks, few or none', () => {
-  for (const stackOf of [(id: string) => id, (id: string) => id.slice(0, 5), () => '']) {
-    const model = modelOf({
-      ...large,
-      tunnels: [],
-      services: large.services.map((one) => ({ ...one, stack: stackOf(one.id) })),
-    });
-    const groups = serviceGraph(model, '').nodes;
-    const opened = groups.map(({ id }) => serviceGraph(model, id).nodes.filter(({ kind }) => kind === 'service'));
-    assert.ok([groups, ...opened].every(({ length }) => length <= servicesShownMax));
-    assert.equal(opened.flat().flatMap(({ tasks }) => tasks).length, 2000);
+test('every service can be reached through the cards, with many stacks, few or none', () => {
+  for (const stacks of [200, 25, 2, 1, 0]) {
+    const model = modelOf(demoCluster({ services: 200, stacks }));
+    const reach = (path: readonly string[]): string[] =>
+      serviceGraph(model, { ...all, path }).nodes.flatMap(({ kind, id }) => {
+        if (kind === 'group') return reach([...path, id]);
+        if (kind !== 'service') return [];
+        assert.deepEqual(pathTo(model, all, { kind, id }), path);
+        return [id];
+      });
+    assert.deepEqual(reach([]).sort(), model.services.map(({ id }) => id).sort());
   }
+});
+
+test('a closed stack shows its faults, rollouts and denials first', () => {
+  const { nodes } = serviceGraph(modelOf(demoCluster({ services: 25, faults: true })), all);
+  assert.deepEqual(
+    nodes.map(({ name, health, detail }) => `${name} ${health}: ${detail}`),
+    [
+      'auth ok: rolling back',
+      'billing ok: 5 services',
+      'blog degraded: 1 fault',
+      'monitoring ok: canary 10%',
+      'shop failed: 2 faults',
+    ],
+  );
+  assert.deepEqual(
+    nodes
+      .at(-1)
+      ?.lines?.slice(0, 5)
+      .map(({ mark, name, detail }) => `${mark} ${name} ${detail}`),
+    [
+      'failed cache 0/1',
+      'failed api → cache refused',
+      'rollout api updating 2/4',
+      'denied web → db denied',
+      'domain shop.example.com ',
+    ],
+  );
+});
+
+test('a closed stack shows failing traffic to addresses outside the cluster', () => {
+  const snapshot = demoCluster({ services: 25 });
+  const flows = snapshot.flows.map((flow) =>
+    flow.from.id === 'shop_worker' && flow.to.id === 'outbound' ? { ...flow, unanswered: 99 } : flow,
+  );
+  const faulty = serviceGraph(modelOf({ ...snapshot, flows }), all).nodes.filter(isFaulty);
+  assert.deepEqual(
+    faulty.map(({ lines }) => lines?.[0]?.name),
+    ['worker → 203.0.113.25'],
+  );
+});
+
+test('the filter leaves one stack with its domain and the stacks that it talks to, and its tasks on the hosts', () => {
+  const model = modelOf(demoCluster({ services: 25 }));
+  const { frames, edges } = serviceGraph(model, { ...all, stack: 'blog' });
+  assert.deepEqual(
+    frames.map(({ name }) => name),
+    ['blog'],
+  );
+  assert.deepEqual(
+    edges.map(({ name }) => name),
+    [
+      'blog_api → auth',
+      'blog_api → blog_cache',
+      'blog_api → blog_db',
+      'blog_web → blog_api',
+      'blog.example.com → blog_web',
+    ],
+  );
+  assert.equal(hostGraph(model, { ...all, stack: 'blog' }).nodes.flatMap(({ dots }) => dots).length, 9);
+  assert.deepEqual(serviceGraph(model, { ...all, stack: '' }).nodes, []);
+});
+
+test('a denial is no problem, and hides no fault of the same connection', () => {
+  const snapshot = sampleCluster(small);
+  const look = (isAudit: boolean, refused: number): unknown[] => {
+    const denied = { count: 7, rule: 'allow-from of app1_api', isAudit };
+    const model = modelOf({
+      ...snapshot,
+      flows: snapshot.flows.slice(0, 1).map((flow) => ({ ...flow, denied, refused })),
+    });
+    const [edge] = serviceGraph(model, all).edges;
+    return [edge?.denial, edge?.label, problemsOf(model).length];
+  };
+  assert.deepEqual(look(false, 0), ['denied', '7 denied', 0]);
+  assert.deepEqual(look(true, 0), ['audit', '7 would be denied', 0]);
+  assert.deepEqual(look(true, 50), [undefined, '50 refused', 1]);
 });
 
 test('search finds names, labels and addresses', () => {
   const find = (query: string): string[] => search(modelOf(sampleCluster(small)), query).map(({ title }) => title);
   assert.deepEqual(['H2 ', 'app1 tier=db', '10.0.1.1', '.*'].map(find), [['h2'], ['app1_db'], ['app1_api.1'], []]);
-});
-
-const hostsOnly = (hosts: number): Graph => hostGraph(modelOf(sampleCluster({ ...small, hosts })), '');
-
-test('a new node moves no other node and overlaps none', () => {
-  let current: Positions = new Map();
-  for (let count = 1; count <= 12; count += 1) {
-    const graph = hostsOnly(count);
-    const next = place(graph, { current, remembered: current, fresh: ring(graph.nodes) });
-    const added = next.get(`h${count}`) ?? assert.fail();
-    for (const [id, point] of current) {
-      assert.deepEqual(next.get(id), point);
-      assert.ok(Math.abs(point.x - added.x) > 164 || Math.abs(point.y - added.y) > 68);
-    }
-    current = next;
-  }
-});
-
-test('edges bend around nodes, and long rows wrap', () => {
-  const row = ({ nodes }: Graph): Positions => new Map(nodes.map(({ id }, index) => [id, { x: 300 * index, y: 0 }]));
-  const bent = route(hostsOnly(3), row(hostsOnly(3))).filter(({ bend }) => bend !== 0);
-  assert.deepEqual(
-    bent.map(({ edge }) => edge.id),
-    ['h1 h3'],
-  );
-  assert.equal(Map.groupBy(wrapRows(hostsOnly(12), row(hostsOnly(12))).values(), ({ y }) => y).size, 2);
 });

@@ -1,4 +1,5 @@
-import type { Health, Task } from '../api.ts';
+import type { Health, Network, Progress } from '../api.ts';
+import type { Denial } from './model.ts';
 
 export type ViewName = 'services' | 'hosts';
 
@@ -6,7 +7,7 @@ export type ViewName = 'services' | 'hosts';
 export type Selection = ObjectSelection | EdgeSelection;
 
 interface ObjectSelection {
-  readonly kind: 'service' | 'host' | 'network' | 'peer' | 'group';
+  readonly kind: 'service' | 'host' | 'network' | 'peer';
   readonly id: string;
 }
 
@@ -17,14 +18,34 @@ export interface EdgeSelection {
   readonly to: readonly string[];
 }
 
-export interface MapNode extends ObjectSelection {
+export interface MapNode {
+  /** A `group` is closed, and opens on a click. A `neighbour` stands for services outside the open group. */
+  readonly kind: 'service' | 'host' | 'group' | 'neighbour' | 'domain' | 'peer';
+  readonly id: string;
   readonly name: string;
+  /** Shown in place of the name, where a frame already names the stack. */
+  readonly shortName?: string;
   readonly detail: string;
   readonly health: Health;
-  readonly tasks: readonly Task[];
+  /** One for each task, or for each service of a group. */
+  readonly dots: readonly Health[];
   /** The IDs of the objects that it stands for. */
   readonly members: readonly string[];
-  readonly encrypted?: boolean;
+  /** The part of the map that it belongs in: a frame's ID, or one of `zones`. */
+  readonly zone: string;
+  /** What a click selects. */
+  readonly selection?: Selection | undefined;
+  readonly progress?: Progress | undefined;
+  /** What a group contains, most important first. */
+  readonly lines?: readonly CardLine[];
+}
+
+export const zones = { entries: 'entries', exits: 'exits', cards: 'cards', ring: 'ring' } as const;
+
+export interface CardLine {
+  readonly mark: Health | Denial | 'rollout' | 'domain';
+  readonly name: string;
+  readonly detail: string;
 }
 
 export interface MapEdge {
@@ -34,17 +55,27 @@ export interface MapEdge {
   readonly name: string;
   readonly label: string;
   readonly health: Health;
+  /** Absent if the edge is also faulty, which matters more. */
+  readonly denial?: Denial | undefined;
   readonly bytesPerSecond: number;
   /** The share of its tunnels that are encrypted, from 0 to 1. */
   readonly encryptedShare?: number;
-  /** Absent for a service's attachment to a network. */
+  /** Absent for the line from a domain to its service while it has no recorded traffic. */
   readonly selection?: EdgeSelection;
+}
+
+/** Drawn around the services of one stack. */
+export interface Frame {
+  readonly id: string;
+  readonly name: string;
+  readonly networks: readonly Network[];
 }
 
 export interface Graph {
   readonly view: ViewName;
-  /** The name of the open group; empty in the overview. */
-  readonly scope: string;
+  /** The names of the open groups, outermost first. */
+  readonly trail: readonly string[];
+  readonly frames: readonly Frame[];
   readonly nodes: readonly MapNode[];
   readonly edges: readonly MapEdge[];
 }
@@ -59,10 +90,9 @@ export function nodesByMember(nodes: readonly MapNode[]): ReadonlyMap<string, Ma
 
 /** The ID of the node or edge that contains the selection. */
 export function selectedId({ nodes, edges }: Graph, selection: Selection): string | undefined {
-  const owners = nodesByMember(nodes);
-  if ('id' in selection) return owners.get(selection.id)?.id;
-  const [from, to] = [selection.from, selection.to].map(([id = '']) => owners.get(id)?.id);
-  const between = (a?: string, b?: string): string | undefined =>
-    edges.find(({ source, target }) => source === a && target === b)?.id;
+  if ('id' in selection) return nodesByMember(nodes).get(selection.id)?.id;
+  const [from = '', to = ''] = [selection.from[0], selection.to[0]];
+  const between = (a: string, b: string): string | undefined =>
+    edges.find((edge) => edge.selection?.from.includes(a) && edge.selection.to.includes(b))?.id;
   return between(from, to) ?? (selection.kind === 'tunnels' ? between(to, from) : undefined);
 }

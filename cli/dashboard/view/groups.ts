@@ -1,66 +1,108 @@
-import type { Health, Named } from '../api.ts';
-import type { MapNode, Selection, ViewName } from './graph.ts';
-import { isFaulty, worstHealth } from './health.ts';
+import type { Host, Named, Service } from '../api.ts';
+import type { Size } from './geometry.ts';
+import type { Selection } from './graph.ts';
+import { capacityOf, frameColumns } from './grid.ts';
 import type { Model } from './model.ts';
-import { counted } from './text.ts';
+import { byName } from './text.ts';
 
 /** Larger clusters are shown as groups, which open one at a time. */
 export const hostsShownMax = 12;
-export const servicesShownMax = 24;
+const rangeSizeMin = { hosts: 10, stacks: 6, services: 12 };
 
-type Member = Named & { readonly health: Health };
-
-export interface Group extends Named {
+export interface Group<Member> extends Named {
   readonly members: readonly Member[];
 }
 
-/** Empty when everything fits on the map. */
-export function groupsOf({ hosts, services }: Model, view: ViewName): Group[] {
-  if (view === 'hosts') return hosts.length <= hostsShownMax ? [] : ranges('hosts', hosts, 10);
-  if (services.length <= servicesShownMax) return [];
-  const stacks = Map.groupBy(services, ({ stack }) => stack);
-  if (stacks.size > servicesShownMax) return ranges('services', services, 16);
-  return [...stacks].flatMap(([stack, members]) =>
-    members.length > servicesShownMax
-      ? ranges(`stack:${stack}`, members, 16)
-      : [{ id: `stack:${stack}`, name: stack || 'No stack', members }],
+/** What the map shows: the services of one stack or of all, and within those the groups that the user has opened. */
+export interface Scope {
+  /** Undefined for all stacks, and empty for the services outside any. */
+  readonly stack: string | undefined;
+  /** The IDs of the open groups, outermost first. */
+  readonly path: readonly string[];
+  /** The space for the map, in pixels. It decides how much is shown at once. */
+  readonly area: Size;
+}
+
+/** Empty when all hosts fit on the map. */
+export function hostGroups({ hosts }: Model): Group<Host>[] {
+  if (hosts.length <= hostsShownMax) return [];
+  return ranges(hosts, Math.max(rangeSizeMin.hosts, Math.ceil(Math.sqrt(hosts.length))), ({ name }) => name);
+}
+
+export function stacksOf(services: readonly Service[]): Group<Service>[] {
+  return [...Map.groupBy(services, ({ stack }) => stack)]
+    .map(([stack, members]) => ({ id: `stack:${stack}`, name: stack || 'No stack', members, isLast: stack === '' }))
+    .sort((a, b) => Number(a.isLast) - Number(b.isLast) || byName(a, b));
+}
+
+/** Empty when the services fit on the map. Otherwise stacks, or ranges of names where there are too many stacks or only one. */
+export function serviceGroups(services: readonly Service[], area: Size): Group<Service>[] {
+  const stacks = stacksOf(services);
+  if (
+    frameColumns(
+      stacks.map(({ members }) => members.length),
+      area,
+    ) !== undefined
+  )
+    return [];
+  const { cards } = capacityOf(area);
+  if (stacks.length === 1)
+    return ranges(services, Math.max(rangeSizeMin.services, Math.ceil(services.length / cards)), shortName);
+  if (stacks.length <= cards) return stacks;
+  return ranges(stacks, Math.max(rangeSizeMin.stacks, Math.ceil(stacks.length / cards)), ({ name }) => name).map(
+    (group) => ({ ...group, members: group.members.flatMap(({ members }) => members) }),
   );
 }
 
+export function shortName({ name, stack }: Service): string {
+  return stack !== '' && name.startsWith(`${stack}_`) ? name.slice(stack.length + 1) : name;
+}
+
 /** Splits a list that is sorted by name. */
-function ranges(prefix: string, all: readonly Member[], sizeMin: number): Group[] {
-  const size = Math.max(sizeMin, Math.ceil(Math.sqrt(all.length)));
+function ranges<Member>(all: readonly Member[], size: number, nameOf: (member: Member) => string): Group<Member>[] {
   return [...Map.groupBy(all, (_, index) => Math.floor(index / size))].map(([index, members]) => ({
-    id: `${prefix}:${index}`,
-    name: [...new Set([members[0]?.name, members.at(-1)?.name])].join(' … '),
+    id: `range:${index}`,
+    name: members
+      .filter((_, at) => at === 0 || at === members.length - 1)
+      .map(nameOf)
+      .join(' … '),
     members,
   }));
 }
 
-/** The group in which a selection is visible. */
-export function groupContaining(model: Model, view: ViewName, selection: Selection): string {
-  const ids = 'id' in selection ? [selection.id] : [...selection.from, ...selection.to];
-  const attached = model.services.filter(({ networkIds }) => networkIds.some((id) => ids.includes(id)));
-  const wanted = new Set([...ids, ...attached.map(({ id }) => id)]);
-  return groupsOf(model, view).find(({ members }) => members.some(({ id }) => wanted.has(id)))?.id ?? '';
+interface Level {
+  readonly opened: readonly Named[];
+  readonly services: readonly Service[];
+  /** Empty if the services are shown themselves. */
+  readonly groups: readonly Group<Service>[];
 }
 
-/** A group shows the faults that it hides, including those of the edges between its members. */
-export function groupNode(model: Model, view: ViewName, { id, name, members }: Group): MapNode {
-  const ids = new Set(members.map((member) => member.id));
-  const inner = (view === 'hosts' ? model.links : model.connections).filter(
-    ({ from, to }) => ids.has(from.id) && ids.has(to.id),
-  );
-  const faults = [...members, ...inner].filter(isFaulty);
-  const tasks = members.flatMap((member) => model.tasksOf(member.id));
-  const summary = faults.length > 0 ? counted(faults.length, 'fault') : counted(tasks.length, 'task');
-  return {
-    kind: 'group',
-    id,
-    name,
-    detail: `${counted(members.length, view === 'hosts' ? 'host' : 'service')} · ${summary}`,
-    health: worstHealth([...members, ...faults]),
-    tasks,
-    members: [...ids],
-  };
+/** Opens one group after another, for as long as `choose` accepts one. */
+export function descend(
+  model: Model,
+  { stack, area }: Scope,
+  choose: (group: Group<Service>, depth: number) => boolean,
+): Level {
+  const opened: Named[] = [];
+  let services: readonly Service[] = model.services.filter((service) => stack === undefined || service.stack === stack);
+  for (;;) {
+    const groups = serviceGroups(services, area);
+    const next = groups.find((group) => choose(group, opened.length));
+    if (next === undefined) return { opened, services, groups };
+    opened.push(next);
+    services = next.members;
+  }
+}
+
+/** The path to where a selection is visible. Undefined if it is outside the stack filter, or is no part of any group. */
+export function pathTo(model: Model, scope: Scope, selection: Selection): string[] | undefined {
+  const ids = 'id' in selection ? [selection.id] : [...selection.from, ...selection.to];
+  if (selection.kind === 'host' || selection.kind === 'tunnels')
+    return hostGroups(model)
+      .filter(({ members }) => members.some(({ id }) => ids.includes(id)))
+      .slice(0, 1)
+      .map(({ id }) => id);
+  const candidates = model.services.filter(({ stack }) => scope.stack === undefined || stack === scope.stack);
+  const [service] = ids.flatMap((id) => candidates.filter((one) => one.id === id || one.networkIds.includes(id)));
+  return service && descend(model, scope, ({ members }) => members.includes(service)).opened.map(({ id }) => id);
 }

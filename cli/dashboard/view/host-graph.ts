@@ -1,21 +1,21 @@
 import type { Host } from '../api.ts';
-import { nodesByMember, type Graph, type MapEdge, type MapNode } from './graph.ts';
-import { groupNode, groupsOf, type Group } from './groups.ts';
-import { isFaulty } from './health.ts';
+import { nodesByMember, zones, type Graph, type MapEdge, type MapNode } from './graph.ts';
+import { hostGroups, type Group, type Scope } from './groups.ts';
+import { isFaulty, worstHealth } from './health.ts';
 import { describeTunnel, pairKey, total, type Link, type Model } from './model.ts';
 import { byteRate, counted } from './text.ts';
 
 /** On a ring this full, a label with both hostnames would cover the boxes of neighbouring hosts. */
 const crowdedNodesMin = 9;
 
-/** Hosts and the tunnels between them. */
-export function hostGraph(model: Model, groupId: string): Graph {
-  const groups = groupsOf(model, 'hosts');
-  const open = groups.find(({ id }) => id === groupId);
+/** Hosts and the tunnels between them. The stack filter limits only the tasks. */
+export function hostGraph(whole: Model, { stack, path }: Omit<Scope, 'area'>): Graph {
+  const shown = new Set(whole.services.filter((one) => stack === undefined || one.stack === stack).map(({ id }) => id));
+  const model: Model = { ...whole, tasksOf: (id) => whole.tasksOf(id).filter(({ serviceId }) => shown.has(serviceId)) };
+  const groups = hostGroups(model);
+  const open = groups.find(({ id }) => id === path[0]);
   const nodes =
-    groups.length > 0 && open === undefined
-      ? groups.map((group) => groupNode(model, 'hosts', group))
-      : hostNodes(model, open);
+    groups.length > 0 && open === undefined ? groups.map((group) => groupNode(model, group)) : hostNodes(model, open);
   const owners = nodesByMember(nodes);
   const bundles = Map.groupBy(model.links, ({ from, to }) =>
     pairKey(owners.get(from.id)?.id ?? '', owners.get(to.id)?.id ?? ''),
@@ -25,20 +25,49 @@ export function hostGraph(model: Model, groupId: string): Graph {
       .slice(index + 1)
       .flatMap((target) => edgeOf(source, target, bundles.get(pairKey(source.id, target.id)) ?? [], nodes.length)),
   );
-  return { view: 'hosts', scope: open?.name ?? '', nodes, edges };
+  return { view: 'hosts', trail: open ? [open.name] : [], frames: [], nodes, edges };
 }
 
-function hostNodes(model: Model, open: Group | undefined): MapNode[] {
+function hostNodes(model: Model, open: Group<Host> | undefined): MapNode[] {
   const isShown = (host: Host): boolean => open?.members.includes(host) ?? true;
   const nodes = model.hosts.filter(isShown).map(({ id, name, health, role, state }): MapNode => {
-    const tasks = model.tasksOf(id);
-    const detail = `${role} · ${state === 'ready' ? counted(tasks.length, 'task') : state}`;
-    return { kind: 'host', id, name, detail, health, tasks, members: [id] };
+    const dots = model.tasksOf(id).map((task) => task.health);
+    const detail = `${role} · ${state === 'ready' ? counted(dots.length, 'task') : state}`;
+    return {
+      kind: 'host',
+      id,
+      name,
+      detail,
+      health,
+      dots,
+      members: [id],
+      zone: zones.ring,
+      selection: { kind: 'host', id },
+    };
   });
   const members = model.hosts.filter((host) => !isShown(host));
   return members.length === 0
     ? nodes
-    : [...nodes, groupNode(model, 'hosts', { id: 'other-hosts', name: 'Other hosts', members })];
+    : [...nodes, groupNode(model, { id: 'other-hosts', name: 'Other hosts', members })];
+}
+
+/** A group shows the faults that it hides, including those of the links between its members. */
+function groupNode(model: Model, { id, name, members }: Group<Host>): MapNode {
+  const ids = new Set(members.map((member) => member.id));
+  const inner = model.links.filter(({ from, to }) => ids.has(from.id) && ids.has(to.id));
+  const faults = [...members, ...inner].filter(isFaulty);
+  const dots = members.flatMap((member) => model.tasksOf(member.id)).map((task) => task.health);
+  const summary = faults.length > 0 ? counted(faults.length, 'fault') : counted(dots.length, 'task');
+  return {
+    kind: 'group',
+    id,
+    name,
+    detail: `${counted(members.length, 'host')} · ${summary}`,
+    health: worstHealth([...members, ...faults]),
+    dots,
+    members: [...ids],
+    zone: zones.ring,
+  };
 }
 
 function edgeOf(source: MapNode, target: MapNode, links: readonly Link[], nodeCount: number): MapEdge[] {

@@ -1,10 +1,13 @@
 import type { Flow, Health, Host, Peer, Snapshot, Task, Traffic, Tunnel } from '../api.ts';
-import { worstFirst, worstHealth } from './health.ts';
+import { isFaulty, worstFirst, worstHealth } from './health.ts';
 import { byName, byteRate, latency } from './text.ts';
 
 export interface RatedFlow extends Flow {
   readonly health: Health;
 }
+
+/** `audit`: a policy would have denied it. Neither is a fault. */
+export type Denial = 'denied' | 'audit';
 
 /** All tunnels and traffic between two hosts. */
 export interface Link {
@@ -22,7 +25,8 @@ export interface Connection {
   readonly from: Peer;
   readonly to: Peer;
   readonly health: Health;
-  /** Worst first. */
+  readonly denial: Denial | undefined;
+  /** Worst first, and then those that a policy denied. */
   readonly flows: readonly RatedFlow[];
 }
 
@@ -48,7 +52,9 @@ export function modelOf(snapshot: Snapshot): Model {
   const tunnels = Map.groupBy(worstFirst(snapshot.tunnels), ({ hostIds }) => pairKey(...hostIds));
   const hostPairOf = ({ from, to }: Flow): string => pairKey(from.hostId, to.hostId);
   const flows = worstFirst(
-    snapshot.flows.map((flow) => ({ ...flow, health: flowHealth(flow, tunnels.get(hostPairOf(flow))) })),
+    snapshot.flows
+      .toSorted((a, b) => denialRank(b) - denialRank(a))
+      .map((flow) => ({ ...flow, health: flowHealth(flow, tunnels.get(hostPairOf(flow))) })),
   );
   const flowsByHosts = Map.groupBy(flows, hostPairOf);
   const links = [...new Set([...tunnels.keys(), ...flowsByHosts.keys()])].flatMap((key): Link[] => {
@@ -76,9 +82,19 @@ export function modelOf(snapshot: Snapshot): Model {
 /** The flows must be sorted worst first. */
 export function connectionsOf(flows: readonly RatedFlow[]): Connection[] {
   const connections = [...Map.groupBy(flows, ({ from, to }) => `${from.id} ${to.id}`).values()].flatMap((own) =>
-    own.slice(0, 1).map(({ from, to, health }) => ({ from, to, health, flows: own })),
+    own.slice(0, 1).map(({ from, to, health }) => ({ from, to, health, denial: denialOf(own), flows: own })),
   );
   return worstFirst(connections.sort((a, b) => byName(a.from, b.from) || byName(a.to, b.to)));
+}
+
+function denialRank({ denied }: Flow): number {
+  return denied === undefined ? 0 : denied.isAudit ? 1 : 2;
+}
+
+/** Undefined if any of the flows is faulty, which matters more. */
+export function denialOf(flows: readonly RatedFlow[]): Denial | undefined {
+  if (flows.some(isFaulty) || flows.every(({ denied }) => denied === undefined)) return undefined;
+  return flows.some(({ denied }) => denied?.isAudit === false) ? 'denied' : 'audit';
 }
 
 export function pairKey(a: string, b: string): string {
@@ -97,10 +113,18 @@ export function total(flows: readonly Traffic[], counter: keyof Traffic): number
   return flows.reduce((sum, flow) => sum + flow[counter], 0);
 }
 
-/** The failures, or the data rate if there are none. */
+/** The failures, or else the denials, or else the data rate. */
 export function describeFlows(flows: readonly RatedFlow[]): string {
   const failures = (['unanswered', 'refused', 'stalled'] as const).filter((counter) => total(flows, counter) > 0);
   if (failures.length > 0) return failures.map((counter) => `${total(flows, counter)} ${counter}`).join(', ');
+  const denial = denialOf(flows);
+  if (denial !== undefined) {
+    const count = flows.reduce(
+      (sum, { denied }) => sum + (denied?.isAudit === (denial === 'audit') ? denied.count : 0),
+      0,
+    );
+    return `${count} ${denial === 'audit' ? 'would be denied' : 'denied'}`;
+  }
   return worstHealth(flows) === 'failed' ? 'link down' : byteRate(total(flows, 'bytesPerSecond'));
 }
 

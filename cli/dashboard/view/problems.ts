@@ -14,7 +14,7 @@ export function problemsOf(model: Model): Entry[] {
   const services = model.services.filter(isFaulty).map((service) => ({
     ...serviceEntry(service),
     title: `${service.name}: ${service.state}`,
-    detail: model.tasksOf(service.id).find(isFaulty)?.message ?? service.rollout,
+    detail: model.tasksOf(service.id).find(isFaulty)?.message ?? service.progress?.message ?? service.rollout,
   }));
   const connections = model.connections.filter(isFaulty).map(connectionEntry);
   return [hosts, linkProblems(model), services, connections].flatMap((entries) => worstFirst(entries));

@@ -9,7 +9,9 @@ export function search(model: Model, query: string): Entry[] {
     words.every((word) => (word.length >= 6 && id.startsWith(word)) || fields.join(' ').toLowerCase().includes(word));
   const rank = ({ title }: Entry): number => (title.toLowerCase() === text ? 0 : 1);
   return [
-    ...model.services.filter((one) => matches(one.id, one.name, one.image, one.ports, ...one.labels)).map(serviceEntry),
+    ...model.services
+      .filter((one) => matches(one.id, one.name, one.image, one.ports, ...one.domains, ...one.labels))
+      .map(serviceEntry),
     ...model.hosts.filter((one) => matches(one.id, one.name, one.address, ...one.labels)).map(hostEntry),
     ...model.networks.filter((one) => matches(one.id, one.name, ...one.subnets)).map(networkEntry),
     ...model.tasks

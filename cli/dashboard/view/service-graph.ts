@@ -1,55 +1,174 @@
-import { otherPeers, type Network, type Service } from '../api.ts';
-import { nodesByMember, type Graph, type MapEdge, type MapNode } from './graph.ts';
-import { groupNode, groupsOf } from './groups.ts';
+import { otherPeers, type Service } from '../api.ts';
+import { cardOf } from './cards.ts';
+import { nodesByMember, zones, type Frame, type Graph, type MapEdge, type MapNode } from './graph.ts';
+import { capacityOf } from './grid.ts';
+import { descend, shortName, stacksOf, type Group, type Scope } from './groups.ts';
 import { worstHealth } from './health.ts';
-import { describeFlows, total, type Model } from './model.ts';
+import { denialOf, describeFlows, total, type Connection, type Model } from './model.ts';
+import { describeProgress } from './rollout.ts';
+import { counted } from './text.ts';
 
-/** Services, their networks and the traffic between them. */
-export function serviceGraph(model: Model, groupId: string): Graph {
-  const groups = groupsOf(model, 'services');
-  const open = groups.find(({ id }) => id === groupId);
-  const services = model.services.filter((service) => groups.length === 0 || open?.members.includes(service));
-  const closed = groups.filter((group) => group !== open).map((group) => groupNode(model, 'services', group));
-  const shown = services.map((service) => serviceNode(model, service));
-  const candidates = [...peerNodes, ...shown, ...closed];
-  const inScope = new Set((open === undefined ? [...shown, ...closed] : shown).map(({ id }) => id));
-  const traffic = trafficEdges(model, candidates).filter(
-    ({ source, target }) => open === undefined || inScope.has(source) || inScope.has(target),
+/** Services in their stacks, and the traffic between them. Where they do not fit, it has a card for each group in their place. */
+export function serviceGraph(model: Model, scope: Scope): Graph {
+  const { opened, services, groups } = descend(model, scope, ({ id }, depth) => id === scope.path[depth]);
+  const common = { view: 'services', trail: opened.map(({ name }) => name) } as const;
+  const ids = new Set(services.map(({ id }) => id));
+  if (groups.length > 0) {
+    const nodes = groups.map((group) => cardOf(model, group, ids));
+    const owners = nodesByMember(nodes);
+    const edges = trafficEdges(model.connections, ({ from, to }) => [owners.get(from.id), owners.get(to.id)]);
+    return { ...common, frames: [], nodes, edges: edges.filter(({ source, target }) => source !== target) };
+  }
+  const stacks = stacksOf(services);
+  const shown = stacks.flatMap(({ id, members }) => members.map((service) => serviceNode(model, service, id)));
+  const connections = model.connections.filter(({ from, to }) => ids.has(from.id) || ids.has(to.id));
+  const { columns } = capacityOf(scope.area);
+  // The row of entries keeps room for the clients, the standalone containers and a neighbour.
+  const domains = domainNodes(services, Math.max(1, columns - 2));
+  // Without a published port, a client can only have come through the domain.
+  const unpublished = new Set(services.filter(({ ports }) => ports === '').map(({ id }) => id));
+  const domainOf = ({ from, to }: Connection): MapNode | undefined =>
+    from.id === 'clients' && unpublished.has(to.id) ? domains.get(to.id) : undefined;
+  const entries = [...new Set(domains.values())];
+  const outside = outsideNodes(
+    model,
+    ids,
+    connections.filter((one) => !domainOf(one)),
+    {
+      [zones.entries]: columns - entries.length,
+      [zones.exits]: columns,
+    },
   );
-  const connected = new Set(traffic.flatMap(({ source, target }) => [source, target]));
-  const networks = model.networks.filter(({ id }) => services.some(({ networkIds }) => networkIds.includes(id)));
+  const owners = nodesByMember([...shown, ...outside]);
+  const traffic = trafficEdges(connections, (one) => [domainOf(one) ?? owners.get(one.from.id), owners.get(one.to.id)]);
+  const routes = [...domains].map(([target, { id: source }]): MapEdge => ({
+    id: `${source} ${target}`,
+    source,
+    target,
+    name: '',
+    label: '',
+    health: 'unknown',
+    bytesPerSecond: 0,
+  }));
   return {
-    view: 'services',
-    scope: open?.name ?? '',
-    nodes: [...candidates.filter(({ id }) => inScope.has(id) || connected.has(id)), ...networks.map(networkNode)],
-    edges: [...traffic, ...networks.flatMap((network) => attachments(network, services, traffic))],
+    ...common,
+    frames: stacks.map((stack) => frameOf(model, stack)),
+    nodes: [...entries, ...shown, ...outside],
+    edges: [...traffic, ...routes.filter(({ id }) => !traffic.some((edge) => edge.id === id))],
   };
 }
 
-const peerNodes = Object.entries(otherPeers).map(([id, name]): MapNode => ({
-  kind: 'peer',
-  id,
-  name,
-  detail: '',
-  health: 'unknown',
-  tasks: [],
-  members: [id],
-}));
-
-function serviceNode(model: Model, { id, name, state, health }: Service): MapNode {
-  return { kind: 'service', id, name, detail: state, health, tasks: model.tasksOf(id), members: [id] };
+function frameOf({ networks }: Model, { id, name, members }: Group<Service>): Frame {
+  const used = new Set(members.flatMap(({ networkIds }) => networkIds));
+  return { id, name, networks: networks.filter((network) => used.has(network.id)) };
 }
 
-function networkNode({ id, name, encrypted }: Network): MapNode {
-  return { kind: 'network', id, name, detail: '', health: 'unknown', tasks: [], members: [id], encrypted };
+function serviceNode(model: Model, service: Service, zone: string): MapNode {
+  const { id, name, state, health, progress } = service;
+  return {
+    kind: 'service',
+    id,
+    name,
+    shortName: shortName(service),
+    detail: progress ? describeProgress(progress) : state,
+    health,
+    dots: model.tasksOf(id).map((task) => task.health),
+    members: [id],
+    zone,
+    selection: { kind: 'service', id },
+    progress,
+  };
 }
 
-function trafficEdges({ connections }: Model, nodes: readonly MapNode[]): MapEdge[] {
-  const owners = nodesByMember(nodes);
-  const bundles = Map.groupBy(connections, ({ from, to }) => `${owners.get(from.id)?.id} ${owners.get(to.id)?.id}`);
+const pill = { detail: '', health: 'unknown', dots: [], members: [], zone: zones.entries } as const;
+
+/** By service ID. The services beyond `countMax` share the last node. */
+function domainNodes(services: readonly Service[], countMax: number): Map<string, MapNode> {
+  const served = services.filter(({ domains }) => domains.length > 0);
+  const groups = Map.groupBy(served, (_, index) => Math.min(index, countMax - 1));
+  return new Map(
+    [...groups.values()].flatMap((group) => {
+      const names = group.flatMap(({ domains }) => domains);
+      const [id = '', isShared] = [group[0]?.id, group.length > 1];
+      const node: MapNode = {
+        ...pill,
+        kind: 'domain',
+        id: `domain:${id}`,
+        name: names.join(', '),
+        shortName: isShared
+          ? counted(names.length, 'domain')
+          : `${names[0]}${names.length > 1 ? ` +${names.length - 1}` : ''}`,
+        selection: isShared ? { kind: 'peer', id: 'clients' } : { kind: 'service', id },
+      };
+      return group.map((service) => [service.id, node] as const);
+    }),
+  );
+}
+
+/** The peers and other stacks at the far end of the connections. Those that do not fit into their row share a node. */
+function outsideNodes(
+  model: Model,
+  inside: ReadonlySet<string>,
+  connections: readonly Connection[],
+  room: Readonly<Record<string, number>>,
+): MapNode[] {
+  const [callers, callees] = [
+    new Set(connections.map(({ from }) => from.id)),
+    new Set(connections.map(({ to }) => to.id)),
+  ];
+  const ownStacks = new Set(model.services.filter(({ id }) => inside.has(id)).map(({ stack }) => `stack:${stack}`));
+  const peers = Object.entries(otherPeers).map(([id, name]): MapNode => ({
+    ...pill,
+    kind: 'peer',
+    id,
+    name,
+    members: [id],
+    selection: { kind: 'peer', id },
+  }));
+  const others = model.services.filter(({ id }) => !inside.has(id) && (callers.has(id) || callees.has(id)));
+  const neighbours = stacksOf(others).map(({ id, name, members }): MapNode => ({
+    ...pill,
+    kind: 'neighbour',
+    id: `neighbour:${id}`,
+    name: ownStacks.has(id) ? 'Other services' : name,
+    members: members.map((service) => service.id),
+  }));
+  const connected = [...peers, ...neighbours].filter(({ members }) =>
+    members.some((id) => callers.has(id) || callees.has(id)),
+  );
+  const rows = Map.groupBy(connected, ({ members }) =>
+    members.some((id) => callers.has(id)) ? zones.entries : zones.exits,
+  );
+  return [...rows].flatMap(([zone, nodes]): MapNode[] => {
+    const countMax = room[zone] ?? 1;
+    if (nodes.length <= countMax) return nodes.map((node) => ({ ...node, zone }));
+    const members = nodes.slice(countMax - 1).flatMap((node) => node.members);
+    const [from, to] = zone === zones.entries ? [members, [...inside]] : [[...inside], members];
+    const rest: MapNode = {
+      ...pill,
+      kind: 'peer',
+      id: `more:${zone}`,
+      name: `${nodes.length - countMax + 1} more`,
+      members,
+      zone,
+      selection: { kind: 'connections', from, to },
+    };
+    return [...nodes.slice(0, countMax - 1).map((node) => ({ ...node, zone })), rest];
+  });
+}
+
+function trafficEdges(
+  connections: readonly Connection[],
+  endsOf: (connection: Connection) => readonly (MapNode | undefined)[],
+): MapEdge[] {
+  const bundles = Map.groupBy(connections, (one) =>
+    endsOf(one)
+      .map((node) => node?.id)
+      .join(' '),
+  );
   return [...bundles].flatMap(([id, bundle]): MapEdge[] => {
-    const [source, target] = [bundle[0]?.from, bundle[0]?.to].map((peer) => owners.get(peer?.id ?? ''));
-    if (source === undefined || target === undefined || (source === target && source.kind === 'group')) return [];
+    const [source, target] = bundle.slice(0, 1).flatMap(endsOf);
+    if (source === undefined || target === undefined) return [];
     const flows = bundle.flatMap((connection) => connection.flows);
     return [
       {
@@ -59,28 +178,14 @@ function trafficEdges({ connections }: Model, nodes: readonly MapNode[]): MapEdg
         name: `${source.name} → ${target.name}`,
         label: describeFlows(flows),
         health: worstHealth(bundle),
+        denial: denialOf(flows),
         bytesPerSecond: total(flows, 'bytesPerSecond'),
-        selection: { kind: 'connections', from: source.members, to: target.members },
+        selection: {
+          kind: 'connections',
+          from: source.kind === 'domain' ? ['clients'] : source.members,
+          to: target.members,
+        },
       },
     ];
   });
-}
-
-/** The direction matters only for the layout, which puts a network below its front end and above its other services. */
-function attachments(network: Network, services: readonly Service[], traffic: readonly MapEdge[]): MapEdge[] {
-  const members = services.filter(({ networkIds }) => networkIds.includes(network.id));
-  const inner = traffic.filter(({ source }) => members.some(({ id }) => id === source));
-  const depth = ({ id, ports, networkIds }: Service): number =>
-    (inner.some(({ target }) => target === id) ? 100 : 0) + (ports === '' ? 10 : 0) + networkIds.length;
-  return members
-    .toSorted((a, b) => depth(a) - depth(b))
-    .map(({ id }, index) => ({
-      id: index === 0 ? `${id} ${network.id}` : `${network.id} ${id}`,
-      source: index === 0 ? id : network.id,
-      target: index === 0 ? network.id : id,
-      name: '',
-      label: '',
-      health: 'unknown',
-      bytesPerSecond: 0,
-    }));
 }

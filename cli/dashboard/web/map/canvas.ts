@@ -1,8 +1,10 @@
 import cytoscape from 'cytoscape';
-import { sizeOf, type Point, type Route } from '../../view/geometry.ts';
+import { boundsOf, distance, offsetFrom, type Box, type Point } from '../../view/geometry.ts';
 import { isFaulty } from '../../view/health.ts';
+import { frameBoxes, type Layout } from '../../view/layout.ts';
+import { isNotable, type Route } from '../../view/route.ts';
 import { colour } from '../theme.ts';
-import type { Layout } from './use-layout.ts';
+import { margins } from './use-layout.ts';
 
 export interface CanvasEvents {
   /** The ID is undefined for the background. */
@@ -11,10 +13,14 @@ export interface CanvasEvents {
   readonly onDrag: (id: string, to: Point) => void;
 }
 
-const fitPadding = 50;
 /** With more edges, healthy ones are drawn faintly and show their label only on hover or focus. */
 export const clearEdgesMax = 21;
-const fitZoomMax = 1.15;
+
+export interface Emphasis {
+  readonly selected: string | undefined;
+  /** The node whose edges stand out. */
+  readonly focused: string | undefined;
+}
 
 /**
  * Cytoscape draws the edges and handles the pointer. Its nodes are invisible: boxes and labels are HTML in an overlay that follows
@@ -22,16 +28,17 @@ const fitZoomMax = 1.15;
  */
 export class Canvas {
   readonly #cy: cytoscape.Core;
-  #key = '';
+  #layout: Layout | undefined;
   /** Until the user pans or zooms, the viewport keeps the whole map in view. */
   #isFitted = true;
 
-  constructor(container: HTMLElement, overlay: HTMLElement, events: { readonly current: CanvasEvents }) {
+  /** The layers of `map` read the viewport from its style. */
+  constructor(container: HTMLElement, map: HTMLElement, events: { readonly current: CanvasEvents }) {
     const cy = cytoscape({ container, minZoom: 0.15, maxZoom: 2.5, autounselectify: true, boxSelectionEnabled: false });
     this.#cy = cy;
     cy.on('viewport', () => {
-      overlay.style.transform = `translate(${cy.pan().x}px, ${cy.pan().y}px) scale(${cy.zoom()})`;
-      overlay.style.setProperty('--zoom', `${cy.zoom()}`);
+      map.style.setProperty('--viewport', `translate(${cy.pan().x}px, ${cy.pan().y}px) scale(${cy.zoom()})`);
+      map.style.setProperty('--zoom', `${cy.zoom()}`);
     });
     cy.on('tap', ({ target }) => events.current.onTap(target === cy ? undefined : target.id()));
     cy.on('mouseover', '*', ({ target }) => events.current.onHover(target.id()));
@@ -45,29 +52,46 @@ export class Canvas {
     this.#cy.style(stylesheet());
   }
 
-  draw({ graph, positions, key }: Layout, routes: readonly Route[], selected: string | undefined): void {
-    const nodes = graph.nodes.map((node) => ({
-      data: { id: node.id, ...sizeOf(node) },
-      position: { x: 0, y: 0, ...positions.get(node.id) },
+  draw(layout: Layout | undefined, routes: readonly Route[], { selected, focused }: Emphasis): void {
+    const nodes = [...(layout?.boxes ?? [])].map(([id, { x, y, width, height }]) => ({
+      data: { id, width, height },
+      position: { x, y },
     }));
-    const isCrowded = graph.edges.filter(({ selection }) => selection).length > clearEdgesMax;
-    const edges = routes.map(({ edge, bend }) => {
-      const { id, source, target, health, selection, bytesPerSecond } = edge;
-      const width = isFaulty(edge) ? 4.5 : Math.min(4, 1.2 + Math.log10(1 + bytesPerSecond) / 3);
-      const classes = [selection?.kind ?? 'attachment', health, bytesPerSecond > 0 ? 'busy' : 'idle'];
-      if (isCrowded) classes.push('faint');
+    const isCrowded = layout?.graph.view === 'hosts' && routes.length > clearEdgesMax;
+    const edges = routes.map(({ edge, bend, corners }) => {
+      const { id, source, target, health, denial, selection, bytesPerSecond } = edge;
+      const ordinaryWidth = Math.min(4, 1.2 + Math.log10(1 + bytesPerSecond) / 4);
+      const faultWidth = selection?.kind === 'tunnels' ? 4.5 : 3.5;
+      const width = isFaulty(edge) ? faultWidth : denial ? 2.5 : ordinaryWidth;
+      const classes = [selection?.kind ?? 'route', denial ?? health, bytesPerSecond > 0 ? 'busy' : 'idle'];
+      const isFaint = focused === undefined ? isCrowded : source !== focused && target !== focused;
+      if (isFaint && !isNotable(edge)) classes.push('faint');
+      if (selection?.kind === 'connections' && layout?.graph.frames.length === 0 && corners.length === 0)
+        classes.push('between-cards');
       if (id === selected) classes.push('selected');
-      return { data: { id, source, target, bend, width }, classes: classes.join(' ') };
+      const [from, to] = [layout?.boxes.get(source), layout?.boxes.get(target)];
+      const detour = from && to && from !== to && corners.length > 0 ? detourData(from, to, corners) : undefined;
+      if (detour) classes.push('detour');
+      return { data: { id, source, target, bend, width, ...detour }, classes: classes.join(' ') };
     });
     this.#cy.json({ elements: { nodes, edges } });
-    if (key !== this.#key || (this.#isFitted && !this.#isVisible(this.#cy.nodes()))) this.fit();
-    this.#key = key;
+    const isNew = layout?.grid !== this.#layout?.grid;
+    this.#layout = layout;
+    if (isNew || (this.#isFitted && !this.#isVisible(this.#cy.nodes()))) this.fit();
   }
 
+  /** A layout is made for the space that it has, so this zooms out only after the user has moved a node or shrunk the window. */
   fit(): void {
-    this.#cy.fit(undefined, fitPadding);
-    if (this.#cy.zoom() > fitZoomMax) this.#cy.zoom(fitZoomMax).center();
     this.#isFitted = true;
+    if (this.#layout === undefined) return;
+    const bounds = boundsOf([...this.#layout.boxes.values(), ...frameBoxes(this.#layout).values()]);
+    const [width, height] = [this.#cy.width() - 2 * margins.side, this.#cy.height() - margins.top - margins.bottom];
+    const zoom = Math.max(this.#cy.minZoom(), Math.min(1, width / bounds.width, height / bounds.height));
+    const pan = {
+      x: Math.round(margins.side + width / 2 - bounds.x * zoom),
+      y: Math.round(margins.top + height / 2 - bounds.y * zoom),
+    };
+    this.#cy.viewport({ zoom, pan });
   }
 
   zoomBy(factor: number): void {
@@ -92,8 +116,22 @@ export class Canvas {
 
   #isVisible(elements: Pick<cytoscape.Collection, 'renderedBoundingBox'>): boolean {
     const { x1, y1, x2, y2 } = elements.renderedBoundingBox();
-    return x1 >= 0 && y1 >= 0 && x2 <= this.#cy.width() && y2 <= this.#cy.height();
+    return x1 >= 0 && y1 >= margins.top - 8 && x2 <= this.#cy.width() && y2 <= this.#cy.height() - margins.bottom + 8;
   }
+}
+
+/** Cytoscape takes corners relative to the line between the two centres, and ends relative to each centre. */
+function detourData(from: Box, to: Box, corners: readonly Point[]): Record<string, string | number[]> {
+  const along = ({ x, y }: Point): number =>
+    ((x - from.x) * (to.x - from.x) + (y - from.y) * (to.y - from.y)) / distance(from, to) ** 2;
+  const end = (box: Box, { x, y }: Point = box): string =>
+    `${x - box.x}px ${(Math.sign(y - box.y) * box.height) / 2}px`;
+  return {
+    weights: corners.map(along),
+    distances: corners.map((corner) => offsetFrom([from, to], corner)),
+    start: end(from, corners[0]),
+    end: end(to, corners.at(-1)),
+  };
 }
 
 function stylesheet(): cytoscape.StylesheetJson {
@@ -128,12 +166,28 @@ function stylesheet(): cytoscape.StylesheetJson {
         'control-point-distances': 'data(bend)',
       },
     },
-    { selector: ':loop', style: { 'loop-direction': '90deg', 'loop-sweep': '24deg', 'control-point-step-size': 84 } },
-    { selector: '.connections', style: { 'target-arrow-shape': 'triangle', 'arrow-scale': 1.1 } },
+    {
+      selector: '.detour',
+      style: {
+        'curve-style': 'round-segments',
+        'segment-weights': 'data(weights)',
+        'segment-distances': 'data(distances)',
+        'source-endpoint': 'data(start)',
+        'target-endpoint': 'data(end)',
+      },
+    },
+    { selector: ':loop', style: { 'loop-direction': '115deg', 'loop-sweep': '24deg', 'control-point-step-size': 64 } },
+    { selector: '.connections, .route', style: { 'target-arrow-shape': 'triangle', 'arrow-scale': 0.95 } },
     { selector: '.ok.busy', style: { ...line('traffic'), 'z-index': 1 } },
-    { selector: '.unknown', style: { 'line-style': 'dashed', 'line-dash-pattern': [2, 4] } },
-    { selector: '.attachment', style: { ...line('network'), events: 'no' } },
-    { selector: '.faint', style: { 'line-opacity': 0.5 } },
+    { selector: '.tunnels.unknown', style: { 'line-style': 'dashed', 'line-dash-pattern': [2, 4] } },
+    { selector: '.route', style: { width: 1.5, events: 'no' } },
+    { selector: '.between-cards', style: { 'target-distance-from-node': 4 } },
+    { selector: '.faint', style: { opacity: 0.4 } },
+    {
+      selector: '.denied',
+      style: { ...line('policy'), 'target-arrow-shape': 'tee', 'arrow-scale': 1.3, 'z-index': 2 },
+    },
+    { selector: '.audit', style: { ...line('policy'), ...fault, 'line-dash-pattern': [3, 4] } },
     { selector: '.degraded', style: { ...line('degraded'), ...fault } },
     { selector: '.failed', style: { ...line('failed'), ...fault } },
     {

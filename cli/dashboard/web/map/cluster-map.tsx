@@ -1,52 +1,64 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Entry } from '../../view/entries.ts';
-import { route } from '../../view/geometry.ts';
-import { selectedId, type Graph, type Selection } from '../../view/graph.ts';
-import { isFaulty } from '../../view/health.ts';
+import { selectedId, type MapNode, type Selection } from '../../view/graph.ts';
+import { frameBoxes } from '../../view/layout.ts';
+import { isNotable, route, tangledRoutes, type Route } from '../../view/route.ts';
 import { clockTime } from '../../view/text.ts';
 import type { Theme } from '../theme.ts';
 import { useKeys } from '../use-keys.ts';
 import { Canvas, clearEdgesMax } from './canvas.ts';
-import { EdgeLabel, Legend, NodeBox } from './overlay.tsx';
-import { useLayout } from './use-layout.ts';
+import { NodeBox, placeAt } from './node-box.tsx';
+import { EdgeLabel, Empty, FrameCaptions, Legend } from './overlay.tsx';
+import { useArea, useLayout } from './use-layout.ts';
+import { useScope, type ScopeProps } from './use-scope.ts';
 
-interface MapProps {
-  readonly graph: Graph;
-  readonly selection: Selection | undefined;
+interface MapProps extends ScopeProps {
   readonly results: readonly Entry[] | undefined;
   readonly theme: Theme;
   readonly pastMs: number | undefined;
   readonly onSelect: (selection: Selection | undefined) => void;
-  readonly onOverview: () => void;
 }
 
 const panStep = 80;
 const zoomStep = 1.25;
 
-export function ClusterMap({ graph, selection, results, theme, pastMs, onSelect, onOverview }: MapProps): VNode {
-  const { layout, move, rearrange } = useLayout(graph);
-  const { nodes = [], edges = [] } = layout?.graph ?? {};
-  const routes = useMemo(() => (layout ? route(layout.graph, layout.positions) : []), [layout]);
-  const selected = layout && selection && selectedId(layout.graph, selection);
+export function ClusterMap(props: MapProps): VNode {
+  const { model, view, stack, selection, results, theme, pastMs, onSelect } = props;
+  const [map, container] = [useRef<HTMLElement>(null), useRef<HTMLDivElement>(null)];
+  const area = useArea(map);
+  const { graph, path, open, goTo } = useScope(props, area);
+  const { layout, move, rearrange } = useLayout(graph, area, JSON.stringify([view === 'services' && stack, path]));
+  const { nodes = [], edges = [], frames = [], trail = [] } = graph ?? {};
+  const routes = useMemo(() => (layout ? route(layout) : []), [layout]);
+  const selected = graph && selection && selectedId(graph, selection);
   const [hovered, onHover] = useState<string>();
   const [canvas, setCanvas] = useState<Canvas>();
-  const [container, overlay] = [useRef<HTMLDivElement>(null), useRef<HTMLDivElement>(null)];
+
+  const focused = [hovered, selected].find((id) => nodes.some((node) => node.id === id));
+  const tangled = layout ? tangledRoutes(layout, routes) : new Set();
+  const isDrawn = (one: Route): boolean =>
+    !tangled.has(one) || one.edge.id === selected || one.edge.source === focused || one.edge.target === focused;
 
   const onTap = (id: string | undefined): void => {
     const node = nodes.find((one) => one.id === id);
-    onSelect(node ? { kind: node.kind, id: node.id } : edges.find((one) => one.id === id)?.selection);
+    onSelect((node ?? edges.find((one) => one.id === id))?.selection);
+    if (node?.kind === 'group') open(view === 'hosts' ? [node.id] : [...path, node.id]);
+    if (node?.kind === 'neighbour') goTo(node.members[0] ?? '');
   };
   const events = useRef({ onTap, onHover, onDrag: move });
-  events.current.onTap = onTap;
+  events.current = { onTap, onHover, onDrag: move };
   useLayoutEffect(() => {
-    if (!container.current || !overlay.current) return undefined;
-    const created = new Canvas(container.current, overlay.current, events);
+    if (!container.current || !map.current) return undefined;
+    const created = new Canvas(container.current, map.current, events);
     setCanvas(created);
     return () => created.destroy();
   }, []);
   useLayoutEffect(() => canvas?.applyTheme(), [canvas, theme]);
-  useLayoutEffect(() => layout && canvas?.draw(layout, routes, selected), [canvas, layout, selected]);
+  useLayoutEffect(
+    () => canvas?.draw(layout, routes.filter(isDrawn), { selected, focused }),
+    [canvas, layout, selected, focused],
+  );
   useLayoutEffect(() => (selected === undefined ? undefined : canvas?.scrollTo(selected)), [selected]);
 
   const keys = {
@@ -58,63 +70,70 @@ export function ClusterMap({ graph, selection, results, theme, pastMs, onSelect,
     ArrowRight: () => canvas?.panBy(-panStep, 0),
     ArrowUp: () => canvas?.panBy(0, panStep),
     ArrowDown: () => canvas?.panBy(0, -panStep),
+    // The first press closes the panel.
+    ...(path.length > 0 && !selection && !results && { Escape: () => open(path.slice(0, -1)) }),
   };
   useKeys(keys);
 
-  const found = results && new Set(results.map((entry) => ('id' in entry.selection ? entry.selection.id : '')));
+  const found = results
+    ? results.map((entry) => ('id' in entry.selection ? entry.selection.id : ''))
+    : selection?.kind === 'network' &&
+      model.services.filter(({ networkIds }) => networkIds.includes(selection.id)).map(({ id }) => id);
+  const isDimmed = ({ members }: MapNode): boolean => found !== false && !members.some((id) => found.includes(id));
   const labelled = routes.filter(({ edge }) => edge.selection);
+  const hasLabel = ({ edge, hasRoom }: Route): boolean =>
+    isNotable(edge) || (hasRoom && tangled.size === 0 && labelled.length <= clearEdgesMax);
   const itemProps = (id: string) => ({
     isSelected: id === selected,
     onOpen: () => onTap(id),
-    onReach: () => canvas?.scrollTo(id),
+    onReach: () => {
+      canvas?.scrollTo(id);
+      onHover(id);
+    },
+    onLeave: () => onHover(undefined),
   });
+  const pointedAt = nodes.find(({ id }) => id === hovered);
+  const boxOfFrame = layout && frameBoxes(layout);
   return (
-    <section class={pastMs ? 'map past' : 'map'} aria-label="Map">
+    <section ref={map} class={`map ${view} ${pastMs ? 'past' : ''}`} aria-label="Map">
+      <div class="layer">
+        {frames.map(({ id }) => (
+          <div key={id} class="frame" style={placeAt(boxOfFrame?.get(id))} />
+        ))}
+      </div>
       <div
         class="canvas"
         ref={container}
         style={{ cursor: hovered ? 'pointer' : 'grab' }}
-        title={nodes.find(({ id }) => id === hovered)?.name ?? ''}
+        title={[pointedAt?.name, pointedAt?.progress?.message].filter(Boolean).join('\n')}
       />
-      <div class="overlay" ref={overlay}>
+      <div class="layer">
         {nodes.map((node) => (
           <NodeBox
             key={node.id}
             node={node}
-            at={layout?.positions.get(node.id)}
-            isDimmed={found !== undefined && !node.members.some((id) => found.has(id))}
+            box={layout?.boxes.get(node.id)}
+            isDimmed={isDimmed(node)}
+            isHovered={node.id === hovered}
             {...itemProps(node.id)}
           />
         ))}
-        {labelled.map(({ edge, label, hasRoom }, index) => {
-          const isImportant = isFaulty(edge) ? index === 0 || hasRoom : hasRoom && labelled.length <= clearEdgesMax;
-          return (
-            <EdgeLabel
-              key={edge.id}
-              edge={edge}
-              at={label}
-              isShown={isImportant || [hovered, selected].includes(edge.id)}
-              {...itemProps(edge.id)}
-            />
-          );
+        {frames.map((frame) => (
+          <FrameCaptions key={frame.id} box={boxOfFrame?.get(frame.id)} {...{ frame, selection, onSelect }} />
+        ))}
+        {labelled.map((one, index) => {
+          const isPointedAt = [hovered, selected].includes(one.edge.id);
+          const isFull = isPointedAt || one.hasRoom || (view === 'hosts' && index === 0);
+          const form = !isPointedAt && !hasLabel(one) ? 'quiet' : isFull ? 'full' : 'brief';
+          return <EdgeLabel key={one.edge.id} edge={one.edge} at={one.label} form={form} {...itemProps(one.edge.id)} />;
         })}
       </div>
-      {graph.nodes.length === 0 && (
-        <p class="empty">
-          <b>No {graph.view}</b>
-          {pastMs ? (
-            'None are recorded for this time.'
-          ) : (
-            <span>
-              Deploy a Compose project with <code>tsctl stack deploy NAME</code>
-            </span>
-          )}
-        </p>
-      )}
+      {graph?.nodes.length === 0 && <Empty view={view} stack={stack} isPast={pastMs !== undefined} />}
       <div class="scope">
         {pastMs && <b class="moment">Viewing {clockTime(pastMs)}</b>}
-        {graph.scope && <button onClick={onOverview}>← All {graph.view}</button>}
-        <b>{graph.scope}</b>
+        {trail.length > 0 && <button onClick={() => open(path.slice(0, -1))}>← {trail.at(-2) ?? `All ${view}`}</button>}
+        {trail.length > 0 && <b>{trail.at(-1)}</b>}
+        {tangled.size > 0 && <span class="hint">{tangled.size} lines are hidden. Point at a box to see its own.</span>}
       </div>
       <div class="tools">
         <button aria-label="Zoom in" onClick={keys['+']}>
@@ -126,7 +145,7 @@ export function ClusterMap({ graph, selection, results, theme, pastMs, onSelect,
         <button onClick={keys.f}>Fit</button>
         <button onClick={rearrange}>Rearrange</button>
       </div>
-      <Legend view={graph.view} />
+      <Legend view={view} dot={nodes.some(({ lines }) => lines) ? 'service' : 'task'} />
     </section>
   );
 }

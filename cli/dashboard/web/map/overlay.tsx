@@ -1,104 +1,103 @@
 import type { VNode } from 'preact';
-import type { Task } from '../../api.ts';
-import { sizeOf, type Point } from '../../view/geometry.ts';
-import type { MapEdge, MapNode, ViewName } from '../../view/graph.ts';
-import { isFaulty, worstFirst } from '../../view/health.ts';
-import { HealthIcon, LockIcon } from '../icons.tsx';
+import type { Box, Point } from '../../view/geometry.ts';
+import type { Frame, MapEdge, Selection, ViewName } from '../../view/graph.ts';
+import { isNotable } from '../../view/route.ts';
+import { LockIcon } from '../icons.tsx';
+import { Mark } from '../panel/mark.tsx';
+import { placeAt, type ItemProps } from './node-box.tsx';
 
-interface ItemProps {
-  readonly at: Point | undefined;
-  readonly isSelected: boolean;
-  readonly onOpen: () => void;
-  /** Called when it gets the focus from the keyboard. */
-  readonly onReach: () => void;
+interface FrameProps {
+  readonly frame: Frame;
+  readonly box: Box | undefined;
+  readonly selection: Selection | undefined;
+  readonly onSelect: (selection: Selection) => void;
 }
 
-/** More tasks are drawn as one bar. */
-const taskDotsMax = 12;
-
-export function NodeBox({
-  node,
-  at,
-  isSelected,
-  isDimmed,
-  onOpen,
-  onReach,
-}: ItemProps & { readonly node: MapNode; readonly isDimmed: boolean }): VNode {
-  const isLong = node.name.length > (node.detail ? 14 : 21);
-  const { width, height } = sizeOf(node);
+/** The stack's name and networks. Lines from every service to its networks would bury the traffic. */
+export function FrameCaptions({ frame, box, selection, onSelect }: FrameProps): VNode {
   return (
-    <button
-      class={`node ${node.kind} ${node.health} ${isDimmed ? 'dimmed' : ''}`}
-      style={{ left: `${at?.x}px`, top: `${at?.y}px`, width: `${width}px`, height: `${height}px` }}
-      aria-label={`${node.kind} ${node.name}${node.detail && `: ${node.detail}`}${node.encrypted ? ', encrypted' : ''}`}
-      aria-pressed={isSelected}
-      onClick={onOpen}
-      onFocus={onReach}
-    >
-      <b class={isLong ? 'long' : ''}>
-        {isFaulty(node) && <HealthIcon health={node.health} />}
-        {node.encrypted && <LockIcon />}
-        {isLong ? twoLines(node.name) : node.name}
-      </b>
-      {node.detail && [<small>{node.detail}</small>, <TaskDots tasks={node.tasks} />]}
-    </button>
-  );
-}
-
-/** Breaks after the stack's name or within a range, and otherwise so that the end of the name stays visible. */
-function twoLines(name: string): string {
-  return name.replace(/^(.* … |[^_]*_|.{4,}(?=.{14}))/, '$1\n');
-}
-
-function TaskDots({ tasks }: { readonly tasks: readonly Task[] }): VNode {
-  if (tasks.length <= taskDotsMax)
-    return (
-      <span class="tasks">
-        {tasks.map(({ health }) => (
-          <i class={health} />
+    <div class="captions" role="group" aria-label={`stack ${frame.name}`} style={placeAt(box)}>
+      <b>{frame.name}</b>
+      <span>
+        {frame.networks.map(({ id, name, encrypted }) => (
+          <button
+            title={`Network ${name}`}
+            aria-label={`network ${name}${encrypted ? ', encrypted' : ''}`}
+            aria-pressed={selection?.kind === 'network' && selection.id === id}
+            onClick={() => onSelect({ kind: 'network', id })}
+          >
+            {encrypted && <LockIcon />} {name.startsWith(`${frame.name}_`) ? name.slice(frame.name.length + 1) : name}
+          </button>
         ))}
       </span>
-    );
-  const shares = [...Map.groupBy(worstFirst(tasks), ({ health }) => health)];
-  return (
-    <span class="tasks bar">
-      {shares.map(([health, { length }]) => (
-        <i class={health} style={{ flexGrow: length }} />
-      ))}
-    </span>
+    </div>
   );
 }
 
-export function EdgeLabel({
-  edge,
-  at,
-  isSelected,
-  isShown,
-  onOpen,
-  onReach,
-}: ItemProps & { readonly edge: MapEdge; readonly isShown: boolean }): VNode {
+interface LabelProps extends ItemProps {
+  readonly edge: MapEdge;
+  readonly at: Point;
+  /** `brief` is only the icon. A `quiet` label appears when it gets the focus. */
+  readonly form: 'full' | 'brief' | 'quiet';
+}
+
+export function EdgeLabel({ edge, at, form, isSelected, onOpen, onReach, onLeave }: LabelProps): VNode {
   const extent = edge.encryptedShare === 1 ? '' : 'partly ';
+  const mark = edge.denial ?? edge.health;
   return (
     <button
-      class={`edge ${edge.health} ${isShown ? '' : 'quiet'}`}
-      style={{ left: `${at?.x}px`, top: `${at?.y}px` }}
+      class={`edge ${mark} ${form}`}
+      style={{ left: `${at.x}px`, top: `${at.y}px` }}
+      title={form === 'brief' ? `${edge.name}: ${edge.label}` : ''}
       aria-label={`${edge.name}: ${edge.label.replace(`${edge.name} `, '')}${edge.encryptedShare ? `, ${extent}encrypted` : ''}`}
       aria-pressed={isSelected}
       onClick={onOpen}
       onFocus={({ currentTarget }) => currentTarget.matches(':focus-visible') && onReach()}
+      onBlur={onLeave}
     >
-      {isFaulty(edge) && <HealthIcon health={edge.health} />} {edge.label}{' '}
-      {edge.encryptedShare && !isFaulty(edge) ? [<LockIcon />, ` ${extent}`] : ''}
+      {isNotable(edge) && <Mark mark={mark} />} {form !== 'brief' && edge.label}{' '}
+      {edge.encryptedShare && !isNotable(edge) ? [<LockIcon />, ` ${extent}`] : ''}
     </button>
   );
 }
 
+interface EmptyProps {
+  readonly view: ViewName;
+  readonly stack: string | undefined;
+  readonly isPast: boolean;
+}
+
+export function Empty({ view, stack, isPast }: EmptyProps): VNode {
+  const where = view === 'hosts' || stack === undefined ? '' : stack === '' ? ' outside a stack' : ` in ${stack}`;
+  return (
+    <p class="empty">
+      <b>
+        No {view}
+        {where}
+      </b>
+      {isPast ? (
+        'None are recorded for this time.'
+      ) : (
+        <span>
+          Deploy a Compose project with <code>tsctl stack deploy NAME</code>
+        </span>
+      )}
+    </p>
+  );
+}
+
 const legends = {
-  services: { busy: 'traffic', failed: 'failing', degraded: 'some failures', attachment: 'network' },
+  services: {
+    busy: 'traffic',
+    failed: 'failing',
+    degraded: 'some failures',
+    denied: 'denied by policy',
+    audit: 'would be denied',
+  },
   hosts: { busy: 'traffic', idle: 'idle', failed: 'down', degraded: 'loss or MTU fault', unknown: 'not measured' },
 };
 
-export function Legend({ view }: { readonly view: ViewName }): VNode {
+export function Legend({ view, dot }: { readonly view: ViewName; readonly dot: string }): VNode {
   return (
     <ul class="legend" aria-label="Legend">
       {Object.entries(legends[view]).map(([name, meaning]) => (
@@ -110,7 +109,7 @@ export function Legend({ view }: { readonly view: ViewName }): VNode {
         <span class="tasks">
           <i class="ok" />
         </span>{' '}
-        task
+        {dot}
       </li>
       <li>
         <LockIcon /> encrypted

@@ -1,85 +1,60 @@
-import Elk from 'elkjs/lib/elk-api.js';
-import { useLayoutEffect, useState } from 'preact/hooks';
-import { place, ring, sizeOf, wrapRows, type Point, type Positions } from '../../view/geometry.ts';
+import type { RefObject } from 'preact';
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import type { Point, Size } from '../../view/geometry.ts';
 import type { Graph } from '../../view/graph.ts';
+import { layOut, type Layout } from '../../view/layout.ts';
 
-export interface Layout {
-  readonly graph: Graph;
-  readonly positions: Positions;
-  /** Identifies the view, the open group and the arrangement. While it stays the same, no node moves by itself. */
-  readonly key: string;
+/** Keeps the map clear of the buttons above it and the legend below. */
+export const margins = { side: 16, top: 52, bottom: 36 };
+/** A smaller window gets the layout for this size, zoomed out. */
+const areaMin: Size = { width: 640, height: 420 };
+/** A smaller change of size, such as a banner that appears, only zooms. */
+const resizeShareMin = 0.08;
+
+/** The space for the map within the element. Undefined until it is measured. */
+export function useArea(element: RefObject<HTMLElement | null>): Size | undefined {
+  const [area, setArea] = useState<Size>();
+  useLayoutEffect(() => {
+    const observer = new ResizeObserver(([entry]) => {
+      const width = Math.max(areaMin.width, (entry?.contentRect.width ?? 0) - 2 * margins.side);
+      const height = Math.max(areaMin.height, (entry?.contentRect.height ?? 0) - margins.top - margins.bottom);
+      const isClose = (a: number, b: number): boolean => Math.abs(a / b - 1) < resizeShareMin;
+      setArea((last) =>
+        last && isClose(width, last.width) && isClose(height, last.height) ? last : { width, height },
+      );
+    });
+    if (element.current) observer.observe(element.current);
+    return () => observer.disconnect();
+  }, []);
+  return area;
 }
 
-const elk = new Elk({ workerUrl: 'elk-worker.js' });
-const layoutOptions = {
-  'elk.algorithm': 'layered',
-  'elk.direction': 'DOWN',
-  'elk.aspectRatio': '2',
-  'elk.edgeRouting': 'POLYLINE',
-  'elk.spacing.nodeNode': '44',
-  'elk.spacing.edgeNode': '50',
-  'elk.spacing.componentComponent': '44',
-  'elk.layered.spacing.nodeNodeBetweenLayers': '62',
-};
+/** The last layout of everything that has been shown, so that it looks the same when the user returns. */
+const memory = new Map<string, Layout>();
 
-/** By layout key, the last position of every node that has been shown. */
-const memory = new Map<string, Positions>();
-
-export function useLayout(graph: Graph): {
-  layout: Layout | undefined;
-  move: (id: string, to: Point) => void;
-  rearrange: () => void;
-} {
-  const [layout, setLayout] = useState<Layout>();
-  const [arrangement, setArrangement] = useState(0);
-  const key = `${arrangement} ${graph.view} ${graph.scope}`;
-  const remember = (next: Layout): Layout => {
-    memory.set(next.key, new Map([...(memory.get(next.key) ?? []), ...next.positions]));
+export function useLayout(
+  graph: Graph | undefined,
+  area: Size | undefined,
+  scopeKey: string,
+): { layout: Layout | undefined; move: (id: string, to: Point) => void; rearrange: () => void } {
+  const [edits, setEdits] = useState(0);
+  const key = `${graph?.view} ${scopeKey} ${area?.width} ${area?.height}`;
+  const layout = useMemo(() => {
+    if (graph === undefined || area === undefined || graph.nodes.length === 0) return undefined;
+    const next = layOut(graph, area, memory.get(key));
+    memory.set(key, next);
     return next;
-  };
-  const apply = (fresh: Positions): void =>
-    setLayout((last) => {
-      const current = last?.key === key ? last.positions : new Map();
-      return remember({
-        graph,
-        key,
-        positions: place(graph, { current, remembered: memory.get(key) ?? current, fresh }),
-      });
-    });
-  const unplaced = graph.nodes.filter(({ id }) => !memory.get(key)?.has(id)).map(({ id }) => id);
-  // While ELK works, only a change of the nodes restarts it. Otherwise frequent snapshots could starve a slow layout.
-  useLayoutEffect(() => {
-    let isCurrent = true;
-    if (unplaced.length === 0) apply(new Map());
-    else if (graph.view === 'hosts') apply(ring(graph.nodes));
-    else
-      void layered(graph)
-        .then(
-          (fresh) => wrapRows(graph, fresh),
-          () => ring(graph.nodes),
-        )
-        .then((fresh) => isCurrent && apply(fresh));
-    return () => {
-      isCurrent = false;
-    };
-  }, [key, unplaced.join() || graph]);
+  }, [graph, key, edits]);
   return {
     layout,
-    move: (id, to) =>
-      setLayout((last) => last && remember({ ...last, positions: new Map(last.positions).set(id, to) })),
+    move: (id, to) => {
+      const box = layout?.boxes.get(id);
+      if (layout && box) memory.set(key, { ...layout, boxes: new Map(layout.boxes).set(id, { ...box, ...to }) });
+      setEdits((count) => count + 1);
+    },
     rearrange: () => {
       memory.clear();
-      setArrangement(arrangement + 1);
+      setEdits((count) => count + 1);
     },
   };
-}
-
-async function layered({ nodes, edges }: Graph): Promise<Positions> {
-  const { children = [] } = await elk.layout({
-    id: 'root',
-    layoutOptions,
-    children: nodes.map((node) => ({ id: node.id, ...sizeOf(node) })),
-    edges: edges.map(({ id, source, target }) => ({ id, sources: [source], targets: [target] })),
-  });
-  return new Map(children.map(({ id, x = 0, y = 0, width, height }) => [id, { x: x + width / 2, y: y + height / 2 }]));
 }

@@ -1,11 +1,11 @@
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
-import type { Peer, TraceRequest, Tunnel } from '../../api.ts';
+import type { Flow, Peer, TraceRequest, Tunnel } from '../../api.ts';
 import { connectionEntry, linkEntry } from '../../view/entries.ts';
 import type { EdgeSelection } from '../../view/graph.ts';
 import { isFaulty } from '../../view/health.ts';
 import { connectionsOf, describeTunnel, total } from '../../view/model.ts';
-import { byteRate, clockTime, counted, duration } from '../../view/text.ts';
+import { byteRate, clockTime, counted, duration, shortList } from '../../view/text.ts';
 import { EntryList, Facts, Missing, type Page } from './parts.tsx';
 import { Trace } from './trace.tsx';
 
@@ -54,6 +54,31 @@ function tunnelFacts(tunnel: Tunnel): string {
   return `${tunnel.health === 'ok' && tunnel.rttMs !== undefined ? 'up, ' : ''}${state}${tunnel.mtu ? `, MTU ${tunnel.mtu}` : ''}`;
 }
 
+/** One note for each rule and port. */
+function Denials({ flows }: { readonly flows: readonly Flow[] }): VNode {
+  const denials = flows.flatMap(({ denied, port, protocol }) =>
+    denied ? { ...denied, port: port === 0 ? protocol : `${port}/${protocol}` } : [],
+  );
+  return (
+    <>
+      {[...Map.groupBy(denials, ({ rule, isAudit }) => `${isAudit ? 'Would be denied' : 'Denied'} by ${rule}`)].map(
+        ([title, own]) => (
+          <p class="verdict denied">
+            <b>{title}</b>
+            <br />
+            {counted(
+              own.reduce((sum, { count }) => sum + count, 0),
+              'attempt',
+            )}{' '}
+            to {shortList(own.map(({ port }) => port))}
+            {own[0]?.isAudit && ', let through in audit mode'}
+          </p>
+        ),
+      )}
+    </>
+  );
+}
+
 export function ConnectionPanel({ page: { model, atMs, reveal }, selection }: EdgeProps): VNode {
   const all = model.connections.filter(
     ({ from, to }) => selection.from.includes(from.id) && selection.to.includes(to.id),
@@ -67,6 +92,7 @@ export function ConnectionPanel({ page: { model, atMs, reveal }, selection }: Ed
   return (
     <>
       <h2>{connectionEntry(connection).title}</h2>
+      <Denials flows={flows} />
       <Facts
         facts={{
           Connections: `${total(flows, 'connections')} new in ${duration(model.windowMs)}`,

@@ -9,7 +9,7 @@ export interface ObjectProps {
   readonly id: string;
 }
 
-export function HostPanel({ page: { model, reveal }, id }: ObjectProps): VNode {
+export function HostPanel({ page: { model, reveal, actions }, id }: ObjectProps): VNode {
   const host = model.hostsById.get(id);
   if (host === undefined) return <Missing noun="host" />;
   const links = model.links.filter(({ from, to }) => from === host || to === host);
@@ -17,6 +17,7 @@ export function HostPanel({ page: { model, reveal }, id }: ObjectProps): VNode {
   return (
     <>
       <h2>{host.name}</h2>
+      {actions?.({ kind: 'host', id })}
       <Facts facts={{ State: host.state, Role: host.role, Address: host.address, Labels: host.labels.join('\n') }} />
       <EntryList title="Links" entries={links.map(linkEntry)} onOpen={reveal} />
       <EntryList title="Tasks" entries={tasks} onOpen={reveal} />
@@ -44,9 +45,13 @@ export function NetworkPanel({ page: { model, reveal }, id }: ObjectProps): VNod
 }
 
 export function PeerPanel(props: ObjectProps): VNode {
+  const domains = props.page.model.services.flatMap((service) =>
+    service.domains.map((title) => ({ ...serviceEntry(service), title, detail: service.name })),
+  );
   return (
     <>
       <h2>{new Map(Object.entries(otherPeers)).get(props.id)}</h2>
+      {props.id === 'clients' && <EntryList title="Domains" entries={domains} onOpen={props.page.reveal} />}
       <Connections {...props} />
     </>
   );

@@ -1,9 +1,10 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { History } from '../../api.ts';
-import type { Entry } from '../../view/entries.ts';
+import { connectionEntry, serviceEntry, type Entry } from '../../view/entries.ts';
 import type { Selection } from '../../view/graph.ts';
 import { momentOf, outageEntry } from '../../view/outages.ts';
+import { describeProgress } from '../../view/rollout.ts';
 import { counted } from '../../view/text.ts';
 import type { Result } from '../use-request.ts';
 import { ConnectionPanel, LinkPanel } from './edges.tsx';
@@ -82,6 +83,15 @@ function Overview({ page, problems, history }: PanelProps): VNode {
   const { causes = [], traffic = [] } = Object.groupBy(problems, ({ selection }) =>
     selection.kind === 'connections' ? 'traffic' : 'causes',
   );
+  const shown = new Map(services.filter(({ stack }) => (page.stack ?? stack) === stack).map((one) => [one.id, one]));
+  const denied = page.model.connections.filter(
+    ({ denial, from, to }) => denial && (page.stack === undefined || shown.has(from.id) || shown.has(to.id)),
+  );
+  const rollouts = [...shown.values()].flatMap((service) =>
+    service.progress
+      ? { ...serviceEntry(service), mark: 'rollout' as const, detail: describeProgress(service.progress) }
+      : [],
+  );
   const quiet = warnings.length === 0 ? 'No problems found' : 'Some data is missing';
   const openOutage = (selection: Selection, index: number): void => {
     page.travel(outages.map(momentOf)[index]);
@@ -98,6 +108,8 @@ function Overview({ page, problems, history }: PanelProps): VNode {
         <EntryList title="Problems" entries={causes} onOpen={page.reveal} />
       </div>
       <EntryList title="Failing traffic" entries={traffic} onOpen={page.reveal} />
+      <EntryList title="Denied by policy" entries={denied.map(connectionEntry)} onOpen={page.reveal} />
+      <EntryList title="Rollouts" entries={rollouts} onOpen={page.reveal} />
       <p class="hint">Click a line to trace it, or a box for details.</p>
       <div class="resolved">
         <EntryList title="Resolved outages" entries={outages.map(outageEntry)} onOpen={openOutage} />

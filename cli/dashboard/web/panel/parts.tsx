@@ -1,19 +1,24 @@
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Entry } from '../../view/entries.ts';
 import type { Selection } from '../../view/graph.ts';
 import type { Model } from '../../view/model.ts';
-import { HealthIcon } from '../icons.tsx';
 import type { Theme } from '../theme.ts';
+import { Mark } from './mark.tsx';
 
 /** The state and actions that all panels share. */
 export interface Page {
   readonly model: Model;
   /** Undefined for the present. */
   readonly atMs: number | undefined;
+  /** The stack filter. */
+  readonly stack?: string | undefined;
   readonly theme: Theme;
   readonly reveal: (selection: Selection) => void;
   readonly travel: (atMs: number | undefined) => void;
+  /** The buttons below the title of a service or a host. */
+  readonly actions?: (selection: Selection) => ComponentChildren;
+  readonly openLogs?: (serviceId: string) => void;
 }
 
 interface ListProps {
@@ -31,8 +36,8 @@ export function EntryList({ title, entries, onOpen }: ListProps): VNode | null {
         {title} <small>{entries.length}</small>
       </h3>
       {entries.slice(0, limit).map((entry, index) => (
-        <button class={`entry ${entry.health}`} onClick={() => onOpen(entry.selection, index)}>
-          <HealthIcon health={entry.health} />
+        <button class={`entry ${entry.mark ?? entry.health}`} onClick={() => onOpen(entry.selection, index)}>
+          <Mark mark={entry.mark ?? entry.health} />
           <b>{entry.title}</b>
           <small>{entry.detail}</small>
         </button>

@@ -1,18 +1,20 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { binarySize } from '../../../output/units.ts';
+import type { Autoscale, Policy } from '../../api.ts';
 import { networkEntry, taskEntry } from '../../view/entries.ts';
-import { worstFirst } from '../../view/health.ts';
+import { isFaulty, worstFirst } from '../../view/health.ts';
 import { clockTime, latency } from '../../view/text.ts';
 import { useRequest } from '../use-request.ts';
 import { Chart } from './chart.tsx';
 import { Connections, type ObjectProps } from './objects.tsx';
 import { EntryList, Facts, Missing } from './parts.tsx';
+import { RolloutDetails } from './rollout.tsx';
 
 const periodMs = { usage: 5000, logs: 1000 };
 
 export function ServicePanel(props: ObjectProps): VNode {
-  const { model, reveal } = props.page;
+  const { model, reveal, actions } = props.page;
   const service = model.services.find(({ id }) => id === props.id);
   if (service === undefined) return <Missing noun="service" />;
   const tasks = worstFirst(model.tasksOf(service.id)).map((task) => taskEntry(model, task, 'host'));
@@ -21,16 +23,20 @@ export function ServicePanel(props: ObjectProps): VNode {
   return (
     <>
       <h2>{service.name}</h2>
+      {actions?.({ kind: 'service', id: service.id })}
+      {service.progress && <RolloutDetails progress={service.progress} />}
       <Facts
         facts={{
           State: service.state,
-          Rollout: service.rollout,
+          Rollout: service.progress || service.rollout === 'none' ? '' : service.rollout,
           Image: service.image,
           Domains: service.domains.join('\n'),
           Ports: service.ports,
           'DNS errors': lookups.map(({ name, reason, count }) => `${name}: ${reason} (${count}×)`).join('\n'),
         }}
       />
+      {service.autoscale && <Autoscaler autoscale={service.autoscale} />}
+      {service.policy && <Rules policy={service.policy} />}
       <Usage {...props} />
       <EntryList title="Tasks" entries={tasks} onOpen={reveal} />
       <Logs {...props} />
@@ -38,6 +44,30 @@ export function ServicePanel(props: ObjectProps): VNode {
       <EntryList title="Networks" entries={networks.map(networkEntry)} onOpen={reveal} />
       <Facts facts={{ Labels: service.labels.join('\n') }} />
     </>
+  );
+}
+
+function Autoscaler({ autoscale: { min, max, targets, message, health } }: { readonly autoscale: Autoscale }): VNode {
+  return (
+    <section aria-label="Autoscaling">
+      <h3>
+        Autoscaling <small>{`${min} to ${max} replicas, target ${targets}`}</small>
+      </h3>
+      {message && <p class={isFaulty({ health }) ? `verdict ${health}` : 'note'}>{message}</p>}
+    </section>
+  );
+}
+
+function Rules({ policy: { allowFrom, allowTo, isAudit } }: { readonly policy: Policy }): VNode {
+  const list = (rules: readonly string[] | undefined): string =>
+    rules === undefined ? 'any' : rules.join('\n') || 'none';
+  return (
+    <section aria-label="Network policy">
+      <h3>
+        Network policy <small>{isAudit ? 'audit: reports, but denies nothing' : 'enforced'}</small>
+      </h3>
+      <Facts facts={{ 'Allow from': list(allowFrom), 'Allow to': list(allowTo) }} />
+    </section>
   );
 }
 
@@ -65,7 +95,7 @@ function Usage({ page: { atMs, theme }, id }: ObjectProps): VNode {
   );
 }
 
-function Logs({ page: { atMs }, id }: ObjectProps): VNode {
+function Logs({ page: { atMs, openLogs }, id }: ObjectProps): VNode {
   const { data, error } = useRequest('logs', { service: id, at: atMs }, atMs ? undefined : periodMs.logs);
   const box = useRef<HTMLPreElement>(null);
   const isAtEnd = !box.current || box.current.scrollHeight - box.current.scrollTop - box.current.clientHeight < 8;
@@ -74,7 +104,7 @@ function Logs({ page: { atMs }, id }: ObjectProps): VNode {
   }, [data]);
   return (
     <section aria-label="Logs">
-      <h3>Logs</h3>
+      <h3>Logs {openLogs && <button onClick={() => openLogs(id)}>Open and search</button>}</h3>
       {error && <p class="hint">{error}</p>}
       <pre ref={box} tabIndex={0}>
         {data?.length === 0 && <small>No output</small>}

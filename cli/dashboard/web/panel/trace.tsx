@@ -5,6 +5,7 @@ import { worstFirst } from '../../view/health.ts';
 import { clockTime } from '../../view/text.ts';
 import { HealthIcon } from '../icons.tsx';
 import { useRequest } from '../use-request.ts';
+import { Mark } from './mark.tsx';
 
 /** Starts at once in the live view. In the past it waits to be asked, because it can only test the present. */
 export function Trace({ request, isLive }: { readonly request: TraceRequest; readonly isLive: boolean }): VNode {
@@ -45,9 +46,9 @@ function Path({ path, isOpen }: { readonly path: TracedPath; readonly isOpen: bo
   return (
     <details open={isOpen}>
       <summary>
-        <HealthIcon health={path.health} /> {path.title}
+        <Mark mark={path.isDenied ? 'denied' : path.health} /> {path.title}
       </summary>
-      <p class={`verdict ${path.health}`}>{path.verdict}</p>
+      <p class={`verdict ${path.isDenied ? 'denied' : path.health}`}>{path.verdict}</p>
       <table hidden={path.hops.length === 0}>
         <thead>
           <tr>
@@ -61,11 +62,17 @@ function Path({ path, isOpen }: { readonly path: TracedPath; readonly isOpen: bo
             <tr>
               <td>{host}</td>
               <td>{label}</td>
-              {[request, reply].map((health) => (
-                <td title={outcomes[health]}>
-                  <HealthIcon health={health} label={outcomes[health]} />
-                </td>
-              ))}
+              {[request, reply].map((health) =>
+                path.isDenied && health === 'failed' ? (
+                  <td title="denied">
+                    <Mark mark="denied" />
+                  </td>
+                ) : (
+                  <td title={outcomes[health]}>
+                    <HealthIcon health={health} label={outcomes[health]} />
+                  </td>
+                ),
+              )}
             </tr>
           ))}
         </tbody>

@@ -1,0 +1,174 @@
+/**
+ * Divides the map's area into slots, so that everything fits without shrinking the text. The slots depend only on how many nodes there
+ * are, never on their state or traffic.
+ */
+import { boundsOf, type Box, type Size } from './geometry.ts';
+import { zones, type Graph } from './graph.ts';
+
+export interface Grid {
+  /** By zone, in reading order. */
+  readonly slots: ReadonlyMap<string, readonly Box[]>;
+  /** By zone, further rows for nodes that are added later. */
+  readonly spare: ReadonlyMap<string, readonly Box[]>;
+  /** The space between neighbouring slots. */
+  readonly gap: Size;
+}
+
+export interface Capacity {
+  readonly columns: number;
+  /** Rows of full-size services, and of compact ones. */
+  readonly rows: number;
+  readonly compactRows: number;
+  readonly cards: number;
+}
+
+export const framePadding = { x: 14, top: 30, bottom: 22 };
+const pillHeight = 28;
+/** From the edge of the outermost service to the far edge of the pills beyond its frame. */
+export const pillRowHeight = 82;
+const service = { widthMin: 140, widthMax: 184, height: 68, compactHeight: 42 };
+const gapMin: Size = { width: 26, height: 22 };
+const roomyGapHeight = 28;
+const frameGap = 2 * framePadding.x;
+export const card = { widthMin: 148, widthMax: 264, heightMin: 66, headerHeight: 60, lineHeight: 20, linesMax: 10 };
+
+/** How many things of a size fit into a length, with gaps between them. */
+function fitting(length: number, size: number, gap: number): number {
+  return Math.floor((length + gap) / (size + gap));
+}
+
+export function capacityOf({ width, height }: Size): Capacity {
+  return {
+    columns: fitting(width - frameGap, service.widthMin, gapMin.width),
+    rows: fitting(height - 2 * pillRowHeight, service.height, roomyGapHeight),
+    compactRows: fitting(height - 2 * pillRowHeight, service.compactHeight, gapMin.height),
+    cards: fitting(width, card.widthMin, gapMin.width) * fitting(height, card.heightMin, gapMin.height),
+  };
+}
+
+/** The columns of each frame, given how many services each has. Undefined if the frames do not fit side by side. */
+export function frameColumns(counts: readonly number[], area: Size): number[] | undefined {
+  const { rows, compactRows } = capacityOf(area);
+  const available = fitting(area.width - counts.length * frameGap, service.widthMin, gapMin.width);
+  const ideal = counts.map((count) => (count <= 2 ? 1 : Math.ceil(Math.sqrt(count)) + (count > 6 ? 1 : 0)));
+  const [only = 0] = counts;
+  if (counts.length === 1 && only > available * compactRows) return undefined;
+  if (counts.length === 1) return [Math.min(available, Math.max(...ideal, Math.ceil(only / rows)))];
+  const narrow = counts.map((count) => Math.max(count <= 2 ? 1 : 2, Math.ceil(count / rows)));
+  return [ideal.map((wanted, index) => Math.max(wanted, narrow[index] ?? 1)), narrow].find(
+    (columns) => columns.reduce((sum, count) => sum + count, 0) <= available,
+  );
+}
+
+export function gridOf(graph: Graph, area: Size): Grid {
+  if (graph.view === 'hosts') return ringGrid(graph.nodes.length, area);
+  return graph.frames.length > 0 ? frameGrid(graph, area) : cardGrid(graph, area);
+}
+
+function range(count: number, start = 0): number[] {
+  return Array.from({ length: count - start }, (_, index) => start + index);
+}
+
+/** Hosts form a full mesh, whose edges are all visible only on a ring. */
+function ringGrid(count: number, area: Size): Grid {
+  const size = count > 8 ? { width: 148, height: 62 } : { width: 164, height: 68 };
+  const start = -Math.PI / 2 - (count % 2 === 0 ? Math.PI / count : 0);
+  const points = range(count).map((index) => {
+    const angle = start + (2 * Math.PI * index) / count;
+    return { x: Math.cos(angle), y: Math.sin(angle), width: 0, height: 0 };
+  });
+  const extent = boundsOf(points);
+  const radius = Math.max(Math.min(count * 50, 230), count * 28);
+  const rx = Math.min(1.45 * radius, (area.width - size.width) / extent.width);
+  const ry = Math.min(radius, (area.height - size.height) / extent.height);
+  const slots = points.map(({ x, y }) => ({ x: x * rx, y: y * ry, ...size }));
+  return { slots: new Map([[zones.ring, slots]]), spare: new Map(), gap: gapMin };
+}
+
+function cardGrid({ nodes }: Graph, area: Size): Grid {
+  const lines = Math.min(card.linesMax, Math.max(2, ...nodes.map(({ members }) => members.length + 2)));
+  const wanted = { width: card.widthMax, height: card.headerHeight + lines * card.lineHeight };
+  const gap = nodes.length <= 6 ? { width: 64, height: 64 } : nodes.length <= 12 ? { width: 40, height: 40 } : gapMin;
+  const choices = range(fitting(area.width, card.widthMin, gap.width) + 1, 1).map((columns) => {
+    const rows = Math.ceil(nodes.length / columns);
+    const width = Math.min(wanted.width, Math.floor((area.width + gap.width) / columns - gap.width));
+    const height = Math.min(wanted.height, Math.floor((area.height + gap.height) / rows - gap.height));
+    const score = width ** 2 * height * (height < card.heightMin ? 1e-3 : 1) - Math.abs(columns - 1.4 * rows);
+    return { columns, rows, width, height: Math.max(height, card.heightMin), score };
+  });
+  const { columns, rows, width, height } = choices.reduce((a, b) => (b.score > a.score ? b : a));
+  const row = (y: number): Box[] =>
+    range(columns).map((x) => ({ x: x * (width + gap.width), y: y * (height + gap.height), width, height }));
+  return {
+    slots: new Map([[zones.cards, range(rows).flatMap(row)]]),
+    spare: new Map([[zones.cards, range(fitting(area.height, height, gap.height), rows).flatMap(row)]]),
+    gap,
+  };
+}
+
+/** Frames stand side by side. Where traffic comes from is above them, and where it goes is below. */
+function frameGrid({ frames, nodes }: Graph, area: Size): Grid {
+  const capacity = capacityOf(area);
+  const countIn = (zone: string): number => nodes.filter((node) => node.zone === zone).length;
+  const counts = frames.map(({ id }) => countIn(id));
+  const columns = frameColumns(counts, area) ?? [];
+  const isCompact = counts.some((count, index) => count > (columns[index] ?? 1) * capacity.rows);
+  const rowsMax = isCompact ? capacity.compactRows : capacity.rows;
+  // Empty slots leave room for the edges.
+  const rows = Math.min(
+    rowsMax,
+    Math.max(...counts.map((count, index) => Math.min(count, Math.ceil((1.5 * count) / (columns[index] ?? 1))))),
+  );
+  const columnCount = columns.reduce((sum, count) => sum + count, 0);
+  const pitchX = Math.min(250, (area.width - frames.length * frameGap + gapMin.width) / columnCount);
+  const height = isCompact ? service.compactHeight : service.height;
+  const width = Math.floor(Math.min(service.widthMax, pitchX - gapMin.width));
+  const innerHeight = area.height - 2 * pillRowHeight;
+  const gap = {
+    width: Math.floor(
+      Math.min(pitchX - width, (area.width - frames.length * frameGap - columnCount * width) / (columnCount - 1 || 1)),
+    ),
+    height: Math.floor(Math.min(64, (innerHeight - rows * height) / (rows - 1 || 1))),
+  };
+  const step = { x: width + gap.width, y: height + gap.height };
+  const xs = columns.map((count, index) => {
+    const first = columns.slice(0, index).reduce((sum, before) => sum + before, 0);
+    return range(count).map((column) => (first + column) * step.x + index * frameGap);
+  });
+  const inFrames = (ys: readonly number[]): [string, Box[]][] =>
+    frames.map(({ id }, index) => [
+      id,
+      ys.flatMap((y) => (xs[index] ?? []).map((x) => ({ x, y: y * step.y, width, height }))),
+    ]);
+  const pillOffset = height / 2 + pillRowHeight - pillHeight / 2;
+  const pills = (zone: string, y: number): [string, Box[]] => [
+    zone,
+    pillSlots(
+      xs.flat(),
+      { y, width: Math.min(step.x - 10, width + frameGap), height: pillHeight, x: step.x },
+      countIn(zone),
+      area,
+    ),
+  ];
+  return {
+    slots: new Map([
+      ...inFrames(range(rows)),
+      pills(zones.entries, -pillOffset),
+      pills(zones.exits, (rows - 1) * step.y + pillOffset),
+    ]),
+    spare: new Map(inFrames(range(fitting(innerHeight, height, gap.height), rows))),
+    gap,
+  };
+}
+
+/** In line with the columns if that gives enough slots, and closer together otherwise. `pill.x` is the columns' pitch. */
+function pillSlots(xs: readonly number[], pill: Box, count: number, area: Size): Box[] {
+  const [left = 0, right = 0] = [xs[0], xs.at(-1)];
+  const beside = range(Math.floor((area.width - (right - left) - pill.width) / 2 / pill.x) + 1, 1);
+  const aligned = [...xs, ...beside.flatMap((n) => [left - n * pill.x, right + n * pill.x])];
+  if (aligned.length > count || aligned.length >= capacityOf(area).columns) return aligned.map((x) => ({ ...pill, x }));
+  const { columns } = capacityOf(area);
+  const pitch = area.width / columns;
+  const width = Math.floor(Math.min(pill.width, pitch - 12));
+  return range(columns).map((n) => ({ ...pill, width, x: (left + right) / 2 + (n - (columns - 1) / 2) * pitch }));
+}

@@ -1,0 +1,159 @@
+import { boundsOf, cross, distance, overlap, touches, type Box, type Segment, type Size } from './geometry.ts';
+import { zones, type Graph, type MapEdge, type MapNode } from './graph.ts';
+import { framePadding, gridOf, pillRowHeight, type Grid } from './grid.ts';
+import { worstFirst } from './health.ts';
+
+export interface Layout {
+  readonly graph: Graph;
+  /** It stays the same object for as long as no node moves by itself. */
+  readonly grid: Grid;
+  readonly boxes: ReadonlyMap<string, Box>;
+  /** The last box of every node that has been shown. */
+  readonly remembered: ReadonlyMap<string, Box>;
+}
+
+type Boxes = Map<string, Box>;
+
+/** More cards stay in the order of their names, where a user can find one. */
+const sortedCardsMin = 10;
+const untangledEdgesMax = 60;
+const swapsPerNode = 600;
+/** Relative to an edge between neighbouring slots, which costs about 1. */
+const costs = { level: 1.2, upwards: 4, crossing: 3, throughNode: 6, displaced: 0.03 };
+
+/** Keeps every node of `last` in its place. Only if a new node finds no free slot does it start from scratch. */
+export function layOut(graph: Graph, area: Size, last?: Layout): Layout {
+  const kept = last && extend(graph, last);
+  if (kept) return { graph, grid: last.grid, boxes: kept, remembered: new Map([...last.remembered, ...kept]) };
+  const grid = gridOf(graph, area);
+  const boxes: Boxes = new Map();
+  for (const [zone, nodes] of Map.groupBy(graph.nodes, (node) => node.zone)) {
+    for (const [index, slot] of (grid.slots.get(zone) ?? []).entries()) {
+      const node = nodes[index];
+      if (node !== undefined) boxes.set(node.id, slot);
+    }
+  }
+  if (graph.view === 'services' && (graph.frames.length > 0 || graph.nodes.length < sortedCardsMin))
+    untangle(graph, grid, boxes);
+  const placed = withExitsBelow(graph, boxes);
+  return { graph, grid, boxes: placed, remembered: placed };
+}
+
+function extend(graph: Graph, { grid, boxes: current, remembered, graph: before }: Layout): Boxes | undefined {
+  const zoneBefore = new Map(before.nodes.map(({ id, zone }) => [id, zone]));
+  const isPill = (zone: string | undefined): boolean => zone === zones.entries || zone === zones.exits;
+  const boxes: Boxes = new Map();
+  for (const { id, zone } of graph.nodes) {
+    const box = current.get(id);
+    if (box && (zoneBefore.get(id) === zone || (isPill(zone) && isPill(zoneBefore.get(id))))) boxes.set(id, box);
+  }
+  for (const node of graph.nodes.filter(({ id }) => !boxes.has(id))) {
+    const slots = grid.slots.get(node.zone);
+    if (slots === undefined) return undefined;
+    const taken = graph.nodes.flatMap(({ id, zone }) => {
+      const box = boxes.get(id);
+      // Exits move with the frames' lower edge, so they block only each other, at any height.
+      if (zone !== zones.exits || box === undefined) return node.zone === zones.exits ? [] : (box ?? []);
+      return node.zone === zones.exits ? { ...box, height: Infinity } : [];
+    });
+    const cost = (box: Box): number => costOf(graph, graph.edges, new Map(boxes).set(node.id, box), [node.id]);
+    const [box] = [[remembered.get(node.id) ?? []].flat(), slots, grid.spare.get(node.zone) ?? [], beside(node, taken)]
+      .map((choices) => choices.filter((one) => !taken.some((other) => overlap(one, other, 8))))
+      .flatMap((free) => free.toSorted((a, b) => cost(a) - cost(b)));
+    if (box === undefined) return undefined;
+    boxes.set(node.id, box);
+  }
+  return withExitsBelow(graph, boxes);
+}
+
+/** A ring has no spare slots, but a new host may fit into one of its corners. */
+function beside({ zone }: MapNode, taken: readonly Box[]): Box[] {
+  const [first] = taken;
+  if (zone !== zones.ring || first === undefined) return [];
+  const { x, y, width, height } = boundsOf(taken);
+  const [dx, dy] = [(width - first.width) / 2, (height - first.height) / 2];
+  return [-dy, dy].flatMap((down) => [-dx, dx].map((right) => ({ ...first, x: x + right, y: y + down })));
+}
+
+/** Puts the exits just below the lowest service. */
+function withExitsBelow({ nodes }: Graph, boxes: Boxes): Boxes {
+  const { exits = [], others = [] } = Object.groupBy(nodes, ({ zone }) => (zone === zones.exits ? 'exits' : 'others'));
+  const above = boundsOf(others.flatMap(({ id }) => boxes.get(id) ?? []));
+  for (const { id } of exits) {
+    const box = boxes.get(id);
+    if (box) boxes.set(id, { ...box, y: above.y + above.height / 2 + pillRowHeight - box.height / 2 });
+  }
+  return boxes;
+}
+
+/**
+ * Swaps nodes within their zones to make edges short, downward and clear of each other, by simulated annealing with a fixed seed.
+ * A layered layout would be as wide as its widest layer, and could not promise to fit.
+ */
+function untangle(graph: Graph, grid: Grid, boxes: Boxes): void {
+  const edges = worstFirst(graph.edges).slice(0, untangledEdgesMax);
+  if (edges.length === 0) return;
+  const home = new Map(boxes);
+  const owners = new Map([...boxes].map(([id, box]) => [box, id]));
+  let seed = 1;
+  const random = (): number => (seed = (seed * 48_271) % 2_147_483_647) / 2_147_483_647;
+  const pick = <T>(items: readonly T[] = []): T | undefined => items[Math.floor(random() * items.length)];
+  const put = (id: string | undefined, box: Box): void => {
+    if (id === undefined) return void owners.delete(box);
+    boxes.set(id, box);
+    owners.set(box, id);
+  };
+  const swaps = swapsPerNode * Math.max(10, graph.nodes.length);
+  for (let step = 0; step < swaps; step += 1) {
+    const { id = '', zone = '' } = pick(graph.nodes) ?? {};
+    const [from, to] = [boxes.get(id), pick(grid.slots.get(zone))];
+    if (from === undefined || to === undefined || from === to) continue;
+    const other = owners.get(to);
+    const moved = other === undefined ? [id] : [id, other];
+    const cost = (): number =>
+      moved.reduce(
+        (sum, one) => sum + (costs.displaced * distance(boxes.get(one) ?? to, home.get(one) ?? to)) / to.width,
+        costOf(graph, edges, boxes, moved),
+      );
+    const before = cost();
+    put(id, to);
+    put(other, from);
+    if (cost() - before < -4 * (1 - step / swaps) ** 3 * Math.log(random())) continue;
+    put(id, from);
+    put(other, to);
+  }
+}
+
+/** The part of a layout's cost that depends on where the given nodes are. */
+function costOf({ frames }: Graph, edges: readonly MapEdge[], boxes: Boxes, ids: readonly string[]): number {
+  const lines: { ends: readonly [Box, Box]; isOwn: boolean }[] = [];
+  for (const { source, target } of edges) {
+    const [from, to] = [boxes.get(source), boxes.get(target)];
+    if (from && to && from !== to)
+      lines.push({ ends: [from, to], isOwn: ids.includes(source) || ids.includes(target) });
+  }
+  const [all, own] = [[...boxes.values()], ids.flatMap((id) => boxes.get(id) ?? [])];
+  let sum = 0;
+  for (const { ends, isOwn } of lines) {
+    const [from, to] = ends;
+    for (const box of isOwn ? all : own)
+      if (box !== from && box !== to && touches(ends, box, 6)) sum += costs.throughNode;
+    if (!isOwn) continue;
+    sum += (distance(from, to) / to.width) ** 1.5;
+    if (frames.length > 0 && to.y <= from.y) sum += to.y === from.y ? costs.level : costs.upwards;
+    for (const other of lines)
+      if (cross(ends satisfies Segment, other.ends)) sum += costs.crossing / (other.isOwn ? 2 : 1);
+  }
+  return sum;
+}
+
+/** By frame ID. A frame follows its services when they are dragged. */
+export function frameBoxes({ graph: { frames, nodes }, boxes }: Layout): Map<string, Box> {
+  const { x: side, top, bottom } = framePadding;
+  return new Map(
+    frames.map(({ id }) => {
+      const { x, y, width, height } = boundsOf(nodes.flatMap((node) => (node.zone === id && boxes.get(node.id)) || []));
+      return [id, { x, y: y + (bottom - top) / 2, width: width + 2 * side, height: height + top + bottom }];
+    }),
+  );
+}

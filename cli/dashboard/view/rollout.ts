@@ -1,0 +1,38 @@
+import type { Progress, Version } from '../api.ts';
+
+/** `paused` and `canary 10%` are short enough for a card. */
+export function phaseOf({ state, canaryPercent }: Progress): string {
+  return canaryPercent === undefined ? state.replace('update ', '') : `canary ${canaryPercent}%`;
+}
+
+/** Such as `updating 2/4`, which counts the running tasks of the version that is being rolled out. */
+export function describeProgress(progress: Progress): string {
+  const { versions, wanted, canaryPercent } = progress;
+  return canaryPercent === undefined
+    ? `${phaseOf(progress)} ${versions[0]?.running ?? 0}/${wanted}`
+    : phaseOf(progress);
+}
+
+/** The least that tells a version from the others: its tag, its image, or its role if only the configuration differs. */
+export function versionName({ versions, state }: Progress, version: Version): string {
+  const others = versions.filter((other) => other !== version);
+  const shortenings = [
+    (image: string): string => /:([^:/]+)$/.exec(image)?.[1] ?? 'latest',
+    (image: string): string => image.replace(/.*\//, ''),
+    (image: string): string => image,
+  ];
+  const shorten = shortenings.find((one) => others.every(({ image }) => one(image) !== one(version.image)));
+  if (shorten) return shorten(version.image);
+  return version.isTarget === state.startsWith('roll') ? 'old spec' : 'new spec';
+}
+
+/** Such as `1.8.2 → 1.9.0`. */
+export function describeChange(progress: Progress): string {
+  const [target, previous = ''] = progress.versions.map((version) => versionName(progress, version));
+  return `${previous} → ${target}`.trim();
+}
+
+export function describeCounts(version: Version): string {
+  const counts = (['running', 'starting', 'failed'] as const).filter((state) => version[state] > 0);
+  return counts.map((state) => `${version[state]} ${state}`).join(', ') || 'no tasks yet';
+}

@@ -1,0 +1,135 @@
+import { boundsOf, distance, overlap, touches, type Box, type Point, type Segment, type Size } from './geometry.ts';
+import type { MapEdge } from './graph.ts';
+import { isFaulty, worstFirst } from './health.ts';
+import { frameBoxes, type Layout } from './layout.ts';
+
+export interface Route {
+  readonly edge: MapEdge;
+  /** The distance of the curve's control point from the straight line. */
+  readonly bend: number;
+  /** Where no curve is clear, the edge runs through the gaps between the nodes and turns at these points. */
+  readonly corners: readonly Point[];
+  readonly label: Point;
+  /** False where the label would cover something more important. */
+  readonly hasRoom: boolean;
+}
+
+const bends = { hosts: [0, 70, -70, 150, -150, 240, -240, 340, -340], services: [0, 36, -36, 80, -80, 130, -130] };
+/** Places along an edge, from the middle outwards. */
+const stops = [0.5, 0.42, 0.58, 0.34, 0.66, 0.26, 0.74, 0.18, 0.82];
+const badge: Size = { width: 20, height: 18 };
+/** How far a label may stick out beside the map. */
+const overhang = 12;
+const tangle = { edgesMax: 45, detoursMax: 4 };
+
+/** Faults and denials are always drawn, and choose their labels' places first. */
+export function isNotable(edge: MapEdge): boolean {
+  return isFaulty(edge) || edge.denial !== undefined;
+}
+
+/** The ordinary edges that would hide more than they tell. They are drawn only for the node that the user points at. */
+export function tangledRoutes({ graph }: Layout, routes: readonly Route[]): Set<Route> {
+  if (graph.view === 'hosts') return new Set();
+  const domains = new Set(graph.nodes.filter(({ kind }) => kind === 'domain').map(({ id }) => id));
+  const ordinary = routes.filter(({ edge }) => !isNotable(edge) && !domains.has(edge.source));
+  const detours = ordinary.filter(({ corners }) => corners.length > 0);
+  if (ordinary.length > tangle.edgesMax) return new Set(ordinary);
+  if (detours.length <= tangle.detoursMax) return new Set();
+  // Cards are in the order of their names, so the lines between neighbours would be a random choice.
+  return new Set(graph.frames.length > 0 ? detours : ordinary);
+}
+
+/** Leads edges around nodes and finds room for their labels. */
+export function route(layout: Layout): Route[] {
+  const { graph, boxes, grid } = layout;
+  const frames = frameBoxes(layout);
+  const captions = graph.frames.flatMap(({ id, name }) => {
+    const { x = 0, y = 0, width = 0, height = 0 } = frames.get(id) ?? {};
+    const length = 24 + 8 * name.length;
+    return [
+      { x: x + (length - width) / 2, y: y - height / 2 + 14, width: length, height: 16 },
+      { x, y: y + height / 2, width, height: 18 },
+    ];
+  });
+  const taken: Box[] = [...boxes.values(), ...captions];
+  const bounds = boundsOf([...boxes.values(), ...frames.values()]);
+  const [left, right] = [bounds.x - bounds.width / 2 - overhang, bounds.x + bounds.width / 2 + overhang];
+  const directions = new Set(graph.edges.map(({ source, target }) => `${source} ${target}`));
+  const routeOf = (edge: MapEdge): Route[] => {
+    const [from, to] = [boxes.get(edge.source), boxes.get(edge.target)];
+    if (from === undefined || to === undefined) return [];
+    const obstacles = [...boxes.values()].filter((box) => box !== from && box !== to);
+    const isClear = (points: readonly Point[]): boolean =>
+      segmentsOf([from, ...points, to]).every((segment) => !obstacles.some((box) => touches(segment, box, 5)));
+    const curve = (bend: number, at: readonly number[]): Point[] => at.map((stop) => pointOn(from, to, bend, stop));
+    const choices = bends[graph.view].filter((bend) => bend > 0 || !directions.has(`${edge.target} ${edge.source}`));
+    const clear = from === to ? undefined : choices.find((bend) => isClear(curve(bend, [0.2, 0.4, 0.6, 0.8])));
+    const bend = clear ?? 0;
+    const corners = clear === undefined && graph.view === 'services' ? detour(from, to, grid.gap) : [];
+    const places = corners.length > 0 ? segmentsOf(corners).map(middleOf) : curve(bend, stops);
+    // A label may hide the arrowhead only if it is more important.
+    const gap = isNotable(edge) ? 1 : 8;
+    const roomFor = (size: Size): Box | undefined =>
+      places
+        .map((point) => ({
+          ...point,
+          ...size,
+          x: Math.max(left + size.width / 2, Math.min(point.x, right - size.width / 2)),
+        }))
+        .find((box) => !overlap(box, to, gap) && !taken.some((other) => overlap(box, other, 1)));
+    const full = edge.label === '' ? undefined : roomFor(labelSize(edge, graph.view === 'hosts'));
+    const label = full ?? (isNotable(edge) ? roomFor(badge) : undefined);
+    if (label !== undefined) taken.push(label);
+    return [{ edge, bend, corners, label: label ?? places[0] ?? from, hasRoom: full !== undefined }];
+  };
+  const { notable = [], rest = [] } = Object.groupBy(graph.edges, (edge) => (isNotable(edge) ? 'notable' : 'rest'));
+  return [...worstFirst(notable), ...rest].flatMap(routeOf);
+}
+
+function labelSize(edge: MapEdge, isLarge: boolean): Size {
+  const { length } = edge.label;
+  if (!isNotable(edge)) return { width: 14 + 7 * length + (edge.encryptedShare ? 56 : 0), height: 20 };
+  return isLarge ? { width: 44 + 8.5 * length, height: 28 } : { width: 38 + 7.6 * length, height: 24 };
+}
+
+/** Leaves `from` above or below, follows the gap beside `to`, and enters it above or below. A loop goes around a corner. */
+function detour(from: Box, to: Box, gap: Size): Point[] {
+  const beyond = (box: Box, side: number): number => box.y + (side * (box.height + Math.min(gap.height, 40))) / 2;
+  const x = to.x + ((from.x < to.x ? -1 : 1) * (to.width + Math.min(gap.width, 40))) / 2;
+  const down = to.y >= from.y ? 1 : -1;
+  const [first, last] = [beyond(from, down), beyond(to, from.y === to.y ? down : -down)];
+  // Off the centre, where it does not cover a straight edge.
+  const [start, end] = [from.x + (x < from.x ? -24 : 24), to.x + (x < to.x ? -24 : 24)];
+  if (from === to)
+    return [
+      { x: start, y: first },
+      { x, y: first },
+      { x, y: to.y },
+    ];
+  if (Math.abs(first - last) < gap.height)
+    return [
+      { x: start, y: first },
+      { x: end, y: first },
+    ];
+  return [
+    { x: start, y: first },
+    { x, y: first },
+    { x, y: last },
+    { x: end, y: last },
+  ];
+}
+
+function segmentsOf(points: readonly Point[]): Segment[] {
+  return points.slice(1).map((point, index) => [points[index] ?? point, point]);
+}
+
+function middleOf([from, to]: Segment): Point {
+  return pointOn(from, to, 0, 0.5);
+}
+
+/** A point on a quadratic Bézier curve. */
+function pointOn(from: Point, to: Point, bend: number, stop: number): Point {
+  const [dx, dy] = [to.x - from.x, to.y - from.y];
+  const offset = (2 * stop * (1 - stop) * bend) / (distance(from, to) || 1);
+  return { x: from.x + dx * stop - dy * offset, y: from.y + dy * stop + dx * offset };
+}
