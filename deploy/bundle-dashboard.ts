@@ -1,9 +1,9 @@
-import { copyFile, readFile, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 
 /** The libraries that the page contains, with their licence files. */
-const licences = { preact: 'LICENSE', cytoscape: 'LICENSE', elkjs: 'LICENSE.md', uplot: 'LICENSE' };
+const licences = { preact: 'LICENSE', cytoscape: 'LICENSE', uplot: 'LICENSE' };
 
 /** Builds the files that `tsctl dashboard` serves. */
 export async function bundleDashboard(project: string, target: string): Promise<void> {
@@ -22,8 +22,6 @@ export async function bundleDashboard(project: string, target: string): Promise<
     jsxImportSource: 'preact',
     logLevel: 'warning',
   });
-  // Already minified, and too large to parse on every build.
-  await copyFile(join(modules, 'elkjs/lib/elk-worker.min.js'), join(target, 'elk-worker.js'));
   const notices = Object.entries(licences).map(([name, file]) => noticeOf(join(modules, name), file));
   await writeFile(join(target, 'licenses.txt'), (await Promise.all(notices)).join(`\n${'-'.repeat(80)}\n\n`));
 }

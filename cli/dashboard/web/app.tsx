@@ -1,12 +1,9 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { viewOf, type Selection, type ViewName } from '../view/graph.ts';
-import { groupContaining } from '../view/groups.ts';
-import { hostGraph } from '../view/host-graph.ts';
 import { modelOf } from '../view/model.ts';
 import { problemsOf } from '../view/problems.ts';
 import { search } from '../view/search.ts';
-import { serviceGraph } from '../view/service-graph.ts';
 import { clockTime } from '../view/text.ts';
 import { Header } from './header.tsx';
 import { ClusterMap } from './map/cluster-map.tsx';
@@ -22,7 +19,8 @@ const historyPeriodMs = 5000;
 export function App(): VNode {
   const [theme, toggleTheme] = useTheme();
   const [atMs, setAtMs] = useState<number>();
-  const [{ view, group }, setScope] = useState<{ view: ViewName; group: string }>({ view: 'services', group: '' });
+  const [view, showView] = useState<ViewName>('services');
+  const [stack, onStack] = useState<string>();
   const [selection, setSelection] = useState<Selection>();
   const [query, setQuery] = useState('');
 
@@ -32,25 +30,19 @@ export function App(): VNode {
   const error = snapshot.error ?? (atMs === undefined ? undefined : history.error);
   const model = useMemo(() => snapshot.data && modelOf(snapshot.data), [snapshot.data]);
   const problems = useMemo(() => (model ? problemsOf(model) : []), [model]);
-  const graph = useMemo(
-    () => model && (view === 'hosts' ? hostGraph : serviceGraph)(model, group),
-    [model, view, group],
-  );
   const results = useMemo(() => (model && query.trim() ? search(model, query) : undefined), [model, query]);
 
   const liveStatus = model?.warnings.length ? 'Incomplete' : 'Live';
 
-  const showView = (next: ViewName): void => setScope({ view: next, group: '' });
   const select = (next?: Selection): void => {
     setQuery('');
-    setSelection(next?.kind === 'group' ? undefined : next);
-    if (next?.kind === 'group') setScope({ view, group: next.id });
+    setSelection(next);
   };
   const reveal = (next: Selection): void => {
     select(next);
-    if (model) setScope({ view: viewOf(next), group: groupContaining(model, viewOf(next), next) });
+    showView(viewOf(next));
   };
-  useKeys({ Escape: () => (query || selection ? select() : showView(view)) });
+  useKeys({ Escape: () => select() });
   // Open on the view that shows the first problem.
   useLayoutEffect(() => problems[0] && showView(viewOf(problems[0].selection)), [model === undefined]);
 
@@ -70,13 +62,12 @@ export function App(): VNode {
         </p>
       )}
       <main class={error ? 'stale' : ''}>
-        {model && graph && (
+        {model && (
           <>
             <ClusterMap
-              {...{ graph, selection, results, theme }}
+              {...{ model, view, stack, onStack, selection, results, theme }}
               pastMs={atMs && model.atMs}
               onSelect={select}
-              onOverview={() => showView(view)}
             />
             <Panel
               page={{ model, atMs, theme, reveal, travel: setAtMs }}
