@@ -7,10 +7,12 @@ import { cgroupV2Capability } from '../proto/model/cgroup-limits.ts';
 import { cdiCapabilityPrefix } from '../proto/model/host-ties.ts';
 import { ingressCapability } from '../proto/model/ingress-nodes.ts';
 import { wireguardCapability } from '../proto/model/encryption.ts';
+import { policyCapability, policyMissingPrefix } from '../proto/model/policy.ts';
 import { noNatsServerCapability } from '../proto/rpc/nats-server.ts';
 import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, run, type LinkKind } from './host/index.ts';
 import { legacyCapabilities } from './legacy/capabilities.ts';
 import { hasNatsServer } from './membership/index.ts';
+import { findMissingPolicySupport } from './network/index.ts';
 import { cdiDeviceNames } from './runtime/index.ts';
 
 /** Node's architecture names that differ from OCI's. */
@@ -52,8 +54,8 @@ export function describeNode(
 }
 
 /**
- * The link types that the kernel can create. Each is tried once, because modules may be missing or blocked and no file says so
- * reliably. The scheduler keeps tasks away from nodes that lack what their networks need.
+ * The link types that the kernel can create, and whether it can enforce policies. Each is tried once, because modules may be missing
+ * or blocked and no file says so reliably. The scheduler keeps tasks away from nodes that lack what their networks need.
  */
 export async function probeCapabilities(): Promise<readonly string[]> {
   using netlink = Netlink.open();
@@ -65,6 +67,8 @@ export async function probeCapabilities(): Promise<readonly string[]> {
   ];
   const hasTools = (await run('wg', ['--version']).catch(() => undefined))?.code === 0;
   const found = hasTools ? [wireguardCapability] : [];
+  const missing = await findMissingPolicySupport();
+  found.push(missing === undefined ? policyCapability : policyMissingPrefix + missing);
   for (const kind of kinds) {
     const [error] = await netlink.apply([createLink({ name: probeName, kind })]);
     if (error !== undefined) continue;

@@ -4,6 +4,7 @@ import type { NamespaceReconciler } from './namespace-reconciler.ts';
 import type { Networks } from './networks.ts';
 import type { Overlays } from './overlays.ts';
 import type { PathMonitor } from './path-monitor.ts';
+import type { Policies } from './policy/policies.ts';
 import type { WireguardReconciler } from './wireguard/reconciler.ts';
 
 /** The components that containers and diagnostics use. */
@@ -13,6 +14,7 @@ export interface Context extends BaseContext {
   readonly wireguard: WireguardReconciler;
   readonly paths: PathMonitor;
   readonly firewall: Firewall;
+  readonly policies: Policies;
   /** Reconciles the host's own namespace. */
   readonly host: NamespaceReconciler;
 }

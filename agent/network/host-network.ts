@@ -26,6 +26,7 @@ import { Networks, type NetworkRequest } from './networks.ts';
 import { observeHost } from './observe.ts';
 import { Overlays, overlayNamespaceOf } from './overlays.ts';
 import { PathMonitor } from './path-monitor.ts';
+import { Policies } from './policy/policies.ts';
 import type { AddressPool } from './pool.ts';
 import { isGatewayName, isBridge, isOverlay, type NetworkRecord } from './records.ts';
 import type { ResolverSettings } from './resolver-files.ts';
@@ -151,7 +152,8 @@ export class HostNetwork implements ContainerNetwork {
     });
     const overlays = new Overlays(namespaceContext);
     const { nameServers, dns = { servers: [], search: [], options: [] } } = options;
-    this.#context = { ...base, host, overlays, wireguard, firewall, paths: new PathMonitor(base, wireguard) };
+    const [paths, policies] = [new PathMonitor(base, wireguard), new Policies(base, overlays)];
+    this.#context = { ...base, host, overlays, wireguard, firewall, paths, policies };
     this.#underlay = underlay;
     this.#hostSettings = hostSettings;
     this.#hostResolver = new HostResolver(base, '/etc/resolv.conf');
@@ -166,13 +168,14 @@ export class HostNetwork implements ContainerNetwork {
 
   /** Resolves when the host's namespace, and those of the given networks, match the model. */
   async #applied(networkIds: readonly string[]): Promise<void> {
-    const { wireguard, firewall, host, overlays } = this.#context;
+    const { wireguard, firewall, host, overlays, policies } = this.#context;
     await this.#modelSettled();
     await Promise.all([
       wireguard.attempted(),
       firewall.applied(),
       host.applied(),
       overlays.applied(networkIds),
+      policies.attempted(networkIds),
       this.#sandboxes.mtusAttempted(),
     ]);
   }
@@ -208,20 +211,20 @@ export class HostNetwork implements ContainerNetwork {
 
   /** Leaves containers, interfaces and rules as they are, for the next agent. */
   stop(): void {
-    const { networks, overlays, wireguard, paths, host, firewall, hostNetlink } = this.#context;
-    const own = [this.#underlay, this.#hostSettings, this.#hostResolver, this.#sandboxes];
+    const { networks, overlays, wireguard, paths, host, firewall, policies, hostNetlink } = this.#context;
+    const own = [this.#underlay, this.#hostSettings, this.#hostResolver, this.#sandboxes, policies];
     for (const component of [...own, networks, overlays, wireguard, paths, host, firewall]) void component.stop();
     hostNetlink.close();
   }
 
   /** Removes everything that the agent created on this host, including user-defined networks, and stops. */
   async destroy(): Promise<void> {
-    const { model, overlays, host, wireguard, firewall } = this.#context;
+    const { model, overlays, host, wireguard, firewall, policies } = this.#context;
     await Promise.all([...model.sandboxes.keys()].map((id) => this.#sandboxes.tearDown(id)));
     await Promise.all([model.setNodes([]), model.setPublished([])]);
     await this.#modelSettled();
     for (const network of Array.from(model.networks.values())) await this.#deleteNetwork(network);
-    await Promise.all([overlays.applied([]), host.applied(), wireguard.attempted()]);
+    await Promise.all([overlays.applied([]), host.applied(), wireguard.attempted(), policies.attempted([])]);
     await firewall.remove();
     this.stop();
   }
@@ -339,7 +342,7 @@ export class HostNetwork implements ContainerNetwork {
 
   /** Takes a cluster network with its complete or incremental state. Resolves once this host's kernel has it. */
   applyNetwork(network: Network, state: NetworkState): Promise<void> {
-    const { model, networks, overlays, wireguard, report } = this.#context;
+    const { model, networks, overlays, wireguard, policies, report } = this.#context;
     const { id, spec } = network;
     return this.#lock.run(id, async () => {
       const known = model.networks.get(id);
@@ -351,7 +354,7 @@ export class HostNetwork implements ContainerNetwork {
       await model.saveState(record, state);
       const isIncrement = state.incremental && model.networks.get(id) === known;
       await (isIncrement ? Promise.all([overlays.applied([id]), wireguard.attempted()]) : this.#applied([id]));
-      await this.#sandboxes.balanced(id);
+      await Promise.all([policies.attempted([id]), this.#sandboxes.balanced(id)]);
     });
   }
 
@@ -364,6 +367,11 @@ export class HostNetwork implements ContainerNetwork {
   /** The kernel's actual state, and how it differs from the desired one. */
   observe(): Promise<Observation> {
     return observeHost(this.#context, () => Promise.all([this.#lock.settled(), this.#sandboxes.settled()]));
+  }
+
+  /** The attempts that policies have denied or audited since the last call. */
+  takeDenials(): ReturnType<Policies['takeDenials']> {
+    return this.#context.policies.takeDenials();
   }
 
   /** The latest measurements of the data path to other nodes. */

@@ -38,6 +38,7 @@ export class NetworkIndex {
   );
   /** Copying these is far cheaper than collecting them from a large service's endpoints. */
   readonly #readyAddresses = { ipv4: readyAddressIndex('ipv4'), ipv6: readyAddressIndex('ipv6') };
+  readonly #idsWithPolicy = new Set<string>();
   readonly #balances = new Map<string, VirtualService>();
   readonly #staleServiceIds = new Set<string>();
   readonly #networkId: string;
@@ -85,6 +86,10 @@ export class NetworkIndex {
   /** The endpoints that get a service's traffic: the ready ones, or while there are none, those whose health check is starting. */
   backendsOf(serviceId: string): readonly NetworkEndpoint[] {
     return (this.#ready.has(serviceId) ? this.#ready : this.#starting).get(serviceId);
+  }
+
+  hasPolicies(): boolean {
+    return this.#idsWithPolicy.size > 0;
   }
 
   /** Whether it is a Compose service with one container. During an update, that has two tasks. */
@@ -145,6 +150,8 @@ export class NetworkIndex {
     const before = this.endpoints.get(id);
     if (isEqual(before, after)) return;
     store(this.endpoints, id, after);
+    if (after?.policy === undefined) this.#idsWithPolicy.delete(id);
+    else this.#idsWithPolicy.add(id);
     for (const index of [
       this.byNode,
       this.byName,

@@ -7,7 +7,9 @@ import type { NetworkRecord, SandboxRecord } from './records.ts';
 /** PURE. An overlay's namespace: a bridge with the containers' ports, and a VXLAN interface that answers ARP for remote endpoints. */
 
 export const overlayBridge = 'br0';
-const tunnelDevice = 'vx0';
+/** Policy rules send denied frames there. Without it, the bridge would take the lowest address of its ports. */
+export const overlayBridgeMac = '02:74:73:00:00:01';
+export const tunnelDevice = 'vx0';
 
 export function overlayMtu(network: NetworkRecord, cluster: Cluster): number {
   const encrypted = isEncrypted(network, cluster);
@@ -32,7 +34,7 @@ export function overlayState(
   return {
     ...remoteEntries(network, state, cluster, [...(state?.endpoints.values() ?? [])]),
     links: [
-      { ...common, name: overlayBridge, kind: 'bridge', master: '' },
+      { ...common, name: overlayBridge, kind: 'bridge', master: '', mac: overlayBridgeMac },
       ...(local === '' ? [] : [tunnel]),
       ...ports,
     ],

@@ -262,6 +262,7 @@ export class Sandboxes {
   async #build(request: SandboxRequest): Promise<SandboxRecord> {
     const { model, namespaces } = this.#context;
     const path = join(namespaces, request.containerId);
+    await this.#context.policies.expectEndpoints(request.attachments);
     await this.#prepareGateway(request.attachments);
     const endpoints = this.#choose(request, request.attachments, []);
     const ports = this.#hostPorts.reserve(request.containerId, request.ports);
@@ -448,6 +449,7 @@ export class Sandboxes {
     const isStarted = reserved.nameServer !== undefined || this.#reconcilers.has(request.containerId);
     const record = isStarted || endpoints.length === 0 ? reserved : await this.#startServices(reserved, options);
     await model.saveSandbox(record);
+    await this.#context.policies.protect(record, options);
     await this.#reconcilers.get(request.containerId)?.applied();
     if (model.isExposed(record)) await firewall.applied();
     return record;

@@ -21,6 +21,8 @@ export interface AttachmentRequest {
   readonly mac?: string;
   /** Set by the cluster's allocator; absent for local networks. */
   readonly endpointId?: string;
+  /** The container must not start before this host has its endpoint, which carries its network policy. */
+  readonly hasPolicy?: boolean;
   /** `rate` limits each direction, e.g. `10mbit`. Other options are ignored. */
   readonly driverOptions?: Readonly<Record<string, string>>;
   /** The network with the highest number gives the default route; 0 when absent. */

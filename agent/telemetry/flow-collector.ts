@@ -2,6 +2,7 @@ import type { Clock, Log } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { dnsFailuresPerReportMax, FlowTotals, type NodeReport } from '../../proto/model/telemetry.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
+import type { HostNetwork } from '../network/index.ts';
 import { withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
 import { FlowNames, type LocalContainer, type NamedFlow, type NetworkView } from './flow-names.ts';
 import type { Family, FlowKey } from './flow-rules.ts';
@@ -11,6 +12,7 @@ import { MeshFailures } from './mesh-failures.ts';
 export interface FlowCollectorOptions {
   readonly view: NetworkView;
   readonly serviceOf: (containerId: string) => string;
+  readonly takeDenials?: HostNetwork['takeDenials'];
   readonly clock: Clock;
   readonly log: Pick<Log, 'warn'>;
 }
@@ -25,6 +27,7 @@ interface Watched extends LocalContainer {
 /** So that one container cannot crowd out the others. */
 const failedLookupsMax = dnsFailuresPerReportMax / 4;
 const installRetryMs = 60_000;
+const noCounts = { connections: 0, bytesSent: 0, bytesReceived: 0, refused: 0, unanswered: 0, stalled: 0 };
 
 /** Counts the flows and failed DNS lookups of this node's containers. Its failures never affect a container. */
 export class FlowCollector {
@@ -103,6 +106,9 @@ export class FlowCollector {
     }
     const lost = await this.#mesh.collect(this.#options.view, names, unreachable).catch(() => undefined);
     for (const flow of lost ?? []) this.#totals.addFlow(flow);
+    const denied = await this.#options.takeDenials?.();
+    for (const denial of denied?.denials ?? []) this.#totals.addFlow({ ...names.denied(denial), ...noCounts });
+    this.#dropped += denied?.dropped ?? 0;
     const { flows, dnsFailures, dropped } = this.#totals.limited();
     const droppedRecords = this.#dropped + dropped + (lost === undefined ? 1 : 0);
     [this.#totals, this.#dropped] = [new FlowTotals(), 0];

@@ -1,10 +1,12 @@
+import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { Flow, FlowCounts, FlowPeer } from '../../proto/model/telemetry.ts';
 import { memoize } from '../network/memoize.ts';
 import type { NetworkModel } from '../network/model.ts';
 import type { NetworkIndex } from '../network/network-index.ts';
+import type { Denial } from '../network/policy/denials.ts';
 import { addressesOf, withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
 import type { Endpoint } from '../network/types.ts';
-import type { FlowKey, Side } from './flow-rules.ts';
+import { protocolName, type FlowKey, type Side } from './flow-rules.ts';
 
 export type NetworkView = Pick<NetworkModel, 'nodeId' | 'nodes' | 'networks' | 'states' | 'sandboxes' | 'published'>;
 export type NamedFlow = Omit<Flow, keyof FlowCounts>;
@@ -30,6 +32,24 @@ export class FlowNames {
   /** Undefined for a flow that its source reports. */
   name(container: LocalContainer, side: Side, key: FlowKey): NamedFlow | undefined {
     return side === 'outbound' ? this.#outbound(container, key) : this.#inbound(container, key);
+  }
+
+  /** Named like the ordinary flow of the same attempts, except that a virtual IP cannot be seen outside the container. */
+  denied(denial: Denial): NamedFlow {
+    const { source, destination, port, family, rule, audit, attempts } = denial;
+    const common = { protocol: protocolName(denial.protocolNumber), port, denial: { rule, audit, attempts } };
+    if (denial.kind === 'overlay') {
+      const { networks, states } = this.#view;
+      const peer = (one: NetworkEndpoint): FlowPeer => peerOf(states.get(denial.networkId), one, one[family]);
+      const network = networks.get(denial.networkId)?.name ?? '';
+      return { ...common, source: peer(denial.from), destination: peer(denial.to), network, via: '' };
+    }
+    const container = { sandbox: denial.sandbox, service: peerOf(undefined, denial.task, '').service };
+    const flow =
+      denial.direction === 'allow-to'
+        ? this.#outbound(container, { ...common, peer: destination, target: destination })
+        : this.#arrival(container, { ...common, peer: source, target: destination });
+    return { ...flow, ...common };
   }
 
   container({ sandbox, service }: LocalContainer, address: string = ''): FlowPeer {
@@ -72,11 +92,17 @@ export class FlowNames {
     };
   }
 
-  #inbound(container: LocalContainer, { peer, target, protocol, port }: FlowKey): NamedFlow | undefined {
+  #inbound(container: LocalContainer, key: FlowKey): NamedFlow | undefined {
+    const { peer, target } = key;
     const endpoints = container.sandbox.endpoints.map(({ endpoint }) => endpoint);
     const arrival = endpoints.find((endpoint) => addressesOf(endpoint).includes(target));
     const isOverlay = this.#view.networks.get(arrival?.networkId ?? '')?.driver === 'overlay';
     if (isOverlay || endpoints.some((endpoint) => this.#member(endpoint, peer) !== undefined)) return undefined;
+    return this.#arrival(container, key);
+  }
+
+  /** A connection through the host. */
+  #arrival(container: LocalContainer, { peer, target, protocol, port }: FlowKey): NamedFlow {
     const isPublished =
       container.sandbox.ports.some(({ containerPort }) => containerPort === port) ||
       this.#publishesTarget(container.service, port);
@@ -120,13 +146,17 @@ function peerAt(state: NetworkIndex, address: string): FlowPeer | undefined {
   const [vip] = state.servicesByAddress.get(address);
   const endpoint = state.endpointAt(address);
   if (endpoint === undefined) return vip && { kind: 'service', address, name: vip.name, service: vip.name, nodeId: '' };
+  return peerOf(state, endpoint, address);
+}
+
+function peerOf(state: NetworkIndex | undefined, endpoint: NetworkEndpoint, address: string): FlowPeer {
   const {
     names: [name = ''],
     serviceId,
     nodeId,
   } = endpoint;
   // A removed service leaves the state before its tasks do.
-  const service = serviceId && (state.services.get(serviceId)?.name ?? name.split('.').slice(0, -2).join('.'));
+  const service = serviceId && (state?.services.get(serviceId)?.name ?? name.split('.').slice(0, -2).join('.'));
   return { kind: 'container', address, name, service, nodeId };
 }
 

@@ -43,10 +43,11 @@ function keyFields(family: Family, side: Side): ConntrackField[] {
   return [peer, nft.conntrackAddress(family, 'original', 'destination'), protocol, port, status];
 }
 
+export const protocolName = (number: number): string => protocolNames[number] ?? String(number);
+
 export function parseKey(key: Buffer): FlowKey {
   const addressBytes = (key.length - 12) / 2;
-  const number = key.readUInt8(2 * addressBytes);
-  const protocol = protocolNames[number] ?? String(number);
+  const protocol = protocolName(key.readUInt8(2 * addressBytes));
   return {
     peer: nft.readAddress(key.subarray(0, addressBytes)),
     target: nft.readAddress(key.subarray(addressBytes, 2 * addressBytes)),

@@ -60,7 +60,10 @@ export class NodeTelemetry {
     this.#nodeId = nodeId;
     this.#bus = bus;
     this.#options = options;
-    this.#collector = flows ? new FlowCollector({ view: network.model, serviceOf, clock, log }) : undefined;
+    const takeDenials: HostNetwork['takeDenials'] = () => network.takeDenials();
+    this.#collector = flows
+      ? new FlowCollector({ view: network.model, serviceOf, takeDenials, clock, log })
+      : undefined;
     this.#sampler = new StatsSampler(runtime);
   }
 

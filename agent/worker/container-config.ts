@@ -97,7 +97,8 @@ function attachmentOf(task: Task, attachment: NetworkAttachment, context: TaskCo
   // Node-local networks assign their own addresses.
   if (endpoint === undefined) return [request];
   const { id: endpointId, ipv4, ipv6, mac } = endpoint;
-  return [{ ...request, ...setFields({ endpointId, ipv4, ipv6, mac }) }];
+  const hasPolicy = task.options?.policy !== undefined;
+  return [{ ...request, ...setFields({ endpointId, ipv4, ipv6, mac }), ...(hasPolicy && { hasPolicy }) }];
 }
 
 function bindingOf(port: Task['hostPorts'][number]): PortBinding {

@@ -21,7 +21,7 @@ function parseLinks(links: readonly string[]): Record<string, string> {
 const links = convert(texts, parseLinks, (all) => Object.entries(all).map(([alias, name]) => `${name}:${alias}`));
 
 /** `EndpointSettings`, without what is assigned when the container starts. */
-export const endpointSettings = fields<Omit<AttachmentRequest, 'network' | 'endpointId' | 'stack'>>({
+export const endpointSettings = fields<Omit<AttachmentRequest, 'network' | 'endpointId' | 'hasPolicy' | 'stack'>>({
   ipv4: key('IPAMConfig.IPv4Address', word),
   ipv6: key('IPAMConfig.IPv6Address', word),
   links: sparse('Links', links, null),

@@ -35,16 +35,17 @@ export interface ConntrackEntry {
 }
 
 /**
- * Deletes the chosen UDP entries, so that their next datagram goes through NAT again. Needs a `netfilter` socket. TCP connections
- * are left alone.
+ * Deletes the chosen UDP entries, so that their next datagram goes through NAT again. Needs a `netfilter` socket. Other protocols
+ * are left alone unless `all` are asked for.
  */
 export async function deleteConntrackEntries(
   netlink: Netlink,
   choose: (conntrackEntry: ConntrackEntry) => boolean,
+  protocols: 'udp' | 'all' = 'udp',
 ): Promise<void> {
   if (await isEmpty(netlink)) return;
   const chosen = (await netlink.dump(getEntries, Buffer.alloc(4))).filter((entry) => {
-    const conntrackEntry = parseConntrackEntry(entry, udp);
+    const conntrackEntry = parseConntrackEntry(entry, protocols === 'udp' ? udp : undefined);
     return conntrackEntry !== undefined && choose(conntrackEntry);
   });
   await netlink.applyAll(chosen.map(removal), ['ENOENT']);
@@ -72,11 +73,11 @@ export async function listUnansweredConnections(netlink: Netlink): Promise<Connt
 }
 
 /** Undefined for other protocols. */
-function parseConntrackEntry({ body }: Message, wanted: number): ConntrackEntry | undefined {
+function parseConntrackEntry({ body }: Message, wanted: number | undefined): ConntrackEntry | undefined {
   const entry = decodeAttributes(body.subarray(4));
   const [original, reply] = [entry.get(tuple.original), entry.get(tuple.reply)].map(decodeAttributes);
   const protocol = decodeAttributes(original?.get(tuple.protocol));
-  if (protocol.get(part.protocol)?.[0] !== wanted) return undefined;
+  if (wanted !== undefined && protocol.get(part.protocol)?.[0] !== wanted) return undefined;
   const address = (end: Attributes | undefined, { ipv4, ipv6 }: { readonly ipv4: number; readonly ipv6: number }) => {
     const addresses = decodeAttributes(end?.get(tuple.addresses));
     return readAddress(addresses.get(ipv4) ?? addresses.get(ipv6));

@@ -5,6 +5,7 @@ import {
   messageBody,
   named,
   numbered,
+  type AnyNftTable,
   type NftExpression,
   type NftSet,
 } from './nftables.ts';
@@ -109,7 +110,10 @@ export interface SetCounter {
 }
 
 /** Throws ENOENT if there is no such set. While the kernel resizes the set, an element may be missing or repeated. */
-export async function readCounters(netlink: Netlink, { table, name }: NftSet): Promise<SetCounter[]> {
+export async function readCounters(
+  netlink: Netlink,
+  { table, name }: { readonly table: AnyNftTable; readonly name: string },
+): Promise<SetCounter[]> {
   const messages = await netlink.dumpInline(getElements, messageBody(table, [named(2, name)]));
   return messages.flatMap(({ body }) => decodeList(decodeAttributes(body.subarray(4)).get(3)).flatMap(parseCounter));
 }

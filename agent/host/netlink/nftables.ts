@@ -23,6 +23,12 @@ export interface NftTable {
   readonly name: string;
 }
 
+/** Tables of the other families are written with the `nft` program, and only read here. */
+export interface AnyNftTable {
+  readonly family: NftTable['family'] | 'inet' | 'bridge' | 'netdev';
+  readonly name: string;
+}
+
 export interface NftChain {
   readonly table: NftTable;
   readonly name: string;
@@ -61,7 +67,7 @@ function u32be(value: number): Buffer {
 export const named = (type: number, name: string): Attribute => ({ type, value: text(name) });
 
 /** struct nfgenmsg, then the table's name, which is the first attribute of every message. */
-export function messageBody({ family, name }: NftTable, attributes: readonly Attribute[]): Buffer {
+export function messageBody({ family, name }: AnyNftTable, attributes: readonly Attribute[]): Buffer {
   return Buffer.concat([
     Buffer.from([familyNumber[family], 0, 0, 0]),
     encodeAttributes([named(1, name), ...attributes]),

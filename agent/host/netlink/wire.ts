@@ -133,7 +133,7 @@ export function readAddress(bytes: Buffer | undefined): string {
   return Address6.fromByteArray([...bytes]).correctForm();
 }
 
-export const familyNumber = { ipv4: 2, bridge: 7, ipv6: 10, any: 0 } as const;
+export const familyNumber = { inet: 1, ipv4: 2, netdev: 5, bridge: 7, ipv6: 10, any: 0 } as const;
 
 export function familyOf(address: string): number {
   return address.includes(':') ? familyNumber.ipv6 : familyNumber.ipv4;

@@ -47,6 +47,7 @@ type Methods =
   | 'applyNetwork'
   | 'applyPublished'
   | 'observe'
+  | 'takeDenials'
   | 'publicKey'
   | 'destroy'
   | 'saveNetwork'

@@ -1,0 +1,61 @@
+import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
+import { parseAddress } from '../../../proto/model/cidr.ts';
+import type { NetworkPolicy, PolicyDirection, PolicyRule } from '../../../proto/model/policy.ts';
+import { familyOf } from '../ip.ts';
+import { withoutPrefixLength, type EndpointRecord, type SandboxRecord } from '../records.ts';
+
+/** PURE. The containers that have a policy, and the rules that tie a container to its addresses. */
+
+/** One interface of a container on this host that has a policy. */
+export interface Guard {
+  readonly sandbox: SandboxRecord;
+  readonly record: EndpointRecord;
+  /** One of the task's overlay endpoints. */
+  readonly task: NetworkEndpoint;
+  readonly policy: NetworkPolicy;
+}
+
+/** Undefined if the container has no such list. It may always query the name servers that it was configured with. */
+export function rulesOf({ policy, sandbox }: Guard, direction: PolicyDirection): readonly PolicyRule[] | undefined {
+  if (direction === 'allow-from') return policy.allowFrom?.rules;
+  const nameServers = sandbox.request.dns.servers.flatMap((address) =>
+    ['udp', 'tcp'].map((protocol): PolicyRule => {
+      const peer = `${address}/${familyOf(address) === 'ipv4' ? 32 : 128}`;
+      return { kind: 'PEER_SUBNET', peer, protocol, firstPort: 53, lastPort: 53 };
+    }),
+  );
+  return policy.allowTo && [...policy.allowTo.rules, ...nameServers];
+}
+
+/** Neighbour solicitations and advertisements, and the multicast listener reports that they depend on. */
+export const neighbourDiscovery = 'icmpv6 type { 131, 135, 136, 143 }';
+/** The address that a neighbour advertisement claims. Before version 1.0.9, `nft` has no name for it. */
+export const advertisedAddress = 'icmpv6 type nd-neighbor-advert @th,64,128';
+export const asNumber = (address: string): string => `0x${parseAddress(address)?.value.toString(16)}`;
+export const isUnicast = 'ether daddr & 01:00:00:00:00:00 == 00:00:00:00:00:00';
+
+/** In the form in which the kernel's are read. Users can choose one, and it goes into a script. */
+export function macOf({ mac }: { readonly mac: string }): string {
+  const digits = mac.toLowerCase().replaceAll(/[^\da-f]/g, '');
+  return digits
+    .padStart(12, '0')
+    .slice(0, 12)
+    .replaceAll(/..(?!$)/g, '$&:');
+}
+
+/**
+ * The chain of a bridge port: frames with the container's own addresses get the verdict `pass`, and others are dropped. So are ARP and
+ * neighbour discovery messages that would divert another's traffic. Link-local sources get the verdict `linkLocal`.
+ */
+export function bindingRules({ endpoint }: EndpointRecord, verdicts: Record<'pass' | 'linkLocal', string>): string[] {
+  const [ipv4, ipv6] = [withoutPrefixLength(endpoint.ipv4), withoutPrefixLength(endpoint.ipv6)];
+  return [
+    `ether saddr != ${macOf(endpoint)} drop`,
+    ...(ipv4 === '' ? [] : [`ip saddr ${ipv4} ${verdicts.pass}`, `arp saddr ip ${ipv4} accept`]),
+    'icmpv6 type { nd-router-advert, nd-redirect } drop',
+    `${advertisedAddress} != ${asNumber(ipv6 || '::')} @th,64,16 != 0xfe80 drop`,
+    ...(ipv6 === '' ? [] : [`ip6 saddr ${ipv6} ${verdicts.pass}`]),
+    `ip6 saddr { ::, fe80::/10 } ${verdicts.linkLocal}`,
+    'drop',
+  ];
+}

@@ -1,0 +1,226 @@
+import { SerialQueue, type Reconciler } from '../../../proto/base/index.ts';
+import {
+  Netlink,
+  changedTable,
+  multicastGroup,
+  readCounters,
+  run,
+  runOrThrow,
+  type Message,
+} from '../../host/index.ts';
+import {
+  Timer,
+  kernelChanges,
+  reconcileDelayMs,
+  startReconciler,
+  tap,
+  type ReconcilerContext,
+} from '../reconciling.ts';
+import { repairCounts } from '../repairs.ts';
+import { counterSets, countersMax, parseCounterKey, type CounterKey, type CounterSet } from './counters.ts';
+import {
+  patchTable,
+  removeTable,
+  rewriteTable,
+  tableName,
+  type Patch,
+  type Table,
+  type TableFamily,
+} from './ruleset.ts';
+
+export interface Attempts extends CounterSet, CounterKey {
+  readonly attempts: number;
+}
+
+export interface FilterPlan {
+  readonly tables: readonly Table[];
+  /** Gets what was counted while these tables were in the kernel; undefined if some could not be. */
+  readonly onAttempts: (attempts: Attempts | undefined) => void;
+}
+
+export interface PacketFilterOptions {
+  /** For the log. */
+  readonly name: string;
+  /** Undefined for the host's namespace. */
+  readonly path: string | undefined;
+  readonly families: readonly TableFamily[];
+  /** Resolves once the namespace exists. */
+  readonly plan: () => Promise<FilterPlan>;
+  /** The kernel has no table any more, and none is desired. */
+  readonly onUnused: () => void;
+}
+
+const timeoutMs = 60_000;
+
+/** Keeps the policy tables of one namespace in their desired state, restores them after a change by others, and reads their counters. */
+export class PacketFilter {
+  readonly #context: ReconcilerContext;
+  readonly #options: PacketFilterOptions;
+  readonly #reconciler: Reconciler;
+  /** Counters must not be read while the tables change. */
+  readonly #queue = new SerialQueue();
+  readonly #rewriteTimer: Timer;
+  #netlink: Netlink | undefined;
+  #unsubscribe: (() => void) | undefined;
+  #plan: FilterPlan | undefined;
+  /** Whether the kernel is known to have the tables of `#plan`. */
+  #isKnown = false;
+  #isDirty = false;
+  #counts = new Map<string, number>();
+  /** This filter's transactions that the kernel has not yet reported. */
+  #unreported = 0;
+  #isTableReported = false;
+
+  constructor(context: ReconcilerContext, options: PacketFilterOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.#rewriteTimer = new Timer(context.clock);
+    this.#reconciler = startReconciler(context, `failed to apply the network policies of ${options.name}`, {
+      inputs: [tap(this.#rewriteTimer, () => (this.#isKnown = false))],
+      reconcile: (signal) => this.#reconcile(signal),
+    });
+  }
+
+  markDirty(): void {
+    this.#isDirty = true;
+    this.#reconciler.markDirty();
+  }
+
+  applied(): Promise<void> {
+    return this.#reconciler.applied();
+  }
+
+  /** Passes the attempts since the last call to the plan. */
+  collect(): Promise<void> {
+    return this.#queue.run(() => this.#collect());
+  }
+
+  /** Leaves the tables as they are. */
+  stop(): void {
+    void this.#reconciler.stop();
+    this.#unsubscribe?.();
+    this.#netlink?.close();
+    this.#plan = this.#netlink = this.#unsubscribe = undefined;
+  }
+
+  async #reconcile(signal: AbortSignal): Promise<void> {
+    this.#isDirty = false;
+    const plan = await this.#options.plan();
+    if (signal.aborted) return;
+    this.#open();
+    await this.#queue.run(() => this.#apply(plan));
+    if (plan.tables.length === 0 && !this.#isDirty && !signal.aborted) this.#options.onUnused();
+  }
+
+  #open(): void {
+    const { path, name } = this.#options;
+    this.#netlink ??= Netlink.open(path, 'netfilter');
+    this.#unsubscribe ??= kernelChanges(this.#context.clock, {
+      namespacePath: path,
+      protocol: 'netfilter',
+      groups: [multicastGroup.netfilter],
+      matters: (messages) => this.#isChangedByOthers(messages),
+    }).subscribe(() => {
+      this.#context.report('network policy rules were changed externally; restoring them', { namespace: name });
+      repairCounts.firewall++;
+      this.#isKnown = false;
+      this.markDirty();
+    });
+  }
+
+  /** Counts the transactions that touch the tables. If there are more than this filter has made, someone else made one. */
+  #isChangedByOthers(messages: readonly Message[] | undefined): boolean {
+    if (messages === undefined) {
+      const isOwn = this.#unreported > 0;
+      [this.#unreported, this.#isTableReported] = [0, false];
+      // A large transaction overflows the socket, and so would each immediate rewrite.
+      if (isOwn) this.#rewriteTimer.start(reconcileDelayMs.audit);
+      return !isOwn;
+    }
+    let isChanged = false;
+    for (const table of messages.map(changedTable)) {
+      if (table === tableName) this.#isTableReported = true;
+      if (table !== undefined || !this.#isTableReported) continue;
+      this.#isTableReported = false;
+      if (this.#unreported === 0) isChanged = true;
+      else this.#unreported--;
+    }
+    return isChanged;
+  }
+
+  async #apply(plan: FilterPlan): Promise<void> {
+    const before = this.#isKnown ? this.#plan?.tables : undefined;
+    const patches = await Promise.all(this.#options.families.map((family) => this.#patch(family, before, plan.tables)));
+    const changes = patches.flatMap((patch) => patch.changes);
+    // The change may remove a counter, or the container that it is about.
+    if (changes.length > 0) await this.#collect();
+    this.#isKnown = true;
+    try {
+      await this.#run(changes).catch((error: unknown) => this.#replace(plan.tables, error));
+    } catch (error) {
+      this.#isKnown = false;
+      throw error;
+    }
+    const isFirst = this.#plan === undefined;
+    this.#plan = plan;
+    // A previous agent has reported what its tables had counted.
+    if (isFirst) await this.#collect(() => undefined);
+    await this.#run(patches.flatMap((patch) => patch.cleanup)).catch(() => undefined);
+  }
+
+  async #patch(family: TableFamily, applied: readonly Table[] | undefined, desired: readonly Table[]): Promise<Patch> {
+    const [before, after] = [applied, desired].map((tables) => tables?.find((table) => table.family === family));
+    if (after !== undefined && applied !== undefined) return patchTable(before, after);
+    const listing = applied === undefined ? await this.#list(family) : '';
+    if (after !== undefined) return rewriteTable(listing, after);
+    return { changes: before === undefined && listing === '' ? [] : removeTable(family), cleanup: [] };
+  }
+
+  /** Empty if there is no such table. */
+  async #list(family: TableFamily): Promise<string> {
+    return (await run('nft', ['--terse', 'list', 'table', family, tableName], this.#runOptions())).stdout;
+  }
+
+  /** A patch fails if someone has just changed the tables, or if another version declared a set differently. */
+  async #replace(tables: readonly Table[], cause: unknown): Promise<void> {
+    const creation = tables.flatMap((table) => patchTable(undefined, table).changes);
+    await this.#run([...this.#options.families.flatMap(removeTable), ...creation]).catch(() => Promise.reject(cause));
+  }
+
+  async #run(commands: readonly string[]): Promise<void> {
+    if (commands.length === 0) return;
+    this.#unreported++;
+    try {
+      await runOrThrow('nft', ['--file', '-'], { ...this.#runOptions(), input: `${commands.join('\n')}\n` });
+    } catch (error) {
+      this.#unreported = Math.max(0, this.#unreported - 1);
+      throw error;
+    }
+  }
+
+  #runOptions(): { timeoutMs: number; networkNamespace?: string } {
+    const { path } = this.#options;
+    return { timeoutMs, ...(path !== undefined && { networkNamespace: path }) };
+  }
+
+  async #collect(onAttempts = this.#plan?.onAttempts): Promise<void> {
+    const counts = new Map<string, number>();
+    for (const set of counterSets) {
+      const family = this.#plan?.tables.find(({ sets }) => sets.has(set.name))?.family;
+      if (family === undefined || this.#netlink === undefined) continue;
+      const counters = await readCounters(this.#netlink, { table: { family, name: tableName }, name: set.name }).catch(
+        () => undefined,
+      );
+      if ((counters?.length ?? countersMax) >= countersMax) onAttempts?.(undefined);
+      for (const { key, packets } of counters ?? []) {
+        const id = `${set.name} ${key.toString('hex')}`;
+        const last = counts.get(id) ?? this.#counts.get(id) ?? 0;
+        counts.set(id, packets);
+        // A smaller count belongs to a new element.
+        const attempts = packets < last ? packets : packets - last;
+        if (attempts > 0) onAttempts?.({ ...set, ...parseCounterKey(key), attempts });
+      }
+    }
+    this.#counts = counts;
+  }
+}

@@ -1,0 +1,422 @@
+import assert from 'node:assert/strict';
+import type { Socket as DatagramSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { Socket, createServer } from 'node:net';
+import { after, before, test, type TestContext } from 'node:test';
+import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
+import { proxyEndpointId } from '../../../proto/model/ingress-nodes.ts';
+import { judgeConnection, policyNameOf, type NetworkPolicy } from '../../../proto/model/policy.ts';
+import { openSocket, run, runOrThrow } from '../../host/index.ts';
+import { setSysctls } from '../sysctl.ts';
+import { TestLab, ask, eventually, resolve, type TestHost } from '../testing/lab.ts';
+import { testNetwork, testNode, testPolicy, testRequest, testState, testTask } from '../testing/policies.ts';
+
+/* Needs root. Two hosts behind a router, and a machine outside. Every container listens on ports 80 and 81, and `db` publishes 80 as 8080. */
+
+const lab = new TestLab();
+const db = testTask('db', { host: 1, number: 11 });
+const near = testTask('near', { host: 1, number: 12 });
+const web = testTask('web', { host: 2, number: 13 });
+const far = testTask('far', { host: 2, number: 14 });
+const proxy = { ...testTask('', { host: 2, number: 15 }), id: proxyEndpointId('node2', 'net1'), names: [] };
+const tasks = [db, near, web, far, proxy];
+const boxes = new Map<string, string>();
+const outside = { ipv4: '10.77.9.2', ipv6: 'fd77:9::2' };
+const refused = 'ECONNREFUSED';
+
+function host(number: number): TestHost {
+  const found = lab.hosts[number - 1];
+  assert.ok(found);
+  return found;
+}
+
+const hostOf = ({ nodeId }: NetworkEndpoint): TestHost => host(Number(nodeId.at(-1)));
+const box = ({ id }: NetworkEndpoint): string => boxes.get(id) ?? '';
+const overlayOf = (number: number): string => `${lab.directory}/host${number}/run/namespaces/overlay-net1`;
+const sh = async (networkNamespace: string, script: string): Promise<string> =>
+  (await runOrThrow('sh', ['-ec', script], { networkNamespace })).stdout;
+const tryPort = (from: string, address: string, port: number, timeoutMs = 20_000): Promise<string> =>
+  ask(from, address, port, timeoutMs).then(
+    () => 'open',
+    (error: Error) => error.message,
+  );
+const pings = async (networkNamespace: string, address: string, waitSeconds = 10): Promise<boolean> =>
+  (await run('busybox', ['ping', '-c1', `-W${waitSeconds}`, address], { networkNamespace })).code === 0;
+const addressOf = async (task: NetworkEndpoint, selector: string): Promise<string> =>
+  /inet6? ([^/]+)/.exec(await sh(box(task), `ip -o address show ${selector}`))?.[1] ?? '';
+
+async function spread(policies: Record<string, NetworkPolicy>, all: readonly NetworkEndpoint[] = tasks): Promise<void> {
+  const endpoints = all.map((task) => ({
+    ...task,
+    ...(policies[task.serviceId] && { policy: policies[task.serviceId] }),
+  }));
+  await Promise.all(lab.hosts.map((each) => each.call('applyNetwork', testNetwork(1), testState('net1', endpoints))));
+}
+
+async function start(task: NetworkEndpoint, change: object = {}): Promise<void> {
+  boxes.set(task.id, (await hostOf(task).call('setUp', { ...testRequest(task), ...change })).namespacePath);
+}
+
+async function denials(number: number): Promise<string[]> {
+  return (await host(number).call('takeDenials')).denials
+    .map((one) => {
+      const ends = one.kind === 'overlay' ? [one.from[one.family], one.to[one.family]] : [one.source, one.destination];
+      return `${one.audit ? 'audit ' : ''}${one.rule}: ${ends.join(' ')} ${one.protocolNumber}/${one.port} x${one.attempts}`;
+    })
+    .sort();
+}
+
+const forgetDenials = (): Promise<unknown> => Promise.all([denials(1), denials(2)]);
+
+async function datagrams(
+  t: TestContext,
+  namespace: string,
+  port = 0,
+  address = '0.0.0.0',
+): Promise<{ socket: DatagramSocket; received: string[] }> {
+  const socket = await lab.datagrams(namespace, port, address);
+  const received: string[] = [];
+  socket.on('message', (message) => received.push(String(message)));
+  t.after(() => socket.removeAllListeners('message'));
+  return { socket, received };
+}
+
+const send = (socket: DatagramSocket, text: string, port: number, address: string): Promise<unknown> =>
+  new Promise((done) => socket.send(text, port, address, done));
+const receives = (received: readonly string[], expected: readonly string[]): Promise<void> =>
+  eventually(async () => assert.deepEqual(received, expected));
+
+before(async () => {
+  await lab.start(2);
+  await Promise.all(lab.hosts.map((each) => each.call('applyNodes', [1, 2].map(testNode))));
+  await spread({});
+  for (const task of tasks)
+    await start(task, task === web ? { dns: { servers: [outside.ipv4], search: [], options: [] } } : {});
+  const ports = [
+    { protocol: 'TCP', targetPort: 80, publishedPort: 8080, mode: 'INGRESS', name: '', hostIp: '' } as const,
+  ];
+  const published = { serviceId: 'db', name: 'db', nodeIds: ['node1'], ports };
+  await Promise.all(lab.hosts.map((each) => each.call('applyPublished', [published])));
+  await host(1).call('serve', db.id, 'db');
+  for (const namespace of [...boxes.values(), lab.client, host(2).namespace])
+    for (const port of [80, 81]) await lab.serve(namespace, port, '');
+});
+
+after(() => lab.stop());
+
+test('the kernel agrees with judgeConnection, within a host and across hosts, in both families', async () => {
+  const cases: Record<string, NetworkPolicy>[] = [
+    { db: testPolicy({ from: ['web tcp 80', 'near tcp 70 81', 'near tcp 75 78', 'far udp 80'] }) },
+    { db: testPolicy({ from: [] }), web: testPolicy({ to: ['db', 'far tcp 81', 'external'] }) },
+    { db: testPolicy({ from: ['10.1.0.0/24 tcp 80', '10.1.0.12/31 tcp 81', 'fd01::14/128'], to: ['any tcp 81'] }) },
+    { db: testPolicy({ from: ['far'], audit: true }), near: testPolicy({ from: ['db'], to: ['::/0 tcp 80'] }) },
+  ];
+  for (const policies of cases) {
+    await spread(policies);
+    for (const from of tasks)
+      for (const to of [db, near, web, far])
+        for (const [family, port] of [
+          ['ipv4', 80],
+          ['ipv4', 81],
+          ['ipv6', 80],
+          ['ipv6', 81],
+        ] as const) {
+          const party = (task: NetworkEndpoint) => ({
+            service: policyNameOf(task),
+            policy: policies[task.serviceId],
+            address: task[family],
+            isProxy: task === proxy,
+          });
+          const { outcome } = judgeConnection({
+            source: party(from),
+            destination: party(to),
+            protocol: 'tcp',
+            port,
+            isOverlay: true,
+          });
+          const what = `case ${cases.indexOf(policies)}: ${from.id} to ${to[family]} port ${port}`;
+          assert.equal(await tryPort(box(from), to[family], port), outcome === 'denied' ? refused : 'open', what);
+        }
+  }
+});
+
+test('each denial is counted once, with its list, by the host that applied it', async () => {
+  await spread({
+    db: testPolicy({ from: ['web'] }),
+    near: testPolicy({ from: [], audit: true }),
+    web: testPolicy({ to: ['db icmp'] }),
+  });
+  await forgetDenials();
+  for (const [from, address] of [
+    [far, db.ipv4],
+    [far, db.ipv4],
+    [near, db.ipv6],
+    [web, db.ipv4],
+    [far, near.ipv4],
+  ] as const)
+    await tryPort(box(from), address, 80);
+  assert.equal(await pings(box(web), db.ipv4), true);
+  assert.equal(await pings(box(web), db.ipv6), true);
+  assert.equal(await pings(box(far), db.ipv4, 1), false);
+  assert.deepEqual(await denials(1), [
+    'allow-from of db: 10.1.0.14 10.1.0.11 1/0 x1',
+    'allow-from of db: 10.1.0.14 10.1.0.11 6/80 x2',
+    'allow-from of db: fd01::12 fd01::11 6/80 x1',
+    'audit allow-from of near: 10.1.0.14 10.1.0.12 6/80 x1',
+  ]);
+  assert.deepEqual(await denials(2), ['allow-to of web: 10.1.0.13 10.1.0.11 6/80 x1']);
+  await tryPort(box(far), db.ipv4, 80);
+  await spread({});
+  assert.deepEqual(await denials(1), ['allow-from of db: 10.1.0.14 10.1.0.11 6/80 x1'], 'it outlasts the rules');
+});
+
+test('UDP replies pass, also in fragments, but other datagrams and broadcasts do not', async (t) => {
+  await spread({ db: testPolicy({ from: ['near udp 5000'], to: [] }), near: testPolicy({ from: [], to: ['any'] }) });
+  const [server, client] = [await datagrams(t, box(db), 5000), await datagrams(t, box(near), 5001)];
+  const other = await datagrams(t, box(near), 5002);
+  const large = 'x'.repeat(5000);
+  await send(server.socket, 'unasked', 5001, near.ipv4);
+  client.socket.setBroadcast(true);
+  await send(client.socket, 'broadcast', 5000, '10.1.0.255');
+  await send(client.socket, large, 5000, db.ipv4);
+  await receives(server.received, [large]);
+  await send(server.socket, 'to another port', 5002, near.ipv4);
+  await send(server.socket, large, 5001, near.ipv4);
+  await receives(client.received, [large]);
+  assert.deepEqual(other.received, []);
+});
+
+test('link-local addresses are subject to the same rules', async () => {
+  const address = `${await addressOf(db, 'dev eth0 scope link')}%eth0`;
+  const connects = (): Promise<string> => sh(box(near), `bash -c ': </dev/tcp/${address}/80'`);
+  await spread({ db: testPolicy({ from: ['near'] }) });
+  await eventually(connects);
+  await spread({ db: testPolicy({ from: ['web'] }) });
+  await assert.rejects(connects(), /Connection refused/);
+});
+
+test('a container that takes the addresses of an allowed one gains nothing', async (t) => {
+  await spread({ db: testPolicy({ from: ['web', `${web.ipv4}/32`, `${web.ipv6}/128`] }) });
+  const servers = [await datagrams(t, box(db), 5010), await datagrams(t, box(db), 5010, '::')];
+  const neighbours = [db.ipv4, db.ipv6]
+    .map((one) => `ip neighbour replace ${one} lladdr ${db.mac} dev eth0`)
+    .join('; ');
+  for (const thief of [near, far]) {
+    await sh(box(thief), `ip address add ${web.ipv4}/32 dev eth0; ip address add ${web.ipv6}/128 dev eth0 nodad`);
+    for (const mac of [web.mac, thief.mac]) {
+      await sh(box(thief), `ip link set eth0 address ${mac}; ${neighbours}`);
+      for (const family of ['ipv4', 'ipv6'] as const)
+        for (const source of [web, thief])
+          await send((await datagrams(t, box(thief), 0, source[family])).socket, 'forged', 5010, db[family]);
+    }
+    await sh(box(thief), `ip address del ${web.ipv4}/32 dev eth0; ip address del ${web.ipv6}/128 dev eth0`);
+  }
+  for (const family of ['ipv4', 'ipv6'] as const)
+    await send((await datagrams(t, box(web), 0, web[family])).socket, 'real', 5010, db[family]);
+  for (const { received } of servers) await receives(received, ['real']);
+});
+
+test("a container cannot answer for another's address", async () => {
+  await spread({ db: testPolicy({ from: ['any'] }) });
+  await sh(box(near), 'ip address add 10.1.0.99/32 dev eth0; ip address add fd01::99/128 dev eth0 nodad');
+  await Promise.all(['10.1.0.99', 'fd01::99'].map((address) => pings(box(db), address, 1)));
+  assert.doesNotMatch(await sh(box(db), 'ip neighbour'), /99 dev eth0 lladdr/);
+  await sh(box(near), 'ip address del 10.1.0.99/32 dev eth0; ip address del fd01::99/128 dev eth0');
+});
+
+test('allow-to limits outbound traffic, the host itself and published ports, but not DNS', async (t) => {
+  await spread({
+    web: testPolicy({ to: ['10.77.9.0/24 tcp 80', 'fd77:9::/64 tcp 81', 'db', '10.77.1.2/32 tcp 8080'] }),
+  });
+  await forgetDenials();
+  const gateway = /via (\S+)/.exec(await sh(box(web), 'ip route show default'))?.[1] ?? '';
+  const expected = [
+    [outside.ipv4, 80, 'open'],
+    [outside.ipv4, 81, refused],
+    [outside.ipv6, 80, refused],
+    [outside.ipv6, 81, 'open'],
+    [gateway, 80, refused],
+    [host(2).address, 80, refused],
+    [host(2).address, 8080, refused],
+    [host(1).address, 8080, 'open'],
+  ] as const;
+  for (const [address, port, outcome] of expected)
+    assert.equal(await tryPort(box(web), address, port), outcome, `${address} ${port}`);
+  assert.equal(await tryPort(box(far), outside.ipv4, 81), 'open');
+  const counted = await denials(2);
+  assert.equal(counted.length, 5);
+  assert.ok(counted.includes(`allow-to of web: ${await addressOf(web, 'dev eth1')} 10.77.9.2 6/81 x1`));
+  assert.deepEqual(await resolve(box(web), 'db.1.task11'), [db.ipv4]);
+  const nameServer = await datagrams(t, lab.client, 53);
+  await send((await datagrams(t, box(web))).socket, 'query', 53, outside.ipv4);
+  await receives(nameServer.received, ['query']);
+});
+
+test('another address on the gateway bridge does not escape allow-to', async (t) => {
+  await spread({ web: testPolicy({ to: ['external udp 5021'] }) });
+  const forged = (await addressOf(web, 'dev eth1')).replace(/\d+$/, '200');
+  const [closed, open] = [await datagrams(t, lab.client, 5020), await datagrams(t, lab.client, 5021)];
+  await sh(box(web), `ip address add ${forged}/32 dev eth1`);
+  await send((await datagrams(t, box(web), 0, forged)).socket, 'forged', 5020, outside.ipv4);
+  await sh(box(web), `ip address del ${forged}/32 dev eth1`);
+  await send((await datagrams(t, box(web))).socket, 'real', 5021, outside.ipv4);
+  await receives(open.received, ['real']);
+  assert.deepEqual(closed.received, []);
+  const linkLocal = /fe80[^/]+/.exec(await sh(host(2).namespace, 'ip -o address show dev ts_gwbridge scope link'))?.[0];
+  await eventually(async () => assert.ok(await pings(box(far), `${linkLocal}%eth1`, 1)));
+  assert.equal(await pings(box(web), `${linkLocal}%eth1`, 1), false);
+});
+
+for (const value of ['0', '1'])
+  test(`allow-from covers published ports and the host, with bridge-nf-call-iptables=${value}`, async () => {
+    const settings = { 'net.bridge.bridge-nf-call-iptables': value, 'net.bridge.bridge-nf-call-ip6tables': '0' };
+    for (const each of lab.hosts) setSysctls(each.namespace, settings);
+    // The agent reads the sysctl after any change of its links.
+    await sh(host(1).namespace, `ip link set ts_gwbridge txqueuelen 50${value}`);
+    await eventually(async () =>
+      assert.match(
+        await sh(host(1).namespace, 'bridge -d link'),
+        value === '0' ? /isolated on/ : /^(?![^]*isolated on)/,
+      ),
+    );
+    const clients = [
+      [lab.client, host(1).address, 8080],
+      [lab.client, host(2).address, 8080],
+      [lab.client, 'fd77:2::2', 8080],
+      [host(1).namespace, '127.0.0.1', 8080],
+      [host(1).namespace, await addressOf(db, 'dev eth1'), 80],
+      [box(near), host(1).address, 8080],
+      [box(far), host(2).address, 8080],
+    ] as const;
+    const outcomes = (): Promise<string[]> =>
+      Promise.all(clients.map(([from, address, port]) => tryPort(from, address, port)));
+    await spread({ db: testPolicy({ from: ['external tcp 80'], to: [] }) });
+    assert.deepEqual(await outcomes(), Array(7).fill('open'));
+    await spread({ db: testPolicy({ from: ['near', 'far', 'external tcp 8080'] }) });
+    assert.deepEqual(await outcomes(), Array(7).fill(refused));
+    await spread({ db: testPolicy({ from: ['10.77.9.0/24 tcp 80'] }) });
+    assert.deepEqual(await outcomes(), ['open', 'open', ...Array(5).fill(refused)]);
+    assert.equal(await pings(box(near), await addressOf(db, 'dev eth1'), 1), false);
+    assert.equal(await pings(box(near), `${await addressOf(db, 'dev eth1 scope link')}%eth1`, 1), false);
+    await spread({ db: testPolicy({ from: [], audit: true }) });
+    await forgetDenials();
+    assert.deepEqual(await outcomes(), Array(7).fill('open'));
+    assert.match((await denials(1)).join('\n'), /^audit allow-from of db: 10.77.9.2 \S+ 6\/80 x2$/m);
+  });
+
+test('an open connection survives the first policy', async (t) => {
+  await spread({});
+  const server = createServer((socket) => socket.on('error', () => undefined).pipe(socket));
+  await once(
+    server.listen({ fd: openSocket({ namespace: box(db), protocol: 'tcp', address: '0.0.0.0', port: 90 }).descriptor }),
+    'listening',
+  );
+  const fd = openSocket({ namespace: box(web), protocol: 'tcp', address: '0.0.0.0', port: 0 }).descriptor;
+  const client = new Socket({ fd, readable: true, writable: true });
+  t.after(() => void (client.resetAndDestroy(), server.close()));
+  await once(client.connect({ host: db.ipv4, port: 90 }), 'connect');
+  await spread({ db: testPolicy({ from: [], to: [] }) });
+  client.write('still there');
+  assert.equal(String(await once(client, 'data')), 'still there');
+});
+
+test('a task waits for its policy, and inherits no connection with its address', async (t) => {
+  const old = testTask('old', { host: 1, number: 20 });
+  await spread({}, [...tasks, old]);
+  await start(old);
+  const ipv4 = await addressOf(old, 'dev eth1');
+  const server = await datagrams(t, lab.client, 5030);
+  server.socket.on('message', (message, { address, port }) => server.socket.send(message, port, address));
+  const first = await datagrams(t, box(old), 5031);
+  await send(first.socket, 'old', 5030, outside.ipv4);
+  await receives(first.received, ['old']);
+  await host(1).call('tearDown', old.id);
+  await spread({});
+  const policy = testPolicy({ from: [], to: ['external udp 5032'] });
+  const next = { ...old, id: 'next', serviceId: 'next', names: ['next.1.a'], mac: '02:42:00:00:09:09', policy };
+  const gateway = (await host(1).call('listNetworks')).find(({ name }) => name === 'ts_gwbridge');
+  const starting = start(next, { previous: { [gateway?.id ?? '']: { ipv4, ipv6: '', mac: '02:42:00:00:09:0a' } } });
+  // The host handles calls in order, so it has begun by the end of this one.
+  await host(1).call('warnings');
+  await spread({}, [...tasks, next]);
+  await starting;
+  assert.equal(await addressOf(next, 'dev eth1'), ipv4);
+  await send((await datagrams(t, box(next), 5031)).socket, 'next', 5030, outside.ipv4);
+  assert.equal(await tryPort(box(next), db.ipv4, 80), refused);
+  await eventually(async () => assert.match((await denials(1)).join(), /allow-to of next: \S+ 10.77.9.2 17\/5030 x1/));
+  assert.deepEqual(server.received, ['old']);
+  await host(1).call('tearDown', next.id);
+});
+
+test('a source that the host does not know yet is not refused', async () => {
+  const policy = testPolicy({ from: ['web'] });
+  const late = testTask('web', { host: 1, number: 21 });
+  await spread({ db: policy });
+  await start(late);
+  assert.equal(await tryPort(box(late), db.ipv4, 80, 300), 'ETIMEDOUT');
+  await spread({ db: policy }, [...tasks, late]);
+  assert.equal(await tryPort(box(late), db.ipv4, 80), 'open');
+  await host(1).call('tearDown', late.id);
+});
+
+async function assertClosed(): Promise<void> {
+  assert.equal(await tryPort(box(near), db.ipv4, 80), refused);
+  assert.equal(await tryPort(box(db), outside.ipv4, 80), refused);
+}
+
+test('the rules hold while the agent restarts, even after the endpoint was released', async (t) => {
+  const policies = { db: testPolicy({ from: ['near udp 5040'], to: [] }) };
+  await spread(policies);
+  const [server, client] = [await datagrams(t, box(db), 5040), await datagrams(t, box(near), 5041)];
+  await send(client.socket, 'question', 5040, db.ipv4);
+  await receives(server.received, ['question']);
+  await spread(policies, tasks.slice(1));
+  await host(1).kill();
+  await assertClosed();
+  const restart = { isDone: false };
+  const restarting = host(1)
+    .start()
+    .finally(() => (restart.isDone = true));
+  while (!restart.isDone) await assertClosed();
+  await restarting;
+  await assertClosed();
+  await send(server.socket, 'answer', 5041, near.ipv4);
+  await receives(client.received, ['answer']);
+});
+
+test('rules that someone removes are restored, and the agent takes none of its own changes for that', async () => {
+  const repairs = async (): Promise<number> =>
+    (await host(1).call('warnings')).filter((one) => one.includes('policy')).length;
+  for (const from of [['web'], ['far'], []]) await spread({ db: testPolicy({ from, to: [] }) });
+  assert.equal(await repairs(), 0);
+  for (const [overlay, own] of [
+    ['nft flush ruleset', 'nft delete table inet tallship-policy'],
+    ['nft insert rule bridge tallship-policy judge accept', 'nft flush map inet tallship-policy allow-to-ipv4'],
+  ] as const) {
+    await sh(overlayOf(1), overlay);
+    await sh(host(1).namespace, own);
+    await eventually(assertClosed);
+  }
+  assert.ok((await repairs()) >= 4);
+});
+
+test('an encrypted network has the same rules', async () => {
+  await spread({ db: testPolicy({ from: ['web'] }) });
+  const keys = await Promise.all(lab.hosts.map((each) => each.call('publicKey')));
+  const nodes = keys.map((publicKey, at) => ({
+    ...testNode(at + 1),
+    encryption: { publicKey, all: true, keyGeneration: 0 },
+  }));
+  await Promise.all(lab.hosts.map((each) => each.call('applyNodes', nodes)));
+  await eventually(() => ask(box(web), db.ipv4, 80));
+  assert.match(await sh(overlayOf(1), 'ip -d link show vx0'), /local (?!10\.77)/);
+  assert.equal(await tryPort(box(far), db.ipv4, 80), refused);
+});
+
+test('without policies, nothing is left of them', async () => {
+  await spread({});
+  for (const number of [1, 2]) {
+    assert.equal(await sh(overlayOf(number), 'nft list ruleset'), '');
+    assert.doesNotMatch(await sh(host(number).namespace, 'nft list tables'), /policy/);
+  }
+});

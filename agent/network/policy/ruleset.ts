@@ -1,0 +1,120 @@
+/** PURE. nftables tables as data, and the `nft` scripts that turn one state of them into another. */
+
+export const tableName = 'tallship-policy';
+
+export type TableFamily = 'bridge' | 'netdev' | 'inet';
+
+export interface Chain {
+  /** Makes it a base chain, e.g. `forward priority 10`. */
+  readonly hook?: string;
+  readonly rules: readonly string[];
+}
+
+export interface NamedSet {
+  readonly kind: 'set' | 'map';
+  readonly declaration: string;
+  /** Each key with its verdict, which is empty in a set. Absent if packets fill the set. */
+  readonly elements?: ReadonlyMap<string, string>;
+}
+
+export interface Table {
+  readonly family: TableFamily;
+  readonly chains: Map<string, Chain>;
+  readonly sets: Map<string, NamedSet>;
+}
+
+export const emptyTable = (family: TableFamily): Table => ({ family, chains: new Map(), sets: new Map() });
+
+export function setOf(type: string, keys: readonly string[]): NamedSet {
+  return { kind: 'set', declaration: `type ${type}`, elements: new Map(keys.map((key) => [key, ''])) };
+}
+
+export function verdictMapOf(type: string, entries: readonly (readonly [string, string])[]): NamedSet {
+  return { kind: 'map', declaration: `type ${type} : verdict`, elements: new Map(entries) };
+}
+
+export function dynamicSetOf(type: string, timeoutSeconds: number, size: number): NamedSet {
+  return { kind: 'set', declaration: `type ${type}; flags dynamic,timeout; timeout ${timeoutSeconds}s; size ${size}` };
+}
+
+export interface Patch {
+  /** One transaction, after which packets are treated as desired. */
+  readonly changes: readonly string[];
+  /** Deletes what is then unused. Before Linux 6.4, a chain counts as used until the transaction that freed it has ended. */
+  readonly cleanup: readonly string[];
+}
+
+/** Has no deletion if the table only grew. */
+export function patchTable(before: Table | undefined, after: Table): Patch {
+  const table = `${after.family} ${tableName}`;
+  const { chains, sets } = before ?? emptyTable(after.family);
+  const unusedChains = [...chains.keys()].filter((name) => !after.chains.has(name));
+  const unusedSets = [...sets].filter(([name]) => !after.sets.has(name));
+  return {
+    changes: [
+      ...(before === undefined ? [`add table ${table}`] : []),
+      ...[...after.chains]
+        .filter(([name]) => !chains.has(name))
+        .map(
+          ([name, { hook }]) =>
+            `add chain ${table} ${name}${hook ? ` { type filter hook ${hook}; policy accept; }` : ''}`,
+        ),
+      ...[...after.sets]
+        .filter(([name]) => !sets.has(name))
+        .map(([name, { kind, declaration }]) => `add ${kind} ${table} ${name} { ${declaration}; }`),
+      ...[...after.sets].flatMap(([name, set]) => patchElements(`${table} ${name}`, sets.get(name), set)),
+      ...[...after.chains].flatMap(([name, chain]) => patchRules(`${table} ${name}`, chains.get(name), chain)),
+      ...unusedChains.map((name) => `flush chain ${table} ${name}`),
+      ...unusedSets.map(([name, { kind }]) => `flush ${kind} ${table} ${name}`),
+    ],
+    cleanup: [
+      ...unusedSets.map(([name, { kind }]) => `delete ${kind} ${table} ${name}`),
+      ...unusedChains.map((name) => `delete chain ${table} ${name}`),
+    ],
+  };
+}
+
+/**
+ * For a table with unknown contents, given the output of `nft --terse list table`. The sets that packets fill keep their elements,
+ * so that replies keep passing.
+ */
+export function rewriteTable(listing: string, after: Table): Patch {
+  const table = `${after.family} ${tableName}`;
+  const found = [...listing.matchAll(/^\t(chain|set|map) (\S+) \{$/gm)].map(([, kind, name = '']) => ({ kind, name }));
+  const stale = found.filter(
+    ({ kind, name }) => kind === 'chain' || after.sets.get(name)?.elements || !after.sets.has(name),
+  );
+  const unused = found.filter(({ kind, name }) => !(kind === 'chain' ? after.chains : after.sets).has(name));
+  return {
+    changes: [
+      ...stale.map(({ kind, name }) => `flush ${kind} ${table} ${name}`),
+      ...patchTable(undefined, after).changes,
+    ],
+    cleanup: unused.map(({ kind, name }) => `delete ${kind} ${table} ${name}`),
+  };
+}
+
+/** Succeeds whether or not the table exists. */
+export const removeTable = (family: TableFamily): string[] =>
+  ['add', 'delete'].map((verb) => `${verb} table ${family} ${tableName}`);
+
+function patchElements(set: string, before: NamedSet | undefined, after: NamedSet): string[] {
+  const [old, wanted] = [before?.elements, after.elements];
+  const removed = [...(old ?? [])].filter(([key, verdict]) => wanted?.get(key) !== verdict).map(([key]) => key);
+  const added = [...(wanted ?? [])]
+    .filter(([key, verdict]) => old?.get(key) !== verdict)
+    .map(([key, verdict]) => (verdict === '' ? key : `${key} : ${verdict}`));
+  return [
+    ...(removed.length === 0 ? [] : [`delete element ${set} { ${removed.join(', ')} }`]),
+    ...(added.length === 0 ? [] : [`add element ${set} { ${added.join(', ')} }`]),
+  ];
+}
+
+function patchRules(chain: string, before: Chain | undefined, { rules }: Chain): string[] {
+  const old = before?.rules ?? [];
+  const isKept = old.every((rule, at) => rule === rules[at]);
+  return [
+    ...(isKept ? [] : [`flush chain ${chain}`]),
+    ...rules.slice(isKept ? old.length : 0).map((rule) => `add rule ${chain} ${rule}`),
+  ];
+}
