@@ -1,4 +1,5 @@
 import type { Node, Service } from '../../../proto/model/index.ts';
+import { judgeConnection, nameRules, partyOfService } from '../../../proto/model/policy.ts';
 import {
   failureCount,
   FlowTotals,
@@ -25,7 +26,7 @@ const pathHealth: Readonly<Record<string, api.Health>> = {
 /** Sums up the nodes' last few reports, given oldest first. Changes of a path after `atMs` are ignored. */
 export function describeTraffic(reports: readonly NodeReport[], objects: StoredObjects, atMs = Infinity): Traffic {
   const services = new Map(objects.services.map((service) => [service.spec.name, service]));
-  const byNode = [...Map.groupBy(reports, ({ nodeId }) => nodeId).values()];
+  const byNode = [...Map.groupBy(withoutDeniedFailures(reports, services), ({ nodeId }) => nodeId).values()];
   // Either end may report a tunnel, and the worse report counts.
   const tunnels = Map.groupBy(
     worstFirst(byNode.flatMap((own) => tunnelsOf(own, atMs))),
@@ -38,6 +39,41 @@ export function describeTraffic(reports: readonly NodeReport[], objects: StoredO
     failedLookups: failedLookupsOf(reports, services),
     warnings: warningsOf(reports, objects),
   };
+}
+
+/** A source counts denied attempts as failures. This leaves them only in the records of denials, so that they are not shown as faults. */
+function withoutDeniedFailures(reports: readonly NodeReport[], services: Services): NodeReport[] {
+  const keyOf = ({ source: from, destination: to, protocol, port }: Flow): string =>
+    `${from.service || from.name || from.address} ${to.service || to.address} ${protocol} ${port}`;
+  const denied = new Set(
+    reports.flatMap(({ flows }) => flows.filter(({ denial }) => denial?.audit === false).map(keyOf)),
+  );
+  const settle = (flow: Flow): Flow => {
+    const attempts = flow.refused + flow.unanswered;
+    if (attempts === 0) return flow;
+    const cleared = { ...flow, refused: 0, unanswered: 0 };
+    if (denied.has(keyOf(flow))) return cleared;
+    const rule = denyingRule(flow, services);
+    return rule === undefined ? flow : { ...cleared, denial: { rule, audit: false, attempts } };
+  };
+  return reports.map((report) => ({ ...report, flows: report.flows.map(settle) }));
+}
+
+/** The destination's node may report a denial some seconds after the source has reported the failure. */
+function denyingRule(
+  { source, destination, protocol, port, network, via }: Flow,
+  services: Services,
+): string | undefined {
+  const [from, to] = [services.get(source.service), services.get(destination.service)];
+  if (from === undefined || to === undefined || network === '' || via === 'published') return undefined;
+  const { outcome, cause } = judgeConnection({
+    source: partyOfService(from, source.address),
+    destination: partyOfService(to, destination.address),
+    protocol,
+    port,
+    isOverlay: true,
+  });
+  return outcome === 'denied' && cause ? nameRules(cause) : undefined;
 }
 
 function coveredMs(reports: readonly NodeReport[]): number {
@@ -72,14 +108,16 @@ function flowsOf(reports: readonly NodeReport[], services: Services, { nodes }: 
   const node = nodes.find(({ id }) => id === reports[0]?.nodeId);
   const groups = Map.groupBy(
     reports.flatMap(({ flows }) => flows),
-    ({ source, destination: to, protocol, port }) =>
-      `${source.service || source.name} ${to.service || to.address} ${to.nodeId} ${protocol} ${port}`,
+    ({ source, destination: to, protocol, port, denial }) =>
+      `${source.service || source.name} ${to.service || to.address} ${to.nodeId} ${protocol} ${port} ${denial?.rule} ${denial?.audit}`,
   );
   return [...groups.values()].map((flows) => {
     const worst = flows.reduce((a, b) => (failureCount(b) > failureCount(a) ? b : a));
     const sum = (count: (flow: Flow) => number): number => flows.reduce((total, flow) => total + count(flow), 0);
+    // The node that reports a denial may be the destination's.
+    const { denial } = worst;
     return {
-      from: { ...sourceOf(worst, services), hostId: node?.id ?? '' },
+      from: { ...sourceOf(worst, services), hostId: (denial && worst.source.nodeId) || (node?.id ?? '') },
       to: destinationOf(worst, services),
       protocol: worst.protocol,
       port: worst.port,
@@ -88,6 +126,7 @@ function flowsOf(reports: readonly NodeReport[], services: Services, { nodes }: 
       refused: sum((flow) => flow.refused),
       unanswered: sum((flow) => flow.unanswered),
       stalled: sum((flow) => flow.stalled),
+      denied: denial && { count: sum((flow) => flow.denial?.attempts ?? 0), rule: denial.rule, isAudit: denial.audit },
       trace: traceOf(worst, services, node),
     };
   });
