@@ -178,14 +178,19 @@ function withFaults(snapshot: Snapshot, members: readonly Member[]): Snapshot {
   for (const [index, { service }] of withRole('api').slice(0, rollouts.length).entries()) {
     const progress = rollouts[index];
     const health = progress?.state === 'update paused' ? 'degraded' : 'ok';
-    changes.set(service.id, { progress, health, state: `4/4 · ${progress?.state}`, rollout: progress?.state ?? '' });
+    changes.set(service.id, {
+      progress,
+      health,
+      state: `${progress?.versions.reduce((sum, { running }) => sum + running, 0)}/4 · ${progress?.state}`,
+      rollout: progress?.state ?? '',
+    });
   }
   const denials = [0, 1].flatMap((index): Flow[] => {
     const [from, to] = [withRole('web')[index], withRole('db')[index]];
     if (from === undefined || to === undefined) return [];
     const isAudit = index === 1;
     changes.set(to.service.id, { policy: { ...to.service.policy, isAudit } });
-    const rule = `tallship.allow-from of ${to.service.name} (api:5432, worker:5432)`;
+    const rule = `allow-from of ${to.service.name}`;
     const flow = flowOf(peerOf(from), peerOf(to), to.port);
     return [{ ...flow, connections: 12, bytesPerSecond: isAudit ? 900 : 0, denied: { count: 12, rule, isAudit } }];
   });

@@ -114,7 +114,7 @@ test('a closed stack shows its faults, rollouts and denials first', () => {
     [
       'failed cache 0/1',
       'failed api → cache refused',
-      'rollout api updating 2/4',
+      'rollout api updating, 2/4 done',
       'denied web → db denied',
       'domain shop.example.com ',
     ],

@@ -75,6 +75,8 @@ export interface Graph {
   readonly view: ViewName;
   /** The names of the open groups, outermost first. */
   readonly trail: readonly string[];
+  /** Names the stack whose services the cards divide. */
+  readonly caption?: string | undefined;
   readonly frames: readonly Frame[];
   readonly nodes: readonly MapNode[];
   readonly edges: readonly MapEdge[];

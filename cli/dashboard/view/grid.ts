@@ -10,6 +10,8 @@ export interface Grid {
   readonly slots: ReadonlyMap<string, readonly Box[]>;
   /** By zone, further rows for nodes that are added later. */
   readonly spare: ReadonlyMap<string, readonly Box[]>;
+  /** Narrower slots for the rows of entries and exits, for when traffic brings more of them. */
+  readonly crowded?: ReadonlyMap<string, readonly Box[]>;
   /** The space between neighbouring slots. */
   readonly gap: Size;
 }
@@ -71,7 +73,7 @@ function range(count: number, start = 0): number[] {
 
 /** Hosts form a full mesh, whose edges are all visible only on a ring. */
 function ringGrid(count: number, area: Size): Grid {
-  const size = count > 8 ? { width: 148, height: 62 } : { width: 164, height: 68 };
+  const size = count > 8 ? { width: 144, height: 62 } : { width: 164, height: 68 };
   const start = -Math.PI / 2 - (count % 2 === 0 ? Math.PI / count : 0);
   const points = range(count).map((index) => {
     const angle = start + (2 * Math.PI * index) / count;
@@ -141,34 +143,40 @@ function frameGrid({ frames, nodes }: Graph, area: Size): Grid {
       ys.flatMap((y) => (xs[index] ?? []).map((x) => ({ x, y: y * step.y, width, height }))),
     ]);
   const pillOffset = height / 2 + pillRowHeight - pillHeight / 2;
-  const pills = (zone: string, y: number): [string, Box[]] => [
-    zone,
-    pillSlots(
-      xs.flat(),
-      { y, width: Math.min(step.x - 10, width + frameGap), height: pillHeight, x: step.x },
-      countIn(zone),
-      area,
-    ),
-  ];
+  const { aligned, crowded } = pillSlots(xs.flat(), Math.min(step.x - 10, width + frameGap), step.x, area);
+  const inPillRows = (choose: (zone: string) => readonly Box[]): [string, Box[]][] =>
+    Object.entries({ [zones.entries]: -pillOffset, [zones.exits]: (rows - 1) * step.y + pillOffset }).map(
+      ([zone, y]) => [zone, choose(zone).map((box) => ({ ...box, y }))],
+    );
   return {
     slots: new Map([
       ...inFrames(range(rows)),
-      pills(zones.entries, -pillOffset),
-      pills(zones.exits, (rows - 1) * step.y + pillOffset),
+      ...inPillRows((zone) => (countIn(zone) <= aligned.length ? aligned : crowded)),
     ]),
     spare: new Map(inFrames(range(fitting(innerHeight, height, gap.height), rows))),
+    crowded: new Map(inPillRows(() => crowded)),
     gap,
   };
 }
 
-/** In line with the columns if that gives enough slots, and closer together otherwise. `pill.x` is the columns' pitch. */
-function pillSlots(xs: readonly number[], pill: Box, count: number, area: Size): Box[] {
+/** A row of slots in line with the columns at `xs`, and one with as many as fit. */
+function pillSlots(
+  xs: readonly number[],
+  width: number,
+  step: number,
+  area: Size,
+): Record<'aligned' | 'crowded', Box[]> {
   const [left = 0, right = 0] = [xs[0], xs.at(-1)];
-  const beside = range(Math.floor((area.width - (right - left) - pill.width) / 2 / pill.x) + 1, 1);
-  const aligned = [...xs, ...beside.flatMap((n) => [left - n * pill.x, right + n * pill.x])];
-  if (aligned.length > count || aligned.length >= capacityOf(area).columns) return aligned.map((x) => ({ ...pill, x }));
+  const beside = range(Math.max(0, Math.floor((area.width - (right - left) - width) / 2 / step)) + 1, 1);
   const { columns } = capacityOf(area);
   const pitch = area.width / columns;
-  const width = Math.floor(Math.min(pill.width, pitch - 12));
-  return range(columns).map((n) => ({ ...pill, width, x: (left + right) / 2 + (n - (columns - 1) / 2) * pitch }));
+  const pill = { y: 0, width, height: pillHeight };
+  return {
+    aligned: [...xs, ...beside.flatMap((n) => [left - n * step, right + n * step])].map((x) => ({ ...pill, x })),
+    crowded: range(columns).map((n) => ({
+      ...pill,
+      width: Math.floor(pitch - 12),
+      x: (left + right) / 2 + (n - (columns - 1) / 2) * pitch,
+    })),
+  };
 }

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Snapshot } from '../api.ts';
 import { demoCluster } from '../testing/demo-cluster.ts';
-import { boundsOf, cross, overlap, touches, type Box, type Segment, type Size } from './geometry.ts';
+import { cross, overlap, touches, type Box, type Segment, type Size } from './geometry.ts';
 import { hostGraph } from './host-graph.ts';
-import { frameBoxes, layOut, type Layout } from './layout.ts';
+import { extentOf, frameBoxes, layOut, type Layout } from './layout.ts';
 import { modelOf } from './model.ts';
 import { route, tangledRoutes } from './route.ts';
 import { serviceGraph } from './service-graph.ts';
@@ -20,7 +20,7 @@ function layoutOf(snapshot: Snapshot, area = laptop, last?: Layout, path: readon
 function assertFits(layout: Layout, area: Size, what: string): void {
   const [boxes, frames] = [[...layout.boxes.values()], [...frameBoxes(layout).values()]];
   assert.equal(boxes.length, layout.graph.nodes.length, what);
-  const { width, height } = boundsOf([...boxes, ...frames]);
+  const { width, height } = extentOf(layout);
   assert.ok(width <= area.width + 1 && height <= area.height + 1, `${what} takes ${width} × ${height}`);
   for (const all of [boxes, frames])
     assert.ok(
@@ -32,7 +32,8 @@ function assertFits(layout: Layout, area: Size, what: string): void {
 function assertKept(before: Layout, after: Layout): void {
   assert.equal(after.grid, before.grid);
   for (const { id, kind } of before.graph.nodes)
-    if (kind !== 'peer' && after.boxes.has(id)) assert.deepEqual(after.boxes.get(id), before.boxes.get(id), id);
+    if ((kind === 'service' || kind === 'host' || kind === 'group') && after.boxes.has(id))
+      assert.deepEqual(after.boxes.get(id), before.boxes.get(id), id);
 }
 
 test('clusters of any shape fit at full size, closed and opened', () => {
@@ -100,6 +101,15 @@ test('nothing moves when traffic, health or rollouts change', () => {
     }
     assert.deepEqual(last.boxes, first.boxes);
   }
+});
+
+test('no service moves when many stacks start to call its own', () => {
+  const snapshot = demoCluster({ services: 200 });
+  const quiet = layoutOf({ ...snapshot, flows: [] }, laptop, undefined, ['stack:auth']);
+  const busy = layoutOf(snapshot, laptop, quiet, ['stack:auth']);
+  assert.equal(busy.graph.nodes.filter(({ zone }) => zone === 'entries').length, 5);
+  assertKept(quiet, busy);
+  assertFits(busy, laptop, 'the called stack');
 });
 
 test('a new service or stack takes a free slot, and the map is laid out anew only when there is none', () => {

@@ -1,4 +1,4 @@
-import { boundsOf, cross, distance, overlap, touches, type Box, type Segment, type Size } from './geometry.ts';
+import { boundsOf, cross, distance, overlap, touches, type Box, type Size } from './geometry.ts';
 import { zones, type Graph, type MapEdge, type MapNode } from './graph.ts';
 import { framePadding, gridOf, pillRowHeight, type Grid } from './grid.ts';
 import { worstFirst } from './health.ts';
@@ -23,7 +23,7 @@ const costs = { level: 1.2, upwards: 4, crossing: 3, throughNode: 6, displaced: 
 
 /** Keeps every node of `last` in its place. Only if a new node finds no free slot does it start from scratch. */
 export function layOut(graph: Graph, area: Size, last?: Layout): Layout {
-  const kept = last && extend(graph, last);
+  const kept = last && (extend(graph, last) ?? extend(graph, withCrowdedRows(last)));
   if (kept) return { graph, grid: last.grid, boxes: kept, remembered: new Map([...last.remembered, ...kept]) };
   const grid = gridOf(graph, area);
   const boxes: Boxes = new Map();
@@ -37,6 +37,18 @@ export function layOut(graph: Graph, area: Size, last?: Layout): Layout {
     untangle(graph, grid, boxes);
   const placed = withExitsBelow(graph, boxes);
   return { graph, grid, boxes: placed, remembered: placed };
+}
+
+/** Gives up the places of the entries and exits, so that traffic never moves a service. */
+function withCrowdedRows({ graph, grid, boxes }: Layout): Layout {
+  const kept = new Map(boxes);
+  for (const { id, zone } of graph.nodes) if (grid.crowded?.has(zone)) kept.delete(id);
+  return {
+    graph,
+    grid: { ...grid, slots: new Map([...grid.slots, ...(grid.crowded ?? [])]) },
+    boxes: kept,
+    remembered: kept,
+  };
 }
 
 function extend(graph: Graph, { grid, boxes: current, remembered, graph: before }: Layout): Boxes | undefined {
@@ -141,10 +153,20 @@ function costOf({ frames }: Graph, edges: readonly MapEdge[], boxes: Boxes, ids:
     if (!isOwn) continue;
     sum += (distance(from, to) / to.width) ** 1.5;
     if (frames.length > 0 && to.y <= from.y) sum += to.y === from.y ? costs.level : costs.upwards;
-    for (const other of lines)
-      if (cross(ends satisfies Segment, other.ends)) sum += costs.crossing / (other.isOwn ? 2 : 1);
+    for (const other of lines) if (cross(ends, other.ends)) sum += costs.crossing / (other.isOwn ? 2 : 1);
   }
   return sum;
+}
+
+/** Includes the rows of entries and exits even while they are empty, so that the viewport need not move when they fill. */
+export function extentOf(layout: Layout): Box {
+  const { top, bottom } = framePadding;
+  const withRows = [...frameBoxes(layout).values()].map((frame) => ({
+    ...frame,
+    y: frame.y + (top - bottom) / 2,
+    height: frame.height - top - bottom + 2 * pillRowHeight,
+  }));
+  return boundsOf([...layout.boxes.values(), ...withRows]);
 }
 
 /** By frame ID. A frame follows its services when they are dragged. */

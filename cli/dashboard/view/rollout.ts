@@ -5,11 +5,11 @@ export function phaseOf({ state, canaryPercent }: Progress): string {
   return canaryPercent === undefined ? state.replace('update ', '') : `canary ${canaryPercent}%`;
 }
 
-/** Such as `updating 2/4`, which counts the running tasks of the version that is being rolled out. */
+/** Such as `updating, 2/4 done`, which counts the running tasks of the version that is being rolled out. */
 export function describeProgress(progress: Progress): string {
   const { versions, wanted, canaryPercent } = progress;
   return canaryPercent === undefined
-    ? `${phaseOf(progress)} ${versions[0]?.running ?? 0}/${wanted}`
+    ? `${phaseOf(progress)}, ${versions[0]?.running ?? 0}/${wanted} done`
     : phaseOf(progress);
 }
 

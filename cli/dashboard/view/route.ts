@@ -14,7 +14,11 @@ export interface Route {
   readonly hasRoom: boolean;
 }
 
-const bends = { hosts: [0, 70, -70, 150, -150, 240, -240, 340, -340], services: [0, 36, -36, 80, -80, 130, -130] };
+const bends = {
+  hosts: [0, 70, -70, 150, -150, 240, -240, 340, -340],
+  frames: [0, 36, -36, 80, -80],
+  cards: [0, 36, -36],
+};
 /** Places along an edge, from the middle outwards. */
 const stops = [0.5, 0.42, 0.58, 0.34, 0.66, 0.26, 0.74, 0.18, 0.82];
 const badge: Size = { width: 20, height: 18 };
@@ -43,6 +47,7 @@ export function tangledRoutes({ graph }: Layout, routes: readonly Route[]): Set<
 export function route(layout: Layout): Route[] {
   const { graph, boxes, grid } = layout;
   const frames = frameBoxes(layout);
+  const isRing = graph.view === 'hosts';
   const captions = graph.frames.flatMap(({ id, name }) => {
     const { x = 0, y = 0, width = 0, height = 0 } = frames.get(id) ?? {};
     const length = 24 + 8 * name.length;
@@ -62,23 +67,28 @@ export function route(layout: Layout): Route[] {
     const isClear = (points: readonly Point[]): boolean =>
       segmentsOf([from, ...points, to]).every((segment) => !obstacles.some((box) => touches(segment, box, 5)));
     const curve = (bend: number, at: readonly number[]): Point[] => at.map((stop) => pointOn(from, to, bend, stop));
-    const choices = bends[graph.view].filter((bend) => bend > 0 || !directions.has(`${edge.target} ${edge.source}`));
-    const clear = from === to ? undefined : choices.find((bend) => isClear(curve(bend, [0.2, 0.4, 0.6, 0.8])));
-    const bend = clear ?? 0;
-    const corners = clear === undefined && graph.view === 'services' ? detour(from, to, grid.gap) : [];
-    const places = corners.length > 0 ? segmentsOf(corners).map(middleOf) : curve(bend, stops);
     // A label may hide the arrowhead only if it is more important.
     const gap = isNotable(edge) ? 1 : 8;
-    const roomFor = (size: Size): Box | undefined =>
+    const roomFor = (size: Size, places: readonly Point[]): Box | undefined =>
       places
-        .map((point) => ({
-          ...point,
-          ...size,
-          x: Math.max(left + size.width / 2, Math.min(point.x, right - size.width / 2)),
-        }))
+        .map(({ x, y }) => ({ ...size, x: Math.max(left + size.width / 2, Math.min(x, right - size.width / 2)), y }))
         .find((box) => !overlap(box, to, gap) && !taken.some((other) => overlap(box, other, 1)));
-    const full = edge.label === '' ? undefined : roomFor(labelSize(edge, graph.view === 'hosts'));
-    const label = full ?? (isNotable(edge) ? roomFor(badge) : undefined);
+    const size = labelSize(edge, isRing);
+    const choices = bends[isRing ? 'hosts' : frames.size > 0 ? 'frames' : 'cards']
+      .filter((bend) => from !== to && (bend > 0 || !directions.has(`${edge.target} ${edge.source}`)))
+      .filter((bend) => isClear(curve(bend, [0.2, 0.4, 0.6, 0.8])));
+    // A broken link between neighbours bends into the ring, until its label fits.
+    const isInwards = (bend: number): boolean =>
+      distance(pointOn(from, to, bend, 0.5), bounds) <= distance(pointOn(from, to, 0, 0.5), bounds);
+    const roomy =
+      isRing && isFaulty(edge)
+        ? choices.find((bend) => isInwards(bend) && roomFor(size, curve(bend, stops)))
+        : undefined;
+    const bend = roomy ?? choices[0] ?? 0;
+    const corners = choices.length === 0 && !isRing ? detour(from, to, grid.gap) : [];
+    const places = corners.length > 0 ? segmentsOf(corners).map(middleOf) : curve(bend, stops);
+    const full = edge.label === '' ? undefined : roomFor(size, places);
+    const label = full ?? (isNotable(edge) ? roomFor(badge, places) : undefined);
     if (label !== undefined) taken.push(label);
     return [{ edge, bend, corners, label: label ?? places[0] ?? from, hasRoom: full !== undefined }];
   };

@@ -17,7 +17,14 @@ export function serviceGraph(model: Model, scope: Scope): Graph {
     const nodes = groups.map((group) => cardOf(model, group, ids));
     const owners = nodesByMember(nodes);
     const edges = trafficEdges(model.connections, ({ from, to }) => [owners.get(from.id), owners.get(to.id)]);
-    return { ...common, frames: [], nodes, edges: edges.filter(({ source, target }) => source !== target) };
+    const [stack, other] = stacksOf(services);
+    return {
+      ...common,
+      caption: other ? undefined : stack?.name,
+      frames: [],
+      nodes,
+      edges: edges.filter(({ source, target }) => source !== target),
+    };
   }
   const stacks = stacksOf(services);
   const shown = stacks.flatMap(({ id, members }) => members.map((service) => serviceNode(model, service, id)));

@@ -1,7 +1,7 @@
 import cytoscape from 'cytoscape';
-import { boundsOf, distance, offsetFrom, type Box, type Point } from '../../view/geometry.ts';
+import { distance, offsetFrom, type Box, type Point } from '../../view/geometry.ts';
 import { isFaulty } from '../../view/health.ts';
-import { frameBoxes, type Layout } from '../../view/layout.ts';
+import { extentOf, type Layout } from '../../view/layout.ts';
 import { isNotable, type Route } from '../../view/route.ts';
 import { colour } from '../theme.ts';
 import { margins } from './use-layout.ts';
@@ -66,8 +66,6 @@ export class Canvas {
       const classes = [selection?.kind ?? 'route', denial ?? health, bytesPerSecond > 0 ? 'busy' : 'idle'];
       const isFaint = focused === undefined ? isCrowded : source !== focused && target !== focused;
       if (isFaint && !isNotable(edge)) classes.push('faint');
-      if (selection?.kind === 'connections' && layout?.graph.frames.length === 0 && corners.length === 0)
-        classes.push('between-cards');
       if (id === selected) classes.push('selected');
       const [from, to] = [layout?.boxes.get(source), layout?.boxes.get(target)];
       const detour = from && to && from !== to && corners.length > 0 ? detourData(from, to, corners) : undefined;
@@ -84,7 +82,7 @@ export class Canvas {
   fit(): void {
     this.#isFitted = true;
     if (this.#layout === undefined) return;
-    const bounds = boundsOf([...this.#layout.boxes.values(), ...frameBoxes(this.#layout).values()]);
+    const bounds = extentOf(this.#layout);
     const [width, height] = [this.#cy.width() - 2 * margins.side, this.#cy.height() - margins.top - margins.bottom];
     const zoom = Math.max(this.#cy.minZoom(), Math.min(1, width / bounds.width, height / bounds.height));
     const pan = {
@@ -181,7 +179,6 @@ function stylesheet(): cytoscape.StylesheetJson {
     { selector: '.ok.busy', style: { ...line('traffic'), 'z-index': 1 } },
     { selector: '.tunnels.unknown', style: { 'line-style': 'dashed', 'line-dash-pattern': [2, 4] } },
     { selector: '.route', style: { width: 1.5, events: 'no' } },
-    { selector: '.between-cards', style: { 'target-distance-from-node': 4 } },
     { selector: '.faint', style: { opacity: 0.4 } },
     {
       selector: '.denied',

@@ -93,6 +93,7 @@ export function ClusterMap(props: MapProps): VNode {
     onLeave: () => onHover(undefined),
   });
   const pointedAt = nodes.find(({ id }) => id === hovered);
+  const heading = trail.at(-1) ?? graph?.caption;
   const boxOfFrame = layout && frameBoxes(layout);
   return (
     <section ref={map} class={`map ${view} ${pastMs ? 'past' : ''}`} aria-label="Map">
@@ -132,7 +133,7 @@ export function ClusterMap(props: MapProps): VNode {
       <div class="scope">
         {pastMs && <b class="moment">Viewing {clockTime(pastMs)}</b>}
         {trail.length > 0 && <button onClick={() => open(path.slice(0, -1))}>← {trail.at(-2) ?? `All ${view}`}</button>}
-        {trail.length > 0 && <b>{trail.at(-1)}</b>}
+        {heading && <b>{heading}</b>}
         {tangled.size > 0 && <span class="hint">{tangled.size} lines are hidden. Point at a box to see its own.</span>}
       </div>
       <div class="tools">

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { Progress, Version } from '../../api.ts';
-import { describeChange, describeCounts, describeProgress, phaseOf, versionName } from '../../view/rollout.ts';
+import { describeChange, describeCounts, describeProgress, versionName } from '../../view/rollout.ts';
 import { clockTime } from '../../view/text.ts';
 
 interface RolloutProps {
@@ -54,7 +54,7 @@ export function RolloutDetails({ progress }: RolloutProps): VNode {
   return (
     <section class={`rollout-details ${toneOf(progress)}`} aria-label="Rollout">
       <h3>
-        {canaryPercent === undefined ? phaseOf(progress) : `canary with ${canaryPercent}% of the requests`}
+        {canaryPercent === undefined ? progress.state : `canary with ${canaryPercent}% of the requests`}
         {startedAtMs > 0 && <small>started {clockTime(startedAtMs)}</small>}
       </h3>
       {message && <p>{message}</p>}

@@ -29,7 +29,7 @@ export function ServicePanel(props: ObjectProps): VNode {
         facts={{
           State: service.state,
           Rollout: service.progress || service.rollout === 'none' ? '' : service.rollout,
-          Image: service.image,
+          Image: service.progress ? '' : service.image,
           Domains: service.domains.join('\n'),
           Ports: service.ports,
           'DNS errors': lookups.map(({ name, reason, count }) => `${name}: ${reason} (${count}×)`).join('\n'),

@@ -1,0 +1,136 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import type { Browser, Locator, Page } from 'playwright-core';
+import type { Snapshot } from '../../cli/dashboard/api.ts';
+import { loadAssets } from '../../cli/dashboard/assets.ts';
+import { serveDashboard, type DashboardServer } from '../../cli/dashboard/server.ts';
+import { demoCluster, type DemoOptions } from '../../cli/dashboard/testing/demo-cluster.ts';
+import { demoSource } from '../../cli/dashboard/testing/demo-source.ts';
+import { skipUnless } from '../../proto/testing/requirements.ts';
+import { chromiumPath, launchBrowser } from './browser.ts';
+
+const small = { width: 1280, height: 720 };
+const large = { width: 1440, height: 900 };
+
+/** Runs in the page, and lists what makes the map hard to read. It is a string because this project has no DOM types. */
+const findFlaws = `(() => {
+  const map = document.querySelector('.map');
+  const rectOf = (element) => element.getBoundingClientRect();
+  const nameOf = (element) => element.ariaLabel ?? element.textContent;
+  const layer = map.querySelector('.layer');
+  const zoom = new DOMMatrix(getComputedStyle(layer).transform).a;
+  const tiny = [...map.querySelectorAll('*')].filter(
+    (element) =>
+      [...element.childNodes].some((child) => child.nodeType === Node.TEXT_NODE && child.data.trim()) &&
+      parseFloat(getComputedStyle(element).fontSize) * (element.closest('.layer') ? zoom : 1) < 11,
+  );
+  const items = [...map.querySelectorAll('.node, .edge:not(.quiet), .captions button, .tools, .scope > *, .legend')];
+  const meet = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 1;
+  const isWithin = (a, b) => a.left >= b.left && a.right <= b.right && a.top >= b.top && a.bottom <= b.bottom;
+  return [
+    ...tiny.map((element) => 'under 11 px: ' + nameOf(element)),
+    ...items.filter((item) => !isWithin(rectOf(item), rectOf(map))).map((item) => 'cut off: ' + nameOf(item)),
+    ...[...map.querySelectorAll('.node')].filter((node) => node.scrollHeight > node.clientHeight).map((node) => 'overflows: ' + nameOf(node)),
+    ...items.flatMap((a, index) =>
+      items.slice(index + 1).filter((b) => meet(rectOf(a), rectOf(b))).map((b) => nameOf(a) + ' overlaps ' + nameOf(b)),
+    ),
+  ];
+})()`;
+
+describe(
+  'the map of sample clusters in Chromium',
+  { skip: skipUnless(chromiumPath, 'chromium is not installed') },
+  () => {
+    let snapshot: Snapshot;
+    let server: DashboardServer | undefined;
+    let browser: Browser | undefined;
+    let page: Page;
+    const errors: string[] = [];
+    const onMap = (name: string | RegExp): Locator => page.locator('.map').getByLabel(name);
+    const inPanel = (section: string): Locator => page.locator('aside').getByLabel(section, { exact: true });
+
+    async function show(options: DemoOptions, size = small, fragment = ''): Promise<void> {
+      snapshot = demoCluster({ faults: true, ...options });
+      await page.goto('about:blank');
+      await page.setViewportSize(size);
+      await page.goto(`${server?.url}${fragment}`);
+      await page.locator('.node').first().waitFor();
+    }
+
+    /** The canvas below a box gets its clicks. */
+    const click = (name: string): Promise<void> => onMap(name).click({ force: true });
+
+    before(async () => {
+      const [assets, launched] = await Promise.all([loadAssets(), launchBrowser()]);
+      browser = launched;
+      server = await serveDashboard({ port: 0, assets, source: demoSource(() => snapshot) });
+      page = await browser.newPage();
+      page.setDefaultTimeout(60_000);
+      page.on('pageerror', (error) => errors.push(error.message));
+    });
+
+    after(async () => {
+      await browser?.close();
+      server?.close();
+      assert.deepEqual(errors, []);
+    });
+
+    for (const [options, sizes, fault] of [
+      [{ services: 5 }, [small, large], 'service shop_cache: 0/1 running'],
+      [{ services: 25 }, [small, large], 'group shop: 2 faults'],
+      [{ services: 200 }, [small, large], 'group shop: 2 faults'],
+      [{ services: 25, stacks: 1 }, [small], 'shop_api → shop_cache: 120 refused'],
+      [{ services: 200, stacks: 0 }, [small], /^group .*cache.*: 1 fault/],
+      [{ services: 25, hosts: 12, cuts: ['h2 h3'] }, [small], 'h2 ↔ h3: down'],
+    ] as const) {
+      it(`is readable and shows the fault with ${JSON.stringify(options)}`, async () => {
+        for (const size of sizes) {
+          await show(options, size);
+          await onMap(fault).and(page.locator('.failed:not(.quiet)')).waitFor();
+          assert.deepEqual(await page.evaluate(findFlaws), [], `at ${size.width} × ${size.height}`);
+        }
+      });
+    }
+
+    it('opens a stack, names the rule behind a denial, and goes on to a neighbour and back', async () => {
+      await show({ services: 25 });
+      await click('group blog:');
+      await onMap('domain blog.example.com').waitFor();
+      assert.deepEqual(await page.evaluate(findFlaws), []);
+      await onMap('blog_web → blog_db: 12 would be denied').and(page.locator('.audit')).click();
+      await page.locator('aside').getByText('Would be denied by allow-from of blog_db').waitFor();
+      await click('neighbour auth');
+      await onMap('service auth_api: rolling back, 3/4 done').getByText('task failed: exit code 1').waitFor();
+      await page.keyboard.press('Escape');
+      await onMap('group auth:').waitFor();
+    });
+
+    it('opens the stack of what is chosen in the panel, which shows a rollout, an autoscaler and a policy', async () => {
+      await inPanel('Rollouts').getByText('shop_api').click();
+      await onMap('service shop_api: updating, 2/4 done').getByText('1.8.2 → 1.9.0').waitFor();
+      assert.match(
+        await inPanel('Rollout').innerText(),
+        /to 1\.9\.0\s+2 running, 1 starting[^]*from 1\.8\.2\s+2 running/,
+      );
+      await click('service shop_web:');
+      await inPanel('Autoscaling').getByText('scaled from 2 to 3').waitFor();
+      await click('service shop_db:');
+      assert.match(
+        await inPanel('Network policy').innerText(),
+        /enforced\s+Allow from\s+api:5432\s+worker:5432\s+Allow to\s+none/,
+      );
+    });
+
+    it('moves nothing when services recover and a new one starts', async () => {
+      await show({ services: 5 });
+      const places = (): Promise<unknown> =>
+        Promise.all(
+          ['web', 'api', 'db', 'cache', 'worker'].map((name) => onMap(`service shop_${name}:`).boundingBox()),
+        );
+      const first = await places();
+      snapshot = demoCluster({ services: 6, stacks: 1 });
+      await onMap('service shop_queue:').waitFor();
+      assert.deepEqual(await places(), first);
+    });
+  },
+);
