@@ -9,7 +9,7 @@ import { hasFailed, isActive, isUnplaced, slotOf } from '../../../proto/model/ta
 import { pairLines, shortId } from '../../output/units.ts';
 import type * as api from '../api.ts';
 import { isFaulty } from '../view/health.ts';
-import { imageOf, versionsOf, type RatedTask } from './progress.ts';
+import { autoscaleOf, imageOf, progressOf, type RatedTask } from './progress.ts';
 
 export interface StoredObjects {
   readonly cluster?: Cluster | undefined;
@@ -49,7 +49,7 @@ export function describeObjects(
       subnets: network.subnets.map(({ cidr }) => cidr),
       encrypted: isEncrypted(network, objects.cluster),
     })),
-    services: rows.map(({ service, tasks }) => describeService(service, tasks)),
+    services: rows.map(({ service, tasks }) => describeService(service, tasks, stored.get(service.id) ?? [])),
     tasks: rows.flatMap(({ service, tasks }) =>
       tasks.map(({ task, ...status }) => ({
         id: task.id,
@@ -129,7 +129,11 @@ function taskStatus(
   return { state, health: isBlocked || isStuck ? 'degraded' : 'unknown', message: status.error || status.message };
 }
 
-function describeService(service: Service, tasks: readonly (RatedTask & Pick<api.Task, 'state'>)[]): api.Service {
+function describeService(
+  service: Service,
+  tasks: readonly (RatedTask & Pick<api.Task, 'state'>)[],
+  stored: readonly Task[],
+): api.Service {
   const { spec, update } = service;
   const wanted = isGlobal(spec.mode) ? tasks.length : spec.replicas;
   const good = tasks.filter(({ health }) => health === 'ok');
@@ -150,7 +154,7 @@ function describeService(service: Service, tasks: readonly (RatedTask & Pick<api
     rollout:
       update.state === 'UPDATE_NONE'
         ? 'none'
-        : [...new Set([words(update.state), update.message])].filter(Boolean).join(': '),
+        : [...new Set([words(update.state), update.failure || update.message])].filter(Boolean).join(': '),
     ports: service.ports
       .map((port) => `${port.publishedPort || 'any'} → ${port.targetPort}/${words(port.protocol)}`)
       .join(', '),
@@ -158,15 +162,8 @@ function describeService(service: Service, tasks: readonly (RatedTask & Pick<api
     networkIds: spec.task.networks.map(({ network }) => network),
     labels: pairLines(spec.labels),
     replicas: isJob(spec.mode) ? undefined : { running, wanted, isGlobal: isGlobal(spec.mode) },
-    progress: isRolling
-      ? {
-          state: words(update.state),
-          message: update.message,
-          startedAtMs: update.startedAtMs,
-          wanted,
-          versions: versionsOf(service, tasks),
-        }
-      : undefined,
+    autoscale: autoscaleOf(service),
+    progress: isRolling ? { state: words(update.state), wanted, ...progressOf(service, tasks, stored) } : undefined,
   };
 }
 

@@ -1,4 +1,5 @@
-import type { Service, Task } from '../../../proto/model/index.ts';
+import { optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
+import { hasFailed, isActive, slotOf } from '../../../proto/model/task-status.ts';
 import { hasSameRuntime, isUpToDate } from '../../../proto/model/up-to-date.ts';
 import type * as api from '../api.ts';
 import { isFaulty } from '../view/health.ts';
@@ -12,8 +13,50 @@ export function imageOf({ container }: Task['spec']): string {
   return container.image.replace(/@.*/, '');
 }
 
+export function autoscaleOf(service: Service): api.Autoscale | undefined {
+  const policy = optionsOf(service.spec).autoscale;
+  if (policy === undefined) return undefined;
+  const { min, max, cpuPercent, memoryPercent, requestsPerSecond } = policy;
+  const targets = [
+    cpuPercent && `cpu ${cpuPercent}%`,
+    memoryPercent && `memory ${memoryPercent}%`,
+    requestsPerSecond && `${requestsPerSecond} req/s`,
+  ];
+  const { message = '', lastChange = '', limited = false } = service.autoscale ?? {};
+  return {
+    min,
+    max,
+    targets: targets.filter(Boolean).join(', '),
+    message: message || lastChange,
+    health: limited ? 'degraded' : 'ok',
+  };
+}
+
+/** `stored` also has the tasks that have ended. */
+export function progressOf(
+  service: Service,
+  current: readonly RatedTask[],
+  stored: readonly Task[],
+): Omit<api.Progress, 'state' | 'wanted'> {
+  const { startedAtMs, message, failure, canary } = service.update;
+  // After a start-first update has failed, the slot shows only its old task.
+  const shown = new Set(current.flatMap(({ task }) => (isUpToDate(task, service) ? slotOf(task) : [])));
+  const failed = stored.filter(
+    (task) =>
+      hasFailed(task) && task.createdAtMs >= startedAtMs && isUpToDate(task, service) && !shown.has(slotOf(task)),
+  );
+  const onePerSlot = [...new Map(failed.map((task) => [slotOf(task), task])).values()];
+  const isTrial = canary?.state === 'CANARY_RUNNING';
+  return {
+    startedAtMs,
+    message: failure || (isTrial && canary.message) || message,
+    versions: versionsOf(service, [...current, ...onePerSlot.map((task) => ({ task, health: 'failed' as const }))]),
+    canaryPercent: isTrial ? stored.find((task) => isActive(task) && task.canaryPercent)?.canaryPercent : undefined,
+  };
+}
+
 /** A service's current tasks by version: the target first, and then older ones, newest first. */
-export function versionsOf(service: Service, tasks: readonly RatedTask[]): api.Version[] {
+function versionsOf(service: Service, tasks: readonly RatedTask[]): api.Version[] {
   const { target = [], old = [] } = Object.groupBy(tasks, ({ task }) => (isUpToDate(task, service) ? 'target' : 'old'));
   const groups: { spec: Task['spec']; tasks: RatedTask[] }[] = [];
   for (const one of old.toSorted((a, b) => b.task.specVersion - a.task.specVersion)) {

@@ -1,13 +1,22 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import { viewOf, type Selection, type ViewName } from '../view/graph.ts';
+import { viewOf, type Selection } from '../view/graph.ts';
 import { modelOf } from '../view/model.ts';
 import { problemsOf } from '../view/problems.ts';
 import { search } from '../view/search.ts';
 import { clockTime } from '../view/text.ts';
+import { ActionButtons, type Intent } from './action-buttons.tsx';
+import { Confirmation } from './confirmation.tsx';
 import { Header } from './header.tsx';
+import { LogView } from './log-view.tsx';
 import { ClusterMap } from './map/cluster-map.tsx';
 import { Panel } from './panel/panel.tsx';
+import type { Page } from './panel/parts.tsx';
+import { isMap, mapOf, useRoute } from './route.ts';
+import { DomainTable } from './tables/domains.tsx';
+import { HostTable } from './tables/hosts.tsx';
+import { ServiceTable } from './tables/services.tsx';
+import { VolumeTable } from './tables/volumes.tsx';
 import { useTheme } from './theme.ts';
 import { Timeline } from './timeline.tsx';
 import { useKeys } from './use-keys.ts';
@@ -15,24 +24,32 @@ import { useRequest } from './use-request.ts';
 
 const snapshotPeriodMs = 2000;
 const historyPeriodMs = 5000;
+const pages = { services: ServiceTable, hosts: HostTable, volumes: VolumeTable, domains: DomainTable, logs: LogView };
 
 export function App(): VNode {
   const [theme, toggleTheme] = useTheme();
-  const [atMs, setAtMs] = useState<number>();
-  const [view, showView] = useState<ViewName>('services');
-  const [stack, onStack] = useState<string>();
+  const [route, navigate] = useRoute();
+  const { view, stack } = route;
+  const [pastMs, setPastMs] = useState<number>();
+  // Only the maps have a history.
+  const atMs = isMap(view) ? pastMs : undefined;
   const [selection, setSelection] = useState<Selection>();
   const [query, setQuery] = useState('');
+  const [intent, setIntent] = useState<Intent>();
 
   const snapshot = useRequest('snapshot', { at: atMs }, atMs === undefined ? snapshotPeriodMs : undefined);
   const history = useRequest('history', {}, historyPeriodMs);
+  const access = useRequest('access', {}).data;
   // A past snapshot is loaded once, so only the history can tell that the connection is lost.
   const error = snapshot.error ?? (atMs === undefined ? undefined : history.error);
   const model = useMemo(() => snapshot.data && modelOf(snapshot.data), [snapshot.data]);
   const problems = useMemo(() => (model ? problemsOf(model) : []), [model]);
-  const results = useMemo(() => (model && query.trim() ? search(model, query) : undefined), [model, query]);
-
+  const results = useMemo(
+    () => (model && isMap(view) && query.trim() ? search(model, query) : undefined),
+    [model, view, query],
+  );
   const liveStatus = model?.warnings.length ? 'Incomplete' : 'Live';
+  const status = error ? 'Disconnected' : snapshot.isLoading ? 'Loading' : atMs === undefined ? liveStatus : 'History';
 
   const select = (next?: Selection): void => {
     setQuery('');
@@ -40,18 +57,57 @@ export function App(): VNode {
   };
   const reveal = (next: Selection): void => {
     select(next);
-    showView(viewOf(next));
+    if (isMap(view)) navigate({ view: mapOf[viewOf(next)], stack });
   };
+  const onStack = (next: string | undefined): void => navigate({ view, stack: next, sort: route.sort });
   useKeys({ Escape: () => select() });
-  // Open on the view that shows the first problem.
-  useLayoutEffect(() => problems[0] && showView(viewOf(problems[0].selection)), [model === undefined]);
+  // Unless the address names a view, open on the one that shows the first problem.
+  useLayoutEffect(() => {
+    if (problems[0] && location.hash === '') navigate({ view: mapOf[viewOf(problems[0].selection)] }, 'replace');
+  }, [model === undefined]);
+  useLayoutEffect(() => select(), [isMap(view) || view]);
+
+  const content = (page: Page): VNode => {
+    const panel = <Panel {...{ page, selection, results, problems, history }} onClose={() => select()} />;
+    if (!isMap(view)) {
+      const Table = pages[view];
+      return (
+        <>
+          <Table {...{ page, route, navigate, query }} onOpen={setSelection} />
+          {selection && panel}
+        </>
+      );
+    }
+    return (
+      <>
+        <ClusterMap
+          {...{ model: page.model, stack, onStack, selection, results, theme }}
+          view={view === 'links' ? 'hosts' : 'services'}
+          pastMs={atMs && page.model.atMs}
+          onSelect={select}
+        />
+        {panel}
+      </>
+    );
+  };
+  const page: Page | undefined = model && {
+    model,
+    atMs,
+    stack,
+    theme,
+    reveal,
+    travel: setPastMs,
+    openLogs: (id) => navigate({ view: 'logs', stack, service: model.services.find((one) => one.id === id)?.name }),
+    actions: (target) =>
+      access?.actor !== undefined && (
+        <ActionButtons {...{ model, target }} isLive={status === liveStatus} onChoose={setIntent} />
+      ),
+  };
 
   return (
     <>
       <Header
-        {...{ model, view, problems, query, theme }}
-        status={error ? 'Disconnected' : snapshot.isLoading ? 'Loading' : atMs === undefined ? liveStatus : 'History'}
-        onView={showView}
+        {...{ model, route, navigate, problems, query, theme, status, access, onStack }}
         onQuery={setQuery}
         onSubmit={() => results?.[0] && reveal(results[0].selection)}
         onTheme={toggleTheme}
@@ -61,23 +117,14 @@ export function App(): VNode {
           <b>Connection lost.</b> {model && `This is the state at ${clockTime(model.atMs)}.`} Retrying: {error}
         </p>
       )}
-      <main class={error ? 'stale' : ''}>
-        {model && (
-          <>
-            <ClusterMap
-              {...{ model, view, stack, onStack, selection, results, theme }}
-              pastMs={atMs && model.atMs}
-              onSelect={select}
-            />
-            <Panel
-              page={{ model, atMs, theme, reveal, travel: setAtMs }}
-              {...{ selection, results, problems, history }}
-              onClose={() => select()}
-            />
-          </>
-        )}
-      </main>
-      <Timeline history={history.data} atMs={atMs} onChange={setAtMs} />
+      <main class={`${isMap(view) ? '' : 'full'} ${error ? 'stale' : ''}`}>{page && content(page)}</main>
+      {isMap(view) && <Timeline history={history.data} atMs={atMs} onChange={setPastMs} />}
+      {intent && (
+        <Confirmation
+          {...{ intent, actor: access?.actor ?? '', context: model?.context ?? '' }}
+          onClose={() => setIntent(undefined)}
+        />
+      )}
     </>
   );
 }

@@ -1,28 +1,33 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import type { TableResponses } from '../tables-api.ts';
 import type { Entry } from '../view/entries.ts';
-import { viewOf, type ViewName } from '../view/graph.ts';
+import { viewOf } from '../view/graph.ts';
 import { worstHealth } from '../view/health.ts';
 import type { Model } from '../view/model.ts';
-import { counted } from '../view/text.ts';
+import { byName, counted } from '../view/text.ts';
+import { hrefOf, isMap, mapOf, views, type Navigate, type Route, type View } from './route.ts';
 import type { Theme } from './theme.ts';
 import { useKeys } from './use-keys.ts';
 
 interface HeaderProps {
   readonly model: Model | undefined;
-  readonly view: ViewName;
+  readonly route: Route;
+  readonly navigate: Navigate;
+  readonly access: TableResponses['access'] | undefined;
   readonly problems: readonly Entry[];
   readonly query: string;
   readonly theme: Theme;
   readonly status: 'Live' | 'Incomplete' | 'History' | 'Loading' | 'Disconnected';
-  readonly onView: (view: ViewName) => void;
+  readonly onStack: (stack: string | undefined) => void;
   readonly onQuery: (query: string) => void;
   readonly onSubmit: () => void;
   readonly onTheme: () => void;
 }
 
 const shortcuts = {
-  's, h': 'Service view, host view',
+  '1 to 7': 'Switch the view',
+  's, h': 'Map of services, links between hosts',
   '/': 'Search',
   'Tab, Enter': 'Move between boxes and edges, open one',
   Esc: 'Close the panel or the group',
@@ -32,23 +37,16 @@ const shortcuts = {
   t: 'Light or dark theme',
 };
 
-export function Header({
-  model,
-  view,
-  problems,
-  query,
-  theme,
-  status,
-  onView,
-  onQuery,
-  onSubmit,
-  onTheme,
-}: HeaderProps): VNode {
+export function Header(props: HeaderProps): VNode {
+  const { model, route, navigate, access, problems, query, theme, status, onQuery, onSubmit, onTheme } = props;
+  const { view, stack } = route;
+  const show = (next: View) => () => navigate({ view: next, stack });
   const input = useRef<HTMLInputElement>(null);
   const help = useRef<HTMLDivElement>(null);
   useKeys({
-    s: () => onView('services'),
-    h: () => onView('hosts'),
+    ...Object.fromEntries(views.map((one, index) => [index + 1, show(one)])),
+    s: show('map'),
+    h: show('links'),
     t: onTheme,
     '/': () => input.current?.select(),
     '?': () => help.current?.togglePopover(),
@@ -57,17 +55,17 @@ export function Header({
     const state = status === 'Live' && problems.length > 0 ? counted(problems.length, 'problem') : status;
     document.title = `${state} · Tallship`;
   });
-  const tab = (name: ViewName, title: string): VNode => {
-    const own = problems.filter(({ selection }) => viewOf(selection) === name);
+  const tab = (name: View): VNode => {
+    const own = problems.filter(({ selection }) => mapOf[viewOf(selection)] === name);
     return (
-      <button aria-pressed={view === name} onClick={() => onView(name)}>
-        {title}{' '}
+      <a aria-current={view === name ? 'page' : undefined} href={hrefOf({ view: name, stack })}>
+        {name.charAt(0).toUpperCase() + name.slice(1)}{' '}
         {own.length > 0 && (
           <span class={`badge ${worstHealth(own)}`} title={counted(own.length, 'problem')}>
             {own.length}
           </span>
         )}
-      </button>
+      </a>
     );
   };
   return (
@@ -75,15 +73,14 @@ export function Header({
       <h1>
         <img src="icon.svg" alt="" /> Tallship <small title="Context">{model?.context}</small>
       </h1>
-      <nav aria-label="View">
-        {tab('services', 'Services')}
-        {tab('hosts', 'Hosts')}
-      </nav>
+      <nav aria-label="View">{views.map(tab)}</nav>
+      <StackFilter {...props} />
       <input
         ref={input}
         type="search"
         aria-label="Search"
-        placeholder="Search names, addresses, labels  ( / )"
+        placeholder={`${isMap(view) ? 'Search' : 'Filter'}  ( / )`}
+        hidden={view === 'logs'}
         value={query}
         onInput={({ currentTarget }) => onQuery(currentTarget.value)}
         onKeyDown={({ key, currentTarget }) => {
@@ -92,6 +89,16 @@ export function Header({
           if (key === 'ArrowDown') document.querySelector<HTMLElement>('aside .entry')?.focus();
         }}
       />
+      <small
+        class="access"
+        title={
+          access?.actor
+            ? `Changes are recorded as ${access.actor}`
+            : 'To make changes, run tsctl dashboard --allow-changes'
+        }
+      >
+        {access && (access.actor ? 'Changes allowed' : 'Read-only')}
+      </small>
       <span role="status" class={`status ${status.toLowerCase()}`}>
         {status}
       </span>
@@ -105,5 +112,28 @@ export function Header({
         <a href="licenses.txt">Third-party licences</a>
       </div>
     </header>
+  );
+}
+
+/** Values have a prefix, because the empty name stands for the services outside any stack. */
+function StackFilter({ model, route: { stack }, onStack }: HeaderProps): VNode {
+  const names = new Set([
+    ...(model?.services.map((service) => service.stack) ?? []),
+    ...(stack === undefined ? [] : [stack]),
+  ]);
+  return (
+    <select
+      aria-label="Stack"
+      class={stack === undefined ? '' : 'filtered'}
+      value={stack === undefined ? '' : `=${stack}`}
+      onChange={({ currentTarget: { value } }) => onStack(value === '' ? undefined : value.slice(1))}
+    >
+      <option value="">All stacks</option>
+      {[...names]
+        .sort((a, b) => byName({ name: a }, { name: b }))
+        .map((name) => (
+          <option value={`=${name}`}>{name || 'No stack'}</option>
+        ))}
+    </select>
   );
 }

@@ -3,6 +3,12 @@ import { useEffect, useState } from 'preact/hooks';
 export const views = ['map', 'links', 'services', 'hosts', 'volumes', 'domains', 'logs'] as const;
 export type View = (typeof views)[number];
 
+export const mapOf = { services: 'map', hosts: 'links' } as const;
+
+export function isMap(view: View): view is 'map' | 'links' {
+  return view === 'map' || view === 'links';
+}
+
 /** The page's address, such as `#logs?stack=shop&service=shop_web`. A fragment never reaches the server. */
 export interface Route {
   readonly view: View;
@@ -12,7 +18,7 @@ export interface Route {
   readonly service?: string | undefined;
   readonly task?: string | undefined;
   readonly search?: string | undefined;
-  /** A column's title, after a `-` for descending order. */
+  /** A column's title, after a `-` for the reverse order. */
   readonly sort?: string | undefined;
 }
 

@@ -7,7 +7,8 @@ export function useKeys(actions: Readonly<Record<string, () => void>>): void {
       const { key, target } = event;
       const action = actions[key];
       if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
-      const owners = key.startsWith('Arrow') ? 'input, select, aside' : 'input[type=search], select';
+      if (document.querySelector('dialog[open]') !== null) return;
+      const owners = key.startsWith('Arrow') ? 'input, select, aside' : 'input:not([type=range]), select';
       if (key !== 'Escape' && target instanceof Element && target.closest(owners) !== null) return;
       event.preventDefault();
       action();

@@ -1,5 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { Responses } from '../api.ts';
+import type { Responses as MapResponses } from '../api.ts';
+import type { TableResponses } from '../tables-api.ts';
+
+type Responses = MapResponses & TableResponses;
 
 export interface Result<T> {
   /** The last good response. It stays after an error, and while other parameters load. */
@@ -11,7 +14,11 @@ export interface Result<T> {
 const retryMs = 2000;
 /** Dragging the slider should not send a request for every step. */
 const debounceMs = 80;
-const timeoutMs = { read: 15_000, trace: 90_000 };
+const readTimeoutMs = 15_000;
+/** A drain waits for its volumes to move. */
+const postTimeoutsMs: Partial<Record<keyof Responses, number>> = { trace: 90_000, plan: 90_000, apply: 86_400_000 };
+
+export const unreachable = 'tsctl dashboard does not respond; if it has exited, start it again and open the new URL';
 
 /** Calls the server, and again every `periodMs` if given. Failed reads are retried. A hidden tab does not poll. */
 export function useRequest<Path extends keyof Responses>(
@@ -20,7 +27,8 @@ export function useRequest<Path extends keyof Responses>(
   periodMs?: number,
 ): Result<Responses[Path]> {
   const pairs = Object.entries(parameters).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`]]));
-  const url = `api/${path}?${new URLSearchParams(pairs).toString()}`;
+  const query = new URLSearchParams(pairs).toString();
+  const url = `${path}?${query}`;
   const [state, setState] = useState<{ url?: string; data?: Responses[Path] | undefined; error?: string }>({});
   useEffect(() => {
     const stopped = new AbortController();
@@ -29,10 +37,10 @@ export function useRequest<Path extends keyof Responses>(
       timer = setTimeout(() => (document.hidden ? schedule(250) : void load()), delayMs);
     };
     const load = async (): Promise<void> => {
-      const outcome = await request<Responses[Path]>(url, path === 'trace', stopped.signal);
+      const outcome = await request<Responses[Path]>(path, query, stopped.signal);
       if (stopped.signal.aborted) return;
       setState(({ data }) => ({ url, data, ...outcome }));
-      const delayMs = 'error' in outcome && path !== 'trace' ? (periodMs ?? retryMs) : periodMs;
+      const delayMs = 'error' in outcome && !(path in postTimeoutsMs) ? (periodMs ?? retryMs) : periodMs;
       if (delayMs !== undefined) schedule(delayMs);
     };
     schedule(debounceMs);
@@ -44,16 +52,17 @@ export function useRequest<Path extends keyof Responses>(
   return { ...state, isLoading: state.url !== url };
 }
 
-async function request<T>(
-  url: string,
-  isTrace: boolean,
-  stopped: AbortSignal,
+export async function request<T>(
+  path: keyof Responses,
+  query: string,
+  stopped?: AbortSignal,
 ): Promise<{ data: T } | { error: string }> {
-  const signal = AbortSignal.any([stopped, AbortSignal.timeout(isTrace ? timeoutMs.trace : timeoutMs.read)]);
+  const timeout = AbortSignal.timeout(postTimeoutsMs[path] ?? readTimeoutMs);
+  const signal = stopped ? AbortSignal.any([stopped, timeout]) : timeout;
   try {
-    const response = await fetch(url, { method: isTrace ? 'POST' : 'GET', signal });
+    const response = await fetch(`api/${path}?${query}`, { method: path in postTimeoutsMs ? 'POST' : 'GET', signal });
     return response.ok ? { data: (await response.json()) as T } : { error: await response.text() };
   } catch {
-    return { error: 'tsctl dashboard does not respond; if it has exited, start it again and open the new URL' };
+    return { error: unreachable };
   }
 }

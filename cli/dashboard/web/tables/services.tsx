@@ -1,0 +1,128 @@
+import type { VNode } from 'preact';
+import { binarySize } from '../../../output/units.ts';
+import type { Service } from '../../api.ts';
+import type { ServiceUsage } from '../../tables-api.ts';
+import { isFaulty } from '../../view/health.ts';
+import { byteRate, counted } from '../../view/text.ts';
+import { HealthIcon } from '../icons.tsx';
+import { RolloutBar } from '../panel/rollout.tsx';
+import { hrefOf } from '../route.ts';
+import { useRequest } from '../use-request.ts';
+import { Chip, FaultChips, Table, usagePeriodMs, type Column, type TableProps } from './table.tsx';
+
+type Row = Service & ServiceUsage & { readonly bytesPerSecond: number | undefined; readonly words: string[] };
+
+export function ServiceTable(props: TableProps): VNode {
+  const { model } = props.page;
+  const { data, error } = useRequest('resources', {}, usagePeriodMs);
+  const traffic = new Map<string, number>();
+  for (const { from, to, bytesPerSecond } of model.flows)
+    for (const id of new Set([from.id, to.id])) traffic.set(id, (traffic.get(id) ?? 0) + bytesPerSecond);
+  const rows = model.services.map((service) => ({
+    ...service,
+    ...data?.services[service.id],
+    bytesPerSecond: traffic.get(service.id),
+    words: [service.name, service.image, service.ports, ...service.domains, ...service.labels],
+  }));
+  const summary = (shown: readonly Row[]): VNode => (
+    <>
+      <small>
+        {counted(shown.length, 'service')} · {counted(shown.flatMap(({ id }) => model.tasksOf(id)).length, 'task')}
+      </small>
+      <FaultChips rows={shown} />
+      <Chip count={shown.filter(({ progress }) => progress).length} text="rolling out" health="unknown" />
+    </>
+  );
+  const empty = 'No services yet. Deploy some with: tsctl stack deploy';
+  return <Table {...{ ...props, rows, error, summary, empty }} title="Services" columns={columnsOf(props)} />;
+}
+
+function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[] {
+  return [
+    {
+      title: 'Service',
+      key: ({ name }) => name,
+      cell: ({ id, name, health }) => (
+        <button class="name" title={name} onClick={() => onOpen({ kind: 'service', id })}>
+          <HealthIcon health={health} /> {name}
+        </button>
+      ),
+    },
+    {
+      title: 'Replicas',
+      key: ({ replicas }) => replicas?.wanted,
+      cell: ({ replicas, state }) =>
+        replicas ? [`${replicas.running}/${replicas.wanted}`, replicas.isGlobal && <small> global</small>] : state,
+    },
+    {
+      title: 'Autoscaling',
+      key: ({ autoscale }) => autoscale?.max,
+      cell: ({ autoscale }) =>
+        autoscale && (
+          <span title={autoscale.message}>
+            {isFaulty(autoscale) && <HealthIcon health={autoscale.health} label={autoscale.message} />}
+            {autoscale.min}–{autoscale.max} <small>{autoscale.targets}</small>
+          </span>
+        ),
+    },
+    {
+      title: 'Image and rollout',
+      class: 'text',
+      key: ({ image }) => image,
+      cell: ({ id, image, progress }) => {
+        if (progress) return <RolloutBar progress={progress} />;
+        const fault = page.model.tasksOf(id).find(isFaulty);
+        // The end of an image's name says the most.
+        return [
+          <div title={image}>{image.replace(/^[^/]*[.:].*\//, '…/')}</div>,
+          fault && <small title={fault.message}>{[fault.state, fault.message].filter(Boolean).join(': ')}</small>,
+        ];
+      },
+    },
+    {
+      title: 'CPU',
+      class: 'number',
+      key: ({ cpuPercent }) => cpuPercent,
+      cell: ({ cpuPercent }) => (cpuPercent === undefined ? undefined : `${cpuPercent.toFixed(1)}%`),
+    },
+    {
+      title: 'Memory',
+      class: 'number',
+      key: ({ memoryBytes }) => memoryBytes,
+      cell: ({ memoryBytes: used, memoryLimitBytes: limit }) =>
+        used === undefined ? undefined : (
+          <span title={limit ? `Limit: ${binarySize(limit)}` : 'No limit'}>
+            {limit !== undefined && used >= 0.9 * limit && <HealthIcon health="degraded" label="near its limit" />}
+            {binarySize(used)}
+          </span>
+        ),
+    },
+    {
+      title: 'Traffic',
+      class: 'number',
+      key: ({ bytesPerSecond }) => bytesPerSecond,
+      cell: ({ bytesPerSecond }) => (bytesPerSecond === undefined ? undefined : byteRate(bytesPerSecond)),
+    },
+    {
+      title: 'Domain',
+      class: 'text',
+      key: ({ domains }) => domains[0],
+      cell: ({ domains }) =>
+        domains[0] && (
+          <div title={domains.join('\n')}>
+            {domains[0]} {domains.length > 1 && <small>+{domains.length - 1}</small>}
+          </div>
+        ),
+    },
+    {
+      title: '',
+      class: 'buttons',
+      cell: ({ id, name }) => [
+        page.actions?.({ kind: 'service', id }),
+        <a aria-label={`Logs of ${name}`} href={hrefOf({ view: 'logs', stack, service: name })}>
+          Logs
+        </a>,
+      ],
+    },
+  ];
+}

@@ -1,0 +1,161 @@
+import type { ComponentChildren, VNode } from 'preact';
+import type { Health } from '../../api.ts';
+import type { Rated, Share } from '../../tables-api.ts';
+import type { Selection } from '../../view/graph.ts';
+import { isFaulty } from '../../view/health.ts';
+import { byName } from '../../view/text.ts';
+import { HealthIcon } from '../icons.tsx';
+import type { Page } from '../panel/parts.tsx';
+import type { Navigate, Route } from '../route.ts';
+
+export interface TableProps {
+  readonly page: Page;
+  readonly route: Route;
+  readonly navigate: Navigate;
+  /** The text in the header's search field. */
+  readonly query: string;
+  readonly onOpen: (selection: Selection) => void;
+}
+
+export interface Column<Row> {
+  /** Empty for the buttons. */
+  readonly title: string;
+  /** Numbers sort largest first. Undefined always sorts last. */
+  readonly key?: (row: Row) => string | number | undefined;
+  readonly cell: (row: Row) => ComponentChildren;
+  readonly class?: 'number' | 'text' | 'buttons';
+}
+
+interface Listed {
+  readonly id: string;
+  readonly health: Health;
+  /** Undefined if the table is not grouped. */
+  readonly stack?: string;
+  /** What the search field finds it by. */
+  readonly words: readonly string[];
+}
+
+interface Props<Row> extends TableProps {
+  readonly title: string;
+  readonly rows: readonly Row[] | undefined;
+  /** The first with a key is the default order. */
+  readonly columns: readonly Column<Row>[];
+  readonly error?: string | undefined;
+  /** Shown in place of an empty table. */
+  readonly empty: string;
+  readonly summary: (rows: readonly Row[]) => ComponentChildren;
+}
+
+export const usagePeriodMs = 3000;
+export const severity: Readonly<Record<Health, number>> = { unknown: 0, ok: 1, degraded: 2, failed: 3 };
+
+export function isInStack(route: Route, stack: string | undefined): boolean {
+  return route.stack === undefined || stack === undefined || route.stack === stack;
+}
+
+/** Rows are sorted within their stack, and stacks by their first row, so that the top row is the first of all. */
+export function Table<Row extends Listed>(props: Props<Row>): VNode {
+  const { title, rows, columns, error, empty, summary, route, navigate, query } = props;
+  const isReversed = route.sort?.startsWith('-') === true;
+  const sorted = columns.find((column) => column.key && column.title === route.sort?.replace(/^-/, '')) ?? columns[0];
+  const words = query.toLowerCase().split(/\s+/);
+  const shown = (rows ?? [])
+    .filter((row) => isInStack(route, row.stack))
+    .filter((row) => words.every((word) => row.words.join(' ').toLowerCase().includes(word)))
+    .sort((a, b) => compare(sorted?.key?.(a), sorted?.key?.(b), isReversed));
+  const isDescending = shown.some((row) => typeof sorted?.key?.(row) === 'number') !== isReversed;
+  const sortBy = (column: Column<Row>): void =>
+    navigate({ ...route, sort: `${column === sorted && !isReversed ? '-' : ''}${column.title}` }, 'replace');
+  return (
+    <section class="sheet" aria-label={title}>
+      <div class="summary">
+        <h2>{title}</h2>
+        {rows && summary(shown)}
+      </div>
+      {error && <p class="warning degraded">Missing or out of date: {error}</p>}
+      {shown.length > 0 && (
+        <table>
+          <thead>
+            <tr>
+              {columns.map((column) => (
+                <th
+                  class={column.class}
+                  aria-sort={column === sorted ? (isDescending ? 'descending' : 'ascending') : undefined}
+                >
+                  {column.key ? <button onClick={() => sortBy(column)}>{column.title}</button> : column.title}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          {[...Map.groupBy(shown, ({ stack }) => stack)].map(([stack, own]) => (
+            <tbody key={stack}>
+              {stack !== undefined && (
+                <tr>
+                  <th scope="rowgroup" colSpan={columns.length}>
+                    <button title="Show only this stack" onClick={() => navigate({ ...route, stack })}>
+                      {stack || 'No stack'}
+                    </button>{' '}
+                    <small>{own.length}</small>
+                  </th>
+                </tr>
+              )}
+              {own.map((row) => (
+                <tr key={row.id} class={isFaulty(row) ? row.health : ''}>
+                  {columns.map((column) => (
+                    <td class={column.class}>{column.cell(row) ?? <small>–</small>}</td>
+                  ))}
+                </tr>
+              ))}
+            </tbody>
+          ))}
+        </table>
+      )}
+      {shown.length === 0 && !error && (
+        <p class="nothing">
+          {rows === undefined
+            ? 'Loading…'
+            : rows.length === 0
+              ? empty
+              : 'Nothing matches the stack filter and the search'}
+        </p>
+      )}
+    </section>
+  );
+}
+
+function compare(a: string | number | undefined, b: string | number | undefined, isReversed: boolean): number {
+  if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined);
+  const order = typeof a === 'number' && typeof b === 'number' ? b - a : byName({ name: `${a}` }, { name: `${b}` });
+  return isReversed ? -order : order;
+}
+
+export function State({ text, health }: Rated): VNode {
+  return (
+    <span class={`state ${health}`}>
+      <HealthIcon health={health} /> {text}
+    </span>
+  );
+}
+
+/** A count for the summary; nothing for 0. */
+export function Chip({ count, text, health }: Rated & { readonly count: number }): VNode | null {
+  return count === 0 ? null : <span class={`chip ${health}`}>{`${count} ${text}`}</span>;
+}
+
+export function FaultChips({ rows }: { readonly rows: readonly Listed[] }): VNode[] {
+  return (['failed', 'degraded'] as const).map((health) => (
+    <Chip count={rows.filter((row) => row.health === health).length} text={health} health={health} />
+  ));
+}
+
+export function Meter({ share, text }: { readonly share: Share; readonly text: string }): VNode {
+  const percent = Math.min(100, Math.round((100 * share.used) / share.total));
+  return (
+    <span class={`meter ${percent >= 90 ? 'failed' : percent >= 80 ? 'degraded' : ''}`}>
+      <b>{percent}%</b> <small>{text}</small>
+      <span>
+        <i style={{ width: `${percent}%` }} />
+      </span>
+    </span>
+  );
+}
