@@ -74,7 +74,7 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
   });
 
   it('shows a scale-up without moving the service', async () => {
-    await page.getByRole('button', { name: /^Services/ }).click();
+    await page.getByRole('link', { name: /^Map/ }).click();
     const position = await onMap('service map_server: 1/1 running').getAttribute('style');
     await tsctl(cluster, ['service', 'scale', '--detach', 'map_server=2']);
     assert.equal(await onMap('service map_server: 2/2 running').getAttribute('style'), position);

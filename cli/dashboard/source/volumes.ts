@@ -54,7 +54,7 @@ function summaryOf(overview: BackupOverview | undefined, lapse: string, nowMs: n
   const [last, damage] = [overview.runs.find(isFinished), overview.verification?.errors[0]];
   if (damage !== undefined) return failed(`The backups failed verification: ${damage}`);
   if (last === undefined) return unknown(`No backup to ${overview.repository} has finished yet`);
-  const text = `Last backup to ${overview.repository}: ${ago(last.finishedAtMs, nowMs)}`;
+  const text = `Last backup ${ago(last.finishedAtMs, nowMs)}, to ${overview.repository}`;
   return last.state === 'BACKUP_COMPLETE' ? ok(text) : degraded(`${text}, with errors: ${problemOf(last)}`);
 }
 
@@ -99,7 +99,7 @@ function describeVolume({ source, hostname, services, status, protection }: Volu
     if (hasBackup && backup.problem) return degraded('Stale backup');
     if (ofCopies.length > 0) return degraded('Stale copy');
     // A copy repeats a deletion within seconds.
-    return hasBackup ? ok('Protected') : degraded('No backup');
+    return hasBackup ? ok(hasCopy ? 'Copied, backed up' : 'Backed up') : degraded('No backup');
   };
   return {
     name: source,

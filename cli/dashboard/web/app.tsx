@@ -57,7 +57,8 @@ export function App(): VNode {
   };
   const reveal = (next: Selection): void => {
     select(next);
-    if (isMap(view)) navigate({ view: mapOf[viewOf(next)], stack });
+    const isOutside = model?.services.some((one) => 'id' in next && one.id === next.id && one.stack !== stack);
+    if (isMap(view)) navigate({ view: mapOf[viewOf(next)], stack: isOutside ? undefined : stack });
   };
   const onStack = (next: string | undefined): void => navigate({ view, stack: next, sort: route.sort });
   useKeys({ Escape: () => select() });

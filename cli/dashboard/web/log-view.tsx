@@ -97,7 +97,7 @@ function Log({ page: { model }, route, navigate, service, services }: LogProps):
         </button>
       </div>
       <div
-        class="lines"
+        class="log-lines"
         ref={box}
         tabIndex={0}
         onScroll={({ currentTarget: { scrollHeight, scrollTop, clientHeight } }) => {
@@ -141,7 +141,7 @@ function Line({ entry, search }: { readonly entry: LogEntry; readonly search: st
       <time>
         {clockTime(atMs)}.{String(atMs % 1000).padStart(3, '0')}
       </time>
-      <small title={stream === 'stderr' ? 'Standard error' : undefined}>{task}</small>
+      <small title={stream === 'stderr' ? 'Standard error' : undefined}>#{task}</small>
       <span>{parts.map((part, index) => (index % 2 === 0 ? part : <mark>{part}</mark>))}</span>
     </div>
   );

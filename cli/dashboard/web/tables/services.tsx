@@ -34,7 +34,7 @@ export function ServiceTable(props: TableProps): VNode {
     </>
   );
   const empty = 'No services yet. Deploy some with: tsctl stack deploy';
-  return <Table {...{ ...props, rows, error, summary, empty }} title="Services" columns={columnsOf(props)} />;
+  return <Table {...{ ...props, rows, error, summary, empty }} isGrouped title="Services" columns={columnsOf(props)} />;
 }
 
 function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[] {

@@ -29,7 +29,7 @@ export interface Column<Row> {
 interface Listed {
   readonly id: string;
   readonly health: Health;
-  /** Undefined if the table is not grouped. */
+  /** Undefined if the stack filter does not apply to it. */
   readonly stack?: string;
   /** What the search field finds it by. */
   readonly words: readonly string[];
@@ -38,8 +38,8 @@ interface Listed {
 interface Props<Row> extends TableProps {
   readonly title: string;
   readonly rows: readonly Row[] | undefined;
-  /** The first with a key is the default order. */
   readonly columns: readonly Column<Row>[];
+  readonly isGrouped?: boolean;
   readonly error?: string | undefined;
   /** Shown in place of an empty table. */
   readonly empty: string;
@@ -53,17 +53,18 @@ export function isInStack(route: Route, stack: string | undefined): boolean {
   return route.stack === undefined || stack === undefined || route.stack === stack;
 }
 
-/** Rows are sorted within their stack, and stacks by their first row, so that the top row is the first of all. */
+/** Faults come first until a column is chosen. Rows are sorted within their stack, and stacks by their first row. */
 export function Table<Row extends Listed>(props: Props<Row>): VNode {
   const { title, rows, columns, error, empty, summary, route, navigate, query } = props;
   const isReversed = route.sort?.startsWith('-') === true;
-  const sorted = columns.find((column) => column.key && column.title === route.sort?.replace(/^-/, '')) ?? columns[0];
+  const sorted = columns.find((column) => column.key && column.title === route.sort?.replace(/^-/, ''));
+  const keyOf = sorted?.key ?? ((row: Row) => (isFaulty(row) ? severity[row.health] : 0));
   const words = query.toLowerCase().split(/\s+/);
   const shown = (rows ?? [])
     .filter((row) => isInStack(route, row.stack))
     .filter((row) => words.every((word) => row.words.join(' ').toLowerCase().includes(word)))
-    .sort((a, b) => compare(sorted?.key?.(a), sorted?.key?.(b), isReversed));
-  const isDescending = shown.some((row) => typeof sorted?.key?.(row) === 'number') !== isReversed;
+    .sort((a, b) => compare(keyOf(a), keyOf(b), sorted !== undefined && isReversed));
+  const isDescending = shown.some((row) => typeof keyOf(row) === 'number') !== isReversed;
   const sortBy = (column: Column<Row>): void =>
     navigate({ ...route, sort: `${column === sorted && !isReversed ? '-' : ''}${column.title}` }, 'replace');
   return (
@@ -87,7 +88,7 @@ export function Table<Row extends Listed>(props: Props<Row>): VNode {
               ))}
             </tr>
           </thead>
-          {[...Map.groupBy(shown, ({ stack }) => stack)].map(([stack, own]) => (
+          {[...Map.groupBy(shown, ({ stack }) => (props.isGrouped ? stack : undefined))].map(([stack, own]) => (
             <tbody key={stack}>
               {stack !== undefined && (
                 <tr>

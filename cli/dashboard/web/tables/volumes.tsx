@@ -80,5 +80,5 @@ export function VolumeTable(props: TableProps): VNode {
       <span class="aside">{data && <State {...data.backups} />}</span>
     </>
   );
-  return <Table {...{ ...props, rows, columns, error, summary }} title="Volumes" empty="No volumes" />;
+  return <Table {...{ ...props, rows, columns, error, summary }} isGrouped title="Volumes" empty="No volumes" />;
 }
