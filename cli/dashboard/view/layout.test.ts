@@ -112,6 +112,21 @@ test('no service moves when many stacks start to call its own', () => {
   assertFits(busy, laptop, 'the called stack');
 });
 
+test('a neighbour moves from below to above a stack when it starts to call it', () => {
+  const snapshot = demoCluster({ services: 25 });
+  const reversed = snapshot.flows.map((flow) =>
+    flow.to.id === 'auth_api' ? { ...flow, from: flow.to, to: flow.from } : flow,
+  );
+  const before = layoutOf(snapshot, laptop, undefined, ['stack:shop']);
+  const after = layoutOf({ ...snapshot, flows: reversed }, laptop, before, ['stack:shop']);
+  assert.deepEqual(
+    [before, after].map(({ boxes }) => Math.sign(boxes.get('neighbour:stack:auth')?.y ?? 0)),
+    [1, -1],
+  );
+  assertKept(before, after);
+  assertFits(after, laptop, 'the called stack');
+});
+
 test('a new service or stack takes a free slot, and the map is laid out anew only when there is none', () => {
   for (const [from, to] of [
     [{ services: 1 }, { services: 2 }],

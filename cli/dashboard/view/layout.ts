@@ -1,14 +1,13 @@
 import { boundsOf, cross, distance, overlap, touches, type Box, type Size } from './geometry.ts';
-import { zones, type Graph, type MapEdge, type MapNode } from './graph.ts';
+import { zones, type Graph, type MapNode } from './graph.ts';
 import { framePadding, gridOf, pillRowHeight, type Grid } from './grid.ts';
-import { worstFirst } from './health.ts';
 
 export interface Layout {
   readonly graph: Graph;
   /** It stays the same object for as long as no node moves by itself. */
   readonly grid: Grid;
   readonly boxes: ReadonlyMap<string, Box>;
-  /** The last box of every node that has been shown. */
+  /** The last box of every node that has been shown, by zone and ID. */
   readonly remembered: ReadonlyMap<string, Box>;
 }
 
@@ -16,15 +15,16 @@ type Boxes = Map<string, Box>;
 
 /** More cards stay in the order of their names, where a user can find one. */
 const sortedCardsMin = 10;
+/** So many edges are not drawn at once, and the order of names serves better. */
 const untangledEdgesMax = 60;
-const swapsPerNode = 600;
+const swapCounts = { perNode: 600, min: 6000, max: 15_000 };
 /** Relative to an edge between neighbouring slots, which costs about 1. */
 const costs = { level: 1.2, upwards: 4, crossing: 3, throughNode: 6, displaced: 0.03 };
 
 /** Keeps every node of `last` in its place. Only if a new node finds no free slot does it start from scratch. */
 export function layOut(graph: Graph, area: Size, last?: Layout): Layout {
   const kept = last && (extend(graph, last) ?? extend(graph, withCrowdedRows(last)));
-  if (kept) return { graph, grid: last.grid, boxes: kept, remembered: new Map([...last.remembered, ...kept]) };
+  if (kept) return withBoxes({ ...last, graph }, kept);
   const grid = gridOf(graph, area);
   const boxes: Boxes = new Map();
   for (const [zone, nodes] of Map.groupBy(graph.nodes, (node) => node.zone)) {
@@ -35,29 +35,36 @@ export function layOut(graph: Graph, area: Size, last?: Layout): Layout {
   }
   if (graph.view === 'services' && (graph.frames.length > 0 || graph.nodes.length < sortedCardsMin))
     untangle(graph, grid, boxes);
-  const placed = withExitsBelow(graph, boxes);
-  return { graph, grid, boxes: placed, remembered: placed };
+  return withBoxes({ graph, grid, remembered: new Map() }, withExitsBelow(graph, boxes));
+}
+
+export function withBoxes(layout: Omit<Layout, 'boxes'>, boxes: ReadonlyMap<string, Box>): Layout {
+  const remembered = new Map(layout.remembered);
+  for (const node of layout.graph.nodes) {
+    const box = boxes.get(node.id);
+    if (box) remembered.set(keyOf(node), box);
+  }
+  return { ...layout, boxes, remembered };
+}
+
+/** A neighbour changes its zone when the traffic changes its direction. */
+function keyOf({ zone, id }: MapNode): string {
+  return `${zone} ${id}`;
 }
 
 /** Gives up the places of the entries and exits, so that traffic never moves a service. */
-function withCrowdedRows({ graph, grid, boxes }: Layout): Layout {
-  const kept = new Map(boxes);
-  for (const { id, zone } of graph.nodes) if (grid.crowded?.has(zone)) kept.delete(id);
-  return {
-    graph,
-    grid: { ...grid, slots: new Map([...grid.slots, ...(grid.crowded ?? [])]) },
-    boxes: kept,
-    remembered: kept,
-  };
+function withCrowdedRows(layout: Layout): Layout {
+  const { slots, crowded = new Map<string, Box[]>() } = layout.grid;
+  const kept = [...layout.remembered].filter(([key]) => !crowded.has(key.split(' ', 1).join()));
+  return { ...layout, grid: { ...layout.grid, slots: new Map([...slots, ...crowded]) }, remembered: new Map(kept) };
 }
 
-function extend(graph: Graph, { grid, boxes: current, remembered, graph: before }: Layout): Boxes | undefined {
-  const zoneBefore = new Map(before.nodes.map(({ id, zone }) => [id, zone]));
-  const isPill = (zone: string | undefined): boolean => zone === zones.entries || zone === zones.exits;
+function extend(graph: Graph, { grid, remembered, graph: before }: Layout): Boxes | undefined {
+  const shown = new Set(before.nodes.map(keyOf));
   const boxes: Boxes = new Map();
-  for (const { id, zone } of graph.nodes) {
-    const box = current.get(id);
-    if (box && (zoneBefore.get(id) === zone || (isPill(zone) && isPill(zoneBefore.get(id))))) boxes.set(id, box);
+  for (const node of graph.nodes) {
+    const box = remembered.get(keyOf(node));
+    if (box && shown.has(keyOf(node))) boxes.set(node.id, box);
   }
   for (const node of graph.nodes.filter(({ id }) => !boxes.has(id))) {
     const slots = grid.slots.get(node.zone);
@@ -68,8 +75,13 @@ function extend(graph: Graph, { grid, boxes: current, remembered, graph: before 
       if (zone !== zones.exits || box === undefined) return node.zone === zones.exits ? [] : (box ?? []);
       return node.zone === zones.exits ? { ...box, height: Infinity } : [];
     });
-    const cost = (box: Box): number => costOf(graph, graph.edges, new Map(boxes).set(node.id, box), [node.id]);
-    const [box] = [[remembered.get(node.id) ?? []].flat(), slots, grid.spare.get(node.zone) ?? [], beside(node, taken)]
+    const cost = (box: Box): number => costOf(graph, new Map(boxes).set(node.id, box), [node.id]);
+    const [box] = [
+      [remembered.get(keyOf(node)) ?? []].flat(),
+      slots,
+      grid.spare.get(node.zone) ?? [],
+      beside(node, taken),
+    ]
       .map((choices) => choices.filter((one) => !taken.some((other) => overlap(one, other, 8))))
       .flatMap((free) => free.toSorted((a, b) => cost(a) - cost(b)));
     if (box === undefined) return undefined;
@@ -103,8 +115,8 @@ function withExitsBelow({ nodes }: Graph, boxes: Boxes): Boxes {
  * A layered layout would be as wide as its widest layer, and could not promise to fit.
  */
 function untangle(graph: Graph, grid: Grid, boxes: Boxes): void {
-  const edges = worstFirst(graph.edges).slice(0, untangledEdgesMax);
-  if (edges.length === 0) return;
+  const { edges } = graph;
+  if (edges.length === 0 || edges.length > untangledEdgesMax) return;
   const home = new Map(boxes);
   const owners = new Map([...boxes].map(([id, box]) => [box, id]));
   let seed = 1;
@@ -115,7 +127,7 @@ function untangle(graph: Graph, grid: Grid, boxes: Boxes): void {
     boxes.set(id, box);
     owners.set(box, id);
   };
-  const swaps = swapsPerNode * Math.max(10, graph.nodes.length);
+  const swaps = Math.min(swapCounts.max, Math.max(swapCounts.min, swapCounts.perNode * graph.nodes.length));
   for (let step = 0; step < swaps; step += 1) {
     const { id = '', zone = '' } = pick(graph.nodes) ?? {};
     const [from, to] = [boxes.get(id), pick(grid.slots.get(zone))];
@@ -125,7 +137,7 @@ function untangle(graph: Graph, grid: Grid, boxes: Boxes): void {
     const cost = (): number =>
       moved.reduce(
         (sum, one) => sum + (costs.displaced * distance(boxes.get(one) ?? to, home.get(one) ?? to)) / to.width,
-        costOf(graph, edges, boxes, moved),
+        costOf(graph, boxes, moved),
       );
     const before = cost();
     put(id, to);
@@ -137,7 +149,7 @@ function untangle(graph: Graph, grid: Grid, boxes: Boxes): void {
 }
 
 /** The part of a layout's cost that depends on where the given nodes are. */
-function costOf({ frames }: Graph, edges: readonly MapEdge[], boxes: Boxes, ids: readonly string[]): number {
+function costOf({ frames, edges }: Graph, boxes: Boxes, ids: readonly string[]): number {
   const lines: { ends: readonly [Box, Box]; isOwn: boolean }[] = [];
   for (const { source, target } of edges) {
     const [from, to] = [boxes.get(source), boxes.get(target)];

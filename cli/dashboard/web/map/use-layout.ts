@@ -2,7 +2,7 @@ import type { RefObject } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { Point, Size } from '../../view/geometry.ts';
 import type { Graph } from '../../view/graph.ts';
-import { layOut, type Layout } from '../../view/layout.ts';
+import { layOut, withBoxes, type Layout } from '../../view/layout.ts';
 
 /** Keeps the map clear of the buttons above it and the legend below. */
 export const margins = { side: 16, top: 52, bottom: 36 };
@@ -49,7 +49,7 @@ export function useLayout(
     layout,
     move: (id, to) => {
       const box = layout?.boxes.get(id);
-      if (layout && box) memory.set(key, { ...layout, boxes: new Map(layout.boxes).set(id, { ...box, ...to }) });
+      if (layout && box) memory.set(key, withBoxes(layout, new Map(layout.boxes).set(id, { ...box, ...to })));
       setEdits((count) => count + 1);
     },
     rearrange: () => {
