@@ -49,11 +49,11 @@ describe(
     const onMap = (name: string | RegExp): Locator => page.locator('.map').getByLabel(name);
     const inPanel = (section: string): Locator => page.locator('aside').getByLabel(section, { exact: true });
 
-    async function show(options: DemoOptions, size = small, fragment = ''): Promise<void> {
+    async function show(options: DemoOptions, size = small): Promise<void> {
       snapshot = demoCluster({ faults: true, ...options });
       await page.goto('about:blank');
       await page.setViewportSize(size);
-      await page.goto(`${server?.url}${fragment}`);
+      await page.goto(server?.url ?? '');
       await page.locator('.node').first().waitFor();
     }
 
@@ -119,6 +119,14 @@ describe(
         await inPanel('Network policy').innerText(),
         /enforced\s+Allow from\s+api:5432\s+worker:5432\s+Allow to\s+none/,
       );
+    });
+
+    it('follows the stack filter, which a click on a neighbour changes', async () => {
+      await page.getByRole('combobox', { name: 'Stack' }).selectOption({ label: 'blog' });
+      await onMap('stack blog').waitFor();
+      await click('neighbour auth');
+      await onMap('stack auth').waitFor();
+      assert.match(page.url(), /stack=auth$/);
     });
 
     it('moves nothing when services recover and a new one starts', async () => {

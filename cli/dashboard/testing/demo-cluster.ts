@@ -84,7 +84,7 @@ function memberOf(stack: string, position: number, serial: number, hostCount: nu
     replicas: { running: replicas, wanted: replicas, isGlobal: false },
     health: 'ok',
     rollout: 'none',
-    ports: '',
+    ports: role === 'search' ? `${port + serial} → ${port}/tcp` : '',
     domains: role === 'web' ? [`${stack || 'www'}${copy}.example.com`] : [],
     networkIds: [`network_${stack}`],
     labels: [`tier=${role}`],
@@ -129,7 +129,7 @@ function flowsOf(members: readonly Member[]): Flow[] {
   const clients: Peer = { id: 'clients', name: 'Clients', hostId: '' };
   const outside: Peer = { id: 'outbound', name: '203.0.113.25', hostId: '' };
   return members.flatMap((member) => [
-    ...member.service.domains.map(() => flowOf(clients, peerOf(member), member.port)),
+    ...(member.service.ports === '' ? [] : [flowOf(clients, peerOf(member), member.port)]),
     ...(member.service.name.endsWith('worker') ? [flowOf(peerOf(member), outside, 443)] : []),
     ...member.calls.flatMap((id) => byId.get(id) ?? []).map((to) => flowOf(peerOf(member), peerOf(to), to.port)),
   ]);

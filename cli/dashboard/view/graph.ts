@@ -60,7 +60,7 @@ export interface MapEdge {
   readonly bytesPerSecond: number;
   /** The share of its tunnels that are encrypted, from 0 to 1. */
   readonly encryptedShare?: number;
-  /** Absent for the line from a domain to its service while it has no recorded traffic. */
+  /** Absent for the line from a domain to its service. */
   readonly selection?: EdgeSelection;
 }
 

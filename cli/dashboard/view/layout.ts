@@ -130,7 +130,7 @@ function untangle(graph: Graph, grid: Grid, boxes: Boxes): void {
   const swaps = Math.min(swapCounts.max, Math.max(swapCounts.min, swapCounts.perNode * graph.nodes.length));
   for (let step = 0; step < swaps; step += 1) {
     const { id = '', zone = '' } = pick(graph.nodes) ?? {};
-    const [from, to] = [boxes.get(id), pick(grid.slots.get(zone))];
+    const [from, to] = [boxes.get(id), pick(zone === zones.cards ? [...home.values()] : grid.slots.get(zone))];
     if (from === undefined || to === undefined || from === to) continue;
     const other = owners.get(to);
     const moved = other === undefined ? [id] : [id, other];

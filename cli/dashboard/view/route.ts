@@ -75,7 +75,7 @@ export function route(layout: Layout): Route[] {
         .find((box) => !overlap(box, to, gap) && !taken.some((other) => overlap(box, other, 1)));
     const size = labelSize(edge, isRing);
     const choices = bends[isRing ? 'hosts' : frames.size > 0 ? 'frames' : 'cards']
-      .filter((bend) => from !== to && (bend > 0 || !directions.has(`${edge.target} ${edge.source}`)))
+      .filter((bend) => bend > 0 || !directions.has(`${edge.target} ${edge.source}`))
       .filter((bend) => isClear(curve(bend, [0.2, 0.4, 0.6, 0.8])));
     // A broken link between neighbours bends into the ring, until its label fits.
     const isInwards = (bend: number): boolean =>
@@ -84,9 +84,11 @@ export function route(layout: Layout): Route[] {
       isRing && isFaulty(edge)
         ? choices.find((bend) => isInwards(bend) && roomFor(size, curve(bend, stops)))
         : undefined;
-    const bend = roomy ?? choices[0] ?? 0;
-    const corners = choices.length === 0 && !isRing ? detour(from, to, grid.gap) : [];
-    const places = corners.length > 0 ? segmentsOf(corners).map(middleOf) : curve(bend, stops);
+    const isLoop = from === to;
+    const bend = isLoop ? loopBend(from) : (roomy ?? choices[0] ?? 0);
+    const corners = choices.length === 0 && !isRing && !isLoop ? detour(from, to, grid.gap) : [];
+    const onLine = corners.length > 0 ? segmentsOf(corners).map(middleOf) : curve(bend, stops);
+    const places = isLoop ? [{ x: from.x - from.width / 4, y: from.y + from.height / 2 + 16 }] : onLine;
     const full = edge.label === '' ? undefined : roomFor(size, places);
     const label = full ?? (isNotable(edge) ? roomFor(badge, places) : undefined);
     if (label !== undefined) taken.push(label);
@@ -102,7 +104,12 @@ function labelSize(edge: MapEdge, isLarge: boolean): Size {
   return isLarge ? { width: 44 + 8.5 * length, height: 28 } : { width: 38 + 7.6 * length, height: 24 };
 }
 
-/** Leaves `from` above or below, follows the gap beside `to`, and enters it above or below. A loop goes around a corner. */
+/** A loop hangs below its node. Cytoscape puts its control points 1.4 times this far from the centre. */
+function loopBend({ height }: Box): number {
+  return (height / 2 + 22) / 1.2;
+}
+
+/** Leaves `from` above or below, follows the gap beside `to`, and enters it above or below. */
 function detour(from: Box, to: Box, gap: Size): Point[] {
   const beyond = (box: Box, side: number): number => box.y + (side * (box.height + Math.min(gap.height, 40))) / 2;
   const x = to.x + ((from.x < to.x ? -1 : 1) * (to.width + Math.min(gap.width, 40))) / 2;
@@ -110,12 +117,6 @@ function detour(from: Box, to: Box, gap: Size): Point[] {
   const [first, last] = [beyond(from, down), beyond(to, from.y === to.y ? down : -down)];
   // Off the centre, where it does not cover a straight edge.
   const [start, end] = [from.x + (x < from.x ? -24 : 24), to.x + (x < to.x ? -24 : 24)];
-  if (from === to)
-    return [
-      { x: start, y: first },
-      { x, y: first },
-      { x, y: to.y },
-    ];
   if (Math.abs(first - last) < gap.height)
     return [
       { x: start, y: first },

@@ -15,8 +15,7 @@ export function serviceGraph(model: Model, scope: Scope): Graph {
   const ids = new Set(services.map(({ id }) => id));
   if (groups.length > 0) {
     const nodes = groups.map((group) => cardOf(model, group, ids));
-    const owners = nodesByMember(nodes);
-    const edges = trafficEdges(model.connections, ({ from, to }) => [owners.get(from.id), owners.get(to.id)]);
+    const edges = trafficEdges(model.connections, nodes);
     const [stack, other] = stacksOf(services);
     return {
       ...common,
@@ -32,22 +31,12 @@ export function serviceGraph(model: Model, scope: Scope): Graph {
   const { columns } = capacityOf(scope.area);
   // The row of entries keeps room for the clients, the standalone containers and a neighbour.
   const domains = domainNodes(services, Math.max(1, columns - 2));
-  // Without a published port, a client can only have come through the domain.
-  const unpublished = new Set(services.filter(({ ports }) => ports === '').map(({ id }) => id));
-  const domainOf = ({ from, to }: Connection): MapNode | undefined =>
-    from.id === 'clients' && unpublished.has(to.id) ? domains.get(to.id) : undefined;
   const entries = [...new Set(domains.values())];
-  const outside = outsideNodes(
-    model,
-    ids,
-    connections.filter((one) => !domainOf(one)),
-    {
-      [zones.entries]: columns - entries.length,
-      [zones.exits]: columns,
-    },
-  );
-  const owners = nodesByMember([...shown, ...outside]);
-  const traffic = trafficEdges(connections, (one) => [domainOf(one) ?? owners.get(one.from.id), owners.get(one.to.id)]);
+  const outside = outsideNodes(model, ids, connections, {
+    [zones.entries]: columns - entries.length,
+    [zones.exits]: columns,
+  });
+  // Requests through the proxy are not among the flows, so these lines have no traffic to show.
   const routes = [...domains].map(([target, { id: source }]): MapEdge => ({
     id: `${source} ${target}`,
     source,
@@ -61,7 +50,7 @@ export function serviceGraph(model: Model, scope: Scope): Graph {
     ...common,
     frames: stacks.map((stack) => frameOf(model, stack)),
     nodes: [...entries, ...shown, ...outside],
-    edges: [...traffic, ...routes.filter(({ id }) => !traffic.some((edge) => edge.id === id))],
+    edges: [...trafficEdges(connections, [...shown, ...outside]), ...routes],
   };
 }
 
@@ -164,17 +153,11 @@ function outsideNodes(
   });
 }
 
-function trafficEdges(
-  connections: readonly Connection[],
-  endsOf: (connection: Connection) => readonly (MapNode | undefined)[],
-): MapEdge[] {
-  const bundles = Map.groupBy(connections, (one) =>
-    endsOf(one)
-      .map((node) => node?.id)
-      .join(' '),
-  );
+function trafficEdges(connections: readonly Connection[], nodes: readonly MapNode[]): MapEdge[] {
+  const owners = nodesByMember(nodes);
+  const bundles = Map.groupBy(connections, ({ from, to }) => `${owners.get(from.id)?.id} ${owners.get(to.id)?.id}`);
   return [...bundles].flatMap(([id, bundle]): MapEdge[] => {
-    const [source, target] = bundle.slice(0, 1).flatMap(endsOf);
+    const [source, target] = [bundle[0]?.from, bundle[0]?.to].map((peer) => owners.get(peer?.id ?? ''));
     if (source === undefined || target === undefined) return [];
     const flows = bundle.flatMap((connection) => connection.flows);
     return [
@@ -187,11 +170,7 @@ function trafficEdges(
         health: worstHealth(bundle),
         denial: denialOf(flows),
         bytesPerSecond: total(flows, 'bytesPerSecond'),
-        selection: {
-          kind: 'connections',
-          from: source.kind === 'domain' ? ['clients'] : source.members,
-          to: target.members,
-        },
+        selection: { kind: 'connections', from: source.members, to: target.members },
       },
     ];
   });

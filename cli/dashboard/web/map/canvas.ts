@@ -68,7 +68,7 @@ export class Canvas {
       if (isFaint && !isNotable(edge)) classes.push('faint');
       if (id === selected) classes.push('selected');
       const [from, to] = [layout?.boxes.get(source), layout?.boxes.get(target)];
-      const detour = from && to && from !== to && corners.length > 0 ? detourData(from, to, corners) : undefined;
+      const detour = from && to && corners.length > 0 ? detourData(from, to, corners) : undefined;
       if (detour) classes.push('detour');
       return { data: { id, source, target, bend, width, ...detour }, classes: classes.join(' ') };
     });
@@ -174,11 +174,11 @@ function stylesheet(): cytoscape.StylesheetJson {
         'target-endpoint': 'data(end)',
       },
     },
-    { selector: ':loop', style: { 'loop-direction': '115deg', 'loop-sweep': '24deg', 'control-point-step-size': 64 } },
+    { selector: ':loop', style: { 'loop-direction': '205deg', 'loop-sweep': '30deg' } },
     { selector: '.connections, .route', style: { 'target-arrow-shape': 'triangle', 'arrow-scale': 0.95 } },
     { selector: '.ok.busy', style: { ...line('traffic'), 'z-index': 1 } },
     { selector: '.tunnels.unknown', style: { 'line-style': 'dashed', 'line-dash-pattern': [2, 4] } },
-    { selector: '.route', style: { width: 1.5, events: 'no' } },
+    { selector: '.route', style: { ...line('traffic'), width: 1.5, events: 'no' } },
     { selector: '.faint', style: { opacity: 0.4 } },
     {
       selector: '.denied',
