@@ -2,7 +2,7 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { bitsOf, containsAddress, formatAddress, parseAddress, parseCidr } from '../../../proto/model/cidr.ts';
 import { isFinal, isJob, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
-import { allowFromLabel, allowToLabel, formatRule, formatRules } from '../../../proto/model/policy-labels.ts';
+import { allowFromLabel, allowToLabel, formatRules } from '../../../proto/model/policy-labels.ts';
 import { problemsOfPolicyNetworks } from '../../../proto/model/policy-problems.ts';
 import { coversPort, type PolicyRule } from '../../../proto/model/policy.ts';
 import type { FlowPeer } from '../../../proto/model/telemetry.ts';
@@ -97,8 +97,7 @@ function labelsOf(
   ] as const;
   const labels = lists.map(([label, wanted, current = []]) => {
     const rules = mergePorts(wanted);
-    const kept = new Set(rules.map((rule) => formatRule(rule)));
-    const dropped = current.filter((rule) => !kept.has(formatRule(rule)));
+    const dropped = current.filter((old) => !rules.some((rule) => includes(rule, old)));
     if (dropped.length > 0) warn(`${label} no longer has ${formatRules(dropped, input.stack)}`);
     return [label, formatRules(rules, input.stack)] as const;
   });
@@ -114,6 +113,11 @@ function obstacleOf(service: Service, input: SuggestionInput, hasTraffic: boolea
   if (hasTraffic || hasRun(service, input)) return undefined;
   const what = optionsOf(service).schedule ? 'the scheduled job' : isJob(mode) ? 'the job' : 'it';
   return `${what} did not run in this period, so it gets no rules; add it to those of the services that it uses`;
+}
+
+function includes(rule: PolicyRule, { kind, peer, protocol, firstPort, lastPort }: PolicyRule): boolean {
+  const isSamePeer = rule.kind === kind && rule.peer === peer;
+  return isSamePeer && [firstPort, lastPort].every((port) => coversPort(rule, { protocol, port }));
 }
 
 function hasRun({ id }: Service, { tasks, startMs, endMs }: SuggestionInput): boolean {

@@ -15,6 +15,8 @@ export interface Connection extends Pick<Flow, 'source' | 'destination' | 'proto
 
 /** A busy published port has any number of clients. Beyond this, new outside addresses are added up without their address. */
 const connectionsMax = 100_000;
+/** An ICMPv6 error quotes the whole SYN, or a datagram up to the minimum MTU. */
+const refusalBytesMax = { tcp: 128, other: 1280 };
 
 export class RecordedTraffic {
   /** The services that `stack run` jobs were made from, which need not be deployed. */
@@ -66,7 +68,9 @@ export class RecordedTraffic {
     this.#connections.set(key, total);
     total.connections += connections;
     total.lastSeenMs = Math.max(total.lastSeenMs, endMs);
-    total.wasAnswered ||= flow.bytesReceived > 0 && (refused === 0 || connections > refused);
+    // Refusals count as received bytes. The number of connections says less: an attempt and its refusal may be in different reports.
+    total.wasAnswered ||=
+      flow.bytesReceived > refused * (protocol === 'tcp' ? refusalBytesMax.tcp : refusalBytesMax.other);
     total.wasRefused ||= refused > 0 || flow.denial !== undefined;
   }
 

@@ -48,7 +48,11 @@ test("a one-off job has the service's data, but none of its traffic, and is no p
   const { networks, container } = spec.task;
   assert.deepEqual(problemsOfService({ ...spec, name: 'job' }), []);
   assert.deepEqual([spec.replicas, spec.ports, networks[0]?.aliases, networks[0]?.ipv4], [1, [], [], '']);
-  assert.deepEqual(spec.labels, { 'tallship.access': 'shared', 'tallship.one-off': 'shop' });
+  assert.deepEqual(spec.labels, {
+    'tallship.access': 'shared',
+    'tallship.one-off': 'shop',
+    'tallship.one-off.service': 'shop_app',
+  });
   assert.deepEqual(container.labels, { [stackLabel]: 'shop', 'com.docker.compose.oneoff': 'True' });
   assert.equal(container.mounts[0]?.source, 'shop_app-id1-{{.Task.Slot}}');
   assert.deepEqual(container.args, ['serve']);

@@ -334,10 +334,10 @@ describe('network policies', { concurrency: 4 }, () => {
       flowWarning: 'flows are turned off in agent.yaml',
       flows: [
         flow(web, 'db', 5432, { connections: 0 }),
-        flow(web, 'db', 5433),
+        flow(web, 'db', 5433, { refused: 1, bytesReceived: 500 }),
         flow(web, 'db', 8125, { protocol: 'udp', bytesReceived: 0 }),
         flow(web, 'db', 0, { protocol: 'icmp' }),
-        flow(web, 'db', 22, { refused: 2 }),
+        flow(web, 'db', 22, { refused: 1, bytesReceived: 40 }),
         flow(web, 'db', 23, { bytesReceived: 0 }),
         flow('migrate-run-2', 'db', 5432),
         flow('gone', 'db', 5432),
@@ -382,6 +382,8 @@ describe('network policies', { concurrency: 4 }, () => {
     assert.match(await deploy(stack, '-c policy.yaml'), /^0 /);
     assert.deepEqual([find('shop_db').spec.labels['team'], find('shop_db').options?.policy?.audit], ['data', false]);
     assert.equal((await run('network policy suggest --audit shop')).match(/tallship.policy: "audit"/g)?.length, 3);
+    assert.match(await deploy({ idle: stack.idle }), /^0 /);
+    assert.equal(find('shop_idle').options?.policy, undefined, 'a deploy without the override removes the rules');
     assert.deepEqual(cluster.violations, []);
   });
 
