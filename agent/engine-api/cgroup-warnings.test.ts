@@ -6,7 +6,7 @@ import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { startEngine } from './testing/test-engine.ts';
 
 if (inOwnMounts(import.meta.filename)) {
-  test('on cgroup v2, create and update warn of v1-only limits', async (t) => {
+  test('on cgroup v2, create and update warn of v1-only limits and of labels that do nothing', async (t) => {
     const engine = await startEngine('2');
     t.after(() => engine.close());
     const warningsOf = async (path: string, body: object): Promise<string> => {
@@ -29,5 +29,7 @@ if (inOwnMounts(import.meta.filename)) {
     assert.match(await warningsOf('/containers/db/update', { CpuRealtimePeriod: 100_000 }), /real-time CPU limits/);
     const unset = { MemorySwappiness: -1, OomKillDisable: false };
     assert.equal(await warningsOf('/containers/create', { Image: 'box', HostConfig: unset }), '');
+    const Labels = { 'tallship.allow-from': 'web' };
+    assert.match(await warningsOf('/containers/create', { Image: 'box', Labels }), /protect only services/);
   });
 }
