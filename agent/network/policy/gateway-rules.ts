@@ -3,15 +3,16 @@ import { ingressDevice } from '../host-plan.ts';
 import { families, type Family } from '../ip.ts';
 import { gatewayNetworkName, withoutPrefixLength } from '../records.ts';
 import { addCounting } from './counters.ts';
-import { advertisedAddress, asNumber, bindingRules, isUnicast, macOf, neighbourDiscovery, rulesOf } from './guard.ts';
+import { advertisedAddress, asNumber, bindingRules, macOf, neighbourDiscovery, rulesOf } from './guard.ts';
 import type { Guard } from './guard.ts';
 import { addAddressRules, addressTypeOf, directions, fieldsOf, headerOf, nameFor } from './rule-list.ts';
-import { emptyTable, setOf, verdictMapOf, type Table } from './ruleset.ts';
+import { addMap, emptyTable, setOf, type Chain, type Table } from './ruleset.ts';
 
 /** PURE. The policy tables of the host's namespace, for the containers' interfaces on the gateway bridges. */
 
 const gateways = `"${gatewayNetworkName}*"`;
 const isUndecided = 'ct state new,invalid,untracked';
+const isForged = `iifname "ts*" iifname != "${ingressDevice}" fib saddr . iif oif missing`;
 
 export function gatewayTables(guards: readonly Guard[]): Table[] {
   const enforced = guards.filter(({ policy }) => !policy.audit);
@@ -24,49 +25,55 @@ export function gatewayTables(guards: readonly Guard[]): Table[] {
 const addressesOf = (guards: readonly Guard[], family: Family): string[] =>
   guards.flatMap(({ record }) => withoutPrefixLength(record.endpoint[family]) || []);
 
-function addAddressSets({ sets }: Table, guards: readonly Guard[]): void {
+function addGuardedSets({ sets }: Table, guards: readonly Guard[]): void {
   const macs = guards.map(({ record }) => macOf(record.endpoint));
   sets.set('guarded', setOf('ether_addr', macs));
   for (const family of families)
     sets.set(`guarded-${family}`, setOf(addressTypeOf[family], addressesOf(guards, family)));
 }
 
-/** Each base chain has one rule, at which established connections and other interfaces leave. */
+/** Established connections and other interfaces leave each base chain without a lookup. */
+const baseChains: Record<PolicyDirection, Record<string, Chain>> = {
+  // Before DNAT.
+  'allow-to': {
+    prerouting: { hook: 'prerouting priority -110', rules: [`iifname ${gateways} ${isUndecided} goto allow-to`] },
+  },
+  // After DNAT, and after iptables, whose drops are not denials.
+  'allow-from': {
+    forward: { hook: 'forward priority 10', rules: [`oifname ${gateways} ${isUndecided} goto forwarded`] },
+    output: {
+      hook: 'output priority 10',
+      // A connection to a published port still has the interface of its original destination.
+      rules: ['oif lo', `oifname ${gateways}`].map((match) => `${match} ${isUndecided} goto allow-from`),
+    },
+    forwarded: {
+      rules: [
+        // Other containers of this host are not bound to their addresses, and must not pose as a client from an allowed subnet.
+        ...families.map((family) => `${headerOf[family]} daddr @guarded-${family} ${isForged} drop`),
+        'goto allow-from',
+      ],
+    },
+  },
+};
+
 function judgingTable(guards: readonly Guard[], enforced: readonly Guard[]): Table {
   const table = emptyTable('inet');
-  const { chains, sets } = table;
-  // `allow-to` comes before DNAT, and `allow-from` after it and after iptables, whose drops are not denials.
-  const hooks = {
-    prerouting: `iifname ${gateways} ${isUndecided} goto allow-to`,
-    forward: `oifname ${gateways} ${isUndecided} goto forwarded`,
-    output: `${isUndecided} goto allow-from`,
-  };
-  for (const [at, rule] of Object.entries(hooks))
-    chains.set(at, { hook: `${at} priority ${at === 'prerouting' ? -110 : 10}`, rules: [rule] });
-  addAddressSets(table, enforced);
-  // Other containers of this host are not bound to their addresses, and must not pose as a client from an allowed subnet.
-  const isForged = `iifname "ts*" iifname != "${ingressDevice}" fib saddr . iif oif missing`;
-  chains.set('forwarded', {
-    rules: [
-      ...families.map((family) => `${headerOf[family]} daddr @guarded-${family} ${isForged} drop`),
-      'goto allow-from',
-    ],
-  });
+  addGuardedSets(table, enforced);
   for (const direction of directions) {
     const lists = guards.flatMap((guard) => {
       const rules = rulesOf(guard, direction);
       return rules === undefined ? [] : [{ guard, name: addList(table, direction, rules, guard.policy.audit) }];
     });
-    for (const family of families) {
+    if (lists.length === 0) continue;
+    const rules = families.map((family) => {
       const entries = lists.flatMap(({ guard, name }) =>
         addressesOf([guard], family).map((one) => [one, `goto ${name}`] as const),
       );
-      sets.set(`${direction}-${family}`, verdictMapOf(addressTypeOf[family], entries));
-    }
-    const rules = families.map(
-      (family) => `${headerOf[family]} ${fieldsOf[direction].own} vmap @${direction}-${family}`,
-    );
-    chains.set(direction, { rules });
+      const map = addMap(table, `${direction}-${family}`, addressTypeOf[family], entries);
+      return `${headerOf[family]} ${fieldsOf[direction].own} vmap ${map}`;
+    });
+    for (const [name, chain] of Object.entries({ ...baseChains[direction], [direction]: { rules } }))
+      table.chains.set(name, chain);
   }
   return table;
 }
@@ -97,51 +104,41 @@ function addList(table: Table, direction: PolicyDirection, rules: readonly Polic
 }
 
 /**
- * Ties the guarded containers to their addresses, and keeps others from using them. They can exchange frames only with the host:
- * with `bridge-nf-call-iptables` the bridge does not isolate its ports, and ip6tables may not see them.
+ * Ties the guarded containers to their addresses, and keeps others from diverting their traffic. With `bridge-nf-call-iptables` the
+ * bridge does not isolate its ports, and ip6tables may not see them, so IPv6 between neighbours is dropped here.
  */
 function bindingTable(guards: readonly Guard[]): Table {
   const table = emptyTable('bridge');
-  const { chains, sets } = table;
-  const verdicts = { pass: 'accept', linkLocal: `${neighbourDiscovery} accept` };
-  for (const { record } of guards)
-    chains.set(record.port, { rules: ['meta pkttype other drop', ...bindingRules(record, verdicts)] });
-  const ports = guards.map(({ record }) => record.port);
-  sets.set(
+  const { chains } = table;
+  for (const { record } of guards) chains.set(record.port, { rules: bindingRules(record, 'meta pkttype host accept') });
+  const ports = addMap(
+    table,
     'ports',
-    verdictMapOf(
-      'ifname',
-      ports.map((port) => [`"${port}"`, `goto ${port}`]),
-    ),
+    'ifname',
+    guards.map(({ record: { port } }) => [`"${port}"`, `goto ${port}`]),
   );
-  sets.set(
-    'closed',
-    setOf(
-      'ifname',
-      ports.map((port) => `"${port}"`),
-    ),
+  const macs = addMap(
+    table,
+    'macs',
+    'ether_addr',
+    guards.map(({ record }) => [macOf(record.endpoint), 'drop']),
   );
-  addAddressSets(table, guards);
+  addGuardedSets(table, guards);
   chains.set('prerouting', {
     // Before br_netfilter, which readdresses the frames of published ports.
     hook: 'prerouting priority -300',
     rules: [
       'iifname != "tsv*" accept',
-      'iifname vmap @ports',
-      'ether saddr @guarded drop',
-      'ether daddr @guarded drop',
-      'ip saddr != @guarded-ipv4 accept',
-      'meta protocol ip drop',
-      'ip6 saddr @guarded-ipv6 drop',
+      `iifname vmap ${ports}`,
+      `ether saddr vmap ${macs}`,
+      'meta protocol ip accept',
       'arp saddr ip @guarded-ipv4 drop',
+      'meta protocol ip6 ether daddr @guarded drop',
       'icmpv6 type nd-neighbor-advert goto advertisements',
+      'ip6 saddr @guarded-ipv6 drop',
     ],
   });
   const claims = addressesOf(guards, 'ipv6').map((address) => `${advertisedAddress} ${asNumber(address)} drop`);
   chains.set('advertisements', { rules: claims });
-  chains.set('flood', {
-    hook: 'forward priority 0',
-    rules: [`${isUnicast} accept`, 'iifname @closed drop', 'oifname @closed drop'],
-  });
   return table;
 }

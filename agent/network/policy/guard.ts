@@ -32,7 +32,6 @@ export const neighbourDiscovery = 'icmpv6 type { 131, 135, 136, 143 }';
 /** The address that a neighbour advertisement claims. Before version 1.0.9, `nft` has no name for it. */
 export const advertisedAddress = 'icmpv6 type nd-neighbor-advert @th,64,128';
 export const asNumber = (address: string): string => `0x${parseAddress(address)?.value.toString(16)}`;
-export const isUnicast = 'ether daddr & 01:00:00:00:00:00 == 00:00:00:00:00:00';
 
 /** In the form in which the kernel's are read. Users can choose one, and it goes into a script. */
 export function macOf({ mac }: { readonly mac: string }): string {
@@ -44,18 +43,25 @@ export function macOf({ mac }: { readonly mac: string }): string {
 }
 
 /**
- * The chain of a bridge port: frames with the container's own addresses get the verdict `pass`, and others are dropped. So are ARP and
- * neighbour discovery messages that would divert another's traffic. Link-local sources get the verdict `linkLocal`.
+ * The chain of a bridge port: frames with the container's own addresses get the statement `pass`, and others are dropped. So are ARP and
+ * neighbour discovery messages that would divert another's traffic. Link-local addresses serve only for neighbour discovery, unless
+ * `hasLinkLocal` is set.
  */
-export function bindingRules({ endpoint }: EndpointRecord, verdicts: Record<'pass' | 'linkLocal', string>): string[] {
+export function bindingRules({ endpoint }: EndpointRecord, pass: string, { hasLinkLocal = false } = {}): string[] {
   const [ipv4, ipv6] = [withoutPrefixLength(endpoint.ipv4), withoutPrefixLength(endpoint.ipv6)];
+  const mac = macOf(endpoint);
   return [
-    `ether saddr != ${macOf(endpoint)} drop`,
-    ...(ipv4 === '' ? [] : [`ip saddr ${ipv4} ${verdicts.pass}`, `arp saddr ip ${ipv4} accept`]),
+    // Most frames leave here. `nft` merges the first two comparisons.
+    ...(ipv4 === '' ? [] : [`ether saddr ${mac} ether type ip ip saddr ${ipv4} ${pass}`]),
+    `ether saddr != ${mac} drop`,
+    ...(ipv6 === '' ? [] : [`meta l4proto != 58 ip6 saddr ${ipv6} ${pass}`]),
+    ...(ipv4 === '' ? [] : [`arp saddr ip ${ipv4} accept`]),
     'icmpv6 type { nd-router-advert, nd-redirect } drop',
     `${advertisedAddress} != ${asNumber(ipv6 || '::')} @th,64,16 != 0xfe80 drop`,
-    ...(ipv6 === '' ? [] : [`ip6 saddr ${ipv6} ${verdicts.pass}`]),
-    `ip6 saddr { ::, fe80::/10 } ${verdicts.linkLocal}`,
+    `ip6 saddr != { ${['::', 'fe80::/10', ipv6].filter(Boolean).join(', ')} } drop`,
+    `${neighbourDiscovery} accept`,
+    ...(ipv6 === '' ? [] : [`ip6 saddr ${ipv6} ${pass}`]),
+    ...(hasLinkLocal ? [`meta protocol ip6 ${pass}`] : []),
     'drop',
   ];
 }

@@ -4,9 +4,9 @@ import { policyNameOf, type PolicyDirection, type PolicyRule } from '../../../pr
 import { overlayBridge, overlayBridgeMac, tunnelDevice } from '../overlay-plan.ts';
 import type { EndpointRecord } from '../records.ts';
 import { addCounting } from './counters.ts';
-import { bindingRules, isUnicast, macOf, neighbourDiscovery, rulesOf, type Guard } from './guard.ts';
-import { addAddressRules, addPortChain, directions, fieldsOf, nameFor } from './rule-list.ts';
-import { dynamicSetOf, emptyTable, setOf, verdictMapOf, type Table } from './ruleset.ts';
+import { bindingRules, macOf, neighbourDiscovery, rulesOf, type Guard } from './guard.ts';
+import { addAddressRules, addPortChain, fieldsOf, nameFor } from './rule-list.ts';
+import { addMap, dynamicSetOf, emptyTable, setOf, type NamedSet, type Table } from './ruleset.ts';
 
 /** PURE. The policy tables of an overlay's namespace. README.md explains why they use MAC addresses, and no conntrack. */
 
@@ -27,71 +27,76 @@ const hasPorts = 'meta l4proto { udp, sctp }';
 const ownKey = 'ether saddr . ether daddr . meta l4proto . th sport . th dport';
 const replyKey = 'ether daddr . ether saddr . meta l4proto . th dport . th sport';
 const passOf = { 'allow-to': 'goto allow-from', 'allow-from': 'goto admit' } as const;
+/** Only packets that open a connection get past these. */
+const entryRules = ['tcp flags & (syn | ack) != syn accept', 'meta l4proto != tcp jump exempt'];
 
+/** A frame passes its port's chain, the source's `allow-to`, and the destination's `allow-from`. */
 export function overlayTables(policies: OverlayPolicies): Table[] {
-  const { guards, isEnforced } = policies;
-  const ports = isEnforced ? policies.ports : [];
+  const { guards, ports, isEnforced } = policies;
   if (guards.length === 0 && !isEnforced) return [];
   const table = emptyTable('bridge');
-  const pass = guards.length === 0 ? 'accept' : 'goto judge';
-  for (const record of ports) table.chains.set(record.port, { rules: bindingRules(record, { pass, linkLocal: pass }) });
-  table.sets.set(
-    'ports',
-    verdictMapOf(
-      'ifname',
-      ports.map(({ port }) => [`"${port}"`, `goto ${port}`]),
-    ),
-  );
+  const outbound = guards.length === 0 ? undefined : addJudging(table, policies);
+  const inbound = guards.length === 0 ? 'accept' : 'goto arrive';
+  const entries = ports.map((record) => {
+    const pass = outbound?.get(record.port) ?? inbound;
+    if (isEnforced) table.chains.set(record.port, { rules: portRules(record, pass) });
+    return [`"${record.port}"`, isEnforced ? `goto ${record.port}` : pass] as const;
+  });
+  const map = addMap(table, 'ports', 'ifname', [[`"${tunnelDevice}"`, inbound], ...entries]);
   // A new port is closed until it has its chain.
-  const rules = isEnforced ? [`iifname "${tunnelDevice}" ${pass}`, 'iifname vmap @ports', 'drop'] : [pass];
-  table.chains.set('prerouting', { hook: 'prerouting priority 0', rules });
-  if (guards.length === 0) return [table];
-  addJudging(table, policies);
-  addFloodFilter(table, guards);
-  return [table, refusalTable()];
+  table.chains.set('prerouting', {
+    hook: 'prerouting priority 0',
+    rules: [`iifname vmap ${map}`, isEnforced ? 'drop' : inbound],
+  });
+  return guards.length === 0 ? [table] : [table, refusalTable()];
 }
 
-function addJudging(table: Table, { endpoints, guards }: OverlayPolicies): void {
+/** Broadcast and multicast would reach every port. Filtering their copies would take another hook, which all frames would pay for. */
+function portRules(record: EndpointRecord, pass: string): string[] {
+  return bindingRules(record, `meta pkttype other ${pass}`, { hasLinkLocal: true });
+}
+
+/** Returns the verdicts that lead to the `allow-to` lists, by port. */
+function addJudging(table: Table, { endpoints, guards }: OverlayPolicies): ReadonlyMap<string, string> {
   const { chains, sets } = table;
   const byService = Map.groupBy(endpoints, policyNameOf);
-  sets.set('known', setOf('ether_addr', endpoints.map(macOf)));
-  sets.set('proxies', setOf('ether_addr', endpoints.filter(isProxyEndpoint).map(macOf)));
-  sets.set(
-    'guarded',
-    setOf(
-      'ether_addr',
-      guards.map(({ record }) => macOf(record.endpoint)),
-    ),
-  );
-  const replyType = 'ether_addr . ether_addr . inet_proto . inet_service . inet_service';
-  sets.set('replies', dynamicSetOf(replyType, replyTimeoutSeconds, repliesMax));
-  chains.set('judge', {
-    rules: [
-      'tcp flags & (syn | ack) != syn accept',
-      'tcp flags & (syn | ack) == syn goto allow-to',
-      `${hasPorts} ${ownKey} @replies update @replies { ${ownKey} } accept`,
-      'meta protocol arp accept',
-      // Only the first fragment has the ports, and the others are useless without it.
-      'ip frag-off & 0x1fff != 0 accept',
-      'frag frag-off != 0 accept',
-      'icmp type { echo-reply, destination-unreachable, time-exceeded, parameter-problem } accept',
-      'icmpv6 type { echo-reply, destination-unreachable, packet-too-big, time-exceeded, parameter-problem } accept',
-      `${neighbourDiscovery} accept`,
-      'goto allow-to',
-    ],
-  });
-  for (const direction of directions) {
-    const lists = guards.flatMap((guard) => {
+  const macsOf = (list: readonly { readonly mac: string }[]): NamedSet => setOf('ether_addr', list.map(macOf));
+  const listsOf = (direction: PolicyDirection, keyOf: (record: EndpointRecord) => string): [string, string][] =>
+    guards.flatMap((guard) => {
       const rules = rulesOf(guard, direction);
       const list = rules && addList(table, { direction, rules, audit: guard.policy.audit }, byService);
-      return list === undefined ? [] : [[macOf(guard.record.endpoint), `goto ${list}`] as const];
+      return list === undefined ? [] : [[keyOf(guard.record), `goto ${list}`]];
     });
-    sets.set(direction, verdictMapOf('ether_addr', lists));
-    chains.set(direction, { rules: [`ether ${fieldsOf[direction].own} vmap @${direction}`, passOf[direction]] });
-  }
+  sets.set('known', macsOf(endpoints));
+  sets.set('proxies', macsOf(endpoints.filter(isProxyEndpoint)));
+  sets.set('guarded', macsOf(guards.map(({ record }) => record.endpoint)));
+  const replyType = 'ether_addr . ether_addr . inet_proto . inet_service . inet_service';
+  sets.set('replies', dynamicSetOf(replyType, replyTimeoutSeconds, repliesMax));
+  const targets = addMap(
+    table,
+    'targets',
+    'ether_addr',
+    listsOf('allow-from', ({ endpoint }) => macOf(endpoint)),
+  );
+  const inbound = [`ether daddr vmap ${targets}`, passOf['allow-from']];
   const remember = (end: string): string => `${hasPorts} ether ${end} @guarded update @replies { ${replyKey} } accept`;
+  chains.set('exempt', { rules: exemptRules });
+  chains.set('arrive', { rules: [...entryRules, ...inbound] });
+  chains.set('allow-from', { rules: inbound });
   chains.set('admit', { rules: ['meta l4proto tcp accept', remember('saddr'), remember('daddr'), 'accept'] });
+  return new Map(listsOf('allow-to', ({ port }) => port));
 }
+
+const exemptRules = [
+  `${hasPorts} ${ownKey} @replies update @replies { ${ownKey} } accept`,
+  'meta protocol arp accept',
+  // Only the first fragment has the ports, and the others are useless without it.
+  'ip frag-off & 0x1fff != 0 accept',
+  'frag frag-off != 0 accept',
+  'icmp type { echo-reply, destination-unreachable, time-exceeded, parameter-problem } accept',
+  'icmpv6 type { echo-reply, destination-unreachable, packet-too-big, time-exceeded, parameter-problem } accept',
+  `${neighbourDiscovery} accept`,
+];
 
 interface List {
   readonly direction: PolicyDirection;
@@ -113,13 +118,15 @@ function addList(table: Table, list: List, byService: ReadonlyMap<string | undef
     const jump = addPortChain(table, own, pass);
     return (byService.get(service) ?? []).map((endpoint) => [macOf(endpoint), jump] as const);
   });
-  table.sets.set(name, verdictMapOf('ether_addr', peers));
   const count = addCounting(table, direction, audit);
   table.chains.set(name, {
     rules: [
-      `${peer} vmap @${name}`,
+      ...(direction === 'allow-to' ? entryRules : []),
+      `${peer} vmap ${addMap(table, name, 'ether_addr', peers)}`,
       ...(direction === 'allow-from' ? [`${peer} @proxies ${pass}`] : []),
       ...addAddressRules(table, rules, { direction, isOverlay: true, pass }),
+      // ARP and the later fragments of a TCP segment have come this far.
+      'jump exempt',
       // An unknown peer may be a new task that is allowed. Its retransmission will pass, whereas a refusal would be final.
       `${peer} != @known ${audit ? pass : 'drop'}`,
       ...(audit
@@ -128,22 +135,6 @@ function addList(table: Table, list: List, byService: ReadonlyMap<string | undef
     ],
   });
   return name;
-}
-
-/** Broadcast and multicast frames have no one destination until the bridge has copied them to its ports. */
-function addFloodFilter({ chains, sets }: Table, guards: readonly Guard[]): void {
-  const closed = guards.filter(({ policy }) => policy.allowFrom !== undefined && !policy.audit);
-  sets.set(
-    'closed',
-    setOf(
-      'ifname',
-      closed.map(({ record }) => `"${record.port}"`),
-    ),
-  );
-  chains.set('flood', {
-    hook: 'forward priority 0',
-    rules: [`${isUnicast} accept`, 'meta protocol arp accept', `${neighbourDiscovery} accept`, 'oifname @closed drop'],
-  });
 }
 
 /**

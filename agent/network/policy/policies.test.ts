@@ -391,7 +391,7 @@ test('rules that someone removes are restored, and the agent takes none of its o
   assert.equal(await repairs(), 0);
   for (const [overlay, own] of [
     ['nft flush ruleset', 'nft delete table inet tallship-policy'],
-    ['nft insert rule bridge tallship-policy judge accept', 'nft flush map inet tallship-policy allow-to-ipv4'],
+    ['nft insert rule bridge tallship-policy prerouting accept', 'nft flush chain inet tallship-policy allow-to'],
   ] as const) {
     await sh(overlayOf(1), overlay);
     await sh(host(1).namespace, own);

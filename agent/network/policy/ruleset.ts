@@ -29,8 +29,25 @@ export function setOf(type: string, keys: readonly string[]): NamedSet {
   return { kind: 'set', declaration: `type ${type}`, elements: new Map(keys.map((key) => [key, ''])) };
 }
 
-export function verdictMapOf(type: string, entries: readonly (readonly [string, string])[]): NamedSet {
-  return { kind: 'map', declaration: `type ${type} : verdict`, elements: new Map(entries) };
+/**
+ * Adds a verdict map, and returns the reference to it. With a fixed size the kernel uses a faster hash table. The size cannot change,
+ * so it is part of the name.
+ */
+export function addMap(
+  table: Table,
+  prefix: string,
+  type: string,
+  entries: readonly (readonly [string, string])[],
+): string {
+  let size = 64;
+  while (size < entries.length) size *= 8;
+  const name = `${prefix}-${size}`;
+  table.sets.set(name, {
+    kind: 'map',
+    declaration: `type ${type} : verdict; size ${size}`,
+    elements: new Map(entries),
+  });
+  return `@${name}`;
 }
 
 export function dynamicSetOf(type: string, timeoutSeconds: number, size: number): NamedSet {
