@@ -16,6 +16,8 @@ export interface Route {
   readonly client: string;
   readonly server: string;
   readonly address: string;
+  /** Instead of the request's, for routes that share a server. */
+  readonly port?: number;
 }
 
 export interface TrafficRequest {
@@ -45,7 +47,7 @@ const turn = { blocks: 16, connections: 10 };
 /** Connections differ in speed, for example by their window, so none is used for long. */
 const roundsPerStream = 50;
 
-const { routes, port, rounds }: TrafficRequest = JSON.parse(process.argv[2] ?? '');
+const { routes, port: commonPort, rounds }: TrafficRequest = JSON.parse(process.argv[2] ?? '');
 
 /** Units per second. The median leaves out the steps that were preempted, or that found the caches cold. */
 function medianRate(steps: number, step: () => number): number {
@@ -64,7 +66,7 @@ class Ends {
   readonly #name: Buffer;
   #stream: Connection | undefined;
 
-  constructor({ client, server, address }: Route) {
+  constructor({ client, server, address, port = commonPort }: Route) {
     this.namespace = client;
     this.#listener = openSocket({
       namespace: server,

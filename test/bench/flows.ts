@@ -6,7 +6,7 @@ import * as labs from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import type { Service } from '../../proto/model/index.ts';
 import type { Route, TrafficRequest, TrafficResult } from './flows-traffic.ts';
-import { quantile } from './samples.ts';
+import { describeMedian, quantile } from './samples.ts';
 
 /**
  * The cost of recording flows: hosts of one cluster with and without `flows: false` take turns. Traffic goes through a virtual IP on an
@@ -62,7 +62,7 @@ async function prepare(lab: labs.Lab, name: string, containers: number): Promise
 const routesBetween = (clients: Host, servers: Host): Route[] =>
   servers.routes.map((route, index) => ({ ...route, client: clients.routes[index]?.client ?? '' }));
 
-function sendTraffic(request: TrafficRequest): TrafficResult {
+export function sendTraffic(request: TrafficRequest): TrafficResult {
   const command = [process.execPath, join(import.meta.dirname, 'flows-traffic.ts'), JSON.stringify(request)];
   return JSON.parse(execFileSync('taskset', ['-c', '0', ...command], { encoding: 'utf8', timeout: 180_000 }));
 }
@@ -103,13 +103,6 @@ function row(what: string, rounds: readonly (readonly number[])[]): object {
     'on/off': ratio(0),
     ...(rounds[0]?.length === 3 && { 'off/off': ratio(2) }),
   };
-}
-
-/** With its 95% confidence interval: the median's rank has a standard deviation of half the root of the count. */
-function describeMedian(values: readonly number[]): string {
-  const at = (deviations: number): string =>
-    quantile(values, 0.5 + deviations / 2 / Math.sqrt(values.length)).toFixed(3);
-  return values.length < 6 ? at(0) : `${at(0)} (${at(-2)}-${at(2)})`;
 }
 
 async function compare(
