@@ -20,6 +20,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   scale: () => import('./scale.ts'),
   failover: () => import('./failover.ts'),
   flows: () => import('./flows.ts'),
+  policy: () => import('./policy.ts'),
   network: () => import('./network.ts'),
   'network-scale': () => import('./network-scale.ts'),
   bandwidth: () => import('./bandwidth.ts'),
