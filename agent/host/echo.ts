@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { isIPv6 } from 'node:net';
+import { probeEchoMark, probePriority } from '../../proto/model/probe-marks.ts';
 import { Burst } from './burst.ts';
 import type { BurstOptions, BurstResult } from './burst.ts';
 import { Descriptor } from './descriptors.ts';
@@ -10,14 +11,14 @@ import { attachFilter } from './packet-tap.ts';
 import { setDontFragment, optionsOf } from './path-mtu.ts';
 import { RawReader } from './raw-socket.ts';
 import { socketAddress } from './sockets.ts';
-import { connect, sendTo, socketCall } from './socket-calls.ts';
+import { connect, sendTo, setOption, socketCall } from './socket-calls.ts';
 
 const rawNonBlockingCloseOnExec = 3 | 0o4000 | 0o2000000;
 const families = {
   /** RFC 792. A raw socket also delivers the IP header. */
-  ipv4: { domain: 2, protocol: 1, request: 8, reply: 0, withHeader: true },
+  ipv4: { protocol: 1, request: 8, reply: 0, withHeader: true },
   /** RFC 4443. The kernel writes the checksum. */
-  ipv6: { domain: 10, protocol: 58, request: 128, reply: 129, withHeader: false },
+  ipv6: { protocol: 58, request: 128, reply: 129, withHeader: false },
 } as const;
 type Family = (typeof families)[keyof typeof families];
 
@@ -34,7 +35,7 @@ export interface EchoOptions extends BurstOptions {
 export async function sendEchoes(address: string, options: EchoOptions): Promise<BurstResult> {
   const { namespace, bytes = 0, id = randomInt(1, 0xe000) } = options;
   const family = familyOf(address);
-  const socket = openRaw(family, namespace);
+  const socket = openRaw(address, family.protocol, namespace);
   const burst = new Burst(options);
   using reader = new RawReader(socket, (packet) => {
     if (isReply(packet, id, family)) burst.countReply();
@@ -48,20 +49,28 @@ export async function sendEchoes(address: string, options: EchoOptions): Promise
     ],
   ]);
   setDontFragment(socket, address);
+  markAsProbe(socket);
   const name = socketAddress(address, 0);
   if (connect(socket, name, name.length) !== 0) return { sent: 0, received: 0 };
   const padding = Buffer.alloc(Math.max(0, bytes - optionsOf(address).headers));
   const send = (sequence: number): void => {
-    const packet = Buffer.concat([requestOf(family, id, sequence), padding]);
+    const packet = Buffer.concat([requestOf(family, id, (probeEchoMark << 8) | (sequence & 0xff)), padding]);
     sendTo(socket, packet, packet.length, 0, name, name.length);
   };
   return await burst.run(send, () => reader.drain());
 }
 
-function openRaw({ domain, protocol }: Family, namespace: string | undefined): number {
+/** A raw socket in the family of `address`. */
+export function openRaw(address: string, protocol: number, namespace: string | undefined): number {
   return inNamespace(namespace, () =>
-    checked(socketCall(domain, rawNonBlockingCloseOnExec, protocol), 'open an ICMP socket'),
+    checked(socketCall(isIPv6(address) ? 10 : 2, rawNonBlockingCloseOnExec, protocol), 'open a raw socket'),
   );
+}
+
+/** Keeps a socket's traffic out of the flows of the container whose namespace it is in. */
+export function markAsProbe(socket: number): void {
+  const [level, priority] = [1, 12];
+  setOption(socket, level, priority, probePriority);
 }
 
 /**
@@ -72,7 +81,7 @@ export function notePathMtu(from: string, to: string, mtu: number, namespace?: s
   const tooBig = isIPv6(to) ? [2, 0] : [3, 4];
   const message = Buffer.concat([Buffer.from([...tooBig, 0, 0, 0, 0, mtu >> 8, mtu & 0xff]), echoPacket(from, to, 0)]);
   message.writeUInt16BE(checksum(message), 2);
-  using socket = new Descriptor(openRaw(familyOf(to), namespace));
+  using socket = new Descriptor(openRaw(to, familyOf(to).protocol, namespace));
   const name = socketAddress(from, 0);
   sendTo(socket.fd, message, message.length, 0, name, name.length);
 }
@@ -87,7 +96,7 @@ export function echoPacket(from: string, to: string, id: number): Buffer {
 }
 
 /** RFC 1071. */
-function checksum(data: Buffer): number {
+export function checksum(data: Buffer): number {
   let sum = 0;
   for (let at = 0; at < data.length; at += 2) sum += data.readUInt16BE(at);
   return 0xffff - (sum % 0xffff);

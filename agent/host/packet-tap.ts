@@ -1,19 +1,8 @@
 import { closeSync } from 'node:fs';
 import koffi from 'koffi';
-import { checked, libc } from './libc.ts';
+import { checked } from './libc.ts';
 import { inNamespace } from './namespace.ts';
-import { bind, sendTo, setOption, setsockopt, socketCall } from './socket-calls.ts';
-
-const receiveFrom: (
-  descriptor: number,
-  buffer: Buffer,
-  length: number,
-  flags: number,
-  address: Buffer,
-  size: number[],
-) => number = libc.func(
-  'long recvfrom(int fd, _Out_ void *buffer, size_t length, int flags, _Out_ void *address, _Inout_ uint *size)',
-);
+import { bind, receiveFrom, sendTo, setOption, setsockopt, socketCall } from './socket-calls.ts';
 
 /** SOCK_DGRAM strips the link-layer header, which differs between device types. */
 const packetSocket = { domain: 17, type: 2 | 0o4000 | 0o2000000 };

@@ -28,6 +28,17 @@ export const receive: (descriptor: number, buffer: Buffer, length: number, flags
   'long recv(int fd, _Out_ void *buffer, size_t length, int flags)',
 );
 
+export const receiveFrom: (
+  descriptor: number,
+  buffer: Buffer,
+  length: number,
+  flags: number,
+  address: Buffer,
+  size: number[],
+) => number = libc.func(
+  'long recvfrom(int fd, _Out_ void *buffer, size_t length, int flags, _Out_ void *address, _Inout_ uint *size)',
+);
+
 /** MSG_DONTWAIT. */
 export const doNotWait = 0x40;
 

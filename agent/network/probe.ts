@@ -2,10 +2,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Listener, PathQuality, ProbeResult, ProbeTarget } from '../../proto/model/index.ts';
-import { inNamespace, openSocket, pathMtu, sendEchoes } from '../host/index.ts';
+import { inNamespace, markAsProbe, openSocket, pathMtu, sendEchoes } from '../host/index.ts';
 import { familyOf } from './ip.ts';
 import { isRelayPort } from './ipv6-fallback.ts';
-import { findMtu } from './mtu-search.ts';
+import { findMtu, type SendBurst } from './mtu-search.ts';
 
 /** Attempts to reach an address from a container or from the host. */
 
@@ -39,24 +39,44 @@ async function echo({ namespace, address, token, count = 1 }: ProbeRequest): Pro
   return { outcome: sent === 0 ? 'unreachable' : 'silent', tookMs: sent === 0 ? 0 : waitLimitMs, localPort: 0 };
 }
 
-/** Undefined if no echo request is answered. */
-async function measure({ namespace, address }: ProbeRequest, count: number): Promise<PathQuality | undefined> {
-  const { sent, received, rttMs } = await sendEchoes(address, { namespace, count, waitMs: 1000 });
+function measure({ namespace, address }: ProbeRequest, count: number): Promise<PathQuality | undefined> {
+  const assumed = (): number => Math.min(pathMtu(address, namespace), echoBytesMax);
+  return measurePath((burst) => sendEchoes(address, { ...burst, namespace }), assumed, count);
+}
+
+/** `assumed` returns the size that the sender now believes it can use. Undefined if no probe is answered. */
+export async function measurePath(
+  send: SendBurst,
+  assumed: () => number,
+  count: number,
+): Promise<PathQuality | undefined> {
+  const { sent, received, rttMs } = await send({ count, waitMs: 1000 });
   if (rttMs === undefined) return undefined;
   const quality = { sent, loss: (sent - received) / sent, rttMs };
-  const assumed = (): number => Math.min(pathMtu(address, namespace), echoBytesMax);
   // The first large packets make both ends learn a reduced path MTU, as an application's would.
   for (let attempt = 0; attempt < 3; attempt++) {
     const bytes = assumed();
-    const large = await sendEchoes(address, { namespace, bytes, count: 1, waitMs: 100 + 2 * rttMs });
+    const large = await send({ bytes, count: 1, waitMs: 100 + 2 * rttMs });
     if (large.received > 0) return { ...quality, mtu: bytes };
   }
-  const mtu = await findMtu((burst) => sendEchoes(address, { ...burst, namespace }), { ...quality, upper: assumed() });
+  const mtu = await findMtu(send, { ...quality, upper: assumed() });
   if (mtu === undefined) return quality;
   return { ...quality, mtu, ...(mtu < assumed() ? { droppedBytes: assumed() } : {}) };
 }
 
-async function connect({ namespace, address, port, token = 0 }: ProbeRequest): Promise<ProbeResult> {
+async function connect(request: ProbeRequest): Promise<ProbeResult> {
+  const { socket, ...result } = await openConnection(request);
+  socket.destroy();
+  return result;
+}
+
+/** The caller destroys the socket, whatever the outcome. */
+export async function openConnection({
+  namespace,
+  address,
+  port,
+  token = 0,
+}: ProbeRequest): Promise<ProbeResult & { socket: Socket }> {
   const any = familyOf(address) === 'ipv6' ? '::' : '0.0.0.0';
   const own = openSocket({
     ...(namespace === undefined ? {} : { namespace }),
@@ -64,18 +84,18 @@ async function connect({ namespace, address, port, token = 0 }: ProbeRequest): P
     address: any,
     port: token,
   });
+  markAsProbe(own.descriptor);
   const start = performance.now();
-  const socket = new Socket({ fd: own.descriptor, readable: true, writable: true });
+  const socket = new Socket({ fd: own.descriptor, readable: true, writable: true, allowHalfOpen: true });
   const ended = Promise.withResolvers<ProbeResult['outcome']>();
   socket.once('connect', () => ended.resolve('answered'));
-  socket.once('error', (error) => ended.resolve(('code' in error && outcomes[String(error.code)]) || 'silent'));
+  socket.on('error', (error) => ended.resolve(('code' in error && outcomes[String(error.code)]) || 'silent'));
   // Timers run before I/O, so a stalled event loop gets one more turn to see the result.
   const timer = setTimeout(() => setImmediate(() => ended.resolve('silent')), waitLimitMs);
   socket.connect({ host: address, port });
   const outcome = await ended.promise;
   clearTimeout(timer);
-  socket.destroy();
-  return { outcome, tookMs: performance.now() - start, localPort: own.port };
+  return { socket, outcome, tookMs: performance.now() - start, localPort: own.port };
 }
 
 const listening = '0A';

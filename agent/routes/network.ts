@@ -1,10 +1,11 @@
 import { isIP } from 'node:net';
 import * as z from 'zod';
 import type { Clock } from '../../proto/base/index.ts';
-import type { HostAudit } from '../../proto/model/index.ts';
+import type { HostAudit, TcpMeasurement } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { lookUp, testUpstream } from '../dns/index.ts';
 import type { Exchange } from '../engine-api/index.ts';
+import type { TcpTest } from '../network/diagnostics/tcp-test.ts';
 import { listenersIn, probe, type HostNetwork } from '../network/index.ts';
 import { route, type AgentRoute } from './route.ts';
 
@@ -23,6 +24,18 @@ const probeRequest = z.object({
     .array(z.object({ address, port, token: port.optional(), count: count.optional(), samples: count.optional() }))
     .max(1000),
 });
+const tcpClientQuery = z.object({
+  container: z.string().default(''),
+  address,
+  port: z.coerce.number().pipe(port.min(1)),
+  token: z.coerce.number().pipe(port.min(1)),
+});
+/** The containers, each with its address. An empty ID stands for the host. */
+const tcpServerQuery = tcpClientQuery.pick({ token: true }).extend({
+  containers: z.array(z.string()).max(100),
+  addresses: z.array(address).max(100),
+});
+const tcpEnd = z.object({ samples: count.or(z.literal(0)), sequence: z.uint32().optional() });
 const pathsRequest = z.object({ nodeIds: z.array(z.string()) });
 const tracersRequest = z.object({ nodeId: z.string(), encrypted: z.boolean(), token: port, count });
 /** `name` is what the upstream DNS servers are asked for. Without it, they are not tested. */
@@ -37,6 +50,8 @@ export function networkRoutes(network: HostNetwork, clock: Clock): AgentRoute[] 
       const namespace = container === '' ? undefined : namespaceOf(network, container);
       exchange.send(200, await Promise.all(targets.map((target) => probe({ namespace, ...target }))));
     }),
+    route('admin', 'POST', '/tallship/network/tcp-client', (exchange) => tcpClient(network, exchange)),
+    route('admin', 'POST', '/tallship/network/tcp-server', (exchange) => tcpServer(network, exchange)),
     route('admin', 'POST', '/tallship/network/paths', async (exchange) => {
       const { nodeIds } = await exchange.json(pathsRequest);
       exchange.send(200, await (await network.diagnostics()).testPaths(nodeIds));
@@ -83,6 +98,57 @@ async function audit(
         }));
   const [resolvers, problems] = await Promise.all([Promise.all(tests), diagnostics.audit(container)]);
   return { resolvers, problems };
+}
+
+/** Connects before the response starts, and measures when the request's body arrives. */
+async function tcpClient(network: HostNetwork, exchange: Exchange): Promise<void> {
+  const parsed = tcpClientQuery.safeParse(Object.fromEntries(exchange.query));
+  if (!parsed.success) throw new AppError('invalid', 'token and port must be port numbers, and address an IP address');
+  const { container, ...target } = parsed.data;
+  const namespace = container === '' ? undefined : namespaceOf(network, container);
+  using test = await (await network.diagnostics()).openTcpClient({ namespace, ...target });
+  await measureOnRequest(exchange, new Map([[container, test]]), test.sequence);
+}
+
+/** Watches for the connection from the start of the response, and measures where it arrived when the request's body does. */
+async function tcpServer(network: HostNetwork, exchange: Exchange): Promise<void> {
+  const { query } = exchange;
+  const parsed = tcpServerQuery.safeParse({
+    token: query.get('token'),
+    containers: query.getAll('container'),
+    addresses: query.getAll('address'),
+  });
+  if (!parsed.success || parsed.data.containers.length !== parsed.data.addresses.length)
+    throw new AppError('invalid', 'token must be a port number, and each container needs an IP address');
+  const { token, containers, addresses } = parsed.data;
+  const diagnostics = await network.diagnostics();
+  using resources = new DisposableStack();
+  const tests = addresses.flatMap((address, index) => {
+    const id = containers[index] ?? '';
+    const namespace = id === '' ? undefined : (network.sandbox(id)?.namespacePath ?? '');
+    // A container that has just stopped gets no connection.
+    if (namespace === '') return [];
+    return [[id, resources.use(diagnostics.openTcpServer({ namespace, address }, token))] as const];
+  });
+  await measureOnRequest(exchange, new Map(tests));
+}
+
+async function measureOnRequest(
+  exchange: Exchange,
+  tests: ReadonlyMap<string, TcpTest>,
+  sequence?: number,
+): Promise<void> {
+  const headers = sequence === undefined ? {} : { 'Tallship-Sequence': String(sequence) };
+  const output = exchange.stream('application/json', 200, headers);
+  output.write('\n');
+  const request = await exchange.json(tcpEnd);
+  const results: TcpMeasurement[] = [];
+  for (const [containerId, test] of tests) {
+    // The container may stop meanwhile, and the response has begun.
+    const quality = await test.measure(request).catch(() => undefined);
+    if (quality !== undefined) results.push({ containerId, quality });
+  }
+  output.end(JSON.stringify(results));
 }
 
 /** Captures from the start of the response until the request's body arrives, which names the connection that mattered. */

@@ -1,4 +1,4 @@
-import type { HopObservation } from './observation.ts';
+import type { HopObservation, PathQuality } from './observation.ts';
 
 /** Requests and responses of the agent's diagnostic routes under `/tallship/network`. */
 
@@ -13,6 +13,21 @@ export interface ProbeTarget {
   readonly count?: number | undefined;
   /** Also measure loss, round-trip time and MTU, with this many further echo requests. */
   readonly samples?: number | undefined;
+}
+
+/** The body of `…/tcp-client` and `…/tcp-server`, which starts the measurement. */
+export interface TcpMeasureRequest {
+  /** 0 ends the request without one. */
+  readonly samples: number;
+  /** For the server: the client's first sequence number, from the header `Tallship-Sequence` of its response. */
+  readonly sequence?: number | undefined;
+}
+
+/** `…/tcp-client` and `…/tcp-server`: what one end of a connection found for the packets that it sends. */
+export interface TcpMeasurement {
+  /** Empty for the host. */
+  readonly containerId: string;
+  readonly quality: PathQuality;
 }
 
 /** `…/tracers`: marked packets through the tunnel to another node. */

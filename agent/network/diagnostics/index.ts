@@ -4,6 +4,7 @@ import type { SandboxRecord } from '../records.ts';
 import type { ForwardServer } from '../types.ts';
 import { auditHost } from './audit.ts';
 import { PacketCapture, type CaptureRequest } from './packet-capture.ts';
+import { openTcpClient, openTcpServer } from './tcp-test.ts';
 
 /** The DNS servers to which a container's queries for external names go. */
 export interface Upstreams {
@@ -16,6 +17,8 @@ type UpstreamsOf = (sandbox: SandboxRecord) => readonly ForwardServer[];
 
 /** The host's part of `tsctl network trace` and `check`. An empty `containerId` selects all containers. */
 export class Diagnostics {
+  readonly openTcpClient = openTcpClient;
+  readonly openTcpServer = openTcpServer;
   readonly #context: Context;
   readonly #upstreamsOf: UpstreamsOf;
 
