@@ -10,7 +10,7 @@ const projections: { readonly [K in TopologyKind]: (object: ObjectOfKind[K]) => 
   CLUSTER: ({ id, spec }) => ({ cluster: { id, spec: pick(spec, 'dataPathEncryption') } }),
   NODE: (node) => ({
     node: {
-      ...pick(node, 'id', 'status', 'manager'),
+      ...pick(node, 'id', 'createdAtMs', 'status', 'manager'),
       spec: pick(node.spec, 'role', 'availability', 'labels'),
       description: pick(node.description, 'hostname', 'resources', 'version'),
       network: pick(node.network, 'vtepAddress', 'vtepPort', 'ingressIpv4'),
