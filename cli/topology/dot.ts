@@ -1,7 +1,10 @@
+import { failureCount, type Flow, type FlowPeer } from '../../proto/model/telemetry.ts';
+import { decimalSize } from '../output/units.ts';
 import { networksOf, observationOf, type Topology } from './model.ts';
+import { describeRequests, proxyName, type Traffic } from './traffic.ts';
 
 /** Graphviz source: each host is a subgraph of its containers, and each network a node that joins them. */
-export function dotOf(topology: Topology): string {
+export function dotOf(topology: Topology, traffic: Traffic): string {
   const hosts = topology.hosts.flatMap((host, index) => {
     const seen = observationOf(host);
     const color = seen === undefined || seen.differences.length > 0 ? 'red' : 'black';
@@ -26,7 +29,47 @@ export function dotOf(topology: Topology): string {
         `  ${quote(`${host}/${container}`)} -- ${quote(id)} [label=${quote(addresses.join('\n'))}${up ? '' : ',color=red'}];`,
     ),
   ]);
-  return ['graph cluster {', '  compound=true;', ...hosts, ...networks, '}'].join('\n');
+  return ['graph cluster {', '  compound=true;', ...hosts, ...networks, ...trafficOf(traffic), '}'].join('\n');
+}
+
+/** A subgraph of services and their peers, with an arrow from each client to its server. */
+function trafficOf({ flows, requests, warnings, error }: Traffic): string[] {
+  const nameOf = ({ name, address }: FlowPeer): string => name || address;
+  const edges = [
+    ...flows.map((flow) => ({ from: nameOf(flow.source), to: nameOf(flow.destination), ...edgeOf(flow) })),
+    ...requests.map((one) => ({
+      from: proxyName,
+      to: one.service,
+      label: describeRequests(one),
+      hasFailed: one.errors > 0,
+    })),
+  ];
+  const id = (name: string): string => quote(`traffic ${name}`);
+  const title = error === undefined ? ['traffic', ...warnings].join('\n') : `traffic is not shown: ${error}`;
+  const names = new Set(edges.flatMap(({ from, to }) => [from, to]));
+  return [
+    '  subgraph cluster_traffic {',
+    `    label=${quote(title)};`,
+    // Graphviz leaves out an empty subgraph, and its label with it.
+    ...(names.size === 0 ? ['    "no traffic" [shape=plaintext];'] : []),
+    ...Array.from(names, (name) => `    ${id(name)} [shape=box,style=rounded,label=${quote(name)}];`),
+    ...edges.map(
+      ({ from, to, label, hasFailed }) =>
+        `    ${id(from)} -- ${id(to)} [dir=forward,color=${hasFailed ? 'red' : 'blue'},label=${quote(label)}];`,
+    ),
+    '  }',
+  ];
+}
+
+function edgeOf(flow: Flow): { label: string; hasFailed: boolean } {
+  const { protocol, port, connections, bytesSent, bytesReceived, denial } = flow;
+  const hasFailed = failureCount(flow) > 0 || denial?.audit === false;
+  const lines = [
+    port === 0 ? protocol : `${port}/${protocol}`,
+    `${connections} ${connections === 1 ? 'connection' : 'connections'}, ${decimalSize(bytesSent + bytesReceived)}`,
+    ...(denial ? [`${denial.audit ? 'would be denied' : 'denied'} by ${denial.rule}`] : []),
+  ];
+  return { label: lines.join('\n'), hasFailed };
 }
 
 function quote(text: string): string {

@@ -14,8 +14,13 @@ import {
 import { pathsOf, summarizePaths } from './paths.ts';
 import { problemsOf, reducedMtuPathsOf } from './problems.ts';
 
-/** Draws hosts as boxes joined by the underlay, followed by the networks and the problems. */
-export function drawTopology(topology: Topology, columns: number, paint: Paint): string[] {
+/** Draws hosts as boxes joined by the underlay, followed by the networks, the lines of `traffic` and the problems. */
+export function drawTopology(
+  topology: Topology,
+  columns: number,
+  paint: Paint,
+  traffic: readonly string[] = [],
+): string[] {
   const networks = networksOf(topology);
   const problems = problemsOf(topology);
   const boxes = topology.hosts.map((host) => {
@@ -26,6 +31,7 @@ export function drawTopology(topology: Topology, columns: number, paint: Paint):
     ...drawRows(boxes, Math.max(40, Math.min(columns, 160))),
     ...networks.flatMap((network) => drawNetwork(network, topology, paint)),
     ...(networks.length === 0 ? [] : ['']),
+    ...traffic,
     ...(topology.atMs === undefined ? drawPaths(topology) : []),
     ...reducedMtuPathsOf(topology).map((path) => `reduced path MTU  ${path}; reported to containers`),
     ...(topology.atMs !== undefined && problems.length === 0

@@ -9,8 +9,11 @@ import { localTime, parseHistoryTime } from './history-time.ts';
 /** A moment covers its whole second, so that the start time of a listed outage shows it. */
 const restOfSecondMs = 999;
 
-/** The topology for `--at`. */
-export async function readPastTopology(context: Context, time: string): Promise<Topology> {
+/** The topology for `--at`, and the records that it is made from. */
+export async function readPastTopology(
+  context: Context,
+  time: string,
+): Promise<{ topology: Topology; snapshot: TopologySnapshot }> {
   const atMs = parseHistoryTime('--at', time, Date.now());
   if (atMs > Date.now()) throw new AppError('invalid', `--at: ${localTime(atMs)} is in the future`);
   const control = await context.control();
@@ -28,7 +31,7 @@ export async function readPastTopology(context: Context, time: string): Promise<
   if (unmeasured.length > 0 && snapshot.nodes.length > 1) {
     note(context.io, `warning: no path measurements for that time from ${unmeasured.toSorted().join(', ')}`);
   }
-  return pastTopology(snapshot, outages);
+  return { topology: pastTopology(snapshot, outages), snapshot };
 }
 
 /** Presents the managers' records in the form in which agents report kernel state. */

@@ -8,10 +8,11 @@ import { problemsOf } from '../../topology/problems.ts';
 import { drawTopology } from '../../topology/picture.ts';
 import { collectTopology } from '../../topology/collect.ts';
 import { readPastTopology } from './past-topology.ts';
+import { drawTraffic, readTraffic } from './topology-traffic.ts';
 
 export function topologyCommand(context: Context): Command {
   return new Command('topology')
-    .description('Show hosts, networks and containers from kernel state, and any drift from the desired state')
+    .description('Show hosts, networks and containers from kernel state, drift, and recent traffic')
     .addOption(
       new Option('-o, --output <format>', 'output format')
         .choices(['picture', 'json', 'yaml', 'dot'])
@@ -19,12 +20,20 @@ export function topologyCommand(context: Context): Command {
     )
     .option('--at <time>', 'show the recorded state at a time such as 03:12, 10m or a timestamp')
     .action(async ({ output, at }: { output: string; at?: string }) => {
-      const topology = await (at === undefined ? collectTopology(context) : readPastTopology(context, at));
+      const past = at === undefined ? undefined : await readPastTopology(context, at);
+      const [topology, traffic] = await Promise.all([
+        past?.topology ?? collectTopology(context),
+        readTraffic(context, past?.snapshot),
+      ]);
       const { io } = context;
-      if (output === 'json') print(io, JSON.stringify(topology, undefined, 2));
-      else if (output === 'yaml') print(io, await yamlOf(topology));
-      else if (output === 'dot') print(io, dotOf(topology));
-      else printDrawing(io, topology, (shown, paint) => drawTopology(shown, columnsOf(io.stdout), paint));
+      if (output === 'json') print(io, JSON.stringify({ ...topology, traffic }, undefined, 2));
+      else if (output === 'yaml') print(io, await yamlOf({ ...topology, traffic }));
+      else if (output === 'dot') print(io, dotOf(topology, traffic));
+      else {
+        const columns = columnsOf(io.stdout);
+        const lines = drawTraffic(traffic, past !== undefined, columns);
+        printDrawing(io, topology, (shown, paint) => drawTopology(shown, columns, paint, lines));
+      }
       context.exitCode = problemsOf(topology).length === 0 ? 0 : 1;
     });
 }

@@ -1,0 +1,95 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { NodeReport } from '../../../proto/model/telemetry.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { FakeManager } from '../../testing/fake-manager.ts';
+import { runTsctl } from '../../testing/run-tsctl.ts';
+import { dotOf } from '../../topology/dot.ts';
+import { drawTraffic, TrafficTotals } from './topology-traffic.ts';
+
+process.env['TZ'] = 'UTC';
+
+const task = (service: string, slot = 1): object => ({ kind: 'container', service, name: `${service}.${slot}` });
+const report = (fields: object): NodeReport =>
+  decode('NodeReport', encode('NodeReport', { hostname: 'h1', startMs: 0, endMs: 300_000, ...fields }));
+const tcp = { protocol: 'tcp', connections: 1 };
+
+function trafficOf(fields: object): ReturnType<TrafficTotals['result']> {
+  const totals = new TrafficTotals(0, 300_000);
+  totals.addFlows(report(fields));
+  totals.addRequests(report(fields));
+  return totals.result([]);
+}
+
+const traffic = trafficOf({
+  flows: [
+    ...[1, 2].map((slot) => ({ ...tcp, source: task('web', slot), destination: task('db'), port: 5432 })),
+    ...['192.0.2.1', '192.0.2.2'].map((address) => ({
+      ...tcp,
+      source: { kind: 'external', address },
+      destination: task('web'),
+      port: 80,
+    })),
+    {
+      protocol: 'tcp',
+      source: task('job'),
+      destination: task('db'),
+      port: 5432,
+      denial: { rule: 'allow-from of db', attempts: 3 },
+    },
+  ],
+  requests: [{ serviceId: 'w', service: 'web', responses: [0, 7, 0, 1, 2] }],
+});
+
+test('adds up tasks and outside clients, and shows denials and the requests of the proxy', () => {
+  assert.deepEqual(
+    drawTraffic(traffic, true, Infinity).map((line) => line.replaceAll(/ +/g, ' ')),
+    [
+      'traffic in the 5 minutes before 1970-01-01 00:05:00',
+      ' SOURCE DESTINATION PORT VIA CONNECTIONS SENT RECEIVED FAILURES',
+      ' external web 80/tcp 2 0B 0B',
+      ' job db 5432/tcp 0 0B 0B 3 denied by allow-from of db',
+      ' web db 5432/tcp 2 0B 0B',
+      ' ingress proxy → web: 10 requests, 2 with a 5xx status',
+      '',
+    ],
+  );
+  assert.ok(drawTraffic(traffic, false, 60).every(({ length }) => length <= 60));
+});
+
+test('DOT has an arrow for each flow, red if it failed', () => {
+  const dot = dotOf({ hosts: [], services: {} }, traffic);
+  assert.match(dot, /"traffic web" -- "traffic db" \[dir=forward,color=blue,label="5432\/tcp\\n2 connections, 0B"\]/);
+  assert.match(dot, /"traffic job" -- "traffic db" \[dir=forward,color=red,.*denied by allow-from of db/);
+  assert.match(dot, /"traffic ingress proxy" -- "traffic web" .*10 requests/);
+});
+
+test('of many flows, those that failed and the largest are drawn', () => {
+  const flows = Array.from({ length: 30 }, (_, port) => ({
+    ...tcp,
+    source: task('web'),
+    destination: task('db'),
+    port: port + 1,
+    bytesSent: port,
+    refused: port === 0 ? 1 : 0,
+  }));
+  const text = drawTraffic(trafficOf({ flows }), false, Infinity).join('\n');
+  assert.match(text, / 1\/tcp .*\n.* 12\/tcp [^]* 30\/tcp .*\n {2}and 10 more flows/);
+});
+
+test('says that flows are turned off', () => {
+  assert.deepEqual(drawTraffic(trafficOf({ flowWarning: 'flows are turned off in agent.yaml' }), false, 80), [
+    'no traffic was recorded in the last 5 minutes',
+    '  warning: h1: flows are turned off in agent.yaml',
+    '',
+  ]);
+});
+
+test('a manager without a history changes neither the topology nor the exit code', async (t) => {
+  const manager = await FakeManager.start();
+  t.after(() => manager.stop());
+  const { code, out } = await runTsctl('network topology', { env: manager.env });
+  assert.match(`${code} ${out}`, /^0 traffic is not shown: this manager is too old.*no problems found/s);
+  const json = (await runTsctl('network topology -o json', { env: manager.env })).out;
+  assert.match(json, /"hosts": \[\],\s+"services": \{\},\s+"traffic": \{.*"error": "this manager is too old/s);
+});

@@ -1,0 +1,148 @@
+import type { Node } from '../../../proto/model/index.ts';
+import { statusClasses, sumRequests, type RequestStats } from '../../../proto/model/requests.ts';
+import { domainOf } from '../../../proto/model/routes.ts';
+import {
+  failureCount,
+  type FlowPeer,
+  type NodeReport,
+  type ReportKind,
+  type TopologySnapshot,
+} from '../../../proto/model/telemetry.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { printable } from '../../base/io.ts';
+import type { Control } from '../../client/control.ts';
+import type { Context } from '../../context.ts';
+import { fitTable } from '../../output/table.ts';
+import { describeRequests, proxyName, type Traffic } from '../../topology/traffic.ts';
+import { FlowGaps } from './flow-gaps.ts';
+import { flowListing, FlowSummary, rowsOf, type FlowRow } from './flow-rows.ts';
+import { localTime } from './history-time.ts';
+
+const spanMinutes = 5;
+/** Someone who looks into a fault should not wait for the history to come back. */
+const silenceMsMax = 5000;
+const shownMax = { flows: 20, warnings: 5 };
+
+/** The traffic up to now, or up to a `past` moment. A failure to read it is part of the result. */
+export async function readTraffic(context: Context, past?: TopologySnapshot): Promise<Traffic<FlowRow>> {
+  const untilMs = past?.atMs ?? Date.now();
+  const totals = new TrafficTotals(untilMs - spanMinutes * 60_000, untilMs);
+  if (!context.hasManager) return totals.failure('only the managers of a cluster record it');
+  try {
+    const control = await context.control();
+    const [nodes, services] =
+      past === undefined
+        ? await Promise.all([control.list('NODE'), control.list('SERVICE')])
+        : [past.nodes, past.services];
+    // The nodes' clocks may be ahead of this one.
+    const range = { sinceMs: totals.sinceMs, untilMs: past?.atMs ?? 0 };
+    await Promise.all([
+      eachReport(control, 'flow', range, (report) => totals.addFlows(report)),
+      // History does not say which services had a domain.
+      (past !== undefined || services.some(domainOf)) &&
+        eachReport(control, 'stat', range, (report) => totals.addRequests(report)),
+    ]);
+    return totals.result(nodes);
+  } catch (error) {
+    if (context.io.signal.aborted) throw error;
+    return totals.failure(toAppError(error).message);
+  }
+}
+
+async function eachReport(
+  control: Control,
+  kind: ReportKind,
+  range: { sinceMs: number; untilMs: number },
+  add: (report: NodeReport) => void,
+): Promise<void> {
+  const { streamReports } = await import('../../client/telemetry.ts');
+  const silence = new AbortController();
+  const timer = setTimeout(() => silence.abort(), silenceMsMax);
+  const signal = AbortSignal.any([control.signal, silence.signal]);
+  try {
+    for await (const { reports } of streamReports(control, kind, { ...range, signal })) {
+      for (const report of reports) add(report);
+      timer.refresh();
+    }
+  } catch (error) {
+    if (!silence.signal.aborted) throw error;
+    throw new AppError('unavailable', "the manager's history does not answer; its event bus may be down", error);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** A published port has any number of outside clients, and a node several addresses. */
+function clientOf(peer: FlowPeer): FlowPeer {
+  if (peer.kind === 'external') return { ...peer, address: '', name: 'external' };
+  return peer.kind === 'node' && peer.name !== '' ? { ...peer, address: '' } : peer;
+}
+
+export class TrafficTotals {
+  readonly sinceMs: number;
+  readonly #untilMs: number;
+  readonly #flows = new FlowSummary(false);
+  readonly #gaps = new FlowGaps();
+  #requests: RequestStats[] = [];
+
+  constructor(sinceMs: number, untilMs: number) {
+    this.sinceMs = sinceMs;
+    this.#untilMs = untilMs;
+  }
+
+  addFlows(report: NodeReport): void {
+    this.#gaps.add(report);
+    for (const row of rowsOf({ ...report, dnsFailures: [] })) this.#flows.add({ ...row, source: clientOf(row.source) });
+  }
+
+  addRequests({ requests }: NodeReport): void {
+    if (requests.length > 0) this.#requests = sumRequests([...this.#requests, ...requests]);
+  }
+
+  result(nodes: readonly Node[]): Traffic<FlowRow> {
+    const [sinceMs, untilMs] = [this.sinceMs, this.#untilMs];
+    const requests = this.#requests.map(({ service, responses }) => ({
+      service,
+      requests: responses.reduce((sum, count) => sum + count, 0),
+      errors: responses[statusClasses.indexOf('5xx')] ?? 0,
+    }));
+    return {
+      sinceMs,
+      untilMs,
+      flows: this.#flows.rows(),
+      requests: requests.toSorted((a, b) => a.service.localeCompare(b.service)),
+      warnings: [...this.#gaps.take(), ...this.#gaps.finishStored(nodes, sinceMs, untilMs)],
+    };
+  }
+
+  failure(error: string): Traffic<FlowRow> {
+    return { sinceMs: this.sinceMs, untilMs: this.#untilMs, flows: [], requests: [], warnings: [], error };
+  }
+}
+
+/** The lines are escaped. Of many flows, those that failed and then the largest are shown. */
+export function drawTraffic(traffic: Traffic<FlowRow>, isPast: boolean, width: number): string[] {
+  const { flows, requests, warnings, error, untilMs } = traffic;
+  if (error !== undefined) return [printable(`traffic is not shown: ${error}`), ''];
+  const period = isPast ? `the ${spanMinutes} minutes before ${localTime(untilMs)}` : `the last ${spanMinutes} minutes`;
+  const failures = (row: FlowRow): number => failureCount(row) + (row.denial?.attempts ?? 0);
+  const bytes = (row: FlowRow): number => row.bytesSent + row.bytesReceived;
+  const chosen = new Set(
+    flows.toSorted((a, b) => failures(b) - failures(a) || bytes(b) - bytes(a)).slice(0, shownMax.flows),
+  );
+  const columns = flowListing(new Map())
+    .columns.filter(({ wide }) => wide === undefined)
+    .map((column) => (column.title === 'FAILURES' ? { ...column, detail: true as const } : column));
+  const shown = flows.filter((row) => chosen.has(row));
+  const more = (count: number, what: string): string[] =>
+    count > 0 ? [`and ${count} more ${what}; see \`tsctl network flows\``] : [];
+  const body = [
+    ...(shown.length === 0 ? [] : fitTable(columns, shown, (width || 80) - 2)),
+    ...more(flows.length - shown.length, 'flows'),
+    ...requests.map((one) => printable(`${proxyName} → ${one.service}: ${describeRequests(one)}`)),
+    ...warnings.slice(0, shownMax.warnings).map((warning) => printable(`warning: ${warning}`)),
+    ...more(warnings.length - shownMax.warnings, 'warnings'),
+  ];
+  const title = flows.length + requests.length === 0 ? `no traffic was recorded in ${period}` : `traffic in ${period}`;
+  return [title, ...body.map((line) => `  ${line}`), ''];
+}
