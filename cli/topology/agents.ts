@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import type {
@@ -7,16 +8,21 @@ import type {
   HostAudit,
   Listener,
   PathHealth,
+  PathQuality,
   ProbeResult,
   ProbeTarget,
+  TcpMeasurement,
+  TcpMeasureRequest,
   TracerRequest,
 } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import type { Engine } from '../client/engine.ts';
+import type { Engine, Query } from '../client/engine.ts';
 import type { Context } from '../context.ts';
 import { captureResultOf } from '../legacy/observations.ts';
 import { hostNamed, supportsDiagnosis, type Topology } from './model.ts';
+import { judgeOf, type Judge } from './policy.ts';
 import type { TraceEndpoint } from './trace-path.ts';
+import { noWorkloads, type Workloads } from './workloads.ts';
 
 /** The query of `/tallship/network/watch`. */
 export type CaptureQuery = {
@@ -32,6 +38,34 @@ export type CaptureQuery = {
 /** By hostname. */
 export type Captures = ReadonlyMap<string, CaptureResult>;
 
+export interface TcpRoute extends Pick<ProbeTarget, 'address' | 'port'> {
+  readonly from: TraceEndpoint;
+  /** The node that forwards the connection. */
+  readonly entry?: string;
+  /** Where the connection may end, each with the address that it then has. */
+  readonly servers: readonly (TraceEndpoint & { readonly address: string })[];
+}
+
+/** What each end found for the packets that it sent. */
+export interface TcpResult {
+  readonly requests?: PathQuality | undefined;
+  readonly replies?: PathQuality | undefined;
+  readonly server?: TraceEndpoint | undefined;
+}
+
+export interface TcpOptions {
+  readonly token: number;
+  readonly samples: number;
+  /** Whether the server's result makes the client's needless. */
+  readonly isEnough: (replies: PathQuality | undefined) => boolean;
+}
+
+/** A request whose response has begun. Its body, which `end` sends, completes it. */
+interface OpenRequest<Body, Result> {
+  readonly headers: IncomingHttpHeaders;
+  end(body: Body): Promise<Result>;
+}
+
 /** Above the kernel's ephemeral ports and below those of the IPv6 relay. */
 const tokens = { first: 61_000, count: 3000 };
 const probesPerRequest = 100;
@@ -39,10 +73,12 @@ const probesPerRequest = 100;
 /** The diagnostic requests of the agents in a topology, addressed by hostname. */
 export class Agents {
   readonly topology: Topology;
+  readonly judge: Judge;
   readonly #context: Context;
   #token = randomInt(tokens.count);
 
-  constructor(context: Context, topology: Topology) {
+  constructor(context: Context, topology: Topology, workloads: Workloads = noWorkloads) {
+    this.judge = judgeOf(topology, workloads);
     this.#context = context;
     this.topology = topology;
   }
@@ -111,13 +147,73 @@ export class Agents {
 
   /** Resolves once the host is capturing, to a function that ends the capture. */
   async #watch(host: string, query: CaptureQuery): Promise<(port: number) => Promise<[string, CaptureResult]>> {
+    const request = await this.#open<{ port: number }, CaptureResult | HopObservation[]>(host, 'watch', query);
+    return async (port) => [host, captureResultOf(await request.end({ port }))];
+  }
+
+  /** Opens one connection and measures it from the server's end, then from the client's. Throws `notFound` if the client's agent is too old. */
+  async measureTcp(
+    { from, address, port, servers }: TcpRoute,
+    { token, samples, isEnough }: TcpOptions,
+  ): Promise<TcpResult> {
+    const opened: OpenRequest<TcpMeasureRequest, TcpMeasurement[]>[] = [];
+    const open = async (host: string, route: string, query: Query): Promise<(typeof opened)[number]> => {
+      const request = await this.#open<TcpMeasureRequest, TcpMeasurement[]>(host, route, { token, ...query });
+      opened.push(request);
+      return request;
+    };
+    try {
+      const watches = await Promise.allSettled(
+        Array.from(
+          Map.groupBy(servers, ({ host }) => host),
+          async ([host, own]) => {
+            const query = {
+              container: own.map(({ containerId }) => containerId),
+              address: own.map((one) => one.address),
+            };
+            return { own, request: await open(host, 'tcp-server', query) };
+          },
+        ),
+      );
+      const client = await open(from.host, 'tcp-client', { container: from.containerId, address, port });
+      const header = client.headers['tallship-sequence'];
+      if (header === undefined) return {};
+      const found = await Promise.all(
+        // Without a server's agent, only its replies go untested.
+        watches
+          .flatMap((watch) => (watch.status === 'fulfilled' ? watch.value : []))
+          .map(async ({ own, request }) =>
+            (await request.end({ samples, sequence: Number(header) })).map(({ containerId, quality }) => ({
+              replies: quality,
+              server: own.find((one) => one.containerId === containerId),
+            })),
+          ),
+      );
+      const [result] = found.flat();
+      if (isEnough(result?.replies)) return { ...result };
+      return { ...result, requests: (await client.end({ samples }))[0]?.quality };
+    } finally {
+      await Promise.allSettled(opened.map((request) => request.end({ samples: 0 })));
+    }
+  }
+
+  async #open<Body, Result>(host: string, route: string, query: Query): Promise<OpenRequest<Body, Result>> {
     const stream = new PassThrough();
     const headers = { 'content-type': 'application/json' };
     const engine = await this.#engine(host);
-    const response = await engine.stream('POST', '/tallship/network/watch', { query, headers, stream });
-    return async (port) => {
-      if (!stream.writableEnded) stream.end(JSON.stringify({ port }));
-      return [host, captureResultOf((await json(response)) as CaptureResult | HopObservation[])];
+    const response = await engine
+      .stream('POST', `/tallship/network/${route}`, { query, headers, stream })
+      .catch((error: unknown) => {
+        stream.end();
+        throw error;
+      });
+    let result: Promise<unknown> | undefined;
+    return {
+      headers: response.headers,
+      end(body) {
+        if (!stream.writableEnded) stream.end(JSON.stringify(body));
+        return (result ??= json(response)) as Promise<Result>;
+      },
     };
   }
 

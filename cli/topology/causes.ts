@@ -5,7 +5,10 @@ import { handshakeProblem, tunnelName, unassignedAddress, type Tunnel } from './
 /** PURE. Causes of packet loss that traces between containers and between nodes have in common. */
 
 export interface Diagnosis {
-  /** `user-rule`: a rule in TS-USER. `underlay`: lost after leaving a node. `unknown`: only the place is known. */
+  /**
+   * `user-rule`: a rule in TS-USER. `underlay`: lost after leaving a node. `unenforced`: passes against a policy.
+   * `unknown`: only the place is known.
+   */
   readonly cause:
     | 'firewall'
     | 'user-rule'
@@ -18,6 +21,8 @@ export interface Diagnosis {
     | 'listener'
     | 'no-route'
     | 'no-task'
+    | 'policy'
+    | 'unenforced'
     | 'unknown';
   readonly reason: string;
 }

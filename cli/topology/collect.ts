@@ -4,7 +4,7 @@ import type { Context } from '../context.ts';
 import { mapLimited } from '../base/map-limited.ts';
 import { isVersion1Observer } from '../legacy/observations.ts';
 import type { Host, Topology } from './model.ts';
-import type { Workloads } from './workloads.ts';
+import { noWorkloads, type Workloads } from './workloads.ts';
 
 const concurrentHosts = 128;
 
@@ -29,7 +29,7 @@ export async function collectTopology(context: Context): Promise<Topology> {
 }
 
 export async function collectWorkloads(context: Context): Promise<Workloads> {
-  if (!context.hasManager) return { services: [], tasks: [], networks: [] };
+  if (!context.hasManager) return noWorkloads;
   const control = await context.control();
   const [services, tasks, networks] = await Promise.all([
     control.list('SERVICE'),

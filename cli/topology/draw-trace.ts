@@ -4,6 +4,7 @@ import { alignColumns } from '../output/table.ts';
 import type { Diagnosis } from './causes.ts';
 import { shortName } from './model.ts';
 import { meshHop, type Hop } from './hops.ts';
+import { adviceFor, nameRulings, withOutcome, type Ruling } from './policy.ts';
 import type { TracePath } from './trace-path.ts';
 
 /** The keys are those of `network trace -o json`. `cause` and `reason` are absent if the path works. */
@@ -13,6 +14,8 @@ export interface Trace extends Partial<Diagnosis> {
   readonly stations: readonly Hop[];
   /** Absent if the destination answers no ICMP echo requests, or the source's agent is too old to measure. */
   readonly quality?: PathQuality;
+  /** Absent if neither end has a network policy. */
+  readonly policy?: readonly Ruling[];
 }
 
 export interface TraceReport {
@@ -51,7 +54,11 @@ export function drawTrace({ name, addresses, port, traces, untested, reason }: T
   ].slice(0, -1);
 }
 
-function drawOne({ way: path, tookMs, stations: hops, reason, quality }: Trace, port: number, paint: Paint): string[] {
+function drawOne(
+  { way: path, tookMs, stations: hops, cause, reason, quality, policy = [] }: Trace,
+  port: number,
+  paint: Paint,
+): string[] {
   const owner = path.entry ?? path.to?.container;
   const target = owner === undefined ? path.address : `${shortName(owner)} ${path.address}`;
   const result =
@@ -66,6 +73,17 @@ function drawOne({ way: path, tookMs, stations: hops, reason, quality }: Trace, 
     `${shortName(path.from.container)} to ${target}${port === 0 ? '' : ` port ${port}`}: ${result}`,
     ...alignColumns(['HOST', 'HOP', 'REQUEST', 'REPLY'], rows).map((line) => `  ${line}`),
     ...(reason === undefined ? [`  ${describeQuality(quality, paint)}`] : []),
+    ...(cause === 'unenforced' ? [] : describePolicy(policy, paint)).map((line) => `  ${line}`),
+  ];
+}
+
+export function describePolicy(policy: readonly Ruling[], paint: Paint): string[] {
+  const audited = withOutcome(policy, 'audited');
+  const refusing = policy.filter(({ outcome }) => outcome !== 'allowed');
+  return [
+    ...withOutcome(policy, 'allowed').map((ruling) => `allowed by "${ruling.rule}" in ${nameRulings([ruling])}`),
+    ...(audited.length === 0 ? [] : [paint('yellow', `audit mode: ${nameRulings(audited)} would deny this`)]),
+    ...(refusing.length === 0 ? [] : [adviceFor(refusing)]),
   ];
 }
 

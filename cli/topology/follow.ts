@@ -7,6 +7,7 @@ import { brokenTunnel, closedPort, explainBlackHole, explainFailure, explainLoss
 import { hopsOf } from './hops.ts';
 import { hostNamed, supportsDiagnosis } from './model.ts';
 import { pathProblem, pathsOf } from './paths.ts';
+import { explainPolicy, isDenied } from './policy.ts';
 import { duplicatesOf } from './problems.ts';
 import { candidatesOf, withRouteTaken } from './published-path.ts';
 import { diagnoseWireguard, underlayAnswers } from './trace-nodes.ts';
@@ -24,7 +25,8 @@ const published = { connectionsMax: 40, backendsMax: 8 };
 
 /** Traces one path. Only if the first attempt shows a fault does a second one confirm it and look into the firewalls. */
 export async function follow(agents: Agents, path: TracePath, port: number): Promise<Trace> {
-  const target = { port, samples: path.to === undefined ? samples.other : samples.container };
+  const count = path.to === undefined ? samples.other : samples.container;
+  const target = isDenied(agents.judge(path, 0)) ? { port } : { port, samples: count };
   return diagnose(agents, path, await attempt(agents, path, target, false));
 }
 
@@ -66,6 +68,19 @@ async function alwaysAnswers(agents: Agents, { from, address }: TracePath, port:
 }
 
 async function diagnose(agents: Agents, path: TracePath, first: Attempt): Promise<Trace> {
+  const policy = agents.judge(first.path, first.port);
+  if (policy.length === 0) return diagnoseNetwork(agents, path, first);
+  // A closed port refuses a connection as a policy does, but from inside the container.
+  const hasArrived = first.path.to !== undefined && first.hops.at(-1)?.there === 'passed';
+  const diagnosis = explainPolicy(policy, first.outcome === 'answered' || hasArrived);
+  if (diagnosis !== undefined) return { ...traceOf(first, undefined, diagnosis), policy };
+  return {
+    ...(await diagnoseNetwork(agents, path, first)),
+    policy: policy.filter(({ outcome }) => outcome !== 'denied'),
+  };
+}
+
+async function diagnoseNetwork(agents: Agents, path: TracePath, first: Attempt): Promise<Trace> {
   const { port } = first;
   const closed = closedPort(first);
   if (closed !== undefined) return traceOf(first, first.quality, closed);
@@ -113,16 +128,27 @@ function meshFault({ topology, path }: Attempt): Diagnosis | undefined {
 async function confirmed(agents: Agents, { path, port, quality }: Attempt): Promise<PathQuality | undefined> {
   const isContainer = path.to !== undefined && path.entry === undefined;
   if (quality === undefined || !isLossy(quality) || isContainer || port === 0) return quality;
+  const result = await testHandshakes(agents, path, port);
+  if (result === 'failed') return undefined;
+  return result === 'lossy' ? quality : { ...quality, sent: handshakes.rounds * handshakes.concurrent, loss: 0 };
+}
+
+/** `lossy`: some of them needed a retransmission. */
+export async function testHandshakes(
+  agents: Agents,
+  path: TracePath,
+  port: number,
+): Promise<'clean' | 'lossy' | 'failed'> {
   const targets = Array.from({ length: handshakes.concurrent }, () => ({ address: path.address, port }));
   const results: ProbeResult[] = [];
   for (let round = 0; round < handshakes.rounds; round++) {
     results.push(...(await agents.probeAll(path.from, targets)));
-    if (results.every(({ outcome }) => outcome !== 'answered')) return undefined;
+    if (results.every(({ outcome }) => outcome !== 'answered')) return 'failed';
     // A stalled agent delays all handshakes of one round.
     const slow = results.filter(({ tookMs }) => tookMs >= retransmitMs).length;
-    if (slow > 0 && slow !== targets.length) return quality;
+    if (slow > 0 && slow !== targets.length) return 'lossy';
   }
-  return { ...quality, sent: results.length, loss: 0 };
+  return 'clean';
 }
 
 async function attempt(

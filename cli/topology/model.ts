@@ -55,6 +55,12 @@ export function supportsDiagnosis({ hosts }: Topology, name: string): boolean {
   return host !== undefined && observationOf(host) !== undefined && !host.isVersion1;
 }
 
+/** A node behind 1:1 NAT does not have its advertised `address`, and may be unable to reach it. */
+export function localAddress(topology: Topology, host: string, address: string): string {
+  const addresses = hostNamed(topology, host)?.addresses ?? [];
+  return addresses.includes(address) ? address : (addresses[0] ?? '127.0.0.1');
+}
+
 export function isEncrypted({ hosts }: Topology, networkId: string): boolean {
   return hosts.some((host) => observationOf(host)?.encryption?.networkIds.includes(networkId));
 }

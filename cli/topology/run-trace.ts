@@ -1,3 +1,4 @@
+import { sleep, systemClock } from '../../proto/base/clock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
 import { closestWord } from '../../proto/base/closest-word.ts';
@@ -6,6 +7,7 @@ import { collectTopology, collectWorkloads } from './collect.ts';
 import { hasFailed, type TraceReport } from './draw-trace.ts';
 import { containerNames } from './explain-name.ts';
 import { observationOf, supportsDiagnosis, type Topology } from './model.ts';
+import { policyDelayMs } from './policy.ts';
 import { findHost, requireDiagnosis, requireHost } from './resolve.ts';
 import { traceFromAll } from './trace-connection.ts';
 import { traceNodes } from './trace-nodes.ts';
@@ -33,14 +35,26 @@ export async function runTrace(context: Context, from: string, to: string, known
     if (source.containerId === '' && port === 0 && findHost(topology, name) !== undefined)
       return runNodeTrace(context, from, name, topology);
     const involved = [source.container];
-    const running = traceFromAll(new Agents(context, topology), { topology, workloads, from: source, name }, others, {
-      port,
-      involved,
-    });
+    const running = traceFromAll(
+      new Agents(context, topology, workloads),
+      { topology, workloads, from: source, name },
+      others,
+      {
+        port,
+        involved,
+      },
+    );
     const failed = await running.then(hasFailed, () => true);
+    // A new policy takes a moment to reach the hosts.
+    if (failed && attempt === 1 && (await running.then(isUnenforced, () => false))) {
+      await sleep(systemClock, policyDelayMs, context.io.signal);
+      continue;
+    }
     if (!failed || attempt >= attemptsFor(workloads, await collectWorkloads(context), involved)) return running;
   }
 }
+
+const isUnenforced = ({ traces }: TraceReport): boolean => traces.some(({ cause }) => cause === 'unenforced');
 
 /** Traces the tunnels between two nodes, given by hostname or ID. */
 export async function runNodeTrace(

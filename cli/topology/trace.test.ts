@@ -64,7 +64,11 @@ test('containers are found by task, service and id, targets with and without a p
 
 test('each host asks every container of the others', () => {
   assert.deepEqual(
-    pairsOf(topology, () => false).map(({ source, pairs }) => [source.host, pairs.map(({ address }) => address)]),
+    pairsOf(
+      topology,
+      () => false,
+      () => [],
+    ).batches.map(({ source, pairs }) => [source.host, pairs.map(({ address }) => address)]),
     [
       ['a', ['10.0.1.5']],
       ['b', ['10.0.1.3', '10.0.1.4']],

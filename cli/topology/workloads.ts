@@ -8,6 +8,8 @@ export interface Workloads {
   readonly networks: readonly Network[];
 }
 
+export const noWorkloads: Workloads = { services: [], tasks: [], networks: [] };
+
 const taskId = /\.([0-9a-z]{25})$/;
 /** A task without a health check gets traffic before its program listens. */
 const startupMs = 15_000;
@@ -26,6 +28,13 @@ export function retirementTest({ tasks }: Workloads): (container: string) => boo
     const id = taskId.exec(container)?.[1];
     return id !== undefined && tasks.length > 0 && !active.has(id);
   };
+}
+
+/** Returns a function that finds the service of a container, by name. */
+export function serviceLookup({ services, tasks }: Workloads): (container: string) => Service | undefined {
+  const byId = new Map(services.map((service) => [service.id, service]));
+  const byTask = new Map(tasks.map(({ id, serviceId }) => [id, byId.get(serviceId)]));
+  return (container) => byTask.get(taskId.exec(container)?.[1] ?? '');
 }
 
 /** The IDs of new tasks whose network may not be set up yet. */

@@ -88,6 +88,19 @@ export const faults: readonly Fault[] = [
     },
   },
   {
+    name: 'a black hole behind a published port, and loss of outbound traffic',
+    on: 'h2',
+    // Handshakes pass, because only the probes have one byte of data.
+    inject: `nft 'add table ip site; add chain ip site through { type filter hook forward priority -1; }
+      add rule ip site through oifname eth0 tcp sport 80 meta length > 1300 drop
+      add rule ip site through tcp dport 2377 meta length 41 numgen inc mod 5 0 drop'`,
+    undo: 'nft delete table ip site',
+    expect: {
+      check:
+        /^1: .*✗ port 8107 on h2, from h1: MTU black hole: packets of 1300 bytes pass, but those of 1500 .*, in replies from h2; the firewall on h2 .*length > 1300 drop\n✗ outbound traffic from d_server.1 on h2: \d+% packet loss .*; the firewall on h2 .*numgen/s,
+    },
+  },
+  {
     name: 'a TS-USER rule that rejects outbound traffic',
     ...rule('h1', 'TS-USER -p tcp --dport 5000 -j REJECT'),
     expect: {

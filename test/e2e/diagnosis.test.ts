@@ -96,7 +96,8 @@ function expectAll(expect: Fault['expect']): Promise<unknown> {
 test('a healthy cluster raises no alarm, even if a host drops all ICMP', () =>
   during(rule('h2', 'INPUT -p icmp -j DROP'), () =>
     expectAll({
-      check: /^0: all answer.*2 of 2 up.*2 of 2 work, 2 tested with full-size.*2 of 2 accept connections/s,
+      check:
+        /^0: all answer.*2 of 2 up.*2 of 2 work, 2 tested with full-size.*2 of 2 accept connections, 2 pass full-size/s,
       'trace d_client.1 server': /^0: .*replied.*h1 +tunnel to h2 +→ +←\n +h2 +tunnel from h1 +→ +←/s,
       'trace d_client server:80':
         /^0: .*d_client\.1 to d_server\.1 \S+ port 80: replied.*100 of 100 probes answered, round trip \S+ ms, packets up to 1450 bytes pass/s,
@@ -113,6 +114,25 @@ for (const fault of faults) {
 
 test('traces leave no nftables table behind', async () => {
   assert.doesNotMatch(await shell('h1', 'nft list tables; $IN_CLIENT nft list tables'), /tallship-trace/);
+});
+
+test('topology shows the traffic of applications, and not that of probes', async () => {
+  await expectEventually('topology', /traffic in the last 5 minutes\n.*\n +d_client +d_server +80\/tcp +vip /s);
+  assert.doesNotMatch(await ask('topology'), /^ +d_\w+ .* (icmp|2377\/tcp|82\/tcp) /m);
+});
+
+test('a denial is explained, and is no fault', async (t) => {
+  const label = (...change: string[]): Promise<unknown> =>
+    tsctl(cluster, ['service', 'update', '--detach', ...change, 'd_server']);
+  t.after(() => label('--label-rm', 'tallship.allow-from'));
+  await label('--label-add', 'tallship.allow-from=external:80');
+  await expectEventually(
+    'trace d_client server:80',
+    /^1: .*✗ denied by policy: allow-from of d_server\n.*add "client:80" to the label tallship.allow-from of d_server/s,
+  );
+  await expectAll({
+    check: /^0: .*policies +1 of 1 forbidden probes denied.*denied by policy: ping from d_client.1 to d_server.1/s,
+  });
 });
 
 test('a rollout raises no alarm', async () => {

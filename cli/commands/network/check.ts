@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../base/io.ts';
+import { columnsOf, note, print } from '../../base/io.ts';
 import { printDrawing } from '../../output/paint.ts';
 import { drawCheck, drawFindings } from '../../topology/check/draw-check.ts';
 import { runCheck } from '../../topology/check/run-check.ts';
@@ -23,7 +23,7 @@ export function checkCommand(context: Context): Command {
       // Rejects a malformed destination before any test runs.
       if (outbound !== undefined) parseTarget(outbound);
       const report = await runCheck(context, outbound);
-      if (output === 'table') printDrawing(io, report, drawCheck);
+      if (output === 'table') printDrawing(io, report, (shown, paint) => drawCheck(shown, paint, columnsOf(io.stdout)));
       else print(io, JSON.stringify(output === 'json' ? report.pairs : report, undefined, 2));
       if (output === 'json') for (const line of drawFindings(report, (_color, text) => text)) note(io, line);
       context.exitCode = report.passed ? 0 : 1;

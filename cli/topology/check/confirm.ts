@@ -1,4 +1,5 @@
 import type { Topology } from '../model.ts';
+import { notEnforced } from '../policy.ts';
 import { notRun, type Section } from './section.ts';
 
 /** PURE. Tells a fault from the effects of a slow agent or a changing cluster. */
@@ -15,7 +16,9 @@ export function isConfirmed({ sections, before, after }: FailedRun, previous: re
   const problems = problemsIn(sections);
   if (problemsIn(previous).some((problem) => problems.includes(problem))) return true;
   // A path that failed, but worked when it was traced, leaves no problem.
-  return problems.some((problem) => !problem.includes(notRun)) && stateOf(before) === stateOf(after);
+  // A policy that was not enforced may have been on its way to the hosts.
+  const isProof = (problem: string): boolean => ![notRun, notEnforced].some((text) => problem.includes(text));
+  return problems.some(isProof) && stateOf(before) === stateOf(after);
 }
 
 function problemsIn(sections: readonly Section[]): string[] {

@@ -5,6 +5,8 @@ import { follow } from '../follow.ts';
 import { mapLimited } from '../../base/map-limited.ts';
 import { shortName } from '../model.ts';
 import { percent } from '../paths.ts';
+import { nameRulings } from '../policy.ts';
+import { listSome } from '../../output/units.ts';
 import { pathTo, type TraceEndpoint } from '../trace-path.ts';
 import { retirementTest } from '../workloads.ts';
 import { pairsOf, type Pair } from './pairs.ts';
@@ -21,37 +23,41 @@ interface Probed {
   readonly result: PairResult;
 }
 
+const pairsListedMax = 3;
 const samples = { first: 10, again: 50 };
 
 /** Probes every container on an overlay network from each other host, with small and full-size packets. */
 export async function checkContainers({
   agents,
   workloads,
-}: CheckContext): Promise<{ pairs: PairResult[]; findings: Finding[] }> {
-  const findings: Finding[] = [];
-  const batches = await mapLimited(
-    pairsOf(agents.topology, retirementTest(workloads)),
-    concurrentHosts,
-    async ({ source, pairs }) => {
-      try {
-        const first = await probePairs(agents, source, pairs, samples.first);
-        // A task that has just started may not have been known on every host.
-        const again = await probePairs(
-          agents,
-          source,
-          pairs.filter((_, index) => !isClean(first[index])),
-          samples.again,
-        );
-        return first.map((result): Probed => ({
-          source,
-          result: isClean(result) ? result : (again.shift() ?? result),
-        }));
-      } catch (error) {
-        findings.push(failedToTest(`paths from ${shortName(source.container)}`, error, [source.container]));
-        return [];
-      }
+}: CheckContext): Promise<{ pairs: PairResult[]; denied: number; findings: Finding[] }> {
+  const { batches: planned, denied } = pairsOf(agents.topology, retirementTest(workloads), agents.judge);
+  const findings = Array.from(
+    Map.groupBy(denied, ({ rulings }) => nameRulings(rulings)),
+    ([rules, pairs]): Finding => {
+      const ends = new Set(pairs.map(({ from, to }) => `${shortName(from.container)} to ${shortName(to.container)}`));
+      return { level: 'denied', message: `ping from ${listSome([...ends], pairsListedMax)}: ${rules}` };
     },
   );
+  const batches = await mapLimited(planned, concurrentHosts, async ({ source, pairs }) => {
+    try {
+      const first = await probePairs(agents, source, pairs, samples.first);
+      // A task that has just started may not have been known on every host.
+      const again = await probePairs(
+        agents,
+        source,
+        pairs.filter((_, index) => !isClean(first[index])),
+        samples.again,
+      );
+      return first.map((result): Probed => ({
+        source,
+        result: isClean(result) ? result : (again.shift() ?? result),
+      }));
+    } catch (error) {
+      findings.push(failedToTest(`paths from ${shortName(source.container)}`, error, [source.container]));
+      return [];
+    }
+  });
   const probed = batches.flat();
   const faulty = probed.filter(({ result }) => symptomOf(result) !== undefined);
   const groups = Map.groupBy(faulty, ({ result: { network, from, to } }) =>
@@ -59,7 +65,7 @@ export async function checkContainers({
   );
   const examples = [...groups.values()].flatMap((group) => group.slice(0, 1)).slice(0, tracesMax);
   findings.push(...(await Promise.all(examples.map((example) => investigate(agents, example)))).flat());
-  return { pairs: probed.map(({ result }) => result), findings };
+  return { pairs: probed.map(({ result }) => result), denied: denied.length, findings };
 }
 
 async function probePairs(

@@ -1,22 +1,23 @@
 import type { Paint } from '../../output/paint.ts';
-import { alignColumns } from '../../output/table.ts';
+import { alignColumns, fitTable, type Column } from '../../output/table.ts';
 import { shortName } from '../model.ts';
 import { percent, type HostPath } from '../paths.ts';
 import { symptomOf } from './containers.ts';
 import type { CheckReport } from './run-check.ts';
-import type { Finding } from './section.ts';
+import type { Finding, Section } from './section.ts';
 
 const matrixHostsMax = 10;
+const sectionColumns: readonly Column<Section>[] = [
+  { title: 'TEST', value: ({ name }) => name },
+  { title: 'RESULT', value: ({ summary }) => summary },
+];
 
-export function drawCheck(report: CheckReport, paint: Paint): string[] {
+export function drawCheck(report: CheckReport, paint: Paint, width = Infinity): string[] {
   const blocks = [
     drawPairs(report, paint),
     drawMatrix(report.paths, false, paint),
     drawMatrix(report.paths, true, paint),
-    alignColumns(
-      ['TEST', 'RESULT'],
-      report.sections.map(({ name, summary }) => [name, summary]),
-    ),
+    fitTable(sectionColumns, report.sections, width || 80),
     drawFindings(report, paint),
   ];
   return blocks.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1);
@@ -29,14 +30,16 @@ export function drawFindings({ sections }: CheckReport, paint: Paint): string[] 
     ...new Set(all.filter(({ level }) => level === wanted).map(({ message }) => message)),
   ];
   return [
+    ...messages('denied').map((message) => `denied by policy: ${message}`),
     ...messages('untested').map((message) => `not tested: ${message}`),
     ...messages('warning').map((message) => paint('yellow', `warning: ${message}`)),
     ...messages('problem').map((message) => paint('red', `✗ ${message}`)),
   ];
 }
 
-function drawPairs({ pairs, passed }: CheckReport, paint: Paint): string[] {
-  if (pairs.length === 0) return passed ? ['no overlay network has containers on more than one host'] : [];
+function drawPairs({ pairs, passed, deniedPairs = 0 }: CheckReport, paint: Paint): string[] {
+  if (pairs.length === 0)
+    return passed && deniedPairs === 0 ? ['no overlay network has containers on more than one host'] : [];
   const networks = new Set(pairs.map(({ network }) => network)).size;
   const total = `${pairs.length} paths between containers on different hosts, on ${networks} ${networks === 1 ? 'network' : 'networks'}`;
   const rows = pairs.flatMap((pair) => {

@@ -1,15 +1,38 @@
 import { isIP } from 'node:net';
 import type { Node, ProbeTarget } from '../../../proto/model/index.ts';
-import { explainUnknownName } from '../explain-name.ts';
-import { follow } from '../follow.ts';
+import { isLossy } from '../../../proto/model/path-health.ts';
 import { mapLimited } from '../../base/map-limited.ts';
-import { hostNamed, shortName } from '../model.ts';
+import type { Agents } from '../agents.ts';
+import type { Diagnosis } from '../causes.ts';
+import { explainUnknownName } from '../explain-name.ts';
+import { explainBlackHole } from '../explain.ts';
+import { follow, testHandshakes } from '../follow.ts';
+import { hostNamed, localAddress, shortName } from '../model.ts';
+import { describeLoss } from '../paths.ts';
 import { preferIpv4 } from '../resolve.ts';
 import { hostEndpoint, parseTarget, pathTo, type TraceEndpoint } from '../trace-path.ts';
 import { retirementTest } from '../workloads.ts';
-import { concurrentHosts, failedToTest, type CheckContext, type Finding, type Section } from './section.ts';
+import { concurrentHosts, failedToTest, ruledOut, type CheckContext, type Finding, type Section } from './section.ts';
+import { repliesUntested, testTcpQuality } from './tcp-quality.ts';
 
 const qualityUntested = 'full-size packets and loss of outbound traffic';
+const echoSamples = 100;
+
+/** The test of one host. */
+interface Test {
+  readonly agents: Agents;
+  /** Its containers that have a route out. */
+  readonly sources: readonly [TraceEndpoint, ...TraceEndpoint[]];
+  /** What the test leaves out is added to it. */
+  readonly untested: Set<string>;
+}
+
+interface Verdict {
+  readonly source: TraceEndpoint;
+  readonly finding?: Finding | undefined;
+  /** Loss and packet size were tested in both directions. */
+  readonly isMeasured?: boolean;
+}
 
 /**
  * Tests forwarding and masquerading from one container on each host. Without a `destination` it connects to another node, so that
@@ -20,86 +43,140 @@ export async function checkOutbound(
   nodes: readonly Node[],
   destination: string | undefined,
 ): Promise<Section> {
-  const sources = sourcesOf(context);
   const untested = new Set<string>();
-  const verdicts = await mapLimited(sources, concurrentHosts, async (source) => {
-    const subject = `outbound traffic from ${shortName(source.container)} on ${source.host}`;
-    const containers = [source.container];
+  const subjectOf = ({ container, host }: TraceEndpoint): string =>
+    `outbound traffic from ${shortName(container)} on ${host}`;
+  const verdicts = await mapLimited(sourcesOf(context), concurrentHosts, async (sources): Promise<Verdict> => {
+    const test = { agents: context.agents, sources, untested };
     try {
-      const finding = await (destination === undefined
-        ? testOtherNode(context, source, nodes)
-        : testDestination(context, source, destination, untested));
-      if (finding === undefined && destination === undefined) untested.add(qualityUntested);
-      return finding === undefined ? [] : [{ ...finding, message: `${subject}: ${finding.message}`, containers }];
+      const verdict = await (destination === undefined
+        ? testOtherNode(test, nodes)
+        : testDestination(test, context, destination));
+      const { source, finding } = verdict;
+      if (finding === undefined) return verdict;
+      const message = `${subjectOf(source)}: ${finding.message}`;
+      return { source, finding: { ...finding, message, containers: [source.container] } };
     } catch (error) {
-      return [failedToTest(subject, error, containers)];
+      const [source] = sources;
+      return { source, finding: failedToTest(subjectOf(source), error, [source.container]) };
     }
   });
-  const findings = verdicts.flat();
-  const tested = sources.length - findings.filter(({ level }) => level === 'untested').length;
-  const summary = `containers on ${sources.length - findings.length} of ${tested} nodes reach ${destination ?? 'another node; use --outbound to test further'}`;
+  const findings = verdicts.flatMap(({ finding }) => finding ?? []);
+  const tested = verdicts.length - findings.filter(({ level }) => level === 'untested' || level === 'denied').length;
+  const measured = verdicts.filter(({ isMeasured }) => isMeasured).length;
+  const reach = `containers on ${verdicts.length - findings.length} of ${tested} nodes reach ${destination ?? 'another node'}`;
+  const summary = `${reach}, ${measured} tested with full-size packets${destination === undefined ? '; use --outbound to test further' : ''}`;
   const notes = [...untested].map((message): Finding => ({ level: 'untested', message }));
   return { name: 'outbound', summary: tested === 0 ? 'not tested' : summary, findings: [...findings, ...notes] };
 }
 
-function sourcesOf({ agents, hosts, workloads }: CheckContext): TraceEndpoint[] {
+function sourcesOf({ agents, hosts, workloads }: CheckContext): Test['sources'][] {
   const isRetiring = retirementTest(workloads);
-  return hosts.flatMap((host) => {
+  return hosts.flatMap((host): Test['sources'][] => {
     const { containers = [], networks = [] } = hostNamed(agents.topology, host) ?? {};
     const bridges = new Set(
       networks.filter(({ driver, internal }) => driver === 'bridge' && !internal).map(({ id }) => id),
     );
-    const found = containers.find(
-      ({ name, devices }) => !isRetiring(name) && devices.some(({ networkId }) => bridges.has(networkId)),
-    );
-    return found === undefined ? [] : [{ host, containerId: found.id, container: found.name }];
+    const [first, ...others] = containers
+      .filter(({ name, devices }) => !isRetiring(name) && devices.some(({ networkId }) => bridges.has(networkId)))
+      .map(({ id, name }) => ({ host, containerId: id, container: name }));
+    return first === undefined ? [] : [[first, ...others]];
   });
 }
 
-async function testOtherNode(
-  { agents }: CheckContext,
-  source: TraceEndpoint,
-  nodes: readonly Node[],
-): Promise<Finding | undefined> {
+/** A container whose policy allows the connection. If there is none, `finding` says so. */
+function chooseSource({ agents, sources }: Test, { address, port }: ProbeTarget): Verdict {
+  const objection = (from: TraceEndpoint): Finding | undefined =>
+    ruledOut(agents.judge({ from, sender: '', address, network: { driver: '' } }, port));
+  const source = sources.find((each) => objection(each) === undefined) ?? sources[0];
+  return { source, finding: objection(source) };
+}
+
+/** Operators may keep containers away from the nodes on purpose. */
+function nodeFinding({ cause, reason }: Diagnosis): Finding {
+  return { level: cause === 'user-rule' || cause === 'no-route' ? 'warning' : 'problem', message: reason };
+}
+
+async function testOtherNode(test: Test, nodes: readonly Node[]): Promise<Verdict> {
+  const { agents, sources, untested } = test;
+  const { topology } = agents;
   const others = nodes.filter(
-    ({ description, status }) => description.hostname !== source.host && status.state === 'READY',
+    ({ description, status }) => description.hostname !== sources[0].host && status.state === 'READY',
   );
   const other = others.find(({ manager }) => manager?.address) ?? others[0];
-  const untested: Finding = {
+  const noNode: Finding = {
     level: 'untested',
     message: 'no other node answers its host; name a destination with --outbound',
   };
-  if (other === undefined) return untested;
-  const target: ProbeTarget = { address: other.status.address, port: parseTarget(other.manager?.address ?? '').port };
-  if ((await agents.probe(source, target)).outcome === 'answered') return undefined;
-  if ((await agents.probe(hostEndpoint(source.host), target)).outcome !== 'answered') return untested;
-  const { cause, reason } = await follow(agents, pathTo(agents.topology, source, target.address), target.port);
-  // Operators may keep containers away from the nodes on purpose.
-  return reason === undefined
-    ? undefined
-    : { level: cause === 'user-rule' || cause === 'no-route' ? 'warning' : 'problem', message: reason };
+  if (other === undefined) return { source: sources[0], finding: noNode };
+  const target = { address: other.status.address, port: parseTarget(other.manager?.address ?? '').port };
+  const { source, finding } = chooseSource(test, target);
+  if (finding !== undefined) return { source, finding };
+  if ((await agents.probe(source, target)).outcome !== 'answered') {
+    if ((await agents.probe(hostEndpoint(source.host), target)).outcome !== 'answered')
+      return { source, finding: noNode };
+    const { cause = 'unknown', reason } = await follow(agents, pathTo(topology, source, target.address), target.port);
+    if (reason !== undefined) return { source, finding: nodeFinding({ cause, reason }) };
+  }
+  if (target.port === 0) return testWithEchoes(test, source, target.address);
+  const { hostname } = other.description;
+  const server = { ...hostEndpoint(hostname), address: localAddress(topology, hostname, target.address) };
+  const { fault, untested: gap } = await testTcpQuality(agents, { from: source, ...target, servers: [server] });
+  if (gap !== undefined) untested.add(`${qualityUntested}: ${gap}`);
+  return { source, finding: fault && nodeFinding(fault), isMeasured: gap === undefined };
 }
 
-/** Adds what it leaves out to `untested`. */
-async function testDestination(
-  { agents, workloads }: CheckContext,
-  from: TraceEndpoint,
-  destination: string,
-  untested: Set<string>,
-): Promise<Finding | undefined> {
+/** A worker listens on no port. Its firewall may limit the rate or size of echo requests, so a fault is only a warning. */
+async function testWithEchoes({ agents, untested }: Test, source: TraceEndpoint, address: string): Promise<Verdict> {
+  for (let attempt = 1; ; attempt++) {
+    const { quality } = await agents.probe(source, { address, port: 0, samples: echoSamples });
+    if (quality === undefined || (!isLossy(quality) && quality.droppedBytes === undefined)) {
+      if (quality?.mtu === undefined) untested.add(qualityUntested);
+      return { source, isMeasured: quality?.mtu !== undefined };
+    }
+    if (attempt === 1) continue;
+    const reason = isLossy(quality) ? describeLoss(quality) : explainBlackHole(quality).reason;
+    return { source, finding: { level: 'warning', message: `${reason}, unless ${address} limits ICMP echo` } };
+  }
+}
+
+async function testDestination(test: Test, { workloads }: CheckContext, destination: string): Promise<Verdict> {
+  const { agents, sources, untested } = test;
   const { topology } = agents;
   const { name, port } = parseTarget(destination);
-  const resolved = isIP(name) === 0 ? await agents.resolve(from, name) : [name];
+  const resolved = isIP(name) === 0 ? await agents.resolve(sources[0], name) : [name];
   const [address] = preferIpv4(resolved).addresses;
+  const problem = (source: TraceEndpoint, message: string): Verdict => ({
+    source,
+    finding: { level: 'problem', message },
+  });
   if (address === undefined) {
+    const [from] = sources;
     const [resolver] = (await agents.audit(from, name)).resolvers;
-    return { level: 'problem', message: explainUnknownName({ topology, workloads, from, name }, resolver) };
+    return problem(from, explainUnknownName({ topology, workloads, from, name }, resolver));
   }
   for (const other of resolved) if (other !== address) untested.add(`outbound traffic to ${other}`);
-  const { reason, quality } = await follow(agents, pathTo(topology, from, address), port);
-  if (reason !== undefined) return { level: 'problem', message: reason };
-  if (quality === undefined) untested.add(qualityUntested);
-  else if (quality.mtu === undefined || quality.droppedBytes !== undefined)
-    untested.add(`full-size packets of outbound traffic: ${name} does not answer large echo requests`);
-  return undefined;
+  const { source, finding } = chooseSource(test, { address, port });
+  if (finding !== undefined) return { source, finding };
+  const path = pathTo(topology, source, address);
+  const { cause, reason, quality, policy = [] } = await follow(agents, path, port);
+  if (cause === 'policy') return { source, finding: ruledOut(policy) };
+  if (reason !== undefined) return problem(source, reason);
+  const hasEchoed = quality?.mtu !== undefined && quality.droppedBytes === undefined;
+  if (port === 0) {
+    if (!hasEchoed) untested.add(`full-size packets of outbound traffic: ${name} does not answer large echo requests`);
+    return { source, isMeasured: hasEchoed };
+  }
+  const { fault, untested: gap } = await testTcpQuality(agents, { from: source, address, port, servers: [] });
+  // Other systems may limit the rate at which they answer keep-alives.
+  if (fault !== undefined && (fault.cause !== 'loss' || (await testHandshakes(agents, path, port)) === 'lossy'))
+    return problem(source, fault.reason);
+  if (fault !== undefined) untested.add(`loss of outbound traffic: ${name} answers only some keep-alive probes`);
+  else if (!hasEchoed)
+    untested.add(
+      gap === repliesUntested
+        ? `full-size replies to outbound traffic: ${name} does not answer large echo requests`
+        : `${qualityUntested}: ${gap}`,
+    );
+  return { source, isMeasured: hasEchoed };
 }

@@ -1,4 +1,5 @@
-import { networksOf, observationOf, type Topology } from '../model.ts';
+import { networksOf, observationOf, withoutPrefix, type Topology } from '../model.ts';
+import { isDenied, withOutcome, type Judge, type ProbePath, type Ruling } from '../policy.ts';
 import type { TraceEndpoint } from '../trace-path.ts';
 
 interface End {
@@ -20,25 +21,69 @@ export interface ProbeBatch {
   readonly pairs: readonly Pair[];
 }
 
-/** On each overlay network one container of every host probes all those on other hosts, which exercises every FDB entry. */
-export function pairsOf(topology: Topology, isRetiring: (container: string) => boolean): ProbeBatch[] {
-  const overlays = networksOf(topology).filter(({ vni }) => vni > 0);
-  return overlays.flatMap(({ id, name, attachments }) =>
-    topology.hosts.flatMap((host): ProbeBatch[] => {
-      const seen = observationOf(host);
-      const source = seen?.containers.find(
-        (each) =>
-          !isRetiring(each.name) &&
-          each.devices.some(({ networkId, addresses }) => networkId === id && addresses.length > 0),
-      );
-      if (source === undefined) return [];
-      const from = { host: host.name, container: source.name };
-      const pairs = attachments
-        .filter((attachment) => attachment.host !== host.name && !isRetiring(attachment.container))
-        .flatMap(({ host: other, container, addresses }) =>
-          addresses.map((address) => ({ network: name, from, to: { host: other, container }, address })),
-        );
-      return pairs.length === 0 ? [] : [{ source: { ...from, containerId: source.id }, pairs }];
-    }),
+/** One address of a container on an overlay network. */
+export interface Member extends TraceEndpoint {
+  readonly address: string;
+}
+
+export function membersOf(
+  topology: Topology,
+  isRetiring: (container: string) => boolean,
+): { network: string; members: Member[] }[] {
+  const all = topology.hosts.flatMap((host) =>
+    (observationOf(host)?.containers ?? []).flatMap(({ id: containerId, name: container, devices }) =>
+      (isRetiring(container) ? [] : devices).flatMap(({ networkId, addresses }) =>
+        addresses.map((address) => ({
+          networkId,
+          host: host.name,
+          containerId,
+          container,
+          address: withoutPrefix(address),
+        })),
+      ),
+    ),
   );
+  const byNetwork = Map.groupBy(all, ({ networkId }) => networkId);
+  return networksOf(topology)
+    .filter(({ vni }) => vni > 0)
+    .map(({ id, name }) => ({ network: name, members: byNetwork.get(id) ?? [] }));
+}
+
+export function pathBetween(from: Member, to: Member): ProbePath {
+  return { from, to, sender: from.address, address: to.address, network: { driver: 'overlay' } };
+}
+
+/**
+ * On each overlay network one container of every host probes all those on other hosts, which exercises every FDB entry. Where a
+ * policy denies that, another container of the host takes over. `denied` has the pairs for which there is none.
+ */
+export function pairsOf(
+  topology: Topology,
+  isRetiring: (container: string) => boolean,
+  judge: Judge,
+): { batches: ProbeBatch[]; denied: (Pair & { rulings: Ruling[] })[] } {
+  const batches = new Map<string, { source: TraceEndpoint; pairs: Pair[] }>();
+  const denied: (Pair & { rulings: Ruling[] })[] = [];
+  const endOf = ({ host, container }: Member): End => ({ host, container });
+  for (const { network, members } of membersOf(topology, isRetiring)) {
+    for (const [host, local] of Map.groupBy(members, (member) => member.host)) {
+      const byFamily = Map.groupBy(local, ({ address }) => address.includes(':'));
+      for (const to of members.filter((member) => member.host !== host)) {
+        const sources = byFamily.get(to.address.includes(':')) ?? local;
+        const allowed = sources.find((each) => !isDenied(judge(pathBetween(each, to), 0)));
+        const from = allowed ?? sources[0];
+        if (from === undefined) continue;
+        const pair = { network, from: endOf(from), to: endOf(to), address: to.address };
+        if (allowed === undefined) {
+          denied.push({ ...pair, rulings: withOutcome(judge(pathBetween(from, to), 0), 'denied') });
+          continue;
+        }
+        const key = `${network} ${from.containerId}`;
+        const batch = batches.get(key) ?? { source: { ...pair.from, containerId: from.containerId }, pairs: [] };
+        batch.pairs.push(pair);
+        batches.set(key, batch);
+      }
+    }
+  }
+  return { batches: [...batches.values()], denied };
 }

@@ -1,10 +1,22 @@
 import type { ObservedPort } from '../../../proto/model/index.ts';
+import { partyOfService } from '../../../proto/model/policy.ts';
 import type { Trace } from '../draw-trace.ts';
 import { followAll } from '../follow.ts';
 import { mapLimited } from '../../base/map-limited.ts';
-import { hostNamed } from '../model.ts';
-import { hostEndpoint, pathTo } from '../trace-path.ts';
-import { concurrentHosts, failedToTest, tracesMax, type CheckContext, type Finding, type Section } from './section.ts';
+import { hostNamed, localAddress } from '../model.ts';
+import { explainPolicy, type Ruling } from '../policy.ts';
+import { candidatesOf, type Candidate } from '../published-path.ts';
+import { hostEndpoint, pathTo, type TracePath } from '../trace-path.ts';
+import {
+  concurrentHosts,
+  failedToTest,
+  ruledOut,
+  tracesMax,
+  type CheckContext,
+  type Finding,
+  type Section,
+} from './section.ts';
+import { testTcpQuality } from './tcp-quality.ts';
 
 interface PortTest {
   readonly host: string;
@@ -17,13 +29,14 @@ interface PortTest {
 
 /** A published port picks its backend at random. */
 const connections = { perBackend: 8, max: 24 };
+const measuring = { portsPerHostMax: 8, backendsMax: 8, concurrent: 8 };
 
 /** Connects to every published TCP port on every node. */
 export async function checkPublishedPorts(context: CheckContext): Promise<Section> {
   const { agents, hosts } = context;
   const findings: Finding[] = [];
   const portsOf = (host: string): readonly ObservedPort[] => hostNamed(agents.topology, host)?.publishedPorts ?? [];
-  const tests = hosts.flatMap((host, index) => {
+  const all = hosts.flatMap((host, index) => {
     const own = agents.topology.hosts.find(({ name }) => name === host)?.address || '127.0.0.1';
     const next = hosts[(index + 1) % hosts.length] ?? host;
     return portsOf(host)
@@ -33,17 +46,24 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
         const isRemote = next !== host && (hostIp === '' || hostIp === own);
         return isRemote
           ? { host, client: next, address: own, port, backends }
-          : { host, client: host, address: hostIp || localAddress(context, host, own), port, backends };
+          : { host, client: host, address: hostIp || localAddress(agents.topology, host, own), port, backends };
       });
   });
-  let answered = 0;
+  const objections = all.map((test) => ({ test, finding: ruledOut(rulingsOf(context, test)) }));
+  const tests = objections.flatMap(({ test, finding }) => (finding === undefined ? test : []));
+  const closed = objections.flatMap(({ test, finding }) => (finding === undefined ? [] : { test, finding }));
+  findings.push(
+    ...(await mapLimited(closed, concurrentHosts, ({ test, finding }) => testClosed(context, test, finding))),
+  );
+  const denied = findings.filter(({ level }) => level === 'denied').length;
+  const working = new Set<PortTest>();
   const failures = await mapLimited(
     [...Map.groupBy(tests, ({ client }) => client)],
     concurrentHosts,
     async ([client, own]) => {
       try {
         const failed = await failingTests(context, client, own);
-        answered += own.length - failed.length;
+        for (const test of own) if (!failed.includes(test)) working.add(test);
         return failed;
       } catch (error) {
         findings.push(failedToTest(`published ports from ${client}`, error));
@@ -54,16 +74,23 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
   const verdicts = await mapLimited([...failures.flat().entries()], concurrentHosts, ([index, test]) =>
     investigate(context, test, index < tracesMax),
   );
-  answered += verdicts.filter((verdict) => verdict === undefined).length;
-  findings.push(...verdicts.flatMap((verdict) => verdict ?? []));
+  for (const [index, test] of failures.flat().entries()) if (verdicts[index] === undefined) working.add(test);
+  const { measured, findings: degraded } = await measure(
+    context,
+    tests.filter((test) => working.has(test)),
+  );
+  findings.push(...verdicts.flatMap((verdict) => verdict ?? []), ...degraded);
   const others = new Set(
     hosts.flatMap(portsOf).flatMap(({ protocol, port }) => (protocol === 'tcp' ? [] : `${port}/${protocol}`)),
   );
   if (others.size > 0)
     findings.push({ level: 'untested', message: `published ports other than TCP: ${[...others].join(', ')}` });
-  if (answered > 0) findings.push({ level: 'untested', message: 'full-size packets and loss through published ports' });
-  const summary = `${answered} of ${tests.length} accept connections${hosts.length === 1 ? ' from the host itself' : ''}`;
-  return { name: 'published ports', summary: tests.length === 0 ? 'none to test' : summary, findings };
+  const accepted = `${working.size} of ${tests.length} accept connections${hosts.length === 1 ? ' from the host itself' : ''}`;
+  const summary = [
+    ...(tests.length === 0 ? [] : [`${accepted}, ${measured} pass full-size packets`]),
+    ...(denied === 0 ? [] : [`${denied} denied by policy`]),
+  ];
+  return { name: 'published ports', summary: summary.join(', ') || 'none to test', findings };
 }
 
 /** Connects in rounds, so that a small listen queue does not overflow. */
@@ -82,10 +109,78 @@ async function failingTests({ agents }: CheckContext, client: string, tests: rea
   return [...failed];
 }
 
-/** A node behind 1:1 NAT may be unable to reach its own advertised address. */
-function localAddress({ agents }: CheckContext, host: string, address: string): string {
-  const addresses = hostNamed(agents.topology, host)?.addresses ?? [];
-  return addresses.includes(address) ? address : (addresses[0] ?? '127.0.0.1');
+function candidatesFor(
+  { agents: { topology } }: CheckContext,
+  test: PortTest,
+): { path: TracePath; candidates: Candidate[] } {
+  const path = pathTo(topology, hostEndpoint(test.client), test.address);
+  return { path, candidates: candidatesOf(topology, path, test.port) };
+}
+
+/** All backends of a port belong to one service. */
+function rulingsOf(context: CheckContext, test: PortTest): Ruling[] {
+  if (!context.workloads.services.some((service) => partyOfService(service).policy)) return [];
+  const {
+    path,
+    candidates: [backend],
+  } = candidatesFor(context, test);
+  return backend === undefined ? [] : context.agents.judge({ ...path, to: backend.to, published: backend }, test.port);
+}
+
+/** For a port that its service's policy closes to the client, or would close. */
+async function testClosed(context: CheckContext, test: PortTest, finding: Finding): Promise<Finding> {
+  const { client, host, address, port } = test;
+  const subject = `port ${port} on ${host}`;
+  try {
+    const result =
+      finding.level === 'denied' ? await context.agents.probe(hostEndpoint(client), { address, port }) : undefined;
+    if (result?.outcome !== 'answered')
+      return { ...finding, message: `port ${port} from the nodes: ${finding.message}` };
+    const leak = explainPolicy(rulingsOf(context, test), true);
+    return leak === undefined
+      ? { level: 'untested', message: `${subject}: it admits ${client}, which may have an allowed address` }
+      : { level: 'problem', message: `${subject}, from ${client}: ${leak.reason}` };
+  } catch (error) {
+    return failedToTest(subject, error);
+  }
+}
+
+/** Tests loss and packet size. In a large cluster, the nodes share out the ports. */
+async function measure(
+  context: CheckContext,
+  working: readonly PortTest[],
+): Promise<{ measured: number; findings: Finding[] }> {
+  const chosen = [...Map.groupBy(working, ({ host }) => host).values()].flatMap((own, index) => {
+    const start = (index * measuring.portsPerHostMax) % own.length;
+    return [...own.slice(start), ...own.slice(0, start)].slice(0, measuring.portsPerHostMax);
+  });
+  const gap = (detail: string): Finding => ({
+    level: 'untested',
+    message: `full-size packets and loss through ${detail}`,
+  });
+  let faults = 0;
+  const verdicts = await mapLimited(chosen, measuring.concurrent, async (test): Promise<Finding | undefined> => {
+    const { client, host, address, port } = test;
+    if (faults >= tracesMax) return gap(`further published ports, after ${tracesMax} faults`);
+    const { candidates } = candidatesFor(context, test);
+    const servers = candidates
+      .slice(0, measuring.backendsMax)
+      .map(({ to, taskAddress }) => ({ ...to, address: taskAddress }));
+    try {
+      const route = { from: hostEndpoint(client), entry: host, address, port, servers };
+      const { fault, containers = [], untested } = await testTcpQuality(context.agents, route);
+      if (fault === undefined) return untested === undefined ? undefined : gap(`port ${port}: ${untested}`);
+      faults += 1;
+      const level = fault.cause === 'user-rule' ? 'warning' : 'problem';
+      return { level, message: `port ${port} on ${host}, from ${client}: ${fault.reason}`, containers };
+    } catch (error) {
+      return failedToTest(`port ${port} on ${host}`, error);
+    }
+  });
+  const findings = verdicts.flatMap((verdict) => verdict ?? []);
+  const measured = chosen.length - findings.length;
+  if (chosen.length < working.length) findings.push(gap(`more than ${measuring.portsPerHostMax} ports of a node`));
+  return { measured, findings };
 }
 
 /** Undefined if the port works after all. */
@@ -100,7 +195,7 @@ async function investigate(
     ports.some((each) => each.protocol === 'TCP' && each.publishedPort === port),
   );
   const about = service === undefined ? {} : { serviceId: service.id };
-  const local = client === host ? address : localAddress(context, host, address);
+  const local = client === host ? address : localAddress(agents.topology, host, address);
   const worksLocally = async (): Promise<boolean> =>
     (await agents.probe(hostEndpoint(host), { address: local, port })).outcome === 'answered';
   const trace = async (from: string, to: string): Promise<Trace | undefined> =>

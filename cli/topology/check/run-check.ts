@@ -9,6 +9,7 @@ import { checkContainers, symptomOf, type PairResult } from './containers.ts';
 import { checkHosts, checkServices } from './hosts.ts';
 import { checkNodePaths } from './node-paths.ts';
 import { checkOutbound } from './outbound.ts';
+import { checkPolicies } from './policies.ts';
 import { checkPublishedPorts } from './published-ports.ts';
 import type { Finding, Section } from './section.ts';
 
@@ -17,6 +18,8 @@ export interface CheckReport {
   readonly sections: readonly Section[];
   readonly paths: readonly HostPath[];
   readonly pairs: readonly PairResult[];
+  /** The number of further pairs, which a policy keeps from being probed. */
+  readonly deniedPairs?: number;
 }
 
 const runsMax = 3;
@@ -43,12 +46,13 @@ async function checkOnce(
   const nodes = context.hasManager ? await (await context.control()).list('NODE') : [];
   const startedAtMs = Date.now();
   const hosts = topology.hosts.map(({ name }) => name).filter((name) => supportsDiagnosis(topology, name));
-  const check = { agents: new Agents(context, topology), workloads, hosts };
+  const check = { agents: new Agents(context, topology, workloads), workloads, hosts };
   const [{ paths, ...nodePaths }, containers, ...others] = await Promise.all([
     checkNodePaths(check),
     checkContainers(check),
     checkPublishedPorts(check),
     checkOutbound(check, nodes, outbound),
+    checkPolicies(check),
     checkHosts(check),
   ]);
   const isFaulty = (pair: PairResult): boolean => symptomOf(pair) !== undefined;
@@ -74,10 +78,14 @@ async function checkOnce(
   };
   const faulty = pairs.filter(isFaulty).length;
   const fullSize = pairs.filter((pair) => !isFaulty(pair) && pair.quality?.mtu !== undefined).length;
+  const { denied } = containers;
   const summary =
-    pairs.length === 0
-      ? 'none to test'
-      : `${pairs.length - faulty} of ${pairs.length} work, ${fullSize} tested with full-size packets`;
+    [
+      ...(pairs.length === 0
+        ? []
+        : [`${pairs.length - faulty} of ${pairs.length} work, ${fullSize} tested with full-size packets`]),
+      ...(denied === 0 ? [] : [`${denied} denied by policy`]),
+    ].join(', ') || 'none to test';
   const sections = [
     nodePaths,
     { name: 'container paths', summary, findings: containers.findings },
@@ -85,7 +93,7 @@ async function checkOnce(
     checkServices(check),
   ].map((section) => ({ ...section, findings: section.findings.flatMap(discount) }));
   const passed = faulty === 0 && !sections.some(hasProblem);
-  return { passed, sections, paths, pairs, remaining };
+  return { passed, sections, paths, pairs, ...(denied > 0 && { deniedPairs: denied }), remaining };
 }
 
 const hasProblem = ({ findings }: Pick<Section, 'findings'>): boolean =>

@@ -1,10 +1,11 @@
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Agents } from '../agents.ts';
+import { nameRulings, withOutcome, type Ruling } from '../policy.ts';
 import type { Workloads } from '../workloads.ts';
 
 export interface Finding {
-  /** Only a `problem` fails the check. A `warning` may be intended, and `untested` says what is not known. */
-  readonly level: 'problem' | 'warning' | 'untested';
+  /** Only a `problem` fails the check. A `warning` may be intended, `denied` by a policy is, and `untested` says what is not known. */
+  readonly level: 'problem' | 'warning' | 'denied' | 'untested';
   readonly message: string;
   /** The containers and the service involved. A finding is void if they were being replaced. */
   readonly containers?: readonly string[];
@@ -28,6 +29,13 @@ export interface CheckContext {
 export const concurrentHosts = 16;
 /** Each section traces this many of its failures to their cause, and lists the rest. */
 export const tracesMax = 6;
+
+/** Why a connection is no test of the network. In audit mode it would pass, but be reported as if an application had made it. */
+export function ruledOut(rulings: readonly Ruling[]): Finding | undefined {
+  const [denied, audited] = [withOutcome(rulings, 'denied'), withOutcome(rulings, 'audited')];
+  if (denied.length > 0) return { level: 'denied', message: nameRulings(denied) };
+  return audited.length === 0 ? undefined : { level: 'untested', message: `${nameRulings(audited)} would deny it` };
+}
 
 export const notRun = 'the test could not run';
 

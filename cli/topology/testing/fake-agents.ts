@@ -1,9 +1,10 @@
 import type { HostAudit, ProbeResult, ProbeTarget } from '../../../proto/model/index.ts';
 import { Context } from '../../context.ts';
 import type { Io } from '../../base/io.ts';
-import { Agents, type CaptureQuery, type Captures } from '../agents.ts';
-import type { Host } from '../model.ts';
+import { Agents, type CaptureQuery, type Captures, type TcpResult } from '../agents.ts';
+import { shortName, type Host } from '../model.ts';
 import type { TraceEndpoint } from '../trace-path.ts';
+import type { Workloads } from '../workloads.ts';
 
 const network = { id: 'net', name: 'net', driver: 'bridge', vni: 0, subnets: [], ports: [], remote: [] };
 
@@ -25,12 +26,21 @@ export function fakeHost(name: string, ...containers: string[]): Host {
 export class FakeAgents extends Agents {
   readonly silent = new Set<string>();
 
-  constructor(hosts: readonly Host[]) {
-    super(new Context({} as Io), { hosts, services: {} });
+  /** The results of the next measurements. The last one repeats. */
+  tcp: TcpResult[] = [{}];
+  readonly probed: string[] = [];
+
+  constructor(hosts: readonly Host[], workloads?: Workloads) {
+    super(new Context({} as Io), { hosts, services: {} }, workloads);
   }
 
-  override async probeAll({ host }: TraceEndpoint, targets: readonly ProbeTarget[]): Promise<ProbeResult[]> {
+  override async probeAll({ host, container }: TraceEndpoint, targets: readonly ProbeTarget[]): Promise<ProbeResult[]> {
+    this.probed.push(...targets.map(({ address, port }) => `${shortName(container)} ${address} ${port}`));
     return targets.map(() => ({ outcome: this.silent.has(host) ? 'silent' : 'answered', tookMs: 1, localPort: 1 }));
+  }
+
+  override async measureTcp(): Promise<TcpResult> {
+    return (this.tcp.length > 1 ? this.tcp.shift() : this.tcp[0]) ?? {};
   }
 
   override async audit(): Promise<HostAudit> {

@@ -1,0 +1,91 @@
+import type { PathQuality } from '../../../proto/model/index.ts';
+import { isLossy } from '../../../proto/model/path-health.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
+import type { Agents, CaptureQuery, TcpResult, TcpRoute } from '../agents.ts';
+import { droppingRule, type Diagnosis } from '../causes.ts';
+import { explainBlackHole } from '../explain.ts';
+import { describeLoss } from '../paths.ts';
+
+export interface TcpVerdict {
+  /** Present if two connections showed the same fault. */
+  readonly fault?: Diagnosis;
+  /** The containers at the server's end. */
+  readonly containers?: readonly string[];
+  /** Present if there is no fault, but something is not known. */
+  readonly untested?: string;
+}
+
+/** A firewall trace holds only so many packets, and to confirm a black hole it must hold the large ones. */
+const samples = { loss: 100, size: 5 };
+/** A published port picks its backend at random, and a lossy path may also lose the handshake. */
+const connectionsMax = { first: 2, confirming: 12 };
+
+const hasFault = (quality: PathQuality | undefined): quality is PathQuality =>
+  quality !== undefined && (isLossy(quality) || quality.droppedBytes !== undefined);
+
+/** Tests loss and full-size packets inside a TCP connection, from the client and, if it is among `route.servers`, from the server. */
+export async function testTcpQuality(agents: Agents, route: TcpRoute): Promise<TcpVerdict> {
+  const measure = (token = agents.nextToken(), count = samples.loss): Promise<TcpResult> =>
+    agents.measureTcp(route, { token, samples: count, isEnough: hasFault });
+  try {
+    let first: TcpResult = {};
+    for (let count = 0; count < connectionsMax.first && !(first.requests ?? first.replies); count++)
+      first = await measure();
+    const suspected = faultOf(first);
+    if (suspected === undefined) return gapsOf(first);
+    for (let count = 0; count < connectionsMax.confirming; count++) {
+      const token = agents.nextToken();
+      const { result: next, captures } = await agents.capture(queriesFor(route, first, token), async () => ({
+        ...(await measure(token, suspected.cause === 'loss' ? samples.loss : samples.size)),
+        localPort: token,
+      }));
+      const fault = faultOf(next);
+      const containers = [first, next].flatMap(({ server }) => (server?.containerId ? server.container : []));
+      if (fault?.cause === suspected.cause) {
+        const rule = droppingRule(agents.topology, captures);
+        if (rule === undefined) return { fault, containers };
+        const cause = rule.cause === 'user-rule' ? rule.cause : fault.cause;
+        return { fault: { cause, reason: `${fault.reason}; ${rule.reason}` }, containers };
+      }
+      // A clean result from another backend says nothing about the one that failed.
+      const isSame = next.server?.containerId === first.server?.containerId;
+      if (fault === undefined && isSame && next.requests !== undefined) return gapsOf(next);
+    }
+    return { untested: 'the measurements disagree' };
+  } catch (error) {
+    if (toAppError(error).code !== 'notFound') throw error;
+    return { untested: 'an agent is too old, or the container has stopped' };
+  }
+}
+
+function faultOf({ requests, replies, server }: TcpResult): Diagnosis | undefined {
+  const quality = [replies, requests].find(hasFault);
+  if (quality === undefined) return undefined;
+  if (isLossy(quality)) return { cause: 'loss', reason: describeLoss(quality) };
+  const direction = quality === replies ? `replies from ${server?.host}` : 'requests';
+  return { cause: 'mtu', reason: `${explainBlackHole(quality).reason}, in ${direction}` };
+}
+
+export const repliesUntested = 'only requests were tested, not replies';
+
+function gapsOf({ requests, replies }: TcpResult): TcpVerdict {
+  if (requests === undefined) return { untested: 'the connection was reset, or keep-alive probes get no answer' };
+  if ([requests, replies ?? requests].some(({ mtu }) => mtu === undefined))
+    return { untested: 'the measurements disagree' };
+  return replies === undefined ? { untested: repliesUntested } : {};
+}
+
+/** Traces the firewalls of the hosts and containers at both ends, and of the node in between. */
+function queriesFor(
+  { from, entry, address }: TcpRoute,
+  { server }: TcpResult,
+  token: number,
+): Map<string, CaptureQuery> {
+  const ends = server === undefined ? [from] : [from, server];
+  return new Map(
+    [...ends.map(({ host }) => host), entry ?? from.host].map((host) => {
+      const container = ends.flatMap((end) => (end.host === host && end.containerId) || []);
+      return [host, { from: '', to: address, token, drops: true, container, peer: [] }];
+    }),
+  );
+}

@@ -1,0 +1,163 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { stackLabel } from '../../proto/model/stack.ts';
+import { decode, encode } from '../../proto/rpc/index.ts';
+import { isConfirmed } from './check/confirm.ts';
+import { checkContainers } from './check/containers.ts';
+import { checkOutbound } from './check/outbound.ts';
+import { checkPolicies } from './check/policies.ts';
+import { checkPublishedPorts } from './check/published-ports.ts';
+import type { CheckContext, Section } from './check/section.ts';
+import { drawTrace } from './draw-trace.ts';
+import { follow } from './follow.ts';
+import type { Host } from './model.ts';
+import { FakeAgents } from './testing/fake-agents.ts';
+import { findContainers, hostEndpoint, pathTo } from './trace-path.ts';
+
+/* The stack `shop`: `job` and `web` on host a, and `db` on host b, which publishes its port 5432 as 15432. */
+
+const names = ['job', 'web', 'db'] as const;
+type Name = (typeof names)[number];
+type Policies = Partial<Record<Name, Record<string, string>>>;
+
+const taskOf = (name: Name): string => name.padEnd(25, '0');
+const common = { ports: [], remote: [], virtualAddresses: [] };
+const networks = [
+  { id: 'net', name: 'shop', driver: 'overlay', vni: 7, subnets: ['10.0.1.0/24'], ...common },
+  { id: 'gw', name: 'gw', driver: 'bridge', vni: 0, subnets: ['172.18.0.0/16'], ...common },
+];
+
+function host(name: string, address: string, ...own: Name[]): Host {
+  const containers = own.map((service) => ({
+    id: service,
+    name: `shop_${service}.1.${taskOf(service)}`,
+    devices: Object.entries({ net: '10.0.1', gw: '172.18.0' }).map(([networkId, prefix]) => ({
+      name: '',
+      networkId,
+      mac: '',
+      up: true,
+      addresses: [`${prefix}.${names.indexOf(service) + 1}/24`],
+    })),
+  }));
+  const port = { protocol: 'tcp', hostIp: '', port: 15_432, targets: ['172.18.0.3:5432'] };
+  const publishedPorts = own.includes('db') ? [port] : [];
+  const seen = { nodeId: name, vtep: address, addresses: [address], networks, containers, publishedPorts };
+  return { name, address, seen: { ...seen, differences: [] } };
+}
+
+/** Every probe is answered, or none. */
+function shop(policies: Policies, answers: boolean): CheckContext & { agents: FakeAgents } {
+  const services = names.map((name) => {
+    const own = Object.entries(policies[name] ?? {}).map(([key, value]) => [`tallship.${key}`, value] as const);
+    const labels = { [stackLabel]: 'shop', ...Object.fromEntries(own) };
+    return decode('Service', encode('Service', { id: name, spec: { name: `shop_${name}`, labels } }));
+  });
+  const tasks = names.map((name) =>
+    decode('Task', encode('Task', { id: taskOf(name), serviceId: name, desiredState: 'RUNNING' })),
+  );
+  const workloads = { services, tasks, networks: [] };
+  const agents = new FakeAgents([host('a', '192.0.2.1', 'job', 'web'), host('b', '192.0.2.2', 'db')], workloads);
+  for (const name of answers ? [] : ['a', 'b']) agents.silent.add(name);
+  return { agents, workloads, hosts: ['a', 'b'] };
+}
+
+/** The first line, and those about policies. */
+async function trace({ agents }: CheckContext, source: string, address: string, port: number): Promise<string[]> {
+  const [from = hostEndpoint(source)] = findContainers(agents.topology, source);
+  const traces = [await follow(agents, pathTo(agents.topology, from, address), port)];
+  const drawn = drawTrace({ name: address, addresses: [address], port, traces }, (_, text) => text);
+  return drawn.filter((line) => /^\S|allow|audit/.test(line)).map((line) => line.replace(/^\S.*?: |^ +/, ''));
+}
+
+const lines = ({ summary, findings }: Section): string[] => [
+  summary,
+  ...findings.map(({ level, message }) => `${level}: ${message}`),
+];
+const onlyWeb = { db: { 'allow-from': 'web:5432' } };
+
+test('a trace names every label that denies it, and the rule to add', async () => {
+  assert.deepEqual(
+    await trace(shop({ ...onlyWeb, job: { 'allow-to': 'none' } }, false), 'shop_job', '10.0.1.3', 5432),
+    [
+      '✗ denied by policy: allow-to of shop_job and allow-from of shop_db',
+      'to allow it, set the label tallship.allow-to of shop_job to "db:5432", and add "job:5432" to the label tallship.allow-from of shop_db',
+    ],
+  );
+  assert.match((await trace(shop(onlyWeb, false), 'shop_web', '10.0.1.3', 0)).join(), /add "web:icmp"/);
+  assert.match((await trace(shop(onlyWeb, false), 'a', '192.0.2.2', 15_432)).join(), /add "192.0.2.1:5432"/);
+  const outbound = await trace(shop({ web: { 'allow-to': 'db' } }, false), 'shop_web', '198.51.100.1', 443);
+  assert.match(outbound.join(), /add "198.51.100.1:443" to the label tallship.allow-to of shop_web/);
+});
+
+test('a trace says which rule allows it, and what audit mode would deny', async () => {
+  const audited = shop({ db: { ...onlyWeb.db, policy: 'audit' } }, true);
+  assert.deepEqual(await trace(audited, 'shop_web', '10.0.1.3', 5432), [
+    'replied in 1.0 ms',
+    'allowed by "web:5432" in allow-from of shop_db',
+  ]);
+  assert.deepEqual(await trace(audited, 'shop_job', '10.0.1.3', 5432), [
+    'replied in 1.0 ms',
+    'audit mode: allow-from of shop_db would deny this',
+    'to allow it, add "job:5432" to the label tallship.allow-from of shop_db',
+  ]);
+});
+
+test('a policy is not blamed for the failure of a connection that it allows', async () => {
+  assert.doesNotMatch((await trace(shop(onlyWeb, false), 'shop_web', '10.0.1.3', 5432)).join(), /denied/);
+});
+
+test('a connection that passes against a policy is a fault, unless NAT may have given it an allowed address', async () => {
+  assert.deepEqual(await trace(shop(onlyWeb, true), 'shop_job', '10.0.1.3', 5432), [
+    '✗ the policy is not enforced: allow-from of shop_db should deny this, but it gets through',
+  ]);
+  const bySubnet = shop({ db: { 'allow-from': '203.0.113.0/24' } }, true);
+  assert.deepEqual(await trace(bySubnet, 'a', '192.0.2.2', 15_432), ['replied in 1.0 ms']);
+});
+
+test('check pings from a container that is allowed to, and lists a path without one as denied', async () => {
+  const open = await checkContainers(shop({ db: { 'allow-from': 'web' } }, true));
+  assert.deepEqual([open.denied, open.pairs[0]?.from.container], [0, `shop_web.1.${taskOf('web')}`]);
+  const closed = await checkContainers(shop(onlyWeb, true));
+  assert.deepEqual(
+    [closed.denied, closed.pairs.length, closed.findings],
+    [1, 2, [{ level: 'denied', message: 'ping from shop_job.1 to shop_db.1: allow-from of shop_db' }]],
+  );
+});
+
+test('check tries what each label forbids, and fails only if that passes twice', async () => {
+  const policies = { ...onlyWeb, job: { 'allow-to': 'db' } };
+  const enforced = shop(policies, false);
+  assert.deepEqual((await checkPolicies(enforced)).flatMap(lines), ['3 of 3 forbidden probes denied']);
+  assert.deepEqual(
+    enforced.agents.probed.toSorted(),
+    ['shop_job.1 10.0.1.2 0', 'shop_job.1 192.0.2.1 0', 'shop_job.1 10.0.1.3 0'].toSorted(),
+  );
+  const leaking = shop(onlyWeb, true);
+  const sections = await checkPolicies(leaking);
+  assert.match(
+    sections.flatMap(lines).join(),
+    /problem: ping from shop_job.1 to shop_db.1: the policy is not enforced/,
+  );
+  const run = { sections, before: leaking.agents.topology, after: leaking.agents.topology };
+  assert.deepEqual([isConfirmed(run, []), isConfirmed(run, sections)], [false, true]);
+  assert.deepEqual(await checkPolicies(shop({}, true)), []);
+});
+
+test('a published port that a policy closes to the nodes is denied, and a fault if it answers', async () => {
+  assert.deepEqual(lines(await checkPublishedPorts(shop(onlyWeb, false))), [
+    '1 denied by policy',
+    'denied: port 15432 from the nodes: allow-from of shop_db',
+  ]);
+  assert.match(lines(await checkPublishedPorts(shop(onlyWeb, true))).join(), /problem: .*the policy is not enforced/);
+});
+
+test('check opens no connection that audit mode would report, and goes out from a container that may', async () => {
+  const audit = { 'allow-from': 'web', 'allow-to': 'none', policy: 'audit' };
+  const context = shop({ db: audit, job: { 'allow-to': 'none' } }, true);
+  const sections = [await checkPublishedPorts(context), await checkOutbound(context, [], '198.51.100.1:443')];
+  assert.deepEqual(context.agents.probed, ['shop_web.1 198.51.100.1 443']);
+  assert.match(
+    sections.flatMap(lines).join(),
+    /untested: port 15432 .* would deny it.*untested: .*shop_db.1 on b: allow-to of shop_db would deny it/,
+  );
+});
