@@ -1,3 +1,4 @@
+import { probePriority } from '../../proto/model/probe-marks.ts';
 import * as nft from '../host/index.ts';
 import type { ConntrackField, KernelRequest, NftChain, NftExpression, NftSet, NftTable } from '../host/index.ts';
 
@@ -16,6 +17,7 @@ const state = { related: Buffer.from([4, 0, 0, 0]), new: Buffer.from([8, 0, 0, 0
 const loopback = { ipv4: Buffer.from([127]), ipv6: nft.addressBytes('::1') };
 /** The codes are "port unreachable" and "administratively prohibited". */
 const icmp = { ipv4: { protocol: 1, rejections: [3, 10, 13] }, ipv6: { protocol: 58, rejections: [1, 4] } };
+const probeMark = Buffer.from(Uint32Array.of(probePriority).buffer);
 const tcp = { protocol: 6, flagsOffset: 13, syn: 2 };
 const protocolNames: Readonly<Record<number, string>> = { 1: 'icmp', 6: 'tcp', 17: 'udp', 58: 'icmp', 132: 'sctp' };
 
@@ -109,8 +111,12 @@ function countingRules(family: Family, at: Hook): KernelRequest[] {
     const side = direction === inboundDirection[at] ? 'inbound' : 'outbound';
     return [...inDirection(direction), ...nft.countIn(flowSet(family, side, direction).name, keyFields(family, side))];
   });
+  // The replies to a diagnostic probe do not have its priority, so its connection is marked.
+  const marking = at === 'output' ? [[nft.loadPriority, nft.matches(probeMark), nft.setConntrackMark]] : [];
   return [
-    ...[...ignoredPackets(family), ...counting].map((rule) => nft.newRule(chain, [...rule, nft.acceptPacket])),
+    ...[...marking, ...ignoredPackets(family), ...counting].map((rule) =>
+      nft.newRule(chain, [...rule, nft.acceptPacket]),
+    ),
     nft.newRule(chain, nft.countIn(overflowSet(family).name, [nft.conntrackField.status])),
   ];
 }
@@ -125,6 +131,7 @@ function ignoredPackets(family: Family): NftExpression[][] {
   const { protocol, rejections } = icmp[family];
   return [
     [nft.loadConntrack(nft.conntrackAddress(family, 'original', 'destination')), nft.matches(loopback[family])],
+    [nft.loadConntrack(nft.conntrackField.mark), nft.matches(probeMark)],
     // Conntrack picks up stray segments as new connections, but they are not attempts.
     [
       ...packets(state.new, tcp.protocol),

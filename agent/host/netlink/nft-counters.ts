@@ -31,6 +31,7 @@ export const conntrackField = {
   direction: { key: 1, bytes: 4, type: 27 },
   // Printed as a mark, because nft 1.0.6 aborts on a key that contains the status type.
   status: { key: 2, bytes: 4, type: 19 },
+  mark: { key: 3, bytes: 4, type: 19 },
   protocol: { key: 10, bytes: 4, type: 12 },
   port: { key: 12, direction: conntrackDirection.original, bytes: 4, type: 13 },
 } as const satisfies Record<string, ConntrackField>;
@@ -65,6 +66,12 @@ export function loadConntrack({ key, direction }: ConntrackField, offsetBytes: n
   const tuple = direction === undefined ? [] : [{ type: 3, value: Buffer.from([direction]) }];
   return expression('ct', [...numbered([1, register + offsetBytes / 4], [2, key]), ...tuple]);
 }
+
+/** Stores the register in the connection's mark. */
+export const setConntrackMark: NftExpression = expression('ct', numbered([2, conntrackField.mark.key], [4, register]));
+
+/** Loads the packet's priority, in host byte order. */
+export const loadPriority: NftExpression = expression('meta', numbered([1, register], [2, 2]));
 
 /** Counts the packet under its key. The rule continues only if the set had room. */
 export function countIn(set: string, fields: readonly ConntrackField[]): NftExpression[] {
