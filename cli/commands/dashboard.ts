@@ -21,7 +21,7 @@ export function dashboardCommand(context: Context): Command {
 }
 
 /** The page's actions are these commands, so they have the same checks and warnings. */
-async function runCommand(context: Context, [group, ...args]: readonly string[]): Promise<void> {
+export async function runCommand(context: Context, [group, ...args]: readonly string[]): Promise<void> {
   const load = async (): Promise<Command> => {
     if (group === 'node') return (await import('./node.ts')).nodeCommand(context);
     if (group === 'stack') return (await import('./stack/index.ts')).stackCommand(context);

@@ -3,7 +3,7 @@ import { request, type IncomingMessage, type RequestOptions } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { AppError } from '../../proto/rpc/error.ts';
-import type { Source } from './routes.ts';
+import type { Actions, Source } from './routes.ts';
 import { serveDashboard } from './server.ts';
 import { sampleCluster } from './testing/sample-cluster.ts';
 
@@ -48,7 +48,7 @@ test('other hosts and origins are refused even with the token', async () => {
   assert.equal(await ask(base, { headers: { host: 'localhost:9000', origin: 'http://localhost:9000' } }), '200 page');
 });
 
-test('only a trace is a POST, and bad requests name their cause', async () => {
+test('a trace is a POST, and bad requests name their cause', async () => {
   const trace = `${base}api/trace?kind=tunnel&from=a&to=b`;
   assert.equal(await ask(trace, { method: 'POST' }), '200 []');
   assert.equal(await ask(`${trace}&untestedPort=53%2Fudp`, { method: 'POST' }), '200 []');
@@ -64,4 +64,38 @@ test('only a trace is a POST, and bad requests name their cause', async () => {
 
 test('a port in use is an error that names the flag', async () => {
   await assert.rejects(serveDashboard({ port: Number(port), assets, source }), /already in use.*--port/);
+});
+
+test('a read-only server plans and applies nothing', async () => {
+  const post = { method: 'POST', headers: { origin } };
+  assert.match(await ask(`${base}api/plan?action=drain&id=a`, post), /^403 .*read-only.*--allow-changes/);
+  assert.match(await ask(`${base}api/apply?ticket=a`, post), /^403 .*read-only/);
+  assert.equal(await ask(`${base}api/access`), '200 {}');
+});
+
+test("a change needs the token, a POST and the page's own origin, and the page cannot be framed", async (t) => {
+  const calls: unknown[] = [];
+  const actions: Actions = {
+    actor: 'alice',
+    plan: async (wanted) => (calls.push(wanted), { refusal: 'no' }),
+    apply: async (ticket) => (calls.push(ticket), { isDone: true, output: '' }),
+  };
+  const own = await serveDashboard({ port: 0, assets, source, actions });
+  t.after(() => own.close());
+  const url = new URL(own.url);
+  const post = { port: url.port, method: 'POST', headers: { origin: url.origin } };
+  const [plan, apply] = [`${url.pathname}api/plan`, `${url.pathname}api/apply?ticket=t`];
+  assert.match(await ask(`${base}api/apply?ticket=t`, post), /^401/);
+  assert.match(await ask(apply, { ...post, method: 'GET' }), /^405/);
+  for (const headers of [{}, { origin }, { origin: 'null' }, { host: 'example.org', origin: 'http://example.org' }])
+    assert.match(await ask(apply, { ...post, headers }), /^403/);
+  assert.match(await ask(`${plan}?action=remove&id=a`, post), /^400 .*"action"/);
+  for (const count of ['', '-1', '1.5', '1e3', '1%20--force'])
+    assert.match(await ask(`${plan}?action=scale&id=a&replicas=${count}`, post), /^400 .*"replicas"/);
+  assert.deepEqual(calls, []);
+
+  await ask(`${plan}?action=rollback&id=a&replicas=3&force=true`, post);
+  await ask(apply, post);
+  assert.deepEqual(calls, [{ action: 'rollback', id: 'a', replicas: undefined }, 't']);
+  assert.match((await fetch(own.url)).headers.get('content-security-policy') ?? '', /frame-ancestors 'none'/);
 });

@@ -46,7 +46,9 @@ export function restartStep(service: Service): Step {
     refuse(`${name} is in no stack, so only an update can restart it: \`tsctl service update --force ${name}\``);
   if (optionsOf(service).schedule !== undefined)
     refuse(`${name} runs only on its schedule; to run it now, use \`tsctl stack run\``);
-  const pace = update.parallelism === 0 ? 'all at once' : `in batches, and waits for each batch to be healthy`;
+  if (!isGlobal(mode) && replicas === 0) refuse(`${name} has no task to restart; scale it up instead`);
+  const isAtOnce = update.parallelism === 0 || (!isGlobal(mode) && update.parallelism >= replicas);
+  const pace = isAtOnce ? 'all at once' : 'in batches, and waits for each batch to be healthy';
   const key = shortName(stack, name);
   const isSingle = !isGlobal(mode) && replicas === 1;
   const effect = (): string => {
@@ -54,7 +56,7 @@ export function restartStep(service: Service): Step {
     if (isJob(mode)) return `Runs the job ${name} again.`;
     return isSingle ? `Replaces the only task of ${name}.` : `Replaces the tasks of ${name} ${pace}.`;
   };
-  const isInterrupted = !service.stopped && !isJob(mode) && (isSingle || update.parallelism === 0);
+  const isInterrupted = !service.stopped && !isJob(mode) && isAtOnce;
   return {
     args: ['stack', 'restart', '--detach', `--project-name=${stack}`, ...(key.startsWith('-') ? ['--'] : []), key],
     effects: [

@@ -1,8 +1,9 @@
 import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
 import { formatRoute } from '../../../proto/model/domain-name.ts';
 import { isEncrypted } from '../../../proto/model/encryption.ts';
-import { isFinal, isGlobal, isJob } from '../../../proto/model/index.ts';
+import { isFinal, isGlobal, isJob, optionsOf } from '../../../proto/model/index.ts';
 import type { Cluster, Endpoint, Network, Node, Service, Task } from '../../../proto/model/index.ts';
+import { formatRule } from '../../../proto/model/policy-labels.ts';
 import { domainOf } from '../../../proto/model/routes.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { hasFailed, isActive, isUnplaced, slotOf } from '../../../proto/model/task-status.ts';
@@ -163,8 +164,18 @@ function describeService(
     labels: pairLines(spec.labels),
     replicas: isJob(spec.mode) ? undefined : { running, wanted, isGlobal: isGlobal(spec.mode) },
     autoscale: autoscaleOf(service),
+    policy: policyOf(service),
     progress: isRolling ? { state: words(update.state), wanted, ...progressOf(service, tasks, stored) } : undefined,
   };
+}
+
+function policyOf(service: Service): api.Policy | undefined {
+  const { policy } = optionsOf(service);
+  if (policy === undefined) return undefined;
+  const [allowFrom, allowTo] = [policy.allowFrom, policy.allowTo].map((list) =>
+    list?.rules.map((rule) => formatRule(rule, service.spec.labels[stackLabel])),
+  );
+  return { isAudit: policy.audit, allowFrom, allowTo };
 }
 
 function words(constant: string): string {

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact';
 import type { Domain, ServiceUsage } from '../../tables-api.ts';
+import { worstHealth } from '../../view/health.ts';
 import { counted, latency } from '../../view/text.ts';
 import { HealthIcon } from '../icons.tsx';
 import { useRequest } from '../use-request.ts';
@@ -9,8 +10,8 @@ type Row = Domain & ServiceUsage & { readonly id: string; readonly words: string
 
 const periodMs = 5000;
 const dayMs = 86_400_000;
-/** From this share of failed requests on, the figure is marked. */
-const errorPercentMin = 1;
+
+const hasErrors = (errorPercent = 0): boolean => errorPercent >= 1;
 
 function figure(title: string, field: keyof ServiceUsage, format: (value: number) => string | VNode): Column<Row> {
   return {
@@ -28,6 +29,10 @@ export function DomainTable(props: TableProps): VNode {
   const rows = domains.data?.map((domain) => ({
     ...domain,
     ...resources.data?.services[domain.serviceId],
+    health: worstHealth([
+      domain,
+      { health: hasErrors(resources.data?.services[domain.serviceId]?.errorPercent) ? 'degraded' : 'ok' },
+    ]),
     id: `${domain.serviceId} ${domain.name}`,
     words: [domain.name, domain.service, domain.certificate.text],
   }));
@@ -49,6 +54,7 @@ export function DomainTable(props: TableProps): VNode {
     },
     {
       title: 'Service',
+      class: 'text',
       key: ({ service }) => service,
       cell: ({ service, serviceId: id }) => (
         <button class="name plain" onClick={() => onOpen({ kind: 'service', id })}>
@@ -68,7 +74,7 @@ export function DomainTable(props: TableProps): VNode {
     figure('Requests', 'requestsPerSecond', (rate) => `${rate.toFixed(1)}/s`),
     figure('5xx errors', 'errorPercent', (percent) => {
       const text = `${percent.toFixed(1)}%`;
-      return percent < errorPercentMin ? text : <State text={text} health="degraded" />;
+      return hasErrors(percent) ? <State text={text} health="degraded" /> : text;
     }),
     figure('Latency p95', 'latencyP95Ms', latency),
   ];

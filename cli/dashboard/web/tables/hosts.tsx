@@ -36,6 +36,7 @@ export function HostTable(props: TableProps): VNode {
   const columns: Column<Row>[] = [
     {
       title: 'Host',
+      class: 'text',
       key: ({ name }) => name,
       cell: ({ id, name, health }) => (
         <button class="name" onClick={() => onOpen({ kind: 'host', id })}>

@@ -41,12 +41,18 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
   return [
     {
       title: 'Service',
+      class: 'text',
       key: ({ name }) => name,
-      cell: ({ id, name, health }) => (
-        <button class="name" title={name} onClick={() => onOpen({ kind: 'service', id })}>
-          <HealthIcon health={health} /> {name}
-        </button>
-      ),
+      cell: ({ id, name, health, stack: own }) => {
+        const prefix = name.startsWith(`${own}_`) ? `${own}_` : '';
+        return (
+          <button class="name" title={name} onClick={() => onOpen({ kind: 'service', id })}>
+            <HealthIcon health={health} />
+            <span class="prefix">{prefix}</span>
+            <span>{name.slice(prefix.length)}</span>
+          </button>
+        );
+      },
     },
     {
       title: 'Replicas',
@@ -56,10 +62,11 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
     },
     {
       title: 'Autoscaling',
+      class: 'text',
       key: ({ autoscale }) => autoscale?.max,
       cell: ({ autoscale }) =>
         autoscale && (
-          <span title={autoscale.message}>
+          <span title={`${autoscale.targets}\n${autoscale.message}`}>
             {isFaulty(autoscale) && <HealthIcon health={autoscale.health} label={autoscale.message} />}
             {autoscale.min}–{autoscale.max} <small>{autoscale.targets}</small>
           </span>

@@ -23,6 +23,7 @@ export interface Column<Row> {
   /** Numbers sort largest first. Undefined always sorts last. */
   readonly key?: (row: Row) => string | number | undefined;
   readonly cell: (row: Row) => ComponentChildren;
+  /** `text` is cut short if the table would not fit. */
   readonly class?: 'number' | 'text' | 'buttons';
 }
 
@@ -103,7 +104,9 @@ export function Table<Row extends Listed>(props: Props<Row>): VNode {
               {own.map((row) => (
                 <tr key={row.id} class={isFaulty(row) ? row.health : ''}>
                   {columns.map((column) => (
-                    <td class={column.class}>{column.cell(row) ?? <small>–</small>}</td>
+                    <td class={column.class}>
+                      <div>{column.cell(row) ?? <small>–</small>}</div>
+                    </td>
                   ))}
                 </tr>
               ))}
