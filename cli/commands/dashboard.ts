@@ -11,7 +11,10 @@ export function dashboardCommand(context: Context): Command {
     .action(async ({ port = 0, allowChanges }: { port?: number; allowChanges?: boolean }) => {
       const { io } = context;
       const { startDashboard } = await import('../dashboard/index.ts');
-      const server = await startDashboard(context, port, allowChanges ? runCommand : undefined);
+      const actions = allowChanges
+        ? await (await import('./dashboard-actions/index.ts')).openActions(context, runCommand)
+        : undefined;
+      const server = await startDashboard(context, port, actions);
       print(io, server.url);
       note(io, 'Open this URL in a browser. It contains an access token, so keep it private. Press Ctrl-C to stop.');
       if (allowChanges) note(io, 'Anyone on this computer who has the URL can change the cluster in your name.');

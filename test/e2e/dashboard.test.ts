@@ -179,7 +179,7 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
     // CPU, memory and disk.
     await row('h4').locator('.meter').nth(2).waitFor();
     await page.getByRole('link', { name: 'Volumes' }).click();
-    assert.match(await row('map_data').innerText(), /Unprotected[^]*map_db[^]*h4[^]*Backups are/);
+    assert.match(await row('map_data').innerText(), /Unprotected[^]*map_db[^]*h4/);
   });
 
   it('is read-only without the flag, and refuses the flag to a read-only credential', async () => {
@@ -236,7 +236,7 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
   it('rolls back once to the spec that it names', async () => {
     await tsctl(cluster, ['service', 'update', '--detach', '--label-add=token=hunter2', 'map_db']);
     await button('Roll back map_db').click();
-    await says('Restores the previous labels.token.');
+    await says('These settings go back: labels.token.');
     await confirm('Roll back');
     await recorded('service updated map_db');
     const db = (await listServices(cluster)).find(({ spec }) => spec.name === 'map_db');

@@ -1,5 +1,6 @@
-import type { NodeReport } from '../../../proto/model/telemetry.ts';
-import { serviceRows, usageOf } from '../../commands/stats/rows.ts';
+import { requestRates } from '../../../proto/model/requests.ts';
+import { domainOf } from '../../../proto/model/routes.ts';
+import type { ContainerStats, NodeReport } from '../../../proto/model/telemetry.ts';
 import type { HostUsage, Resources, ServiceUsage } from '../tables-api.ts';
 import type { StoredObjects } from './objects.ts';
 
@@ -11,21 +12,39 @@ export function resourcesOf(
   reports: readonly NodeReport[],
   nowMs: number,
 ): Resources {
-  const recent = reports.filter(({ endMs }) => nowMs - endMs <= reportAgeMsMax);
-  const usage = usageOf(nodes, recent);
-  const ofServices = serviceRows(usage, services).map((row): [string, ServiceUsage] => [
-    row.id,
-    {
-      // A sum over no task is no measurement.
-      ...(row.tasks > 0 && { cpuPercent: 100 * (row.cpuCores ?? 0), memoryBytes: row.memoryBytes ?? 0 }),
-      memoryLimitBytes: row.memoryLimitBytes ?? undefined,
-      requestsPerSecond: recent.length === 0 ? undefined : row.requestsPerSecond,
-      errorPercent: row.errorPercent ?? undefined,
-      latencyP95Ms: row.latencyP95Ms ?? undefined,
-    },
-  ]);
-  const ofHosts = usage.flatMap(({ node, report }) => (report?.stats ? [[node.id, hostUsageOf(report.stats)]] : []));
+  // The tasks of a node that is down would be counted beside their replacements.
+  const upIds = new Set(nodes.filter(({ status }) => status.state !== 'DOWN').map(({ id }) => id));
+  const recent = reports.filter(({ nodeId, endMs }) => upIds.has(nodeId) && nowMs - endMs <= reportAgeMsMax);
+  const latest = [...new Map(recent.map((report) => [report.nodeId, report])).values()];
+  const tasks = Map.groupBy(
+    latest.flatMap(({ containers }) => containers),
+    ({ service }) => service,
+  );
+  const ofServices = services.map((service): [string, ServiceUsage] => {
+    const { name } = service.spec;
+    const rates = latest.length > 0 && domainOf(service) ? requestRates(latest, name) : undefined;
+    const requests = rates && {
+      requestsPerSecond: rates.requestsPerSecond,
+      errorPercent: rates.errorPercent ?? undefined,
+      latencyP95Ms: rates.latencyP95Ms ?? undefined,
+    };
+    return [service.id, { ...taskUsageOf(tasks.get(name) ?? []), ...requests }];
+  });
+  const ofHosts = latest.flatMap(({ nodeId, stats }) => (stats ? [[nodeId, hostUsageOf(stats)] as const] : []));
   return { services: Object.fromEntries(ofServices), hosts: Object.fromEntries(ofHosts) };
+}
+
+function taskUsageOf(tasks: readonly ContainerStats[]): ServiceUsage {
+  // A sum over no task is no measurement.
+  if (tasks.length === 0) return {};
+  const sum = (key: 'cpuCores' | 'memoryBytes' | 'memoryLimitBytes'): number =>
+    tasks.reduce((total, task) => total + task[key], 0);
+  const isLimited = tasks.every(({ memoryLimitBytes }) => memoryLimitBytes > 0);
+  return {
+    cpuPercent: 100 * sum('cpuCores'),
+    memoryBytes: sum('memoryBytes'),
+    memoryLimitBytes: isLimited ? sum('memoryLimitBytes') : undefined,
+  };
 }
 
 function hostUsageOf(stats: NonNullable<NodeReport['stats']>): HostUsage {

@@ -16,7 +16,7 @@ import { describeVolumes } from './volumes.ts';
 const [nowMs, hourMs] = [1_000_000_000, 3_600_000];
 
 function rate(copies: VolumeCopyInput[], overview?: BackupOverviewInput): Volumes {
-  const full = copies.map((copy) => ({ source: 'data', nodeId: 'a', status: 'active', ...copy }));
+  const full = copies.map((copy) => ({ source: 'data', nodeId: 'a', hostname: 'vm', status: 'active', ...copy }));
   const backups = overview && decode('BackupOverview', encode('BackupOverview', { repository: '/b', ...overview }));
   return describeVolumes(decode('VolumeList', encode('VolumeList', { copies: full })).copies, backups, nowMs);
 }
@@ -72,6 +72,7 @@ test('a copy is stale after three intervals, but not within a minute, or with an
 test("a backup follows a volume's only copy to another node, but does not count for another node's own copy", () => {
   assert.match(verdicts([{ nodeId: 'b' }, { status: 'stale' }], { runs: [saved] }), /^Backed up \| Left over/);
   assert.match(verdicts([{}, { nodeId: 'b' }], { runs: [saved] }), /^Backed up \| Unprotected/);
+  assert.match(verdicts([{ hostname: 'vm1' }], { runs: [saved], servedBy: 'vm1' }), /^One host only: .*same host/);
   assert.match(verdicts([{ status: 'unavailable' }], { runs: [saved] }), /^Unavailable/);
 });
 

@@ -38,7 +38,7 @@ export function describeVolumes(
     // The backups of a volume's only copy still count after a move.
     const isOnly = copy.status !== 'stale' && inUse.get(copy.source)?.length === 1;
     const own = (itemsBySource.get(copy.source) ?? []).filter(({ item }) => isOnly || item.nodeId === copy.nodeId);
-    return describeVolume(copy, backupOf(own, runs[0], lapse, nowMs));
+    return describeVolume(copy, backupOf(own, runs[0], lapse, nowMs), overview?.servedBy);
   });
   return { volumes, backups: summaryOf(overview, lapse, nowMs) };
 }
@@ -84,7 +84,11 @@ function backupOf(
   return { shown: { ...(problem ? degraded : ok)(ago(atMs, nowMs)), atMs, bytes }, problem };
 }
 
-function describeVolume({ source, hostname, services, status, protection }: VolumeCopy, backup: Backup): Volume {
+function describeVolume(
+  { source, hostname, services, status, protection }: VolumeCopy,
+  backup: Backup,
+  backupHost?: string,
+): Volume {
   const lateMs = Math.max(late.msMin, late.intervals * volumeOptionsOf(protection?.labels ?? {}).intervalMs);
   const standbys = (protection?.standbys ?? []).map(({ hostname: host, ageMs, error }) => {
     const problem = error || (ageMs === undefined ? 'not made yet' : ageMs > lateMs ? 'late' : '');
@@ -94,10 +98,12 @@ function describeVolume({ source, hostname, services, status, protection }: Volu
   const ofCopies = [protection?.error ?? '', ...standbys.map(({ problem }) => problem)].filter(Boolean);
   const hasCopy = protection?.standbys.some(({ ageMs }) => ageMs !== undefined) === true;
   const hasBackup = backup.shown.atMs !== undefined;
+  const isBeside = hasBackup && !hasCopy && backupHost === hostname;
   const verdict = (): Rated => {
     if (!hasCopy && !hasBackup) return failed('Unprotected');
     if (hasBackup && backup.problem) return degraded('Stale backup');
     if (ofCopies.length > 0) return degraded('Stale copy');
+    if (isBeside) return degraded('One host only');
     // A copy repeats a deletion within seconds.
     return hasBackup ? ok(hasCopy ? 'Copied, backed up' : 'Backed up') : degraded('No backup');
   };
@@ -107,7 +113,10 @@ function describeVolume({ source, hostname, services, status, protection }: Volu
     services,
     standbys: standbys.map(({ shown }) => shown),
     backup: backup.shown,
-    ...(states[status] ?? { verdict: verdict(), reasons: [backup.problem, ...ofCopies].filter(Boolean) }),
+    ...(states[status] ?? {
+      verdict: verdict(),
+      reasons: [backup.problem, ...ofCopies, isBeside ? 'The backups are on the same host' : ''].filter(Boolean),
+    }),
   };
 }
 

@@ -86,7 +86,10 @@ function Log({ page: { model }, route, navigate, service, services }: LogProps):
           <input
             type="datetime-local"
             step={1}
-            ref={(field) => void (field && field !== document.activeElement && (field.value = localTime(untilMs)))}
+            ref={(field) => {
+              // Setting the value while the user types would clear the unfinished parts.
+              if (field && field !== document.activeElement) field.value = localTime(untilMs);
+            }}
             onChange={({ currentTarget }) =>
               setUntilMs((before) => Math.max(0, Date.parse(currentTarget.value) + 999) || before)
             }

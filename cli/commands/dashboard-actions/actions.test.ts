@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { runCommand } from '../../commands/dashboard.ts';
+import { runCommand } from '../dashboard.ts';
 import { Context } from '../../context.ts';
 import { FakeManager, type FakeBehaviour } from '../../testing/fake-manager.ts';
-import type { Actions } from '../routes.ts';
-import type { ActionRequest } from '../tables-api.ts';
+import type { Actions } from '../../dashboard/routes.ts';
+import type { ActionRequest } from '../../dashboard/tables-api.ts';
 import { openActions } from './index.ts';
 import { Tickets } from './tickets.ts';
 
@@ -22,20 +22,21 @@ const spec = {
 async function open(
   t: TestContext,
   behaviour: FakeBehaviour = {},
-): Promise<{ manager: FakeManager; actions: Actions }> {
+): Promise<{ manager: FakeManager; actions: Actions; env: Record<string, string> }> {
   const manager = await FakeManager.start(behaviour);
+  const { env } = manager;
   const [stdin, stdout, stderr] = [new PassThrough(), new PassThrough(), new PassThrough()];
   const context = new Context({
     stdin,
     stdout,
     stderr,
-    env: manager.env,
+    env,
     cwd: '/',
     signal: t.signal,
     takeSignals: () => () => undefined,
   });
   t.after(() => (context.close(), manager.stop()));
-  return { manager, actions: await openActions(context, runCommand) };
+  return { manager, env, actions: await openActions(context, runCommand) };
 }
 
 /** The confirmation as one text. */
@@ -75,6 +76,16 @@ test('a plan changes nothing, and its ticket runs once, however often it is sent
     [['ROLLBACK', false]],
   );
   assert.match((await actions.apply('unknown')).output, /out of date/);
+});
+
+test('an action goes to the cluster that the dashboard was started on', async (t) => {
+  const { manager, actions, env } = await open(t);
+  env['TALLSHIP_CONTEXT'] = 'selected-later';
+  const request = { action: 'scale', id: manager.put('SERVICE', { spec }).id, replicas: 3 } as const;
+  assert.deepEqual(await actions.apply(await ticketOf(actions, request)), {
+    isDone: true,
+    output: 'shop_web scaled to 3',
+  });
 });
 
 test('a confirmation is void once the service has changed or is gone', async (t) => {
@@ -140,7 +151,7 @@ test('a rollback names its target and the changed settings, but not their values
   const previousSpec = { ...spec, replicas: 4, task: { container: { image: 'web:1', env: ['PASSWORD=old-secret'] } } };
   const { id } = manager.put('SERVICE', { spec, previousSpec, update: { state: 'ROLLBACK_COMPLETED' } });
   const text = await shown(actions, { action: 'rollback', id });
-  assert.match(text, /from web:2 back to web:1\.\nThe replicas go from 2 to 4\.\nRestores the previous env\./);
+  assert.match(text, /from web:2 back to web:1\.\nThe replicas go from 2 to 4\.\nThese settings go back: env\./);
   assert.match(text, /returns to the spec that was rolled back/);
   assert.doesNotMatch(text, /secret|PASSWORD/);
 });
@@ -173,7 +184,7 @@ test('a drain names the tasks, the data that moves and the data that stays', asy
   const text = await shown(actions, { action: 'drain', id: 'n1' });
   assert.match(
     text,
-    /tasks of web\.[^]*moves the replicated volume pg[^]*nowhere to go[^]*files stays on vm1: web will wait/,
+    /moves the replicated volume pg[^]*tasks of web\.[^]*nowhere to go[^]*files stays on vm1: web will wait/,
   );
   assert.doesNotMatch(text, /elsewhere|pg stays/);
   assert.equal(await shown(actions, { action: 'activate', id: 'n1' }), 'refused: vm1 is active already');

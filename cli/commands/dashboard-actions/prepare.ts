@@ -1,10 +1,10 @@
 import type { VolumePlan } from '../../../proto/gen/tallship/v1/VolumePlan.ts';
 import type { Service } from '../../../proto/model/index.ts';
-import { setReplicas } from '../../commands/service/update.ts';
-import { copiesOn } from '../../commands/volume/move.ts';
+import { setReplicas } from '../service/update.ts';
+import { copiesOn } from '../volume/move.ts';
 import type { Context } from '../../context.ts';
 import { callIfSupported } from '../../legacy/managers.ts';
-import type { ActionRequest } from '../tables-api.ts';
+import type { ActionRequest } from '../../dashboard/tables-api.ts';
 import { activateStep, drainStep, refuse, restartStep, rollbackStep, scaleStep, type Step } from './plans.ts';
 
 export interface Prepared extends Step {

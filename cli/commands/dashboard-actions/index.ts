@@ -4,8 +4,8 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import { actorOf } from '../../client/target.ts';
 import type { Context } from '../../context.ts';
-import type { Actions } from '../routes.ts';
-import type { Outcome } from '../tables-api.ts';
+import type { Actions } from '../../dashboard/routes.ts';
+import type { Outcome } from '../../dashboard/tables-api.ts';
 import { prepare } from './prepare.ts';
 import { Tickets } from './tickets.ts';
 

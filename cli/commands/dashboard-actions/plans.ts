@@ -6,11 +6,11 @@ import { specDifferences } from '../../../proto/model/stack-plan.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { isActive } from '../../../proto/model/task-status.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { restartNote } from '../../commands/stack/project-copies.ts';
-import { shortName } from '../../commands/stack/select.ts';
-import { movesWithDrain } from '../../commands/volume/move.ts';
+import { restartNote } from '../stack/project-copies.ts';
+import { shortName } from '../stack/select.ts';
+import { movesWithDrain } from '../volume/move.ts';
 import { listSome } from '../../output/units.ts';
-import { counted } from '../view/text.ts';
+import { counted } from '../../dashboard/view/text.ts';
 
 export interface Step {
   /** The arguments of `tsctl`. */
@@ -61,7 +61,7 @@ export function restartStep(service: Service): Step {
     args: ['stack', 'restart', '--detach', `--project-name=${stack}`, ...(key.startsWith('-') ? ['--'] : []), key],
     effects: [
       effect(),
-      'Its image, settings and named volumes stay. Files written elsewhere in its containers are lost.',
+      'Its image, settings and named volumes stay. Files written outside its mounts are lost.',
       'Services that depend on it with `restart: true` restart too.',
     ],
     warnings: [
@@ -86,7 +86,7 @@ export function rollbackStep({ spec, update, ...service }: Service, target: Serv
     effects: [
       from === to ? `The image stays ${to}.` : `The image goes from ${from} back to ${to}.`,
       ...(paths.includes('replicas') ? [`The replicas go from ${spec.replicas} to ${target.replicas}.`] : []),
-      ...(others.length === 0 ? [] : [`Restores the previous ${listSome(others, namesMax)}.`]),
+      ...(others.length === 0 ? [] : [`These settings go back: ${listSome(others, namesMax)}.`]),
       'Data in volumes is not rolled back, and neither are the other services of its stack.',
     ],
     warnings: [
@@ -117,14 +117,14 @@ export function drainStep({ node, nodes, tasks, copies }: Drain): Step {
   return {
     args: ['node', 'update', '--availability=drain', node.id],
     effects: [
-      `${name} gets no new tasks until it is activated again.`,
-      services.length === 0
-        ? 'It runs no task now.'
-        : `Stops its tasks of ${listSome(services, namesMax)}. Those that can run on another host start there.`,
       ...moved.map(
         ({ source }) =>
           `First moves the replicated volume ${source} to another host, which briefly stops its services.`,
       ),
+      `${name} gets no new tasks until it is activated again.`,
+      services.length === 0
+        ? 'It runs no task now.'
+        : `Stops its tasks of ${listSome(services, namesMax)}. Those that can run on another host start there.`,
     ],
     warnings: [
       ...(hasOther ? [] : ['No other host is ready and active, so these tasks have nowhere to go.']),

@@ -1,8 +1,8 @@
 import { newId } from '../../../proto/base/id.ts';
 import { isEqual } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import type { Actions } from '../routes.ts';
-import type { ActionRequest, Outcome, Proposal } from '../tables-api.ts';
+import type { Actions } from '../../dashboard/routes.ts';
+import type { ActionRequest, Outcome, Proposal } from '../../dashboard/tables-api.ts';
 import type { Prepared } from './prepare.ts';
 
 interface TicketOptions {
