@@ -2,9 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { FlowInput } from '../../../proto/gen/tallship/v1/Flow.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
+import type { Trace } from '../../topology/draw-trace.ts';
+import { explainPolicy, type Ruling } from '../../topology/policy.ts';
+import { hostEndpoint, pathTo } from '../../topology/trace-path.ts';
 import { connectionEntry } from '../view/entries.ts';
 import { modelOf } from '../view/model.ts';
 import { describeObjects } from './objects.ts';
+import { describeTrace } from './trace.ts';
 import { describeTraffic } from './traffic.ts';
 
 const peer = (service: string, nodeId: string): NonNullable<FlowInput['source']> => ({
@@ -71,4 +75,19 @@ test('audit mode names the rule that would deny working traffic', () => {
   assert.deepEqual(describe({}, [{ ...refused, refused: 0 }], [denial(5, true)]), [
     'audit: 5432/tcp · 5 would be denied by allow-from of db',
   ]);
+});
+
+test('a trace names the rule, and is a fault only if a denied packet gets through', () => {
+  const traced = (outcome: Ruling['outcome'], hasPassed: boolean, untestedPort?: string): string => {
+    const policy: Ruling[] = [{ service: 'db', direction: 'allow-from', outcome, rule: 'web:5432' }];
+    const way = pathTo({ hosts: [], services: {} }, hostEndpoint('a'), '192.0.2.5');
+    const traces: Trace[] = [{ way, tookMs: 1, stations: [], policy, ...explainPolicy(policy, hasPassed) }];
+    const [path] = describeTrace({ name: '', addresses: [], port: 5432, traces }, untestedPort);
+    return `${path?.isDenied ? 'denied' : path?.health}: ${path?.verdict}`;
+  };
+  assert.match(traced('denied', false), /^denied: denied by policy: allow-from of db\nto allow it, add "web:5432"/);
+  assert.match(traced('audited', true), /^ok: Replied.*\naudit mode: allow-from of db would deny this/);
+  assert.match(traced('allowed', true), /^ok: Replied.*\nallowed by "web:5432" in allow-from of db$/);
+  assert.match(traced('denied', true), /^failed: the policy is not enforced/);
+  assert.match(traced('denied', false, '53/udp'), /^unknown: Port 53\/udp was not tested/);
 });

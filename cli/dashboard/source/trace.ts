@@ -1,5 +1,5 @@
 import type { Context } from '../../context.ts';
-import { describeQuality, hopLabel, type Trace, type TraceReport } from '../../topology/draw-trace.ts';
+import { describePolicy, describeQuality, hopLabel, type Trace, type TraceReport } from '../../topology/draw-trace.ts';
 import type { Hop } from '../../topology/hops.ts';
 import { shortName } from '../../topology/model.ts';
 import { runNodeTrace, runTrace } from '../../topology/run-trace.ts';
@@ -22,11 +22,11 @@ export function describeTrace(
   return [{ title: name, health: 'failed', verdict: reason ?? 'no task serves this address', hops: [] }, ...paths];
 }
 
-/** An echo reply says nothing about the port, so it does not make the path healthy. */
+/** An echo reply says nothing about the port, so it makes the path neither healthy nor denied. */
 function withUntestedPort(path: TracedPath, port: string | undefined): TracedPath {
   if (port === undefined) return path;
   const verdict = `Port ${port} was not tested, because only TCP ports can be probed. ICMP echo: ${path.verdict}`;
-  return { ...path, health: path.health === 'ok' ? 'unknown' : path.health, verdict };
+  return { ...path, isDenied: false, health: path.health === 'ok' ? 'unknown' : path.health, verdict };
 }
 
 /** Rates hops in the order of travel. A packet was lost at the hop after the last one that it passed. */
@@ -35,19 +35,29 @@ function rate(hops: readonly Hop['there'][], hasFailed: boolean): Health[] {
   return hops.map((hop, index) => (hop === 'passed' ? 'ok' : index === lostAt ? 'failed' : 'unknown'));
 }
 
-function describePath({ way: path, stations: hops, reason, tookMs, quality }: Trace, port: number): TracedPath {
+function describePath(
+  { way: path, stations: hops, cause, reason, tookMs, quality, policy = [] }: Trace,
+  port: number,
+): TracedPath {
+  const isDenied = cause === 'policy';
   const requests = rate(
     hops.map(({ there }) => there),
     reason !== undefined,
   );
   const back = hops.map((hop) => hop.back).reverse();
   // Between nodes, both directions are tested even if one fails.
-  const replies = rate(back, reason !== undefined && (requests.at(-1) === 'ok' || back.includes('passed'))).reverse();
+  const replies = rate(
+    back,
+    reason !== undefined && !isDenied && (requests.at(-1) === 'ok' || back.includes('passed')),
+  ).reverse();
   const target = shortName(path.entry ?? path.to?.container ?? path.address);
+  const plain = (_colour: string, text: string): string => text;
+  const outcome = reason ?? `Replied in ${latency(tookMs)}; ${describeQuality(quality, plain)}`;
   return {
     title: `${shortName(path.from.container)} → ${target}${port === 0 ? '' : ` port ${port}`}${path.encrypted ? ', encrypted' : ''}`,
-    health: reason === undefined ? 'ok' : 'failed',
-    verdict: reason ?? `Replied in ${latency(tookMs)}; ${describeQuality(quality, (_colour, text) => text)}`,
+    health: reason === undefined ? 'ok' : isDenied ? 'unknown' : 'failed',
+    isDenied,
+    verdict: [outcome, ...(cause === 'unenforced' ? [] : describePolicy(policy, plain))].join('\n'),
     hops: hops.map((hop, index) => ({
       host: hop.host,
       label: hopLabel(hop, path),
