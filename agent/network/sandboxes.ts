@@ -104,6 +104,7 @@ export class Sandboxes {
       const network = this.#context.model.network(attachment.network);
       const present = before.endpoints.find(({ endpoint }) => endpoint.networkId === network.id);
       if (present !== undefined) return present.endpoint;
+      this.#context.policies.refuseNetworkChange(before);
       this.#refuseOverlap(before, attachment);
       const attachments = [...before.endpoints.map((record) => record.attachment), attachment];
       const hasGateway = attachments.some(({ network }) => isGatewayName(network));
@@ -129,6 +130,7 @@ export class Sandboxes {
     return this.#lock.run(containerId, async () => {
       const before = this.#live(containerId);
       const network = this.#context.model.network(reference);
+      this.#context.policies.refuseNetworkChange(before);
       const gone = this.#leaving(before, network.id);
       if (gone.length === 0)
         throw new AppError(

@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import type { Socket as DatagramSocket } from 'node:dgram';
 import { once } from 'node:events';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { Socket, createServer } from 'node:net';
 import { after, before, test, type TestContext } from 'node:test';
 import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import { proxyEndpointId } from '../../../proto/model/ingress-nodes.ts';
 import { judgeConnection, policyNameOf, type NetworkPolicy } from '../../../proto/model/policy.ts';
+import { probeEchoMark } from '../../../proto/model/probe-marks.ts';
 import { openSocket, run, runOrThrow } from '../../host/index.ts';
 import { setSysctls } from '../sysctl.ts';
 import { TestLab, ask, eventually, resolve, type TestHost } from '../testing/lab.ts';
@@ -168,6 +170,16 @@ test('each denial is counted once, with its list, by the host that applied it', 
   await tryPort(box(far), db.ipv4, 80);
   await spread({});
   assert.deepEqual(await denials(1), ['allow-from of db: 10.1.0.14 10.1.0.11 6/80 x1'], 'it outlasts the rules');
+});
+
+test('the echo requests of `network check` are not counted', async () => {
+  await spread({ db: testPolicy({ from: [] }) });
+  await forgetDenials();
+  const echo = `import socket; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM, 1)
+for high in (${probeEchoMark}, 0): s.sendto(bytes([8, 0, 0, 0, 0, 0, high, 1]), ('${db.ipv4}', 0))`;
+  await runOrThrow('python3', ['-c', echo], { networkNamespace: box(near) });
+  assert.equal(await tryPort(box(near), db.ipv4, 80), refused);
+  assert.match((await denials(1)).join(), /1\/0 x1,/);
 });
 
 test('UDP replies pass, also in fragments, but other datagrams and broadcasts do not', async (t) => {
@@ -398,6 +410,34 @@ test('rules that someone removes are restored, and the agent takes none of its o
     await eventually(assertClosed);
   }
   assert.ok((await repairs()) >= 4);
+});
+
+test('a container with a policy cannot be moved to a network without it', async () => {
+  await spread({ db: testPolicy({ to: [] }) });
+  await assert.rejects(host(1).call('connect', db.id, { network: 'bridge', aliases: [] }), /has a network policy/);
+  await assert.rejects(host(1).call('disconnect', db.id, 'net1'), /has a network policy/);
+});
+
+test('the rules hold when a bandwidth limit replaces the ports', async () => {
+  await spread({ db: testPolicy({ from: ['web'], to: [] }) });
+  await host(1).call('limitBandwidth', db.id, { inboundBitsPerSecond: 1e9 });
+  await assertClosed();
+  assert.equal(await tryPort(box(web), db.ipv4, 80), 'open');
+});
+
+test('a host that cannot apply the rules starts no container that has a policy, but others', async (t) => {
+  const fakes = `${lab.directory}/host2/bin`;
+  const guarded = { ...testTask('guarded', { host: 2, number: 22 }), policy: testPolicy({ to: [] }) };
+  const plain = testTask('plain', { host: 2, number: 23 });
+  await spread({});
+  mkdirSync(fakes);
+  t.after(() => rmSync(fakes, { recursive: true }));
+  writeFileSync(`${fakes}/nft`, '#!/bin/sh\necho Operation not supported >&2; exit 1', { mode: 0o755 });
+  await spread({}, [...tasks, guarded, plain]);
+  await assert.rejects(start(guarded), /Operation not supported/);
+  await start(plain);
+  assert.equal(await tryPort(box(plain), db.ipv4, 80), 'open');
+  await host(2).call('tearDown', plain.id);
 });
 
 test('an encrypted network has the same rules', async () => {

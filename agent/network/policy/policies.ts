@@ -100,6 +100,15 @@ export class Policies {
     );
   }
 
+  /** A policy comes with the endpoints that the managers assigned, and would not cover another interface. */
+  refuseNetworkChange(sandbox: SandboxRecord): void {
+    if (this.#overlayGuards(sandbox).length === 0) return;
+    throw new AppError(
+      'failedPrecondition',
+      `container ${sandbox.request.containerName} has a network policy; change the networks of its service instead`,
+    );
+  }
+
   /** The attempts since the last call, and how many records were lost. */
   async takeDenials(): Promise<{ readonly denials: readonly Denial[]; readonly dropped: number }> {
     for (const filter of Array.from(this.#filters.values())) await filter.collect();
