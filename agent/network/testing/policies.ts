@@ -3,6 +3,7 @@ import type { NetworkEndpoint } from '../../../proto/gen/tallship/v1/NetworkEndp
 import type { NetworkState } from '../../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { NetworkPolicy, PolicyRule } from '../../../proto/model/policy.ts';
+import type { Guard } from '../policy/guard.ts';
 import type { SandboxRequest } from '../types.ts';
 
 /** What the managers would send to the hosts of a `TestLab`, for tests and benchmarks of network policies. */
@@ -105,4 +106,13 @@ function ruleOf(text: string): PolicyRule {
   if (peer === 'any' || peer === 'external')
     return { kind: peer === 'any' ? 'PEER_ANY' : 'PEER_EXTERNAL', peer: '', ...ports };
   return { kind: peer.includes('/') ? 'PEER_SUBNET' : 'PEER_SERVICE', peer, ...ports };
+}
+
+/** The task as a running container, for the planners. */
+export function testGuard(task: NetworkEndpoint): Guard {
+  const { id: endpointId, ipv4, ipv6, mac, policy = { audit: false } } = task;
+  const network = { networkId: 'net1', networkName: 'net1', gatewayIpv4: '', gatewayIpv6: '' };
+  const endpoint = { ...network, endpointId, device: 'eth0', mac, ipv4, ipv6, aliases: [], dnsNames: [] };
+  const record = { endpoint, port: `tsv${ipv4}`, attachment: { network: 'net1', aliases: [] } };
+  return { sandbox: { request: testRequest(task), path: '', endpoints: [record], ports: [] }, record, task, policy };
 }

@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { gatewayDenial, overlayDenial, type Denial } from '../network/policy/denials.ts';
+import { testGuard, testNode, testTask } from '../network/testing/policies.ts';
+import { FlowNames } from './flow-names.ts';
+
+const db = testTask('db', { host: 1, number: 11 });
+const web = testTask('web', { host: 2, number: 12 });
+const ports = [
+  { protocol: 'TCP', targetPort: 80, publishedPort: 8080, mode: 'INGRESS', name: '', hostIp: '' } as const,
+];
+const names = new FlowNames(
+  {
+    nodeId: 'node1',
+    nodes: [1, 2].map(testNode),
+    networks: new Map(),
+    states: new Map(),
+    sandboxes: new Map(),
+    published: [{ serviceId: 'db', name: 'db', nodeIds: ['node1'], ports }],
+  },
+  [],
+);
+const counted = { name: '', family: 'ipv4', audit: false, protocolNumber: 6, port: 80, attempts: 3 } as const;
+
+function describe(denial: Denial | undefined): string {
+  assert.ok(denial);
+  const { source, destination, protocol, port, via, denial: cause } = names.denied(denial);
+  const [from, to] = [source, destination].map(({ kind, service, address }) => `${kind} ${service || address}`);
+  return `${from} > ${to} ${port}/${protocol} [${via}] ${cause?.rule} x${cause?.attempts}`;
+}
+
+test('a denial on an overlay names both services, and the one whose list denied it', () => {
+  const attempts = { ...counted, source: web.mac, destination: db.mac };
+  const describeIn = overlayDenial('net1', [db, web]);
+  assert.equal(
+    describe(describeIn({ ...attempts, direction: 'allow-from' })),
+    'container web > container db 80/tcp [] allow-from of db x3',
+  );
+  assert.equal(
+    describe(describeIn({ ...attempts, direction: 'allow-to' })),
+    'container web > container db 80/tcp [] allow-to of web x3',
+  );
+});
+
+test('a denial on the gateway bridge names the outside peer, or the published service', () => {
+  const describeIn = gatewayDenial([testGuard(db)]);
+  assert.equal(
+    describe(describeIn({ ...counted, direction: 'allow-from', source: '192.0.2.1', destination: db.ipv4 })),
+    'external 192.0.2.1 > container db 80/tcp [published] allow-from of db x3',
+  );
+  assert.equal(
+    describe(describeIn({ ...counted, direction: 'allow-to', source: db.ipv4, destination: '10.77.2.2', port: 8080 })),
+    'container db > service db 8080/tcp [published] allow-to of db x3',
+  );
+});
