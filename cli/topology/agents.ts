@@ -74,10 +74,13 @@ const probesPerRequest = 100;
 export class Agents {
   readonly topology: Topology;
   readonly judge: Judge;
+  /** False on a worker, where `judge` knows no policy. */
+  readonly knowsServices: boolean;
   readonly #context: Context;
   #token = randomInt(tokens.count);
 
   constructor(context: Context, topology: Topology, workloads: Workloads = noWorkloads) {
+    this.knowsServices = workloads.services.length > 0;
     this.judge = judgeOf(topology, workloads);
     this.#context = context;
     this.topology = topology;

@@ -41,8 +41,18 @@ export function droppingRule(topology: Topology, captures: Captures): Diagnosis 
     const reason = `${host} drops VXLAN from ${sender} because it arrives from ${source}, which is not that node's registered address; if its address changed, run \`tsctl cluster move ${source}\` on it`;
     return { cause: 'address', reason };
   }
+  const label =
+    drop.containerId === '' ? /^nftables chain inet tallship-policy (allow-(?:from|to))\b/.exec(cause)?.[1] : undefined;
+  if (label !== undefined) return deniedOn(host, `a service's ${label}`);
   const reason = `the firewall ${placeOf(topology, host, drop)} drops the packets: ${printable(cause)}`;
   return { cause: chain === 'TS-USER' ? 'user-rule' : 'firewall', reason };
+}
+
+export const deniedByPolicy = 'denied by policy: ';
+
+/** A denial that only the packets show. A worker does not know the services' labels. */
+export function deniedOn(host: string, rules: string): Diagnosis {
+  return { cause: 'policy', reason: `${deniedByPolicy}${rules}, on ${host}` };
 }
 
 /** Other traffic moves the same counters, so ask only about the host on which the probe disappeared. */

@@ -1,5 +1,5 @@
 import type { CaptureResult, Listener, PathQuality, ProbeResult } from '../../proto/model/index.ts';
-import { droppingRule, lostInTransit, notSent, risenCounter, type Diagnosis } from './causes.ts';
+import { deniedOn, droppingRule, lostInTransit, notSent, risenCounter, type Diagnosis } from './causes.ts';
 import { meshHop, type Direction, type Hop } from './hops.ts';
 import { attachedNetworks, hostNamed, networksOf, observationOf, shortName, type Topology } from './model.ts';
 import { describeLoss, type Tunnel } from './paths.ts';
@@ -127,6 +127,9 @@ function locate(evidence: Evidence): Diagnosis {
   if (outcome === 'refused' && (lost === undefined || isUnobserved(path))) return refusal(evidence);
   if (lost === undefined) return unknown('packets pass in both directions, but no connection is established');
   const { direction, hop, before } = lost;
+  // Nothing else in an overlay's namespace answers in place of the destination.
+  if (outcome === 'refused' && hop.kind === 'network' && hop[direction] === 'stuck')
+    return deniedOn(hop.host, `a service in network ${hop.name}`);
   const known = betweenHosts(evidence, lost) ?? risenCounter(topology, captures, hop.host);
   if (known !== undefined) return known;
   if (direction === 'there' && before === undefined && hop.kind === 'container') return noRoute(evidence);

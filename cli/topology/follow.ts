@@ -69,15 +69,15 @@ async function alwaysAnswers(agents: Agents, { from, address }: TracePath, port:
 
 async function diagnose(agents: Agents, path: TracePath, first: Attempt): Promise<Trace> {
   const policy = agents.judge(first.path, first.port);
-  if (policy.length === 0) return diagnoseNetwork(agents, path, first);
   // A closed port refuses a connection as a policy does, but from inside the container.
   const hasArrived = first.path.to !== undefined && first.hops.at(-1)?.there === 'passed';
   const diagnosis = explainPolicy(policy, first.outcome === 'answered' || hasArrived);
   if (diagnosis !== undefined) return { ...traceOf(first, undefined, diagnosis), policy };
-  return {
-    ...(await diagnoseNetwork(agents, path, first)),
-    policy: policy.filter(({ outcome }) => outcome !== 'denied'),
-  };
+  const trace = await diagnoseNetwork(agents, path, first);
+  const allowing = policy.filter(({ outcome }) => outcome !== 'denied');
+  if (trace.cause !== 'policy') return allowing.length === 0 ? trace : { ...trace, policy: allowing };
+  if (!agents.knowsServices || policy.some(({ isUncertain }) => isUncertain)) return trace;
+  return { ...trace, cause: 'firewall', reason: `the labels allow this, but it is ${trace.reason}` };
 }
 
 async function diagnoseNetwork(agents: Agents, path: TracePath, first: Attempt): Promise<Trace> {

@@ -13,6 +13,7 @@ import { follow } from './follow.ts';
 import type { Host } from './model.ts';
 import { FakeAgents } from './testing/fake-agents.ts';
 import { findContainers, hostEndpoint, pathTo } from './trace-path.ts';
+import { noWorkloads } from './workloads.ts';
 
 /* The stack `shop`: `job` and `web` on host a, and `db` on host b, which publishes its port 5432 as 15432. */
 
@@ -112,6 +113,26 @@ test('a connection that passes against a policy is a fault, unless NAT may have 
   ]);
   const bySubnet = shop({ db: { 'allow-from': '203.0.113.0/24' } }, true);
   assert.deepEqual(await trace(bySubnet, 'a', '192.0.2.2', 15_432), ['replied in 1.0 ms']);
+});
+
+test("a denial that the kernel traced is a policy's on a worker, and a fault against the labels", async (t) => {
+  const cause = 'nftables chain inet tallship-policy allow-from-1, handle 6: reject';
+  const captures = new Map([['b', { hops: [], drops: [{ containerId: '', evidence: 'rule', cause }] }]]);
+  const known = shop({}, false);
+  const worker = { ...known, workloads: noWorkloads, agents: new FakeAgents(known.agents.topology.hosts) };
+  for (const name of ['a', 'b']) worker.agents.silent.add(name);
+  for (const { agents } of [known, worker])
+    t.mock.method(agents, 'capture', async (_: unknown, send: () => Promise<object>) => ({
+      result: await send(),
+      captures,
+    }));
+  assert.deepEqual(lines(await checkPublishedPorts(worker)).slice(1), [
+    "denied: port 15432 on b: a service's allow-from, on b",
+  ]);
+  assert.match(
+    lines(await checkPublishedPorts(known)).join(),
+    /problem: .*the labels allow this, but it is denied by policy/,
+  );
 });
 
 test('check pings from a container that is allowed to, and lists a path without one as denied', async () => {

@@ -3,7 +3,7 @@ import { formatRule } from '../../proto/model/policy-labels.ts';
 import { judgeConnection, nameRules, partyOfService } from '../../proto/model/policy.ts';
 import type { PolicyCheck, PolicyConnection, PolicyParty, PolicyRule } from '../../proto/model/policy.ts';
 import { stackOfLabels } from '../../proto/model/service-options.ts';
-import type { Diagnosis } from './causes.ts';
+import { deniedByPolicy, type Diagnosis } from './causes.ts';
 import type { Topology } from './model.ts';
 import type { TracePath } from './trace-path.ts';
 import { serviceLookup, type Workloads } from './workloads.ts';
@@ -111,7 +111,7 @@ export const notEnforced = 'the policy is not enforced';
 export function explainPolicy(rulings: readonly Ruling[], hasPassed: boolean): Diagnosis | undefined {
   const denials = withOutcome(rulings, 'denied');
   if (denials.length === 0) return undefined;
-  if (!hasPassed) return { cause: 'policy', reason: `denied by policy: ${nameRulings(denials)}` };
+  if (!hasPassed) return { cause: 'policy', reason: deniedByPolicy + nameRulings(denials) };
   const certain = denials.filter(({ isUncertain }) => !isUncertain);
   if (certain.length === 0) return undefined;
   return {

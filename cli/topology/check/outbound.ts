@@ -12,7 +12,15 @@ import { describeLoss } from '../paths.ts';
 import { preferIpv4 } from '../resolve.ts';
 import { hostEndpoint, parseTarget, pathTo, type TraceEndpoint } from '../trace-path.ts';
 import { retirementTest } from '../workloads.ts';
-import { concurrentHosts, failedToTest, ruledOut, type CheckContext, type Finding, type Section } from './section.ts';
+import {
+  concurrentHosts,
+  denialOf,
+  failedToTest,
+  ruledOut,
+  type CheckContext,
+  type Finding,
+  type Section,
+} from './section.ts';
 import { repliesUntested, testTcpQuality } from './tcp-quality.ts';
 
 const qualityUntested = 'full-size packets and loss of outbound traffic';
@@ -94,6 +102,7 @@ function chooseSource({ agents, sources }: Test, { address, port }: ProbeTarget)
 
 /** Operators may keep containers away from the nodes on purpose. */
 function nodeFinding({ cause, reason }: Diagnosis): Finding {
+  if (cause === 'policy') return denialOf('', reason);
   return { level: cause === 'user-rule' || cause === 'no-route' ? 'warning' : 'problem', message: reason };
 }
 
@@ -159,8 +168,8 @@ async function testDestination(test: Test, { workloads }: CheckContext, destinat
   const { source, finding } = chooseSource(test, { address, port });
   if (finding !== undefined) return { source, finding };
   const path = pathTo(topology, source, address);
-  const { cause, reason, quality, policy = [] } = await follow(agents, path, port);
-  if (cause === 'policy') return { source, finding: ruledOut(policy) };
+  const { cause, reason, quality } = await follow(agents, path, port);
+  if (cause === 'policy') return { source, finding: denialOf('', reason) };
   if (reason !== undefined) return problem(source, reason);
   const hasEchoed = quality?.mtu !== undefined && quality.droppedBytes === undefined;
   if (port === 0) {

@@ -9,6 +9,7 @@ import { candidatesOf, type Candidate } from '../published-path.ts';
 import { hostEndpoint, pathTo, type TracePath } from '../trace-path.ts';
 import {
   concurrentHosts,
+  denialOf,
   failedToTest,
   ruledOut,
   tracesMax,
@@ -218,6 +219,7 @@ async function investigate(
     if (isFiltered) result = await trace(host, local);
     if (result === undefined) return undefined;
     const { cause, reason, way } = result;
+    if (cause === 'policy') return denialOf(subject, reason);
     const mayBeRollout = cause === 'listener' || cause === 'unknown';
     const involved = mayBeRollout ? { ...about, containers: way.to === undefined ? [] : [way.to.container] } : {};
     return { level: cause === 'user-rule' ? 'warning' : 'problem', message: `${subject}: ${reason}`, ...involved };

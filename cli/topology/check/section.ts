@@ -1,5 +1,6 @@
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Agents } from '../agents.ts';
+import { deniedByPolicy } from '../causes.ts';
 import { nameRulings, withOutcome, type Ruling } from '../policy.ts';
 import type { Workloads } from '../workloads.ts';
 
@@ -35,6 +36,11 @@ export function ruledOut(rulings: readonly Ruling[]): Finding | undefined {
   const [denied, audited] = [withOutcome(rulings, 'denied'), withOutcome(rulings, 'audited')];
   if (denied.length > 0) return { level: 'denied', message: nameRulings(denied) };
   return audited.length === 0 ? undefined : { level: 'untested', message: `${nameRulings(audited)} would deny it` };
+}
+
+/** For a trace with the cause `policy`. */
+export function denialOf(subject: string, reason = ''): Finding {
+  return { level: 'denied', message: [subject, reason.replace(deniedByPolicy, '')].filter(Boolean).join(': ') };
 }
 
 export const notRun = 'the test could not run';
