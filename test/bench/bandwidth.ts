@@ -9,6 +9,7 @@ import { installPrograms } from './peer-programs.ts';
 
 const rates = [1e6, 10e6, 100e6, 1e9];
 const ports = { overlay: 5201, published: 5202 };
+const seconds = 3;
 const tolerance = 0.1;
 
 interface Stream {
@@ -25,7 +26,7 @@ interface Report {
 const iperf3 = (namespace: string, ...args: readonly (string | number)[]): string[] =>
   [`--net=${namespace}`, 'iperf3', ...args].map(String);
 
-/** The payload's rate at the receiver, without the first second, in which the token bucket is full. */
+/** The payload's rate at the receiver, from the first packet on. */
 async function measure(
   limited: string,
   { from, address, port, options = [] }: Stream,
@@ -39,11 +40,11 @@ async function measure(
     await once(server.stdout, 'data');
     server.stdout.resume();
     const reverse = direction === 'out' ? ['-R'] : [];
-    const args = iperf3(from, '-J', '-O', 1, '-t', 2, '-c', address, '-p', port, ...options, ...reverse);
+    const args = iperf3(from, '-J', '-t', seconds, '-c', address, '-p', port, ...options, ...reverse);
     const report: Report = JSON.parse((await promisify(execFile)('nsenter', args, { timeout: 30_000 })).stdout);
     return report.end.sum_received.bits_per_second;
   } finally {
-    server.kill();
+    server.kill('SIGKILL');
     await exited;
   }
 }

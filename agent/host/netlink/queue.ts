@@ -9,12 +9,16 @@ const bucketAttribute = { parameters: 1, rate64: 4, burst: 6 };
 const ethernet = 1;
 /** The bucket holds this much traffic, which is enough for the kernel's timers to sustain the rate. */
 const bucketSeconds = 0.01;
-const bucketBytesMin = 32 * 1024;
 /** Packets that would wait longer are dropped, so that senders slow down. */
 const waitSecondsMax = 0.1;
 
-/** Limits a device's egress rate with a token bucket filter (tc-tbf(8)). */
-export function limitEgressRate(index: number, bytesPerSecond: number, label = String(index)): KernelRequest {
+/** Limits a device's egress rate with a token bucket filter (tc-tbf(8)). A frame that is larger than the bucket is dropped. */
+export function limitEgressRate(
+  index: number,
+  bytesPerSecond: number,
+  label = String(index),
+  bucketBytesMin = 32 * 1024,
+): KernelRequest {
   const burst = Math.max(bucketBytesMin, Math.round(bytesPerSecond * bucketSeconds));
   // struct tcmsg
   const header = Buffer.alloc(20);

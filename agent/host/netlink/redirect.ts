@@ -9,8 +9,10 @@ const u32Attribute = { selector: 5, actions: 7 };
 const mirredParameters = 2;
 const clsact = { handle: 0xffff_0000, parent: 0xffff_fff1 };
 const hooks = { ingress: 0xffff_fff2, egress: 0xffff_fff3 } as const;
-/** Priority 1, and ETH_P_ALL in network byte order. */
-const allProtocols = 0x1_0300;
+/** With equal priorities, u32 would list each hook's filters under the other too. */
+const priorities = { ingress: 1, egress: 2 } as const;
+/** ETH_P_ALL in network byte order. */
+const allProtocols = 0x0300;
 const terminal = 1;
 const stolen = 4;
 const egressRedirect = 1;
@@ -60,7 +62,7 @@ export function addRedirect({ index, hook }: FilterHook, targetIndex: number): K
     type: message.newFilter,
     flags: requestFlag.create | requestFlag.exclusive,
     body: Buffer.concat([
-      header(index, { parent: hooks[hook], info: allProtocols }),
+      header(index, { parent: hooks[hook], info: (priorities[hook] << 16) | allProtocols }),
       encodeAttributes([
         { type: attribute.kind, value: text('u32') },
         { type: attribute.options, value: options },

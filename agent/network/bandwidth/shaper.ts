@@ -45,6 +45,8 @@ const directions = [
 
 /** The largest that a veth takes, so that only the MTUs of the container and the bridge port count. */
 const shaperMtu = 65_535;
+/** At 1 Mbit/s, a larger bucket misleads BBR about the rate, and its losses then cost over a tenth of the throughput. */
+const bucketBytesMin = 10_000;
 
 /** Creates the shaper if there is none, and sets its limits. Throws `unsupported` with what the kernel lacks. */
 export async function applyLimits({ path, endpoints }: SandboxRecord, bandwidth: Bandwidth): Promise<void> {
@@ -52,17 +54,26 @@ export async function applyLimits({ path, endpoints }: SandboxRecord, bandwidth:
   using shaper = Netlink.open(shaperOf(path));
   // Otherwise its interfaces would announce link-local addresses.
   if (hasIpv6()) setSysctls(shaperOf(path), { 'net.ipv6.conf.default.disable_ipv6': '1' });
-  for (const { queue, limit } of directions) {
+  for (const { queue } of directions)
     await applyOrExplain(shaper, createLink({ name: queue, kind: { kind: 'ifb' }, up: true }), 'ifb');
-    const bytesPerSecond = Math.round((bandwidth[limit] ?? 0) / 8);
-    if (bytesPerSecond === 0) continue;
-    const { index } = await readLink(shaper, queue);
-    await applyOrExplain(shaper, limitEgressRate(index, bytesPerSecond, `${queue} traffic`), 'sch_tbf');
-  }
+  await setRates(shaper, path, bandwidth);
   await probeFilters(shaper);
   const links = await readLinks(shaper);
   for (const { endpoint } of endpoints)
     if (isWired(links, endpoint.device)) await selectQueues(shaper, endpoint.device, bandwidth);
+}
+
+/** A bucket holds at least two of the container's largest packets. */
+async function setRates(shaper: Netlink, namespace: string, bandwidth: Bandwidth): Promise<void> {
+  using inside = Netlink.open(namespace);
+  const veths = (await readLinks(inside)).filter(({ kind }) => kind === 'veth');
+  const bucketBytes = Math.max(bucketBytesMin, ...veths.map(({ mtu }) => 2 * mtu));
+  for (const { queue, limit } of directions) {
+    const bytesPerSecond = Math.round((bandwidth[limit] ?? 0) / 8);
+    if (bytesPerSecond === 0) continue;
+    const { index } = await readLink(shaper, queue);
+    await applyOrExplain(shaper, limitEgressRate(index, bytesPerSecond, `${queue} traffic`, bucketBytes), 'sch_tbf');
+  }
 }
 
 /** On the unused loopback interface, so that a running container's interfaces are not touched in vain. */
@@ -130,6 +141,7 @@ export async function attachShaped(netlink: Netlink, config: VethConfig, bandwid
     addRedirect({ index: innerIndex, hook: 'ingress' }, outerIndex),
     addRedirect({ index: outerIndex, hook: 'ingress' }, innerIndex),
   ]);
+  await setRates(shaper, namespace, bandwidth);
   await selectQueues(shaper, device, bandwidth);
   // Last, so that no packet passes before the limit holds, and an interrupted run can be recognized.
   await shaper.applyAll([
