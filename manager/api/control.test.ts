@@ -153,6 +153,20 @@ describe('control', () => {
     await create(['bridge'], [{ targetPort: 80 }]);
   });
 
+  it('refuses bandwidth limits that no node could enforce', async () => {
+    await store.update((tx) => {
+      for (const name of ['host', 'macvlan']) tx.create('NETWORK', { id: name, spec: { name, driver: name } });
+    });
+    const limits = { outboundBitsPerSecond: 1e6 };
+    const create = (task: object): Promise<unknown> =>
+      change({ action: 'CREATE', object: { service: { spec: { name: 'web', task: { ...image.task, ...task } } } } });
+    for (const network of ['host', 'macvlan'])
+      await assert.rejects(create({ limits, networks: [{ network }] }), /web: bandwidth cannot be limited on network/);
+    await assert.rejects(create({ limits: { inboundBitsPerSecond: 8 } }), /8bit is outside the range/);
+    await assert.rejects(create({ reservations: limits }), /can be limited, but not reserved/);
+    await create({ limits });
+  });
+
   it('refuses subnets that overlap a network or hold a node', async () => {
     await store.update((tx) =>
       tx.create('NODE', { status: { address: '192.168.5.2' }, description: { hostname: 'a' } }),

@@ -1,6 +1,7 @@
+import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { eventually, killAgent } from '../cluster.ts';
-import { on, type Check, type Topic } from './check.ts';
+import { on, sh, type Check, type Topic } from './check.ts';
 
 const isV2 = existsSync('/sys/fs/cgroup/cgroup.controllers');
 
@@ -89,6 +90,17 @@ export const resourcesTopic: Topic = {
         ['cpu/cpu.cfs_quota_us memory/memory.limit_in_bytes pids/pids.max', /^60000 50331648 88$/],
         ['cpu.max memory.max pids.max memory.low', /^60000 100000 50331648 88 16777216$/],
       ),
+    },
+    bandwidth: {
+      service: { deploy: { resources: { limits: { 'x-bandwidth-in': '2mbit', 'x-bandwidth-out': '1mbit' } } } },
+      given: { ...on('h4'), ...sh('echo up >/out/bandwidth.txt; exec sleep 9999'), init: true },
+      verify: async ({ shell, service, written }) => {
+        await written('bandwidth.txt', /up/);
+        const queues = `nsenter --net=$namespace.shaper tc qdisc | grep -o 'rate [^ ]*'`;
+        const script = `id=$(tsctl ps -aq --no-trunc --filter name=${service}); namespace=/run/tallship/network/namespaces/$id
+          ${queues}; tsctl update --bandwidth-out 3mbit $id >/dev/null; ${queues}`;
+        assert.deepEqual((await shell('h4', script)).match(/\w+bit/g), ['2Mbit', '1Mbit', '2Mbit', '3Mbit']);
+      },
     },
     throttled: {
       service: {
