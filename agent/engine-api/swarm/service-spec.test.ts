@@ -217,6 +217,12 @@ describe('an update through the Docker API', () => {
     assert.deepEqual(addresses(), []);
   });
 
+  it('keeps bandwidth limits when another limit changes, or all are dropped', () => {
+    const limited = full({ task: { limits: { memoryBytes: 1 << 30, inboundBitsPerSecond: 1e6 } } });
+    for (const Resources of [{ Limits: { MemoryBytes: 1 << 29 } }, { Limits: null }, null])
+      assert.equal(edit({ TaskTemplate: { Resources } }, limited).task.limits.inboundBitsPerSecond, 1e6);
+  });
+
   it('keeps the fixed address of a network that is given by name', () => {
     const { networks } = edit({ TaskTemplate: { Networks: [{ Target: 'lan', Aliases: ['x'] }] } }).task;
     assert.partialDeepStrictEqual(networks, [{ network: 'n1', ipv4: '10.0.0.9', aliases: ['x'] }]);
