@@ -42,7 +42,14 @@ function host(name: string, address: string, ...own: Name[]): Host {
   }));
   const port = { protocol: 'tcp', hostIp: '', port: 15_432, targets: ['172.18.0.3:5432'] };
   const publishedPorts = own.includes('db') ? [port] : [];
-  const seen = { nodeId: name, vtep: address, addresses: [address], networks, containers, publishedPorts };
+  const seen = {
+    nodeId: name,
+    vtep: address,
+    addresses: [address, `100.64.0.${address.at(-1)}`],
+    networks,
+    containers,
+    publishedPorts,
+  };
   return { name, address, seen: { ...seen, differences: [] } };
 }
 
@@ -107,12 +114,14 @@ test('a policy is not blamed for the failure of a connection that it allows', as
   assert.doesNotMatch((await trace(shop(onlyWeb, false), 'shop_web', '10.0.1.3', 5432)).join(), /denied/);
 });
 
-test('a connection that passes against a policy is a fault, unless NAT may have given it an allowed address', async () => {
+test('a connection that passes against a policy is a fault, unless it may have had an allowed address', async () => {
   assert.deepEqual(await trace(shop(onlyWeb, true), 'shop_job', '10.0.1.3', 5432), [
     '✗ the policy is not enforced: allow-from of shop_db should deny this, but it gets through',
   ]);
-  const bySubnet = shop({ db: { 'allow-from': '203.0.113.0/24' } }, true);
-  assert.deepEqual(await trace(bySubnet, 'a', '192.0.2.2', 15_432), ['replied in 1.0 ms']);
+  const admitting = (subnet: string): Promise<string[]> =>
+    trace(shop({ db: { 'allow-from': subnet } }, true), 'a', '192.0.2.2', 15_432);
+  assert.match((await admitting('203.0.113.0/24')).join(), /the policy is not enforced/);
+  assert.deepEqual(await admitting('100.64.0.0/24'), ['replied in 1.0 ms']);
 });
 
 test("a denial that the kernel traced is a policy's on a worker, and a fault against the labels", async (t) => {

@@ -4,7 +4,7 @@ import { judgeConnection, nameRules, partyOfService } from '../../proto/model/po
 import type { PolicyCheck, PolicyConnection, PolicyParty, PolicyRule } from '../../proto/model/policy.ts';
 import { stackOfLabels } from '../../proto/model/service-options.ts';
 import { deniedByPolicy, type Diagnosis } from './causes.ts';
-import type { Topology } from './model.ts';
+import { hostNamed, withoutPrefix, type Topology } from './model.ts';
 import type { TracePath } from './trace-path.ts';
 import { serviceLookup, type Workloads } from './workloads.ts';
 
@@ -16,23 +16,24 @@ export interface Ruling extends Pick<PolicyCheck, 'service' | 'direction' | 'out
   readonly rule: string;
   /** The label is `none`, which a rule must replace. */
   readonly isNone?: true;
-  /** The connection may pass all the same, because the verdict depends on an address that is not known here. */
+  /** The kernel may decide otherwise, because the verdict depends on an address that is not known here. */
   readonly isUncertain?: true;
 }
 
-export type ProbePath = Pick<TracePath, 'from' | 'to' | 'sender' | 'address' | 'published'> & {
+export type ProbePath = Pick<TracePath, 'from' | 'to' | 'sender' | 'address' | 'entry' | 'published'> & {
   readonly network: Pick<TracePath['network'], 'driver'>;
 };
 
 /** A port of 0 stands for an echo request. Empty if neither end has a policy. */
 export type Judge = (path: ProbePath, port: number) => Ruling[];
 
-export function judgeOf({ hosts }: Topology, workloads: Workloads): Judge {
+export function judgeOf(topology: Topology, workloads: Workloads): Judge {
   if (!workloads.services.some((service) => partyOfService(service).policy)) return () => [];
   const serviceOf = serviceLookup(workloads);
   const partyOf = (service: Service | undefined, address: string): PolicyParty =>
     service === undefined ? { address } : partyOfService(service, address);
-  return ({ from, to, sender, address, network, published }, port) => {
+  return (path, port) => {
+    const { from, to, sender, address, network, published } = path;
     const [client, server] = [serviceOf(from.container), to && serviceOf(to.container)];
     const isOverlay = network.driver === 'overlay';
     const first: PolicyConnection = {
@@ -42,27 +43,47 @@ export function judgeOf({ hosts }: Topology, workloads: Workloads): Judge {
       port,
       isOverlay,
     };
-    const legs = [first];
-    if (published !== undefined) {
-      const own = address.startsWith('127.') ? address : hosts.find(({ name }) => name === from.host)?.address;
-      const destination = partyOf(server, published.taskAddress);
-      legs.push({ ...first, source: { address: own ?? '' }, destination, port: published.targetPort });
-    }
-    return legs.flatMap((leg) =>
-      judgeConnection(leg).checks.map((check) =>
-        rulingOf(leg, check, check.direction === 'allow-to' ? client : server),
-      ),
+    const rulings = judgeConnection(first).checks.map((check) =>
+      // A service's own DNS servers are always allowed.
+      rulingOf(first, check, check.direction === 'allow-to' ? client : server, !isOverlay && port === 53),
     );
+    if (published === undefined) return rulings;
+    const destination = partyOf(server, published.taskAddress);
+    const legFrom = (own: string): PolicyConnection => ({
+      ...first,
+      source: { address: own },
+      destination,
+      port: published.targetPort,
+    });
+    const [likely = '', ...others] = clientAddresses(topology, path);
+    const { outcome, checks } = judgeConnection(legFrom(likely));
+    const isUncertain =
+      checks.length > 0 && others.some((other) => judgeConnection(legFrom(other)).outcome !== outcome);
+    return [...rulings, ...checks.map((check) => rulingOf(legFrom(likely), check, server, isUncertain))];
   };
 }
 
-function rulingOf(connection: PolicyConnection, check: PolicyCheck, owner: Service | undefined): Ruling {
+/** The source addresses that routing and NAT may give a connection to a published port, the likeliest first. */
+function clientAddresses(topology: Topology, { from, address, entry = '' }: ProbePath): string[] {
+  if (address.startsWith('127.')) return ['127.0.0.1', ...(hostNamed(topology, entry)?.ingressAddresses ?? [])];
+  const { addresses = [], containers = [] } = hostNamed(topology, from.host) ?? {};
+  return [
+    topology.hosts.find(({ name }) => name === from.host)?.address ?? '',
+    ...addresses,
+    ...(containers.find(({ id }) => id === from.containerId)?.devices ?? []).flatMap((one) => one.addresses),
+    ...(hostNamed(topology, entry)?.ingressAddresses ?? []),
+  ]
+    .map(withoutPrefix)
+    .filter((one) => one !== '' && one.includes(':') === address.includes(':'));
+}
+
+function rulingOf(
+  connection: PolicyConnection,
+  check: PolicyCheck,
+  owner: Service | undefined,
+  isUncertain: boolean,
+): Ruling {
   const { service, direction, outcome, rules } = check;
-  // NAT and routing choose a source address, and a service's own DNS servers are always allowed.
-  const isUncertain =
-    direction === 'allow-from'
-      ? !connection.isOverlay && rules.some(({ kind }) => kind === 'PEER_SUBNET')
-      : !connection.isOverlay && connection.port === 53;
   return {
     service,
     direction,
