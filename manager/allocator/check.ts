@@ -11,6 +11,7 @@ import {
   type Network,
   type Service,
 } from '../../proto/model/index.ts';
+import { isSpecChanged } from '../../proto/model/up-to-date.ts';
 import { ingressNetworkOf, runsProxy } from '../../proto/model/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../proto/model/ingress-settings.ts';
 import { domainOf } from '../../proto/model/routes.ts';
@@ -40,7 +41,7 @@ export function assumeSubnets(tx: Transaction): void {
 /** Subnets, ports and static addresses that are new in `after` and cannot be allocated. Older conflicts block nothing. */
 export function allocationProblems(before: View, after: View): string[] {
   const services = after.list('SERVICE').filter(({ removing }) => !removing);
-  const changed = services.filter(({ id, specVersion }) => before.get('SERVICE', id)?.specVersion !== specVersion);
+  const changed = services.filter((service) => isSpecChanged(service, before.get('SERVICE', service.id)));
   const ports = new PortRegistry();
   for (const service of services) ports.reserve(service);
   return [
@@ -115,6 +116,17 @@ export function capacityProblems(before: View, after: View): string[] {
       `network ${network.spec.name} needs ${needed} addresses for its ${users}, but has ${capacity} in ${subnets}; use a network with a larger subnet`,
     ];
   });
+}
+
+/** How many more tasks each network of a service has addresses for, and why no more. */
+export function spareAddresses(view: View, { spec }: Service): { count: number; reason: string }[] {
+  return spec.task.networks
+    .flatMap(({ network }) => view.get('NETWORK', network) ?? [])
+    .map((network) => {
+      const capacity = capacityOf(network);
+      const count = capacity - addressesNeeded(view, network.id) - proxiesOn(view, network.id, capacity);
+      return { count, reason: `network ${network.spec.name} has no free address` };
+    });
 }
 
 /** Of IPv4, without the network, broadcast and gateway addresses. */

@@ -2,10 +2,13 @@ import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { hasBandwidthLimit, problemsOfLimitedNetwork } from '../../proto/model/bandwidth.ts';
 import { isEqual, isJob, optionsOf, problemsOfService, type Network, type Service } from '../../proto/model/index.ts';
+import { autoscaleLabel, clampReplicas } from '../../proto/model/autoscale.ts';
+import { isScaling, manualScaleProblem, withReplicas } from '../../proto/model/kept-scale.ts';
+import { problemsOfAutoscale } from '../../proto/model/validate-autoscale.ts';
 import { dockerHub, registryOf } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { problemsOfSchedule, rollbackTarget } from '../orchestrator/index.ts';
-import type { Transaction } from '../store/index.ts';
+import { declareReplicas, problemsOfSchedule, rollbackTarget, scaleService } from '../orchestrator/index.ts';
+import { clusterVersion, type Transaction } from '../store/index.ts';
 import { followProjectData, keepProjectData } from '../volumes/index.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 import { problemsOfReloadLabel, reloadTasks } from './reload-tasks.ts';
@@ -73,9 +76,21 @@ function problemsOfNetworks(spec: ServiceSpec, networks: readonly Network[]): st
 }
 
 export function createService(tx: Transaction, { object }: ObjectChange<'SERVICE'>, references: References): Service {
-  const spec = prepare(object.spec, references);
+  const spec = withinAutoscale(tx, prepare(object.spec, references));
   keepProjectData(tx, spec);
   return tx.create('SERVICE', { spec, ...planRuns(tx, spec) });
+}
+
+/** Checks the autoscale label, and moves the count into its range. What an earlier release has stored blocks no other change. */
+function withinAutoscale(tx: Transaction, spec: ServiceSpec, before?: ServiceSpec): ServiceSpec {
+  const known = before === undefined ? [] : problemsOfAutoscale(before);
+  const problems = problemsOfAutoscale(spec);
+  refuse(problems.filter((one) => !known.includes(one)).map((one) => `service ${spec.name}: ${one}`));
+  const policy = optionsOf(spec).autoscale;
+  if (policy === undefined || problems.length > 0) return spec;
+  if (clusterVersion(tx.view) >= 3) return { ...spec, replicas: clampReplicas(spec.replicas, policy) };
+  if (before?.labels[autoscaleLabel] !== undefined) return spec;
+  throw new AppError('failedPrecondition', `the label ${autoscaleLabel} needs all managers to be upgraded`);
 }
 
 /** A job with a schedule waits for its next time, also after each change. */
@@ -90,14 +105,18 @@ function planRuns(tx: Transaction, spec: ServiceSpec): Pick<Service, 'scheduledA
 export function updateService(
   tx: Transaction,
   service: Service,
-  { object }: ObjectChange<'SERVICE'>,
+  { object, isDeployed }: ObjectChange<'SERVICE'>,
   references: References,
 ): void {
   if (service.removing) throw new AppError('notFound', `service ${service.spec.name} is being removed`);
-  if (object.version !== 0 && object.version < service.specVersion) {
+  if (object.version !== 0 && object.version < Math.max(service.specVersion, service.scaledVersion ?? 0)) {
     throw new AppError('conflict', `service ${service.spec.name} was modified concurrently; reload it and try again`);
   }
-  const spec = keepCredentials(prepare(object.spec, references), service.spec);
+  const requested = keepCredentials(prepare(object.spec, references), service.spec);
+  // A deploy that stops a service may be making way for another one, and a rollback has to start it again.
+  if (clusterVersion(tx.view) >= 3 && isScaling(requested, service.spec) && !(isDeployed && requested.replicas === 0))
+    return scale(tx, service, requested.replicas);
+  const spec = withinAutoscale(tx, requested, service.spec);
   if (spec.name !== service.spec.name) {
     refuse([
       `service ${service.spec.name} cannot be renamed to ${spec.name}; create a new service and remove the old one`,
@@ -110,9 +129,17 @@ export function updateService(
   }
   if (isEqual(spec, service.spec)) return;
   keepProjectData(tx, spec, service.spec);
-  // Scaling must not end the monitoring of an update.
+  // A change that replaces no task must not end the monitoring of an update.
   const continues = service.update.state === 'UPDATING' && isEqual(spec.task, service.spec.task);
   replaceSpec(tx, service, { spec, update: continues ? { ...service.update, specVersion: 0 } : noUpdate });
+}
+
+function scale(tx: Transaction, service: Service, replicas: number): void {
+  const problem = manualScaleProblem(service.spec, replicas);
+  if (problem !== undefined) refuse([problem]);
+  scaleService(tx, service, replicas);
+  // No task of either version remains.
+  if (replicas === 0 && service.update.state.endsWith('_PAUSED')) tx.patch('SERVICE', service.id, { update: noUpdate });
 }
 
 /** Restores the previous spec. If the current one has worked, a second rollback returns to it. */
@@ -147,14 +174,18 @@ interface NextSpec {
 
 export function replaceSpec(tx: Transaction, service: Service, { spec, update, signal }: NextSpec): void {
   reloadTasks(tx, service, spec, signal);
+  const target = rollbackTarget(tx.view, service, tx.nowMs);
+  // This change sets a count of its own, and undoing it must not bring back one that came from scaling, such as 0.
+  const endsScaling = service.declaredReplicas !== undefined && spec.replicas !== service.spec.replicas;
   // 0: the store puts this transaction's version there.
   tx.patch('SERVICE', service.id, {
     spec,
     specVersion: 0,
-    previousSpec: followProjectData(tx.view, rollbackTarget(tx.view, service, tx.nowMs), spec),
+    previousSpec: followProjectData(tx.view, endsScaling ? withReplicas(target, spec) : target, spec),
     update,
     ...planRuns(tx, spec),
   });
+  if (endsScaling) declareReplicas(tx, service.id);
 }
 
 /** The API never returns credentials, so a spec that was read and edited lacks them. They are kept only for the same registry. */

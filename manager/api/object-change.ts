@@ -9,6 +9,8 @@ export interface ObjectChange<K extends KnownKind> {
   readonly action: ChangeAction;
   readonly object: ObjectOfKind[K];
   readonly force: boolean;
+  /** It is a step of a stack's deploy or rollback. */
+  readonly isDeployed?: boolean;
 }
 
 export type AnyObjectChange = { [K in KnownKind]: ObjectChange<K> }[KnownKind];
@@ -22,4 +24,8 @@ export function parseChange({ action, object, force }: Change): AnyObjectChange 
 /** Throws `invalid` with all problems, if there are any. */
 export function refuse(problems: readonly string[]): void {
   if (problems.length > 0) throw new AppError('invalid', problems.join('; '));
+}
+
+export function parseDeployedChange(change: Change): AnyObjectChange {
+  return { ...parseChange(change), isDeployed: true };
 }

@@ -141,8 +141,12 @@ function oneLine(text: string): string {
   return text.slice(0, textLengthMax).replaceAll(/\p{Cc}+/gu, ' ');
 }
 
+/** Without the effect of scaling, which makes no revision. */
 function liveSpecs(view: View, stack: string): RevisionSpecs {
-  const specs = servicesOfStack(view, stack).map(({ spec }) => spec);
+  const specs = servicesOfStack(view, stack).map(({ spec, declaredReplicas: replicas = spec.replicas }) => ({
+    ...spec,
+    replicas,
+  }));
   const networkIds = new Set(specs.flatMap(({ task }) => task.networks.map(({ network }) => network)));
   const networks = [...networkIds].flatMap((id) => view.get('NETWORK', id)?.spec ?? []);
   return {

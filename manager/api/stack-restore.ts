@@ -2,18 +2,19 @@ import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { RestoreStackRevisionRequest } from '../../proto/gen/tallship/v1/RestoreStackRevisionRequest.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { Service } from '../../proto/model/index.ts';
-import { deployedReplicas } from '../../proto/model/kept-scale.ts';
+import { restoredSpec } from '../../proto/model/kept-scale.ts';
 import { registryOf } from '../../proto/model/registry.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import { stoppedWarnings } from '../../proto/model/stack-changes.ts';
 import { stopped } from '../deployments/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { announceServices, followProjectData, hasAnonymousVolumes } from '../volumes/index.ts';
-import type { Transaction, View } from '../store/index.ts';
+import { declareReplicas } from '../orchestrator/index.ts';
+import { clusterVersion, type Transaction, type View } from '../store/index.ts';
 import { planChanges } from './change.ts';
 import { rollbackStatus } from './change-service.ts';
 import { revisionsOf, servicesOfStack } from './stack-history.ts';
-import { parseChange } from './object-change.ts';
+import { parseDeployedChange } from './object-change.ts';
 
 /** Gives a stack the specs of a revision, with the checks of any other change. Idempotent. Returns warnings. */
 export function restoreRevision(
@@ -25,8 +26,8 @@ export function restoreRevision(
   const wanted = revisionsOf(view, stack).find(({ summary }) => summary.revision === revision);
   if (wanted === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
   const live = servicesOfStack(view, stack);
-  const names = new Set(wanted.services.map(({ name }) => name));
-  const added = live.filter(({ spec }) => !names.has(spec.name));
+  const counts = new Map(wanted.services.map(({ name, replicas }) => [name, replicas]));
+  const added = live.filter(({ spec }) => !counts.has(spec.name));
   const kept = added.filter((service) => ownsData(view, service));
   const changes = [
     ...restoringChanges(view, wanted, live),
@@ -37,13 +38,14 @@ export function restoreRevision(
   ];
   planChanges(
     tx,
-    changes.map((change) => parseChange(decode('Change', encode('Change', change)))),
+    changes.map((change) => parseDeployedChange(decode('Change', encode('Change', change)))),
     raft,
   );
   for (const { id, spec, update } of live) {
     const isRetry = update.state === 'ROLLBACK_PAUSED' || update.state === 'UPDATE_PAUSED';
     // As an update, it could fail and be rolled back to the spec that is being replaced.
     if (isRetry || tx.get('SERVICE', id)?.specVersion === 0) tx.patch('SERVICE', id, { update: rollbackStatus(spec) });
+    if (clusterVersion(view) >= 3) declareReplicas(tx, id, counts.get(spec.name));
   }
   // Withdraws the services that a failed deploy announced and never submitted.
   announceServices(tx, stack, []);
@@ -51,7 +53,13 @@ export function restoreRevision(
     ({ spec: { name } }) =>
       `service ${name} was stopped instead of removed, to keep its anonymous volumes; \`tsctl service rm ${name}\` deletes them`,
   );
-  return [...warnings, ...stoppedWarnings(live.filter(({ spec }) => names.has(spec.name)))];
+  const restored = live.filter(({ spec }) => counts.has(spec.name));
+  const idle = restored
+    .filter(({ id, spec }) => tx.get('SERVICE', id)?.spec.replicas === 0 && counts.get(spec.name) !== 0)
+    .map(
+      ({ spec: { name } }) => `service ${name} stays scaled to 0; start it with \`tsctl service scale ${name}=COUNT\``,
+    );
+  return [...warnings, ...idle, ...stoppedWarnings(restored)];
 }
 
 function restoringChanges(view: View, { networks, services }: Revision, live: readonly Service[]): ChangeInput[] {
@@ -66,7 +74,7 @@ function restoringChanges(view: View, { networks, services }: Revision, live: re
       const { image, registryAuth } = current?.spec.task.container ?? container;
       if (registryAuth !== '' && registryOf(image) === registryOf(container.image))
         container.registryAuth = registryAuth;
-      const replicas = deployedReplicas(rest, current?.spec ?? rest);
+      const { replicas } = restoredSpec({ ...rest, task }, current);
       const service = { id: current?.id ?? '', spec: { ...rest, replicas, task: { ...task, container } } };
       return { action: current === undefined ? 'CREATE' : 'UPDATE', object: { service } };
     }),

@@ -4,14 +4,14 @@ import { changesOfStep, type StackWriter } from '../deployments/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { planChanges } from './change.ts';
-import { parseChange } from './object-change.ts';
+import { parseDeployedChange } from './object-change.ts';
 import { rehearse } from './rehearse.ts';
 import { recordRevision, servicesOfStack, unverifiedServices } from './stack-history.ts';
 import { restoreRevision } from './stack-restore.ts';
 
 export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
   const change = (tx: Transaction, changes: readonly Change[]): Service[] =>
-    planChanges(tx, changes.map(parseChange), raft.status()).flatMap(({ kind, object }) =>
+    planChanges(tx, changes.map(parseDeployedChange), raft.status()).flatMap(({ kind, object }) =>
       kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : [],
     );
   const restore: StackWriter['restore'] = (tx, stack, revision) => {

@@ -12,10 +12,12 @@ import { planStack } from '../../proto/model/stack-plan.ts';
 import { withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import { isActive, isServing, slotOf } from '../../proto/model/task-status.ts';
 import { AppError, decode } from '../../proto/rpc/index.ts';
+import { declareReplicas } from '../orchestrator/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { retryPreparationFor } from '../volumes/index.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
+import { keepsScale } from '../../proto/model/kept-scale.ts';
 import { changesOfStep, exitedTasks, rollbackSteps } from './steps.ts';
 import { namesIn, storedStack } from './stored-stack.ts';
 import type { StackWriter } from './writer.ts';
@@ -109,6 +111,8 @@ export class DeploymentUpdate {
     if (step.action === 'STEP_START') return this.#expect(performLifecycle(this.#tx, step));
     const { view } = this.#tx;
     const written = this.#writer.change(this.#tx, changesOfStep(view, this.#deployment.status.stack, step));
+    for (const { name } of step.services.filter((spec) => step.action === 'STEP_APPLY' && !keepsScale(spec)))
+      declareReplicas(this.#tx, view.byName('SERVICE', name)?.id ?? '');
     if (step.action === 'STEP_RELEASE') return this.#expect(written);
     if (step.action !== 'STEP_APPLY')
       return this.#set({ services: this.#deployment.services.filter(({ id }) => !step.ids.includes(id)) });

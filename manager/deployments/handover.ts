@@ -1,6 +1,7 @@
 import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { WaitConditionInput } from '../../proto/gen/tallship/v1/WaitCondition.ts';
+import { withoutAutoscaleLabel } from '../../proto/model/autoscale.ts';
 import { withoutDomainLabels } from '../../proto/model/domain-labels.ts';
 import { isEqual, isGlobal, mountsOf, optionsOf, type Service } from '../../proto/model/index.ts';
 import { ingressPorts } from '../../proto/model/ingress-settings.ts';
@@ -13,7 +14,7 @@ const noNode = 'node.id==none';
 /** A spec that runs no task and holds no port or domain. A global service cannot be scaled, so it gets a constraint that no node meets. */
 export function stopped(spec: ServiceSpec): ServiceSpec {
   // The next deploy must not keep this count.
-  const { [keepScaleLabel]: _, ...labels } = withoutDomainLabels(spec.labels);
+  const { [keepScaleLabel]: _, ...labels } = withoutAutoscaleLabel(withoutDomainLabels(spec.labels));
   if (!isGlobal(spec.mode)) return { ...spec, labels, ports: [], replicas: 0 };
   const placement = { ...spec.task.placement, constraints: [noNode] };
   return { ...spec, labels: withoutDomainLabels(spec.labels), ports: [], task: { ...spec.task, placement } };

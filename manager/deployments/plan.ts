@@ -131,13 +131,12 @@ function foreignChange(view: View, deployment: Deployment): string | undefined {
   for (const { id, name, spec, specVersion } of deployment.services) {
     const service = view.get('SERVICE', id);
     if (service === undefined || service.removing) return `${name} was removed by another client during the deployment`;
-    if (service.specVersion === (specVersion || deployment.version) || isEqual(withoutRegistryAuth(service.spec), spec))
-      continue;
-    // A script may scale a service right after a detached deploy has returned, and still expects the other services.
-    const isScaled =
-      service.spec.replicas > 0 &&
+    // Scaling disturbs nothing, but without any task a broken spec would pass as healthy.
+    const isEmptied = service.spec.replicas === 0 && spec.replicas > 0;
+    const isSame =
+      service.specVersion === (specVersion || deployment.version) ||
       isEqual(withoutRegistryAuth(service.spec), { ...spec, replicas: service.spec.replicas });
-    if (isScaled && deployment.options.detach) continue;
+    if (isSame && !isEmptied) continue;
     if (!isExpectedRollback(service, deployment)) return `${name} was changed by another client during the deployment`;
   }
   return undefined;

@@ -15,6 +15,7 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
+import { keepsScale, restoredSpec } from '../../proto/model/kept-scale.ts';
 import { canShare, releaseNetwork } from '../../proto/model/shared-network.ts';
 import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/stack-changes.ts';
 import { planStack, type StackPlan, type Step } from '../../proto/model/stack-plan.ts';
@@ -61,7 +62,9 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   for (const service of options.rerunsExited ? stored.services : [])
     if (exitedTasks(view, service).length > 0) changed.add(service.spec.name);
   // New credentials are stored too, and any write runs a job again.
-  const written = desired.services.filter(({ name, task }) => changed.has(name) || task.container.registryAuth !== '');
+  const written = desired.services.filter(
+    (spec) => changed.has(spec.name) || spec.task.container.registryAuth !== '' || adoptsScale(view, spec),
+  );
   for (const { name, mode } of written) if (isJob(mode)) changed.add(name);
   const prunedIds = desired.prune ? extrasOf(plan.services) : [];
   const optionalServices = optionalServicesOf(desired);
@@ -84,6 +87,11 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   return { plan, data, steps: steps.map(completeStep), optionalServices };
 }
 
+/** The file sets the count of a service that was scaled, even if it is the same. */
+function adoptsScale(view: View, spec: ServiceSpec): boolean {
+  return view.byName('SERVICE', spec.name)?.declaredReplicas !== undefined && !keepsScale(spec);
+}
+
 /** The tasks that have ended and that no restart policy or schedule replaces. Jobs run once for each spec version. */
 export function exitedTasks(view: View, service: Service): Task[] {
   const { mode, task } = service.spec;
@@ -98,7 +106,7 @@ export function rollbackSteps(
   options: StepOptions,
 ): Steps {
   const stored = storedStack(view, stack);
-  const specs = services.map(withoutRegistryAuth);
+  const specs = services.map((spec) => restoredSpec(withoutRegistryAuth(spec), view.byName('SERVICE', spec.name)));
   const plan = planStack({ ...nothing, services: specs }, { ...nothing, services: stored.services });
   const changed = plan.services.filter(isWritten).map(({ name }) => name);
   const addedIds = extrasOf(plan.services);

@@ -1,3 +1,4 @@
 export { problemsOfSchedule } from './schedule.ts';
 export { startOrchestrator, type OrchestratorOptions } from './loop.ts';
 export { hasWorked, isScaledToZero, rollbackTarget } from './working-spec.ts';
+export { declareReplicas, scaleService } from './scale.ts';

@@ -98,10 +98,19 @@ function keepRunning(slots: readonly Slot[], base: PlanContext, { isDeploying, r
     }),
   );
   const context = { ...base, isDirty, rollout, mayMove: slots.every(isStable) };
+  const model =
+    service.update.state === 'UPDATE_PAUSED' && rollout.keepsOldSpec
+      ? slots.flatMap(({ runners }) => runners).find((task) => isDirty(task) && isGood(task))
+      : undefined;
   let { allowance } = rollout;
   for (const slot of free) {
     promoteCanaries(slot, canary);
     if (rollout.keepsOldSpec && restoreOldTask(slot, context)) continue;
+    // While an update is paused the new spec is suspect, so a further replica gets the old one.
+    if (model !== undefined && slot.tasks.length === 0) {
+      plan.add({ ...startIn(slot), likeTaskId: model.id });
+      continue;
+    }
     const own = rollout.keepsOldSpec ? withoutFailedSuccessors(slot, isDirty) : slot;
     if (reconcileSlot(own, allowance > 0, context)) allowance -= 1;
   }

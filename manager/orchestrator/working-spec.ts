@@ -12,7 +12,8 @@ export function rollbackTarget(view: View, service: Service, nowMs: number): Ser
   const { spec, previousSpec = spec, update } = service;
   const runsSameTasks = isEqual(spec.task, previousSpec.task) && isEqual(spec.ports, previousSpec.ports);
   const wasRestored = update.state === 'ROLLING_BACK' || update.state === 'ROLLBACK_COMPLETED';
-  if (runsSameTasks || wasRestored || (isScaledToZero(spec) && isScaledToZero(previousSpec))) return spec;
+  const neverRuns = isScaledToZero(spec) && isScaledToZero(previousSpec) && service.declaredReplicas === undefined;
+  if (runsSameTasks || wasRestored || neverRuns) return spec;
   return hasWorked(view, service, nowMs) ? spec : previousSpec;
 }
 
@@ -23,7 +24,7 @@ export function isScaledToZero({ mode, replicas }: ServiceSpec): boolean {
 /** Whether the current spec was rolled out without a failure, or enough of its tasks have outlasted the monitor period. */
 export function hasWorked(view: View, service: Service, nowMs: number): boolean {
   const { id, spec, update, waits } = service;
-  if (waits || hasSucceeded(update)) return true;
+  if (waits || update.succeeded === true || hasSucceeded(update)) return true;
   const findNode: FindNode = (nodeId) => view.get('NODE', nodeId);
   const isDirty = dirtyCheck(service, findNode);
   const works = (task: Task): boolean =>

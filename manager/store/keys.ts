@@ -34,6 +34,7 @@ const lookupKeys: KeysOfKind = {
     ...(service.removing ? [] : referencesOf(service).map((id) => joinKey('uses', id))),
     ...(isGlobal(service.spec.mode) ? [joinKey('global')] : []),
     ...(optionsOf(service).oneOff && !service.removing ? [joinKey('one-off')] : []),
+    ...((optionsOf(service).autoscale ?? service.autoscale) && !service.removing ? [joinKey('autoscale')] : []),
     ...domainKeys(service),
     ...(ingressPortsOf(service.spec).length > 0 && !service.removing ? [joinKey('ingress-port')] : []),
   ],

@@ -1,3 +1,5 @@
+import { autoscaleLabel } from '../../proto/model/autoscale.ts';
+import { optionsOf } from '../../proto/model/service-options.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { VolumePlan } from '../../proto/gen/tallship/v1/VolumePlan.ts';
 import {
@@ -17,6 +19,7 @@ import { hostPeersOf } from './host-ties.ts';
 import { copyOn, Volumes } from './volumes.ts';
 import { explainAmbiguity, explainUnavailable, explainUnusable } from './messages.ts';
 import { isEligible, pinOf, type DataContext, type Pin } from './pin.ts';
+import { explainStateful } from './stateful.ts';
 import { serverErrors } from './server-errors.ts';
 import { describeSettingsChanges, previewSettings } from './settings/index.ts';
 import { slotsOf, Users } from './users.ts';
@@ -55,7 +58,30 @@ export class DataPreview {
 
   /** Why the specs cannot be stored in a transaction that also removes the services named `removed`. */
   errors(removed: readonly string[] = []): string[] {
+    const autoscaleErrors = this.#autoscaleErrors();
+    if (autoscaleErrors.length > 0) return autoscaleErrors;
     return [...this.#separationErrors(), ...this.#serverErrors(({ spec }) => !removed.includes(spec.name))];
+  }
+
+  /** For each spec, why its replicas cannot come and go. */
+  stateful(): (string | undefined)[] {
+    return this.#users.map((user) => this.#explainStateful(user));
+  }
+
+  #explainStateful(user: VolumeUser): string | undefined {
+    return explainStateful(user, this.#volumes, () => this.#context);
+  }
+
+  /** A service whose database was found only after it got the label can still be updated. */
+  #autoscaleErrors(): string[] {
+    const problemOf = (user: VolumeUser | undefined): string | undefined =>
+      user && optionsOf(user).autoscale && this.#explainStateful(user);
+    return this.#users.flatMap((user) => {
+      const problem = problemOf(user);
+      if (problem === undefined || problem === problemOf(this.#volumes.view.byName('SERVICE', user.spec.name)))
+        return [];
+      return [`service ${user.spec.name} cannot have the label ${autoscaleLabel}: ${problem}`];
+    });
   }
 
   #serverErrors(counts: (other: VolumeUser) => boolean): string[] {

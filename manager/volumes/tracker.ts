@@ -1,3 +1,4 @@
+import { isSpecChanged } from '../../proto/model/up-to-date.ts';
 import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
 import {
   dataMountsOf,
@@ -160,7 +161,7 @@ class VolumeTracker implements DataRules {
 
   #observeService(service: Service, previous: Service | undefined): boolean {
     if (service.removing) this.#requests.serviceRemoved(service.id);
-    if (service.removing || service.specVersion !== previous?.specVersion) this.#dirtyServices.add(service.spec.name);
+    if (service.removing || isSpecChanged(service, previous)) this.#dirtyServices.add(service.spec.name);
     return service.removing;
   }
 

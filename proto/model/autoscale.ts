@@ -93,3 +93,7 @@ export function fullUsageOf({ reservations, limits }: TaskSpec): { cpuCores: num
     memoryBytes: reservations.memoryBytes || limits.memoryBytes,
   };
 }
+
+export function withoutAutoscaleLabel(labels: Labels): Record<string, string> {
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => !isAutoscaleLabel(key)));
+}

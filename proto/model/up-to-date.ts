@@ -34,3 +34,8 @@ export function isUpToDate(task: Task, service: Service): boolean {
   if (isFenced(task) !== isFenced(service.spec)) return false;
   return hasSameRuntime(task.spec, service.spec.task) && isEqual(task.hostPorts, hostPortsOf(service));
 }
+
+/** Whether a write has changed the spec. Scaling does so without a new `specVersion`. */
+export function isSpecChanged(service: Service, previous: Service | undefined): boolean {
+  return service.specVersion !== previous?.specVersion || service.spec.replicas !== previous.spec.replicas;
+}

@@ -274,3 +274,17 @@ describe('an update through the Docker API', () => {
     assert.partialDeepStrictEqual(showServiceSpec(edit(change, old), context), change);
   });
 });
+
+describe('an autoscaled service of a stack', () => {
+  const Labels = { 'com.docker.stack.namespace': 'shop', 'tallship.autoscale': 'min=2,max=9,cpu=60' };
+  const stored = read({ ...small, Labels, Mode: { Replicated: { Replicas: 7 } } });
+  const countAfter = (body: object): number =>
+    updateServiceSpec(stored, { ...small, Labels, ...body }, context).replicas;
+
+  it('keeps its count through `docker stack deploy`, and can be scaled', () => {
+    const TaskTemplate = { ContainerSpec: { Image: 'web:2' } };
+    assert.equal(countAfter({ Mode: { Replicated: {} } }), 7);
+    assert.equal(countAfter({ Mode: { Replicated: { Replicas: 2 } }, TaskTemplate }), 7);
+    assert.equal(countAfter({ Mode: { Replicated: { Replicas: 3 } } }), 3);
+  });
+});

@@ -1,6 +1,10 @@
+import * as z from 'zod';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdatePolicy } from '../../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import { isEqual } from '../../../proto/model/index.ts';
+import { deployedReplicas, isScaling } from '../../../proto/model/kept-scale.ts';
+import { optionsOf } from '../../../proto/model/service-options.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { key, merge, overlay, type Context, type Json } from '../mapping/mapping.ts';
 import { serviceSpec } from '../mapping/service.ts';
@@ -9,6 +13,7 @@ import { set } from '../schema.ts';
 
 /** Creates, shows and updates a service spec through Docker's JSON. */
 
+const withCount = z.object({ Mode: z.object({ Replicated: z.object({ Replicas: z.number() }) }) });
 const container = 'TaskTemplate.ContainerSpec';
 
 /** Unsupported keys, each with a reason or an alternative. */
@@ -40,7 +45,7 @@ export function updateServiceSpec(stored: ServiceSpec, body: Json, context: Cont
   const written = read(body, context);
   // A client that sets every default may have read them with `insertDefaults`, so they are not a change either.
   const shown = read(showServiceSpec(stored, context, isEqual(written, withDefaults(written))), context);
-  const spec = withMonitors(merge(serviceSpec, stored, shown, written), stored);
+  const spec = keepAutoscaled(withMonitors(merge(serviceSpec, stored, shown, written), stored), stored, body);
   if (isEqual(spec, stored)) return stored;
   const { rollback } = withMonitors(written);
   return {
@@ -50,6 +55,14 @@ export function updateServiceSpec(stored: ServiceSpec, body: Json, context: Cont
     exactDurationsNs: written.exactDurationsNs,
     engineJson: isEqual(withLegacyJson(body, stored), body) ? stored.engineJson : '',
   };
+}
+
+/** `docker stack deploy` sends the file's count, or none. A count that is the only change cannot be told from `docker service scale`. */
+function keepAutoscaled(spec: ServiceSpec, stored: ServiceSpec, body: Json): ServiceSpec {
+  if (optionsOf(spec).autoscale === undefined) return spec;
+  const hasCount = withCount.safeParse(body).success;
+  const isDeploy = !hasCount || (stackLabel in spec.labels && !isScaling(spec, stored));
+  return isDeploy ? { ...spec, replicas: deployedReplicas(spec, stored) } : spec;
 }
 
 /** With `insertDefaults`, unset values are shown as the managers interpret them. */

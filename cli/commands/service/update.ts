@@ -1,13 +1,15 @@
 import { Command, Option } from 'commander';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, optionsOf, type Service } from '../../../proto/model/index.ts';
+import { manualScaleNote } from '../../../proto/model/kept-scale.ts';
+import { isSpecChanged } from '../../../proto/model/up-to-date.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { objectOfKind, type Control } from '../../client/control.ts';
 import { withNames } from '../../../proto/model/stack.ts';
 import { parseCount } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { defaultWait } from '../../converge/wait.ts';
-import { print } from '../../base/io.ts';
+import { note, print } from '../../base/io.ts';
 import { addRegistryAuth, follow, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from './create.ts';
 import { addFlags, applyFlags, take } from '../shared/flags.ts';
 import { applyDomainDefaults } from './domain-defaults.ts';
@@ -73,12 +75,20 @@ export function scaleCommand(context: Context): Command {
     const counts = requests.map(parseChange);
     const control = await context.control();
     const services: Service[] = [];
-    for (const { reference, count } of counts) {
-      services.push(await editService(control, reference, (spec) => setReplicas(spec, count)));
-    }
-    for (const { spec } of services) print(context.io, `${spec.name} scaled to ${spec.replicas}`);
     // Further replicas of a running service need no settling time.
-    const isNew = services.some(({ previousSpec }) => previousSpec?.replicas === 0);
+    let isNew = false;
+    for (const { reference, count } of counts) {
+      const scaled = await editService(control, reference, (spec) => {
+        isNew ||= spec.replicas === 0;
+        setReplicas(spec, count);
+      });
+      services.push(scaled);
+    }
+    for (const { spec } of services) {
+      print(context.io, `${spec.name} scaled to ${spec.replicas}`);
+      const remark = manualScaleNote(spec, spec.replicas);
+      if (remark !== undefined) note(context.io, remark);
+    }
     await follow(context, services, flags, isNew ? defaultWait.settleMs : 0);
   });
 }
@@ -115,10 +125,10 @@ async function editService(
   let wanted = await edited(service);
   const [updated] = await control.change(async (again) => {
     if (again) {
-      const before = service.specVersion;
+      const before = service;
       service = await control.get('SERVICE', service.id);
       if (isEqual(withNames(service.spec, names), wanted)) return [];
-      if (service.specVersion !== before) wanted = await edited(service);
+      if (isSpecChanged(service, before)) wanted = await edited(service);
     }
     return [{ action: 'UPDATE', object: { service: { id: service.id, version: service.version, spec: wanted } } }];
   });

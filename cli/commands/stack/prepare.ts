@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isGlobal, type Service } from '../../../proto/model/index.ts';
-import { keepScaleLabel } from '../../../proto/model/kept-scale.ts';
+import { autoscaleLabel } from '../../../proto/model/autoscale.ts';
+import { keepScaleLabel, keepsScale } from '../../../proto/model/kept-scale.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import {
   keepInactive,
@@ -141,10 +142,10 @@ function applyScale(project: Project, { services }: StackSpecs, text: string): v
   if (count === undefined) throw new AppError('invalid', `--scale ${text}: expected SERVICE=COUNT`);
   const spec = pickService(project.name, new Map(services.map((one) => [one.name, one])), name);
   if (isGlobal(spec.mode)) throw new AppError('invalid', `--scale ${text}: ${name} is global and cannot be scaled`);
-  if (spec.labels[keepScaleLabel] === 'true')
+  if (keepsScale(spec))
     throw new AppError(
       'invalid',
-      `--scale ${text}: ${name} has the label ${keepScaleLabel}; use \`tsctl service scale\``,
+      `--scale ${text}: ${name} has the label ${autoscaleLabel in spec.labels ? autoscaleLabel : keepScaleLabel}; use \`tsctl service scale\``,
     );
   spec.replicas = take('--scale', parseCount(count));
 }

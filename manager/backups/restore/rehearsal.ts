@@ -6,6 +6,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import type { BackupSource } from '../../../proto/model/backups.ts';
 import { isWithin, managedPathOf } from '../../../proto/model/content.ts';
 import { isDockerSocket } from '../../../proto/model/docker-socket.ts';
+import { withoutAutoscaleLabel } from '../../../proto/model/autoscale.ts';
 import { domainLabel, withoutDomainLabels } from '../../../proto/model/domain-labels.ts';
 import { isBindSource, isHostPath, normalizeSource } from '../../../proto/model/index.ts';
 import { settingLabels, type Labels } from '../../../proto/model/replication-options.ts';
@@ -90,7 +91,7 @@ export class Rehearsal {
 
   #labels(labels: Labels): Record<string, string> {
     const kept = Object.fromEntries(
-      Object.entries(withoutDomainLabels(labels)).filter(([key]) => !routingLabel.test(key)),
+      Object.entries(withoutAutoscaleLabel(withoutDomainLabels(labels))).filter(([key]) => !routingLabel.test(key)),
     );
     return stackLabel in labels ? { ...kept, [stackLabel]: this.#name } : kept;
   }

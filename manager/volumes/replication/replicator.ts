@@ -1,3 +1,4 @@
+import { isSpecChanged } from '../../../proto/model/up-to-date.ts';
 import { follow, Reconciler, type Log, type Running } from '../../../proto/base/index.ts';
 import { dataMountsOf, isEqual, isFinal, type Node, type Replication } from '../../../proto/model/index.ts';
 import type { Batch, ChangeEvent, View } from '../../store/index.ts';
@@ -100,8 +101,7 @@ class Replicator {
         ? []
         : this.#tracked.keys();
     if (kind === 'SERVICE') {
-      const isSame =
-        object.specVersion === previous?.specVersion && object.stopped === previous.stopped && action !== 'removed';
+      const isSame = !isSpecChanged(object, previous) && object.stopped === previous?.stopped && action !== 'removed';
       return isSame ||
         object.spec.task.container.mounts.length + (previous?.spec.task.container.mounts.length ?? 0) === 0
         ? []
