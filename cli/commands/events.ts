@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { unwrap, type ObjectOfKind, type KnownKind } from '../../proto/model/index.ts';
+import { autoscalerActor } from '../../proto/model/autoscale.ts';
 import type { Context } from '../context.ts';
 import { print } from '../base/io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
@@ -122,10 +123,11 @@ async function clusterEvents(context: Context, flags: EventsFlags): Promise<void
     const time = new Date(action === 'REMOVED' ? Date.now() : found.object.updatedAtMs).toISOString();
     const event = { time, type: kind, action: action.toLowerCase(), version, actor, object: found.object };
     if (!matches(event)) continue;
+    const why = actor === autoscalerActor ? object?.service?.autoscale?.message : undefined;
     await printEvent(
       context,
       event,
-      `${time} ${kind} ${event.action} ${describe(found.object)}${actor && ` by ${actor}`}`,
+      `${time} ${kind} ${event.action} ${describe(found.object)}${actor && ` by ${actor}`}${why ? `: ${why}` : ''}`,
       flags,
     );
   }

@@ -1,3 +1,4 @@
+import type { AutoscaleStatus } from '../../../proto/gen/tallship/v1/AutoscaleStatus.ts';
 import type { Resources } from '../../../proto/gen/tallship/v1/Resources.ts';
 import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { UpdatePolicy } from '../../../proto/gen/tallship/v1/UpdatePolicy.ts';
@@ -28,6 +29,7 @@ export async function prettyService(control: Control, service: Service): Promise
     Labels: pairLines(spec.labels),
     'Service Mode': modes[spec.mode],
     ' Replicas': isGlobal(spec.mode) ? undefined : spec.replicas,
+    Autoscaling: service.autoscale && autoscaleOutline(service.autoscale),
     UpdateStatus: state === 'UPDATE_NONE' ? undefined : { State: keyword(state).replace('-', '_'), Message: message },
     Placement: {
       Constraints: placement.constraints,
@@ -48,6 +50,13 @@ export async function prettyService(control: Control, service: Service): Promise
     'Endpoint Mode': keyword(spec.endpointMode),
     Ports: portsOf(service),
   });
+}
+
+function autoscaleOutline({ message, limited, lastChange, lastChangeAtMs }: AutoscaleStatus): Outline {
+  return {
+    State: limited ? message : 'following the load',
+    'Last change': lastChange && `${new Date(lastChangeAtMs).toISOString()} ${lastChange}`,
+  };
 }
 
 function containerOutline(container: ContainerSpec): Outline {

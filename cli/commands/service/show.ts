@@ -64,7 +64,10 @@ function replicasOf({ service, counts: { running, desired, completed } }: Servic
 
 function remarkOf({ service, counts: { crashing } }: ServiceRow): string {
   if (service.stopped === true) return ' (stopped)';
-  return crashing === undefined ? '' : ` (${crashing} in a crash loop)`;
+  if (crashing !== undefined) return ` (${crashing} in a crash loop)`;
+  const policy = optionsOf(service).autoscale;
+  if (policy === undefined || service.autoscale === undefined) return '';
+  return ` (auto ${policy.min}-${policy.max}${service.autoscale.limited ? ', limited' : ''})`;
 }
 
 export function portsOf({ ports, spec }: Service): string {
@@ -297,5 +300,7 @@ export function tasksCommand(context: Context): Command {
     const services = await Promise.all(references.map((reference) => control.get('SERVICE', reference)));
     const serviceIds = services.map(({ id }) => id);
     await showTasks(context, (narrow) => control.list('TASK', { ...narrow, serviceIds }), flags);
+    for (const { spec, autoscale } of flags.quiet ? [] : services)
+      if (autoscale !== undefined) note(context.io, `autoscaling of ${spec.name}: ${autoscale.message}`);
   });
 }

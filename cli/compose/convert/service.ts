@@ -5,6 +5,7 @@ import { Fields } from '../fields.ts';
 import type { Conversion, ProjectService } from '../project.ts';
 import type { SourcePosition, Table } from '../tree.ts';
 import { convertAttachments } from './attachments.ts';
+import { convertAutoscale } from './autoscale.ts';
 import { convertBuild } from './build.ts';
 import { convertCommands } from './commands.ts';
 import { convertContainer } from './container.ts';
@@ -64,7 +65,7 @@ export function convertService(
     { service: deployment.labels, container: container.labels ?? {} },
     conversion.warn,
   );
-  const labels = convertPolicy(fields, routed, conversion);
+  const labels = convertPolicy(fields, convertAutoscale(fields, routed, conversion.warn), conversion);
   const spec = {
     name: serviceName(key, conversion),
     labels: { [behaviorLabel]: 'compose', ...labels.service, [stackLabel]: conversion.stack },

@@ -5,6 +5,7 @@ import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { Service, Task } from '../../../proto/model/index.ts';
 import { startAllocator } from '../../../manager/allocator/index.ts';
 import { stackWriter, startSweeper } from '../../../manager/api/index.ts';
+import { startAutoscaler } from '../../../manager/autoscaler/index.ts';
 import { startDeployer } from '../../../manager/deployments/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
@@ -135,6 +136,7 @@ export class SimulatedCluster {
       dispatcher,
       startReplicator({ store, clock, log, ...replication, tryPlacement }),
       startOrchestrator({ store, clock, log, stats: this.stats }),
+      startAutoscaler({ store, clock, log, stats: this.stats }),
       startSweeper({ store, clock, log }),
       startDeployer({ store, clock, log, writer: stackWriter({ status: () => ({}) as RaftStatus }) }),
       startAllocator({ store, clock, log, random: this.world.random, acknowledged }),

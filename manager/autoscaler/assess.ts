@@ -1,0 +1,108 @@
+import type { AutoscalePolicy } from '../../proto/gen/tallship/v1/AutoscalePolicy.ts';
+import type { AutoscaleStatus } from '../../proto/gen/tallship/v1/AutoscaleStatus.ts';
+import { isInCrashLoop } from '../../proto/model/crash-loop.ts';
+import type { Service, Task } from '../../proto/model/index.ts';
+import { isActive, isFailingCheck } from '../../proto/model/task-status.ts';
+import { problemsOfAutoscale } from '../../proto/model/validate-autoscale.ts';
+import { spareAddresses } from '../allocator/index.ts';
+import { roomFor } from '../scheduler/index.ts';
+import type { View } from '../store/index.ts';
+import { DataPreview } from '../volumes/index.ts';
+import { measure } from './measure.ts';
+import { planReplicas, type Recommendation } from './plan.ts';
+import { averagingMs, type Samples } from './samples.ts';
+
+export interface Assessment {
+  readonly replicas: number;
+  readonly status: AutoscaleStatus;
+  readonly history: readonly Recommendation[];
+}
+
+export interface Observations {
+  readonly samples: Pick<Samples, 'recent' | 'startedAtMs'>;
+  readonly history: readonly Recommendation[];
+  readonly nowMs: number;
+}
+
+const following = 'following the load';
+
+/** Pure. The count and the status that a service should have. */
+export function assess(view: View, service: Service, policy: AutoscalePolicy, seen: Observations): Assessment {
+  const { samples, nowMs } = seen;
+  const { replicas } = service.spec;
+  const stored = service.autoscale ?? { message: following, limited: false, lastChange: '', lastChangeAtMs: 0 };
+  const statusOf = (obstacle: string | undefined): AutoscaleStatus => {
+    if (obstacle !== undefined) return { ...stored, message: obstacle, limited: true };
+    return stored.limited ? { ...stored, message: following, limited: false } : stored;
+  };
+  const off = explainOff(view, service);
+  if (off !== undefined) return { replicas, status: statusOf(`off: ${off}`), history: [] };
+
+  const tasks = view.tasksOfService(service.id).filter(isActive);
+  const { metrics, isComplete, silent } = measure(view, service, policy, samples, nowMs);
+  // Removing a slot could remove the task whose failure is about to roll the update back.
+  const isUpdating = ['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
+  const mayShrink = isComplete && !isUpdating;
+  const { history, ...plan } = planReplicas({ policy, replicas, metrics, mayShrink, history: seen.history }, nowMs);
+  const room = plan.replicas > replicas ? roomToGrow(view, service, tasks, plan.replicas - replicas) : undefined;
+  const wanted = room === undefined ? plan.replicas : replicas + room.count;
+  if (wanted !== replicas) {
+    const message = `scaled from ${replicas} to ${wanted}: ${plan.reason}`;
+    const status = { message, limited: false, lastChange: message, lastChangeAtMs: nowMs };
+    return { replicas: wanted, status, history };
+  }
+  // A new leader has yet to hear from the nodes.
+  if (Math.abs(nowMs - samples.startedAtMs) < averagingMs) return { replicas, status: stored, history };
+  const hosts = silent.map((id) => view.get('NODE', id)?.description.hostname ?? id).toSorted();
+  const obstacle =
+    (room && `cannot scale up: ${room.reason}`) ??
+    (hosts.length > 0 ? `cannot scale down: no statistics from ${summarize(hosts)}` : undefined) ??
+    (plan.exceedsMax ? `cannot scale up: the load needs more than max=${policy.max}` : undefined) ??
+    (failingCount(service, tasks) > 0 ? 'cannot scale down: a replica keeps failing' : undefined) ??
+    (tasks.some(isBlocked) ? 'cannot scale down: a replica has no node' : undefined);
+  return { replicas, status: statusOf(obstacle), history };
+}
+
+/** The API refuses the last two, but an earlier release may have stored the label, and a node may find a database later. */
+function explainOff(view: View, { spec, stopped }: Service): string | undefined {
+  if (stopped) return 'the service is stopped';
+  if (spec.mode === 'REPLICATED' && spec.replicas === 0) return 'the service is scaled to 0; scale it up to resume';
+  return problemsOfAutoscale(spec)[0] ?? new DataPreview(view, [spec]).stateful()[0];
+}
+
+/** How many more replicas would start, and why no more. Those that could only wait would hold up the next deploy. */
+function roomToGrow(
+  view: View,
+  service: Service,
+  tasks: readonly Task[],
+  wanted: number,
+): { count: number; reason: string } {
+  const [model] = tasks.toSorted((a, b) => b.specVersion - a.specVersion);
+  if (model === undefined || 2 * failingCount(service, tasks) > service.spec.replicas)
+    return { count: 0, reason: 'most replicas keep failing' };
+  const placed = new Set(tasks.filter(({ nodeId }) => nodeId !== '').map(({ slot }) => slot)).size;
+  const waiting = Math.max(0, service.spec.replicas - placed);
+  // A start-first update cannot begin without room for one more task.
+  const spare = service.spec.update.order === 'START_FIRST' ? 1 : 0;
+  const nodes = roomFor(view, service, model, wanted + waiting + spare);
+  const limits = [{ ...nodes, count: nodes.count - waiting }, ...spareAddresses(view, service)];
+  const { count, reason } = limits.reduce((least, one) => (one.count < least.count ? one : least));
+  return {
+    count: Math.min(wanted, Math.max(0, count - spare)),
+    reason: spare > 0 && count > 0 ? `the last place is kept for start-first updates; beyond it, ${reason}` : reason,
+  };
+}
+
+/** Includes the slots that the restart policy has given up. */
+function failingCount({ spec }: Service, active: readonly Task[]): number {
+  const sound = active.filter((task) => !isInCrashLoop(task) && !isFailingCheck(task));
+  return spec.replicas - new Set(sound.map(({ slot }) => slot)).size;
+}
+
+function isBlocked({ status }: Task): boolean {
+  return status.state === 'PENDING' && status.blocked === true;
+}
+
+function summarize(names: readonly string[]): string {
+  return names.slice(0, 3).join(', ') + (names.length > 3 ? ` and ${names.length - 3} more` : '');
+}

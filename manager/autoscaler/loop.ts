@@ -1,0 +1,81 @@
+import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { autoscalerActor } from '../../proto/model/autoscale.ts';
+import { isEqual, optionsOf, type Service } from '../../proto/model/index.ts';
+import { reportPeriodMs, type NodeReport } from '../../proto/model/telemetry.ts';
+import { scaleService } from '../orchestrator/index.ts';
+import { clusterVersion, type Store, type Transaction, type View } from '../store/index.ts';
+import { assess, type Assessment } from './assess.ts';
+import type { Recommendation } from './plan.ts';
+import { Samples } from './samples.ts';
+
+export interface AutoscalerOptions {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly stats?: { subscribe(onReport: (report: NodeReport) => void): () => void };
+}
+
+/** What this leader remembers of a service. A history holds only for the count that the autoscaler left. */
+interface Memory {
+  readonly replicas: number;
+  readonly history: readonly Recommendation[];
+}
+
+/** Sets the replica counts of services with an autoscale label. Runs on the leader, for one term. */
+export function startAutoscaler({ store, clock, log, stats }: AutoscalerOptions): Running {
+  let listening: { readonly samples: Samples; readonly stop: (() => void) | undefined } | undefined;
+  let names = new Set<string>();
+  let memories = new Map<string, Memory>();
+  let dueMs = 0;
+
+  const listen = (): Samples => {
+    if (listening !== undefined) return listening.samples;
+    const samples = new Samples(clock.now());
+    const stop = stats?.subscribe((report) => samples.add(report, (name) => names.has(name), clock.now()));
+    listening = { samples, stop };
+    return samples;
+  };
+  const stopListening = (): undefined => {
+    listening?.stop?.();
+    listening = undefined;
+    memories.clear();
+  };
+  const evaluate = (view: View, service: Service): Assessment | undefined => {
+    const policy = optionsOf(service).autoscale;
+    const memory = memories.get(service.id);
+    const history = memory?.replicas === service.spec.replicas ? memory.history : [];
+    return policy && assess(view, service, policy, { samples: listen(), history, nowMs: clock.now() });
+  };
+  const work = async (): Promise<number | undefined> => {
+    const nowMs = clock.now();
+    // Changes of the store wake this too, but only an idle autoscaler looks at once.
+    if (listening !== undefined && nowMs < dueMs && nowMs + 2 * reportPeriodMs > dueMs) return dueMs;
+    const view = store.view();
+    const services = clusterVersion(view) < 3 ? [] : view.lookup('SERVICE', 'autoscale');
+    if (services.length === 0) return stopListening();
+    dueMs = nowMs + reportPeriodMs;
+    names = new Set(services.map(({ spec }) => spec.name));
+    const all = services.map((service) => ({ service, next: evaluate(view, service) }));
+    memories = new Map(all.flatMap(({ service, next }) => (next === undefined ? [] : [[service.id, next]])));
+    const changed = all.filter(({ service, next }) => !isEqual(next?.status, service.autoscale));
+    if (changed.length > 0)
+      await store.updateMany(changed, (tx, { service, next }) => write(tx, service, next), autoscalerActor);
+    return dueMs;
+  };
+  const running = follow({
+    source: store.watch(),
+    clock,
+    onError: (error) => log.warn({ err: error }, 'cannot autoscale; retrying'),
+    follower: { observe: () => undefined, work },
+  });
+  return { stop: () => running.stop().finally(stopListening) };
+}
+
+/** Without an assessment, the label is gone. A service that a user has changed meanwhile waits for the next evaluation. */
+function write(tx: Transaction, planned: Service, next: Assessment | undefined): void {
+  const stored = tx.get('SERVICE', planned.id);
+  if (stored === undefined || stored.stopped !== planned.stopped || !isEqual(stored.spec, planned.spec)) return;
+  const { autoscale: _, ...service } = stored;
+  tx.update('SERVICE', { ...service, ...(next && { autoscale: next.status }) });
+  if (next !== undefined && next.replicas !== service.spec.replicas) scaleService(tx, service, next.replicas);
+}
