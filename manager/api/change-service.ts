@@ -175,13 +175,14 @@ interface NextSpec {
 export function replaceSpec(tx: Transaction, service: Service, { spec, update, signal }: NextSpec): void {
   reloadTasks(tx, service, spec, signal);
   const target = rollbackTarget(tx.view, service, tx.nowMs);
-  // This change sets a count of its own, and undoing it must not bring back one that came from scaling, such as 0.
   const endsScaling = service.declaredReplicas !== undefined && spec.replicas !== service.spec.replicas;
+  // Undoing a change that started a service again must not bring back its scaling to 0.
+  const previous = endsScaling && service.spec.replicas === 0 ? withReplicas(target, spec) : target;
   // 0: the store puts this transaction's version there.
   tx.patch('SERVICE', service.id, {
     spec,
     specVersion: 0,
-    previousSpec: followProjectData(tx.view, endsScaling ? withReplicas(target, spec) : target, spec),
+    previousSpec: followProjectData(tx.view, previous, spec),
     update,
     ...planRuns(tx, spec),
   });

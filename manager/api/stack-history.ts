@@ -59,6 +59,8 @@ export function recordRevision(
   const remaining = (): Revision[] => records.flatMap(({ id }) => tx.get('REVISION', id) ?? []);
   if (last !== undefined && matches(last, live)) {
     const { status, error } = summary;
+    if (summary.action === 'untracked' && !isEqual(live.scaledReplicas, last.scaledReplicas))
+      tx.patch('REVISION', last.id, { scaledReplicas: live.scaledReplicas });
     const isAmended = last.summary.status === 'unverified' && last.summary.revision === amends;
     if (isAmended || !isNewOutcome(summary, last.summary)) {
       if (isAmended || (last.summary.status === 'unverified' && status === 'healthy'))
@@ -98,7 +100,7 @@ export function dropHistoryOfEmptyStacks(tx: Transaction, changed: readonly Serv
 }
 
 type Summary = Omit<Revision['summary'], 'current' | 'images' | 'secrets' | 'configs'>;
-type RevisionSpecs = Pick<Revision, 'services' | 'networks'>;
+type RevisionSpecs = Pick<Revision, 'services' | 'networks' | 'scaledReplicas'>;
 
 function summaryOf(
   { view, nowMs }: Transaction,
@@ -141,17 +143,20 @@ function oneLine(text: string): string {
   return text.slice(0, textLengthMax).replaceAll(/\p{Cc}+/gu, ' ');
 }
 
-/** Without the effect of scaling, which makes no revision. */
+/** The effect of scaling is kept apart, so that it makes no revision. */
 function liveSpecs(view: View, stack: string): RevisionSpecs {
-  const specs = servicesOfStack(view, stack).map(({ spec, declaredReplicas: replicas = spec.replicas }) => ({
+  const services = servicesOfStack(view, stack);
+  const specs = services.map(({ spec, declaredReplicas }) => ({
     ...spec,
-    replicas,
+    replicas: declaredReplicas ?? spec.replicas,
   }));
+  const scaled = services.filter(({ spec, declaredReplicas }) => declaredReplicas !== undefined && spec.replicas > 0);
   const networkIds = new Set(specs.flatMap(({ task }) => task.networks.map(({ network }) => network)));
   const networks = [...networkIds].flatMap((id) => view.get('NETWORK', id)?.spec ?? []);
   return {
     services: specs.map((spec) => withNames(spec, namesIn(view))).toSorted(byName),
     networks: networks.filter(({ labels }) => labels[stackLabel] === stack).toSorted(byName),
+    scaledReplicas: Object.fromEntries(scaled.map(({ spec }) => [spec.name, spec.replicas])),
   };
 }
 

@@ -45,8 +45,9 @@ export function restoreRevision(
     const isRetry = update.state === 'ROLLBACK_PAUSED' || update.state === 'UPDATE_PAUSED';
     // As an update, it could fail and be rolled back to the spec that is being replaced.
     if (isRetry || tx.get('SERVICE', id)?.specVersion === 0) tx.patch('SERVICE', id, { update: rollbackStatus(spec) });
-    if (clusterVersion(view) >= 3) declareReplicas(tx, id, counts.get(spec.name));
   }
+  for (const { id, spec } of clusterVersion(view) < 3 ? [] : [...live, ...tx.created('SERVICE')])
+    declareReplicas(tx, id, counts.get(spec.name));
   // Withdraws the services that a failed deploy announced and never submitted.
   announceServices(tx, stack, []);
   const warnings = kept.map(
@@ -62,7 +63,8 @@ export function restoreRevision(
   return [...warnings, ...idle, ...stoppedWarnings(restored)];
 }
 
-function restoringChanges(view: View, { networks, services }: Revision, live: readonly Service[]): ChangeInput[] {
+function restoringChanges(view: View, revision: Revision, live: readonly Service[]): ChangeInput[] {
+  const { networks, services } = revision;
   const byName = new Map(live.map((service) => [service.spec.name, service]));
   const missing = networks.filter(({ name }) => view.byName('NETWORK', name) === undefined);
   return [
@@ -74,7 +76,7 @@ function restoringChanges(view: View, { networks, services }: Revision, live: re
       const { image, registryAuth } = current?.spec.task.container ?? container;
       if (registryAuth !== '' && registryOf(image) === registryOf(container.image))
         container.registryAuth = registryAuth;
-      const { replicas } = restoredSpec({ ...rest, task }, current);
+      const { replicas } = restoredSpec({ ...rest, task }, revision, current);
       const service = { id: current?.id ?? '', spec: { ...rest, replicas, task: { ...task, container } } };
       return { action: current === undefined ? 'CREATE' : 'UPDATE', object: { service } };
     }),

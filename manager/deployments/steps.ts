@@ -100,13 +100,12 @@ export function exitedTasks(view: View, service: Service): Task[] {
 }
 
 /** Pure. The steps that restore a revision. Services are written together, without the order of `depends_on`. */
-export function rollbackSteps(
-  view: View,
-  { stack, services, networks, summary }: Revision,
-  options: StepOptions,
-): Steps {
+export function rollbackSteps(view: View, revision: Revision, options: StepOptions): Steps {
+  const { stack, services, networks, summary } = revision;
   const stored = storedStack(view, stack);
-  const specs = services.map((spec) => restoredSpec(withoutRegistryAuth(spec), view.byName('SERVICE', spec.name)));
+  const specs = services.map((spec) =>
+    restoredSpec(withoutRegistryAuth(spec), revision, view.byName('SERVICE', spec.name)),
+  );
   const plan = planStack({ ...nothing, services: specs }, { ...nothing, services: stored.services });
   const changed = plan.services.filter(isWritten).map(({ name }) => name);
   const addedIds = extrasOf(plan.services);

@@ -1,4 +1,5 @@
 /** Which replica count deploys and rollbacks write. A deploy writes the file's, unless the service asks to keep the one that it has. */
+import type { Revision } from '../gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { autoscaleLabel, clampReplicas, parseAutoscale } from './autoscale.ts';
 import { mountsOf } from './data-mounts.ts';
@@ -26,11 +27,14 @@ export function deployedReplicas(wanted: Scale, stored: Scale): number {
   return clampReplicas(isKept ? stored.replicas : wanted.replicas, parseAutoscale(wanted.labels).policy);
 }
 
-/** A revision's spec with the count that a rollback gives it: the present one if that came from scaling. */
+/** A revision's spec with the count that a rollback gives it: the present one if that came from scaling, or else the one it last had. */
 export function restoredSpec(
-  wanted: ServiceSpec,
+  recorded: ServiceSpec,
+  { scaledReplicas }: Pick<Revision, 'scaledReplicas'>,
   stored: Pick<Service, 'spec' | 'declaredReplicas'> | undefined,
 ): ServiceSpec {
+  const scaled = Object.hasOwn(scaledReplicas, recorded.name) ? scaledReplicas[recorded.name] : undefined;
+  const wanted = { ...recorded, replicas: scaled ?? recorded.replicas };
   if (stored === undefined) return wanted;
   const spec = stored.declaredReplicas === undefined ? wanted : withReplicas(wanted, stored.spec);
   return { ...spec, replicas: deployedReplicas(spec, stored.spec) };

@@ -364,12 +364,19 @@ describe('scaling by hand', { concurrency: true }, () => {
     assert.equal(shop.state, '3 web');
   });
 
-  it('is not brought back by the rollback of a deploy that ended it', async (t) => {
+  it('comes back with the rollback of a deploy that ended it, unless it was to 0', async (t) => {
     const shop = await Shop.start(t);
     await shop.ok('service scale shop_web=0');
     await shop.deploy('two', undefined, { replicas: 2 });
     await shop.ok('service rollback shop_web');
     assert.equal(shop.state, '2 web');
+    for (const rollback of ['service rollback shop_web', 'stack rollback shop']) {
+      await shop.ok('service scale shop_web=4');
+      await shop.deploy('two');
+      await shop.ok(rollback);
+      assert.equal(shop.state, '4 web');
+      await shop.deploy('web');
+    }
   });
 
   it('does not make a broken spec the target, or hide that one has worked', async (t) => {

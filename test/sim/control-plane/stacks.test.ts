@@ -82,7 +82,7 @@ function testStacks(version: number): void {
     await check('deployed 0', 'deploy scaled', file('v2', keep));
     assert.deepEqual(imagesOf('scaled'), ['2 v2']);
     await tsctl('service scale -d scaled_web=3');
-    await check('rolled-back 0', 'rollback scaled 3');
+    await check('rolled-back 0', `rollback scaled ${version === 2 ? 3 : 2}`);
     assert.deepEqual(imagesOf('scaled'), ['3 v1']);
   });
 
@@ -96,12 +96,14 @@ function testStacks(version: number): void {
     const { error, restored, err } = await check('rolled-back 6', 'deploy --rollback-on-failure b', { services });
     assert.match(error ?? '', /^b_web has 0 of 1/);
     assert.match(err, /b_db was stopped instead of removed/);
-    assert.deepEqual([restored, imagesOf('b')], [2, ['0 db', '1 v1', '2 api1']]);
+    // From version 3 on, scaling makes no revision.
+    const before = ['1 deploy healthy', ...(version === 2 ? ['2 untracked healthy'] : [])];
+    const { length } = before;
+    assert.deepEqual([restored, imagesOf('b')], [length, ['0 db', '1 v1', '2 api1']]);
     assert.deepEqual(await historyOf('b'), [
-      '1 deploy healthy',
-      '2 untracked healthy',
-      '3 deploy failed',
-      '4 rollback to 2 healthy',
+      ...before,
+      `${length + 1} deploy failed`,
+      `${length + 2} rollback to ${length} healthy`,
     ]);
   });
 
