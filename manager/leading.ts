@@ -7,6 +7,7 @@ import { moveProtocol, type RunMoveSteps } from '../proto/model/volume-move.ts';
 import { submitDeployment } from './api/deployments.ts';
 import { startAllocator, type Allocator } from './allocator/index.ts';
 import { stackWriter, startEvents, startOneOffCollector, startSweeper, startVersionCollector } from './api/index.ts';
+import { startAutoscaler } from './autoscaler/index.ts';
 import { BackupLeader } from './backups/index.ts';
 import { isRestoring, RestoreRequests, startRestorer } from './backups/restore/index.ts';
 import type { Bus } from './bus/index.ts';
@@ -86,6 +87,7 @@ export function startLeading({ store, raft, bus, reports, stats, ownNodeId, runM
     floating,
     allocator,
     startOrchestrator({ ...common('orchestrator'), ...(stats && { stats }) }),
+    startAutoscaler({ ...common('autoscaler'), ...(stats && { stats }) }),
     startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
     startDeployer({ ...common('deployer'), writer: stackWriter(raft) }),
     startSweeper(common('sweeper')),

@@ -125,7 +125,7 @@ describe('control', () => {
     assert.ok(service);
     // Another component writes into the object: no conflict for a user who has read it before.
     await store.update((tx) => tx.patch('SERVICE', service.id, { virtualAddresses: [] }));
-    const spec = { ...service.spec, replicas: 3 };
+    const spec = { ...service.spec, replicas: 3, labels: { a: 'b' } };
     const [updated] = await change({ action: 'UPDATE', object: { service: { ...service, spec } } });
     assert.deepEqual([updated?.service?.spec.replicas, updated?.service?.previousSpec?.replicas], [3, 0]);
     await assert.rejects(
@@ -138,6 +138,19 @@ describe('control', () => {
     assert.deepEqual([back?.service?.spec.replicas, back?.service?.previousSpec?.replicas], [0, 3]);
     assert.ok((back?.service?.specVersion ?? 0) > (updated?.service?.specVersion ?? 0));
     assert.deepEqual([updated?.service?.update.state, back?.service?.update.state], ['UPDATE_NONE', 'ROLLING_BACK']);
+  });
+
+  it('scales without a new spec, and refuses an update that has missed the new count', async () => {
+    const [first] = await change({ action: 'CREATE', object: { service: { spec: { name: 'scaled', ...image } } } });
+    const service = first?.service ?? assert.fail();
+    const update = (fields: object): ReturnType<typeof change> =>
+      change({ action: 'UPDATE', object: { service: { ...service, spec: { ...service.spec, ...fields } } } });
+    const scaled = (await update({ replicas: 3 }))[0]?.service;
+    assert.deepEqual(
+      [scaled?.spec.replicas, scaled?.specVersion, scaled?.previousSpec],
+      [3, service.specVersion, undefined],
+    );
+    await assert.rejects(update({ labels: { a: 'b' } }), { code: 'conflict' });
   });
 
   it('knows which networks carry published ports, and which stand alone', async () => {

@@ -1,3 +1,3 @@
 export { planMoves } from './balance.ts';
 export { startScheduler } from './loop.ts';
-export { tryPlacement } from './try-placement.ts';
+export { roomFor, tryPlacement } from './try-placement.ts';

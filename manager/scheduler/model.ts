@@ -1,3 +1,4 @@
+import { isSpecChanged } from '../../proto/model/up-to-date.ts';
 import { runAtOnce, type Steps } from '../../proto/base/steps.ts';
 import { isWanted, occupiesNode, type Task } from '../../proto/model/index.ts';
 import type { ChangeEvent, DataRules, Model, View } from '../store/index.ts';
@@ -52,7 +53,7 @@ export class SchedulerModel implements Model {
     } else if (event.kind === 'SERVICE') {
       if (event.action === 'removed') this.#failures.delete(event.object.id);
       // Its tasks may wait for what the new spec no longer asks for.
-      if (event.action === 'updated' && event.previous?.specVersion !== event.object.specVersion) this.revision += 1;
+      if (event.action === 'updated' && isSpecChanged(event.object, event.previous)) this.revision += 1;
     }
   }
 

@@ -1,5 +1,6 @@
-import type { TryPlacement } from '../store/index.ts';
-import { requirementsOf } from './candidates.ts';
+import { hostPortsOf, type Service, type Task } from '../../proto/model/index.ts';
+import type { TryPlacement, View } from '../store/index.ts';
+import { findCandidates, requirementsOf } from './candidates.ts';
 import { permanentRejection, temporaryRejection } from './filters.ts';
 import { SchedulerModel } from './model.ts';
 
@@ -12,3 +13,16 @@ export const tryPlacement: TryPlacement = (view, node) => {
     return reason?.one;
   };
 };
+
+/** How many more replicas the nodes have room for, up to `wanted`, and why no more. `like` is one of the service's tasks. */
+export function roomFor(view: View, service: Service, like: Task, wanted: number): { count: number; reason: string } {
+  const model = SchedulerModel.of(view);
+  const task = { ...like, nodeId: '', spec: service.spec.task, hostPorts: hostPortsOf(service) };
+  const { source, reasons } = findCandidates(requirementsOf(task, service, view), model, 0);
+  for (let count = 0; count < wanted; count++) {
+    const load = source.take();
+    if (load?.node === undefined) return { count, reason: reasons.describe() };
+    model.place(load.generic.assign(load.node, { ...task, id: `extra${count}` }), load.node.id);
+  }
+  return { count: wanted, reason: '' };
+}

@@ -21,7 +21,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['raft', 'store'],
     ['routes'],
     ['orchestrator', 'allocator', 'scheduler', 'volumes', 'dispatcher', 'ca', 'bus', 'notifications'],
-    ['deployments', 'certificates', 'floating'],
+    ['deployments', 'autoscaler', 'certificates', 'floating'],
     ['backups'],
     ['api'],
   ],

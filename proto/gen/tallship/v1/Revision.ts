@@ -27,6 +27,10 @@ export interface RevisionInput {
    * The stack's own networks that the services use.
    */
   'networks'?: (_tallship_v1_NetworkSpecInput)[];
+  /**
+   * By service name: the counts, other than 0, that scaling had set when the stack left this revision.
+   */
+  'scaledReplicas'?: ({[key: string]: number});
 }
 
 /**
@@ -50,4 +54,8 @@ export interface Revision {
    * The stack's own networks that the services use.
    */
   'networks': (_tallship_v1_NetworkSpec)[];
+  /**
+   * By service name: the counts, other than 0, that scaling had set when the stack left this revision.
+   */
+  'scaledReplicas': ({[key: string]: number});
 }

@@ -15,7 +15,7 @@ export interface UpdateStatusInput {
    */
   'specVersion'?: (number | string | Long);
   /**
-   * Set on completion: tasks of the spec work, and none has failed.
+   * Set on completion: tasks of the spec work, and none has failed. Scaling sets it too, if the tasks work by then.
    */
   'succeeded'?: (boolean);
   /**
@@ -35,7 +35,7 @@ export interface UpdateStatus {
    */
   'specVersion': (number);
   /**
-   * Set on completion: tasks of the spec work, and none has failed.
+   * Set on completion: tasks of the spec work, and none has failed. Scaling sets it too, if the tasks work by then.
    */
   'succeeded'?: (boolean);
   /**
