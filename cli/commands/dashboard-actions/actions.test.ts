@@ -138,6 +138,9 @@ test('what cannot be done is refused with the reason', async (t) => {
     shown(actions, { action, replicas, id: manager.put('SERVICE', { spec: { ...spec, ...fields } }).id });
   assert.match(await refusal('scale', { mode: 'GLOBAL' }, 3), /^refused: shop_web is global/);
   assert.match(await refusal('scale', {}, 2), /^refused: .* 2 replicas already/);
+  const autoscaled = { labels: { 'tallship.autoscale': 'min=2,max=4,cpu=60' } };
+  assert.match(await refusal('scale', autoscaled, 5), /^refused: .*autoscales between 2 and 4/);
+  assert.match(await refusal('scale', autoscaled, 3), /^Starts 1 task[^]*lasts only until/);
   assert.match(await refusal('rollback', {}), /^refused: .*no previous spec/);
   assert.match(await refusal('restart', { labels: {} }), /^refused: .*in no stack/);
   assert.match(await refusal('restart', { replicas: 0 }), /^refused: .*no task/);

@@ -1,6 +1,7 @@
 /** Says what each action would do, and which command does it. The command itself has the last word. */
 import { isGlobal, isJob, optionsOf, type Node, type Service, type Task } from '../../../proto/model/index.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { manualScaleNote, manualScaleProblem } from '../../../proto/model/kept-scale.ts';
 import { stoppedWarnings } from '../../../proto/model/stack-changes.ts';
 import { specDifferences } from '../../../proto/model/stack-plan.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
@@ -28,12 +29,15 @@ export function refuse(reason: string): never {
 export function scaleStep(service: Service, replicas: number): Step {
   const { name, replicas: before } = service.spec;
   if (replicas === before) refuse(`${name} has ${counted(before, 'replica')} already`);
+  const [problem, note] = [manualScaleProblem(service.spec, replicas), manualScaleNote(service.spec, replicas)];
+  if (problem !== undefined) refuse(problem);
   const change = `${replicas > before ? 'Starts' : 'Stops'} ${counted(Math.abs(replicas - before), 'task')}`;
   return {
     args: ['service', 'scale', '--detach', `${name}=${replicas}`],
     effects: [`${change}: ${name} goes from ${before} to ${counted(replicas, 'replica')}.`],
     warnings: [
       ...(replicas === 0 ? [`${name} will be down until it is scaled up again. Its named volumes are kept.`] : []),
+      ...(note === undefined ? [] : [note]),
       ...stoppedWarnings([service]),
     ],
   };
