@@ -1,3 +1,4 @@
+import { hasBandwidthLimit } from '../../proto/model/bandwidth.ts';
 import { isFinal, type Network, type Service, type Task } from '../../proto/model/index.ts';
 import { hasFailed, isServing } from '../../proto/model/task-status.ts';
 
@@ -35,6 +36,12 @@ export function serviceLookup({ services, tasks }: Workloads): (container: strin
   const byId = new Map(services.map((service) => [service.id, service]));
   const byTask = new Map(tasks.map(({ id, serviceId }) => [id, byId.get(serviceId)]));
   return (container) => byTask.get(taskId.exec(container)?.[1] ?? '');
+}
+
+/** Returns a test of whether a container, by name, belongs to a service with a bandwidth limit. */
+export function bandwidthLimitTest(workloads: Workloads): (container: string) => boolean {
+  const serviceOf = serviceLookup(workloads);
+  return (container) => hasBandwidthLimit(serviceOf(container)?.spec.task.limits);
 }
 
 /** The IDs of new tasks whose network may not be set up yet. */

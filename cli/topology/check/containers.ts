@@ -101,8 +101,8 @@ async function investigate(agents: Agents, { source, result }: Probed): Promise<
   const containers = [source.container, result.to.container];
   const subject = containers.map(shortName).join(' to ');
   try {
-    const { reason } = await follow(agents, pathTo(agents.topology, source, result.address), 0);
-    return reason === undefined ? [] : [{ level: 'problem', message: `${subject}: ${reason}`, containers }];
+    const { cause, reason } = await follow(agents, pathTo(agents.topology, source, result.address), 0);
+    return reason === undefined ? [] : [{ level: 'problem', message: `${subject}: ${reason}`, containers, cause }];
   } catch (error) {
     return [failedToTest(subject, error, containers)];
   }

@@ -11,7 +11,7 @@ import { hostNamed, localAddress, shortName } from '../model.ts';
 import { describeLoss } from '../paths.ts';
 import { preferIpv4 } from '../resolve.ts';
 import { hostEndpoint, parseTarget, pathTo, type TraceEndpoint } from '../trace-path.ts';
-import { retirementTest } from '../workloads.ts';
+import { bandwidthLimitTest, retirementTest } from '../workloads.ts';
 import {
   concurrentHosts,
   denialOf,
@@ -80,6 +80,7 @@ export async function checkOutbound(
 
 function sourcesOf({ agents, hosts, workloads }: CheckContext): Test['sources'][] {
   const isRetiring = retirementTest(workloads);
+  const isLimited = bandwidthLimitTest(workloads);
   return hosts.flatMap((host): Test['sources'][] => {
     const { containers = [], networks = [] } = hostNamed(agents.topology, host) ?? {};
     const bridges = new Set(
@@ -87,6 +88,7 @@ function sourcesOf({ agents, hosts, workloads }: CheckContext): Test['sources'][
     );
     const [first, ...others] = containers
       .filter(({ name, devices }) => !isRetiring(name) && devices.some(({ networkId }) => bridges.has(networkId)))
+      .toSorted((a, b) => Number(isLimited(a.name)) - Number(isLimited(b.name)))
       .map(({ id, name }) => ({ host, containerId: id, container: name }));
     return first === undefined ? [] : [[first, ...others]];
   });
@@ -103,7 +105,7 @@ function chooseSource({ agents, sources }: Test, { address, port }: ProbeTarget)
 /** Operators may keep containers away from the nodes on purpose. */
 function nodeFinding({ cause, reason }: Diagnosis): Finding {
   if (cause === 'policy') return denialOf('', reason);
-  return { level: cause === 'user-rule' || cause === 'no-route' ? 'warning' : 'problem', message: reason };
+  return { level: cause === 'user-rule' || cause === 'no-route' ? 'warning' : 'problem', message: reason, cause };
 }
 
 async function testOtherNode(test: Test, nodes: readonly Node[]): Promise<Verdict> {
@@ -155,9 +157,9 @@ async function testDestination(test: Test, { workloads }: CheckContext, destinat
   const { name, port } = parseTarget(destination);
   const resolved = isIP(name) === 0 ? await agents.resolve(sources[0], name) : [name];
   const [address] = preferIpv4(resolved).addresses;
-  const problem = (source: TraceEndpoint, message: string): Verdict => ({
+  const problem = (source: TraceEndpoint, message: string, cause?: Diagnosis['cause']): Verdict => ({
     source,
-    finding: { level: 'problem', message },
+    finding: { level: 'problem', message, cause },
   });
   if (address === undefined) {
     const [from] = sources;
@@ -170,7 +172,7 @@ async function testDestination(test: Test, { workloads }: CheckContext, destinat
   const path = pathTo(topology, source, address);
   const { cause, reason, quality } = await follow(agents, path, port);
   if (cause === 'policy') return { source, finding: denialOf('', reason) };
-  if (reason !== undefined) return problem(source, reason);
+  if (reason !== undefined) return problem(source, reason, cause);
   const hasEchoed = quality?.mtu !== undefined && quality.droppedBytes === undefined;
   if (port === 0) {
     if (!hasEchoed) untested.add(`full-size packets of outbound traffic: ${name} does not answer large echo requests`);
@@ -179,7 +181,7 @@ async function testDestination(test: Test, { workloads }: CheckContext, destinat
   const { fault, untested: gap } = await testTcpQuality(agents, { from: source, address, port, servers: [] });
   // Other systems may limit the rate at which they answer keep-alives.
   if (fault !== undefined && (fault.cause !== 'loss' || (await testHandshakes(agents, path, port)) === 'lossy'))
-    return problem(source, fault.reason);
+    return problem(source, fault.reason, fault.cause);
   if (fault !== undefined) untested.add(`loss of outbound traffic: ${name} answers only some keep-alive probes`);
   else if (!hasEchoed)
     untested.add(

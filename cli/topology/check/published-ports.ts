@@ -173,7 +173,12 @@ async function measure(
       if (fault === undefined) return untested === undefined ? undefined : gap(`port ${port}: ${untested}`);
       faults += 1;
       const level = fault.cause === 'user-rule' ? 'warning' : 'problem';
-      return { level, message: `port ${port} on ${host}, from ${client}: ${fault.reason}`, containers };
+      return {
+        level,
+        message: `port ${port} on ${host}, from ${client}: ${fault.reason}`,
+        containers,
+        cause: fault.cause,
+      };
     } catch (error) {
       return failedToTest(`port ${port} on ${host}`, error);
     }

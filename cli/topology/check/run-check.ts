@@ -3,7 +3,7 @@ import { Agents } from '../agents.ts';
 import { collectTopology, collectWorkloads } from '../collect.ts';
 import { hostNamed, observationOf, supportsDiagnosis, type Topology } from '../model.ts';
 import type { HostPath } from '../paths.ts';
-import { isChanging, retirementTest, startingTaskIds, type Workloads } from '../workloads.ts';
+import { bandwidthLimitTest, isChanging, retirementTest, startingTaskIds, type Workloads } from '../workloads.ts';
 import { isConfirmed } from './confirm.ts';
 import { checkContainers, symptomOf, type PairResult } from './containers.ts';
 import { checkHosts, checkServices } from './hosts.ts';
@@ -11,7 +11,7 @@ import { checkNodePaths } from './node-paths.ts';
 import { checkOutbound } from './outbound.ts';
 import { checkPolicies } from './policies.ts';
 import { checkPublishedPorts } from './published-ports.ts';
-import type { Finding, Section } from './section.ts';
+import { excuseBandwidthLimit, type Finding, type Section } from './section.ts';
 
 export interface CheckReport {
   readonly passed: boolean;
@@ -66,7 +66,9 @@ async function checkOnce(
   const pairs = containers.pairs.filter(
     (pair) => !isFaulty(pair) || ![pair.from.container, pair.to.container].some(isTransient),
   );
-  const discount = ({ level, message, containers: involved = [], serviceId }: Finding): Finding[] => {
+  const isLimited = bandwidthLimitTest(workloads);
+  const discount = (finding: Finding): Finding[] => {
+    const { level, message, containers: involved = [], serviceId } = excuseBandwidthLimit(finding, isLimited);
     const [changing] = [workloads, after].flatMap((each) =>
       each.services.filter((service) => service.id === serviceId && isChanging(each, service, startedAtMs)),
     );
@@ -92,7 +94,9 @@ async function checkOnce(
     ...others.flat(),
     checkServices(check),
   ].map((section) => ({ ...section, findings: section.findings.flatMap(discount) }));
-  const passed = faulty === 0 && !sections.some(hasProblem);
+  const isExcused = ({ tookMs, from, to }: PairResult): boolean =>
+    tookMs !== undefined && [from.container, to.container].some(isLimited);
+  const passed = pairs.filter(isFaulty).every(isExcused) && !sections.some(hasProblem);
   return { passed, sections, paths, pairs, ...(denied > 0 && { deniedPairs: denied }), remaining };
 }
 

@@ -1,6 +1,7 @@
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Agents } from '../agents.ts';
-import { deniedByPolicy } from '../causes.ts';
+import { deniedByPolicy, type Diagnosis } from '../causes.ts';
+import { shortName } from '../model.ts';
 import { nameRulings, withOutcome, type Ruling } from '../policy.ts';
 import type { Workloads } from '../workloads.ts';
 
@@ -11,6 +12,8 @@ export interface Finding {
   /** The containers and the service involved. A finding is void if they were being replaced. */
   readonly containers?: readonly string[];
   readonly serviceId?: string;
+  /** Of a problem that was diagnosed. */
+  readonly cause?: Diagnosis['cause'] | undefined;
 }
 
 /** The result of one group of tests. */
@@ -41,6 +44,14 @@ export function ruledOut(rulings: readonly Ruling[]): Finding | undefined {
 /** For a trace with the cause `policy`. */
 export function denialOf(subject: string, reason = ''): Finding {
   return { level: 'denied', message: [subject, reason.replace(deniedByPolicy, '')].filter(Boolean).join(': ') };
+}
+
+/** A container that sends as much as its bandwidth limit allows has a full queue, which drops packets, and large ones first. */
+export function excuseBandwidthLimit(finding: Finding, isLimited: (container: string) => boolean): Finding {
+  const { cause, message, containers = [] } = finding;
+  const limited = cause === 'loss' || cause === 'mtu' ? containers.find(isLimited) : undefined;
+  if (limited === undefined) return finding;
+  return { ...finding, level: 'warning', message: `${message}; ${shortName(limited)} may be at its bandwidth limit` };
 }
 
 export const notRun = 'the test could not run';

@@ -7,7 +7,7 @@ import type { TraceEndpoint } from '../trace-path.ts';
 import { FakeAgents, fakeHost } from '../testing/fake-agents.ts';
 import { checkOutbound } from './outbound.ts';
 import { checkPublishedPorts } from './published-ports.ts';
-import type { CheckContext, Section } from './section.ts';
+import { excuseBandwidthLimit, type CheckContext, type Section } from './section.ts';
 
 const context: CheckContext = {
   agents: new FakeAgents([fakeHost('a', 'web.1')]),
@@ -60,6 +60,14 @@ test('a healthy backend does not clear the one that failed', async () => {
   const failing = { replies: blackHole, server: backend('web.2') };
   assert.match((await portFindings(failing, working, working, failing)).join(), /^problem: .*in replies from a$/);
   assert.match((await portFindings(failing, working)).join(), /^untested: .*the measurements disagree$/);
+});
+
+test('loss at a container with a bandwidth limit is only a warning', async () => {
+  const [finding = assert.fail()] = (await checkPublishedPorts(measuring({ ...working, replies: lossy }))).findings;
+  const { level, message } = excuseBandwidthLimit(finding, (name) => name === 'web.1');
+  assert.match(`${level}: ${message}`, /^warning: .*20% packet loss.*; web.1 may be at its bandwidth limit$/);
+  assert.equal(excuseBandwidthLimit(finding, () => false).level, 'problem');
+  assert.equal(excuseBandwidthLimit({ ...finding, cause: 'firewall' }, () => true).level, 'problem');
 });
 
 test('an agent that cannot measure is no fault', async (t) => {
