@@ -141,7 +141,9 @@ test('a rollout raises no alarm', async () => {
   await tsctl(cluster, ['service', 'update', '--detach', '--force', '--update-monitor', '1s', 'd_idle']);
   await eventually('the rollout has ended', async () => {
     outputs.push(...(await Promise.all(['check', 'topology', 'trace d_idle idle'].map(ask))));
-    return (await listServices(cluster)).some(({ update }) => update.state === 'UPDATE_COMPLETED');
+    return (await listServices(cluster)).some(
+      ({ spec, update }) => spec.name === 'd_idle' && update.state === 'UPDATE_COMPLETED',
+    );
   });
   for (const output of outputs) assert.match(output, /^0: /);
 });
