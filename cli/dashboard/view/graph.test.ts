@@ -94,6 +94,17 @@ test('every service can be reached through the cards, with many stacks, few or n
   }
 });
 
+test('a window of 1280 × 720 shows up to 25 services of one stack, or 30 stacks', () => {
+  const first = (services: number, stacks: number): string | undefined => {
+    const { frames, nodes } = serviceGraph(modelOf(demoCluster({ services, stacks })), all);
+    return (frames[0] ?? nodes[0])?.name;
+  };
+  assert.deepEqual(
+    [first(25, 1), first(26, 1), first(60, 30), first(62, 31), first(5, 0)],
+    ['shop', 'api … image-thumbnailer2', 'analytics', 'analytics … blog', 'No stack'],
+  );
+});
+
 test('a closed stack shows its faults, rollouts and denials first', () => {
   const { nodes } = serviceGraph(modelOf(demoCluster({ services: 25, faults: true })), all);
   assert.deepEqual(
