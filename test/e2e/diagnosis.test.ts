@@ -117,6 +117,7 @@ test('traces leave no nftables table behind', async () => {
 });
 
 test('topology shows the traffic of applications, and not that of probes', async () => {
+  await shell('h1', '$IN_CLIENT curl -sm 10 $VIP');
   await expectEventually('topology', /traffic in the last 5 minutes\n.*\n +d_client +d_server +80\/tcp +vip /s);
   assert.doesNotMatch(await ask('topology'), /^ +d_\w+ .* (icmp|2377\/tcp|82\/tcp) /m);
 });

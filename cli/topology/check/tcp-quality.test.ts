@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
-import type { TcpResult } from '../agents.ts';
+import type { TcpResult, TcpRoute } from '../agents.ts';
 import type { TraceEndpoint } from '../trace-path.ts';
 import { FakeAgents, fakeHost } from '../testing/fake-agents.ts';
 import { checkOutbound } from './outbound.ts';
@@ -68,6 +68,29 @@ test('loss at a container with a bandwidth limit is only a warning', async () =>
   assert.match(`${level}: ${message}`, /^warning: .*20% packet loss.*; web.1 may be at its bandwidth limit$/);
   assert.equal(excuseBandwidthLimit(finding, () => false).level, 'problem');
   assert.equal(excuseBandwidthLimit({ ...finding, cause: 'firewall' }, () => true).level, 'problem');
+});
+
+test('each node measures eight of its ports, and the next node others', async (t) => {
+  const publishedPorts = Array.from({ length: 10 }, (_, at) => ({
+    protocol: 'tcp',
+    hostIp: '',
+    port: at + 1,
+    targets: [],
+  }));
+  const hosts = ['a', 'b']
+    .map((name) => fakeHost(name))
+    .map((host) => ({ ...host, seen: { ...host.seen, publishedPorts } }));
+  const agents = new FakeAgents(hosts);
+  const ports: number[] = [];
+  t.mock.method(agents, 'measureTcp', async ({ port }: TcpRoute) => {
+    ports.push(port);
+    return working;
+  });
+  assert.deepEqual(lines(await checkPublishedPorts({ ...context, agents, hosts: ['a', 'b'] })), [
+    '20 of 20 accept connections, 16 pass full-size packets',
+    'untested: full-size packets and loss through more than 8 ports of a node',
+  ]);
+  assert.equal(new Set(ports).size, 10);
 });
 
 test('an agent that cannot measure is no fault', async (t) => {
