@@ -68,7 +68,7 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     onHost: true,
   },
   dashboard: inCluster(
-    'Serve a live map of the cluster to your browser',
+    'Serve a live dashboard of the cluster to your browser',
     async () => (await import('./dashboard.ts')).dashboardCommand,
   ),
   events: {

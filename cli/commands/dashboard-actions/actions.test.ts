@@ -88,6 +88,14 @@ test('an action goes to the cluster that the dashboard was started on', async (t
   });
 });
 
+test('a service outside any stack is restarted by an update', async (t) => {
+  const { manager, actions } = await open(t);
+  const request = { action: 'restart', id: manager.put('SERVICE', { spec: { ...spec, labels: {} } }).id } as const;
+  assert.match(await shown(actions, request), /counts as an update/);
+  assert.equal((await actions.apply(await ticketOf(actions, request))).isDone, true);
+  assert.equal(manager.all('SERVICE')[0]?.spec.task.forceUpdate, 1);
+});
+
 test('a confirmation is void once the service has changed or is gone', async (t) => {
   const { manager, actions } = await open(t);
   const service = manager.put('SERVICE', { spec, specVersion: 1 });
@@ -142,7 +150,6 @@ test('what cannot be done is refused with the reason', async (t) => {
   assert.match(await refusal('scale', autoscaled, 5), /^refused: .*autoscales between 2 and 4/);
   assert.match(await refusal('scale', autoscaled, 3), /^Starts 1 task[^]*lasts only until/);
   assert.match(await refusal('rollback', {}), /^refused: .*no previous spec/);
-  assert.match(await refusal('restart', { labels: {} }), /^refused: .*in no stack/);
   assert.match(await refusal('restart', { replicas: 0 }), /^refused: .*no task/);
   const scheduled = { mode: 'REPLICATED_JOB', labels: { ...spec.labels, 'tallship.schedule': '0 3 * * *' } };
   assert.match(await refusal('restart', scheduled), /^refused: .*only on its schedule/);

@@ -46,14 +46,11 @@ export function scaleStep(service: Service, replicas: number): Step {
 export function restartStep(service: Service): Step {
   const { name, labels, mode, replicas, update } = service.spec;
   const stack = labels[stackLabel];
-  if (!stack)
-    refuse(`${name} is in no stack, so only an update can restart it: \`tsctl service update --force ${name}\``);
   if (optionsOf(service).schedule !== undefined)
     refuse(`${name} runs only on its schedule; to run it now, use \`tsctl stack run\``);
   if (!isGlobal(mode) && replicas === 0) refuse(`${name} has no task to restart; scale it up instead`);
   const isAtOnce = update.parallelism === 0 || (!isGlobal(mode) && update.parallelism >= replicas);
   const pace = isAtOnce ? 'all at once' : 'in batches, and waits for each batch to be healthy';
-  const key = shortName(stack, name);
   const isSingle = !isGlobal(mode) && replicas === 1;
   const effect = (): string => {
     if (service.stopped) return `Starts ${name}, which is stopped.`;
@@ -62,17 +59,23 @@ export function restartStep(service: Service): Step {
   };
   const isInterrupted = !service.stopped && !isJob(mode) && isAtOnce;
   return {
-    args: ['stack', 'restart', '--detach', `--project-name=${stack}`, ...(key.startsWith('-') ? ['--'] : []), key],
+    args: stack ? stackRestart(stack, shortName(stack, name)) : ['service', 'update', '--detach', '--force', name],
     effects: [
       effect(),
       'Its image, settings and named volumes stay. Files written outside its mounts are lost.',
-      'Services that depend on it with `restart: true` restart too.',
+      stack
+        ? 'Services that depend on it with `restart: true` restart too.'
+        : 'It is in no stack, so this counts as an update: a rollback will no longer undo the one before.',
     ],
     warnings: [
       isInterrupted && `${name} may be down until a new task has started.`,
       restartNote([service.spec]),
     ].filter((one) => typeof one === 'string'),
   };
+}
+
+function stackRestart(stack: string, key: string): string[] {
+  return ['stack', 'restart', '--detach', `--project-name=${stack}`, ...(key.startsWith('-') ? ['--'] : []), key];
 }
 
 /** `target` is the spec that the rollback would write. */
