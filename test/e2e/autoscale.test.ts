@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { after, before, it } from 'node:test';
+import * as lab from '../../deploy/lab/index.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
+import { deploy, eventually, listServices, openOwnCluster, tolerateStalls, tsctl, type Cluster } from './cluster.ts';
+
+let cluster: Cluster;
+
+before(async () => {
+  cluster = await openOwnCluster('autoscale', { hostCount: 1, managerCount: 1 });
+  await tolerateStalls(cluster);
+});
+after(() => lab.down(cluster.lab));
+
+it('follows the requests up and down without flapping', async () => {
+  const command = ['sh', '-c', 'echo ok >/tmp/index.html; trap exit TERM; busybox httpd -f -p 80 -h /tmp & wait $!'];
+  const image = await pushImage(cluster.lab, { name: 'test/page:1', programs: [], command });
+  const labels = {
+    'tallship.domain': 'shop.test',
+    'tallship.domain.port': '80',
+    'tallship.domain.https': 'off',
+    // Even a starved machine sends many times the rate that needs all replicas.
+    'tallship.autoscale': 'max=3,rps=0.2,window=10s',
+  };
+  const file = { services: { web: { image, deploy: { labels } } } };
+  await deploy(cluster, 'shop', file);
+  const counts = [1];
+  const reaches = async (count: number): Promise<boolean> => {
+    const replicas = (await listServices(cluster))[0]?.spec.replicas ?? 0;
+    if (counts.at(-1) !== replicas) counts.push(replicas);
+    return replicas === count;
+  };
+  const urls = Array<string>(20).fill(`http://${lab.mainAddress('h1')}/`);
+  await eventually('the load needs three replicas', async () => {
+    await lab.exec(cluster.lab, 'router', ['curl', '-s', '--rate', '40/s', '-H', 'Host: shop.test', ...urls]);
+    return reaches(3);
+  });
+  await eventually('one replica is left', () => reaches(1));
+  assert.match(counts.join(''), /^12?32?1$/);
+  assert.match(await tsctl(cluster, ['service', 'inspect', '--pretty', 'shop_web']), /scaled from \d to 1: rps was/);
+  assert.equal(await tsctl(cluster, ['stack', 'history', '--format', '{{.Revision}}', 'shop']), '1\n');
+});
