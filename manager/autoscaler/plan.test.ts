@@ -58,6 +58,11 @@ it('scales down to the highest result of the last five minutes', () => {
   assert.deepEqual(counts, [...times(60, 10), ...times(10, 5), ...times(11, 2)]);
 });
 
+it('says when the window has kept it from scaling down further', () => {
+  const { reason } = decide(8, 0, { history: [{ atMs: 3590_000, replicas: 8, needed: 5 }] });
+  assert.equal(reason, 'cpu was 0% per replica, and the target is 60%; it needed 5 a little earlier');
+});
+
 it('waits for a whole window after a start, and after missing data', () => {
   assert.equal(follow(10, times(61, 0)).indexOf(2), 60);
   assert.equal(follow(10, [...times(50, 0), ...times(100, undefined), ...times(61, 0)]).indexOf(2), 209);

@@ -67,7 +67,8 @@ export function planReplicas(situation: Situation, nowMs: number): Decision {
     reason:
       isOutside || highest === undefined
         ? `the label has min=${policy.min} and max=${policy.max}`
-        : describeLoad(highest, replicas),
+        : describeLoad(highest, replicas) +
+          (wanted < replicas && peak > byLoad ? `; it needed ${peak} a little earlier` : ''),
     exceedsMax: wanted === policy.max && peak > policy.max && !isOutside,
     history: within(Math.max(policy.windowMs, growthPeriodMs)),
   };

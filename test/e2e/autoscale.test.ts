@@ -2,8 +2,19 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
-import { deploy, eventually, listServices, openOwnCluster, tolerateStalls, tsctl, type Cluster } from './cluster.ts';
+import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
+import {
+  deploy,
+  eventually,
+  listServices,
+  onHost,
+  openOwnCluster,
+  tolerateStalls,
+  tsctl,
+  type Cluster,
+} from './cluster.ts';
 
+const docker = findProgram('docker');
 let cluster: Cluster;
 
 before(async () => {
@@ -23,6 +34,7 @@ it('follows the requests up and down without flapping', async () => {
     'tallship.autoscale': 'max=3,rps=0.2,window=10s',
   };
   const file = { services: { web: { image, deploy: { labels } } } };
+  await onHost(cluster, 'h1', ['sh', '-c', 'tsctl events --filter actor=autoscaler >/run/events 2>&1 </dev/null &']);
   await deploy(cluster, 'shop', file);
   const counts = [1];
   const reaches = async (count: number): Promise<boolean> => {
@@ -37,6 +49,25 @@ it('follows the requests up and down without flapping', async () => {
   });
   await eventually('one replica is left', () => reaches(1));
   assert.match(counts.join(''), /^12?32?1$/);
-  assert.match(await tsctl(cluster, ['service', 'inspect', '--pretty', 'shop_web']), /scaled from \d to 1: rps was/);
+  const event = /service updated shop_web by autoscaler: scaled from \d to 1: rps was/;
+  await eventually('an event says why', async () => event.test(await onHost(cluster, 'h1', ['cat', '/run/events'])));
   assert.equal(await tsctl(cluster, ['stack', 'history', '--format', '{{.Revision}}', 'shop']), '1\n');
 });
+
+it(
+  "keeps the rollback target through Docker's scaling",
+  { skip: skipUnless(docker, 'the docker CLI is not installed') },
+  async () => {
+    const service = (line: string): Promise<string> =>
+      onHost(cluster, 'h1', [
+        docker ?? 'docker',
+        '-H',
+        'unix:///run/tallship/agent.sock',
+        'service',
+        ...line.split(' '),
+      ]);
+    await service('create -d --no-resolve-image --name idle --constraint node.hostname==none --label v=1 none');
+    for (const line of ['update -d --label-add v=2 idle', 'scale -d idle=3', 'rollback -d idle']) await service(line);
+    assert.equal(await service('inspect -f {{.Spec.Mode.Replicated.Replicas}},{{.Spec.Labels.v}} idle'), '3,1\n');
+  },
+);

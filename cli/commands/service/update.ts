@@ -89,7 +89,15 @@ export function scaleCommand(context: Context): Command {
       const remark = manualScaleNote(spec, spec.replicas);
       if (remark !== undefined) note(context.io, remark);
     }
-    await follow(context, services, flags, isNew ? defaultWait.settleMs : 0);
+    // Their tasks do not converge on the present spec until the update is resumed or rolled back.
+    const paused = services.filter(({ update }) => update.state.endsWith('_PAUSED'));
+    for (const { spec, update } of paused) note(context.io, `warning: not waiting for ${spec.name}: ${update.message}`);
+    await follow(
+      context,
+      services.filter((one) => !paused.includes(one)),
+      flags,
+      isNew ? defaultWait.settleMs : 0,
+    );
   });
 }
 

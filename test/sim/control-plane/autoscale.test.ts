@@ -52,7 +52,11 @@ class Shop {
 
   deploy(image: string, autoscale?: string, deploy: object = {}, labels = {}, more = {}): Promise<string> {
     const all = { ...labels, ...(autoscale && { 'tallship.autoscale': autoscale }) };
-    return this.#cli.deploy('shop', { web: { image, deploy: { labels: all, ...deploy }, ...more } });
+    return this.deployAll({ web: { image, deploy: { labels: all, ...deploy }, ...more } });
+  }
+
+  deployAll(services: object, flags = ''): Promise<string> {
+    return this.#cli.deploy(`${flags}shop`, services);
   }
 
   async ok(line: string): Promise<string> {
@@ -269,9 +273,23 @@ describe('the autoscaler', { concurrency: true }, () => {
     assert.equal(shop.state, '4 web');
   });
 
+  it("ignores an update's surplus tasks", async (t) => {
+    const labels = { ...domain, 'tallship.domain.canary': '50%', 'tallship.domain.canary.duration': '5m' };
+    const shop = await Shop.start(t, byCpu, {}, labels);
+    const deployed = shop.deploy('two', byCpu, {}, labels);
+    await shop.until(() => shop.serving.length === 3);
+    shop.load.cpuCores = 1.8;
+    await shop.pass(90_000);
+    shop.load.cpuCores = 0;
+    assert.match(await deployed, /^0 /);
+    assert.deepEqual(shop.counts, [2]);
+  });
+
   it('takes a manual count in its range, and is off at 0 and while stopped', async (t) => {
     const shop = await Shop.start(t, byCpu);
     assert.match(await shop.run('service scale shop_web=11'), /^[1-9].*autoscales between 2 and 10 replicas/);
+    const web = { image: 'web', deploy: { labels: { 'tallship.autoscale': byCpu } } };
+    assert.match(await shop.deployAll({ web }, '--scale web=3 '), /^[1-9].*has the label tallship\.autoscale/s);
     assert.match(await shop.ok('service scale -d shop_web=6'), /lasts only until the load asks for another/);
     await shop.reaches(2);
     assert.match(shop.service.autoscale?.lastChange ?? '', /^scaled from 6 to 2/);
@@ -294,6 +312,8 @@ describe('the autoscaler', { concurrency: true }, () => {
     const nfs = 'type=volume,src=far,volume-opt=type=nfs,volume-opt=device=:/far,volume-opt=o=addr=nas';
     assert.match(await update('--mount-add src=files,dst=/files'), /tallship\.autoscale: volume files pins its tasks/);
     assert.match(await shop.deploy('web', byCpu, {}, {}, { volumes: ['/srv/x:/x'] }), /^[1-9].*\/srv\/x pins/s);
+    const web = { image: 'web', volumes_from: ['data'], deploy: { labels: { 'tallship.autoscale': byCpu } } };
+    assert.match(await shop.deployAll({ web, data: { image: 'web' } }), /^[1-9].*it uses the volumes of shop_data/s);
     assert.match(await update('--image postgres:17'), /^[1-9].*it runs a PostgreSQL database/);
     assert.match(await update(`--mount-add ${nfs},dst=/var/lib/mysql`), /^[1-9].*volume far holds a database/);
     assert.match(await update(`--mount-add ${nfs},dst=/files`), /^0 /);
@@ -402,9 +422,20 @@ describe('scaling by hand', { concurrency: true }, () => {
     assert.match(await deployed, /^0 /);
     await shop.run('service update --no-resolve-image --update-monitor 5s --image bad shop_web');
     await shop.until(() => shop.service.update.state === 'UPDATE_PAUSED');
-    await shop.ok('service scale -d shop_web=5');
+    assert.match(await shop.ok('service scale shop_web=5'), /not waiting for shop_web: update paused/);
     await shop.reaches(5);
     assert.equal(shop.service.update.state, 'UPDATE_PAUSED');
+  });
+
+  it('to 0 supersedes a deploy, which could no longer tell whether it works', async (t) => {
+    const shop = await Shop.start(t);
+    const deployed = shop.deployAll(
+      { web: { image: 'two', deploy: { update_config: { monitor: '1h' } } } },
+      '--timeout 2h ',
+    );
+    await shop.until(() => shop.service.update.state === 'UPDATING');
+    await shop.ok('service scale -d shop_web=0');
+    assert.match(await deployed, /^[1-9].*changed by another client/s);
   });
 
   it('does not multiply the data of the rollback target', async (t) => {
