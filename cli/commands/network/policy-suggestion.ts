@@ -1,6 +1,13 @@
 /** PURE. The rules that allow a stack's recorded traffic and nothing else, and what may be missing from them. */
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { bitsOf, containsAddress, formatAddress, parseAddress, parseCidr } from '../../../proto/model/cidr.ts';
+import {
+  bitsOf,
+  containsAddress,
+  overlaps,
+  formatAddress,
+  parseAddress,
+  parseCidr,
+} from '../../../proto/model/cidr.ts';
 import { isFinal, isJob, optionsOf, type Service, type Task } from '../../../proto/model/index.ts';
 import { allowFromLabel, allowToLabel, formatRules } from '../../../proto/model/policy-labels.ts';
 import { problemsOfPolicyNetworks } from '../../../proto/model/policy-problems.ts';
@@ -95,10 +102,13 @@ function labelsOf(
     [allowFromLabel, keepRestrictions(from, policy?.allowFrom?.rules), policy?.allowFrom?.rules],
     [allowToLabel, to, policy?.allowTo?.rules],
   ] as const;
-  const labels = lists.map(([label, wanted, current = []]) => {
+  const labels = lists.map(([label, wanted, current]) => {
     const rules = mergePorts(wanted);
-    const dropped = current.filter((old) => !rules.some((rule) => includes(rule, old)));
+    const dropped = current?.filter((old) => !rules.some((rule) => includes(rule, old))) ?? [];
     if (dropped.length > 0) warn(`${label} no longer has ${formatRules(dropped, input.stack)}`);
+    const added = mergePorts(wanted.filter((rule) => current?.every((old) => !admits(old, rule))));
+    if (added.length > 0)
+      warn(`${label} gains ${formatRules(added, input.stack)}, which the present rules do not allow`);
     return [label, formatRules(rules, input.stack)] as const;
   });
   return Object.fromEntries(labels);
@@ -118,6 +128,14 @@ function obstacleOf(service: Service, input: SuggestionInput, hasTraffic: boolea
 function includes(rule: PolicyRule, { kind, peer, protocol, firstPort, lastPort }: PolicyRule): boolean {
   const isSamePeer = rule.kind === kind && rule.peer === peer;
   return isSamePeer && [firstPort, lastPort].every((port) => coversPort(rule, { protocol, port }));
+}
+
+/** Like `includes`, but the peer of `rule` may be a wider one. */
+function admits(rule: PolicyRule, other: PolicyRule): boolean {
+  const [outer, inner] = [rule, other].map(({ kind, peer }) => (kind === 'PEER_SUBNET' ? parseCidr(peer) : undefined));
+  const isWider =
+    inner && (rule.kind === 'PEER_EXTERNAL' || (outer && outer.prefix <= inner.prefix && overlaps(outer, inner)));
+  return includes(rule, rule.kind === 'PEER_ANY' || isWider ? { ...other, kind: rule.kind, peer: rule.peer } : other);
 }
 
 function hasRun({ id }: Service, { tasks, startMs, endMs }: SuggestionInput): boolean {
