@@ -149,16 +149,21 @@ export class OneOffJob {
     try {
       for await (const live of watchLive(this.#control, { kinds: ['SERVICE', 'TASK'], serviceIds: [id] }, signal)) {
         const task = [...live.TASK.values()].find(({ serviceId }) => serviceId === id);
-        const { state: now = 'NEW', error = '', exitCode, message } = task?.status ?? {};
+        const { state: now = 'NEW', error = '', exitCode, message = '', blocked } = task?.status ?? {};
         if (isFinal(now) && (exitCode === undefined || state === 'TASK_READY')) {
           this.#context.exitCode = now === 'FAILED' || now === 'REJECTED' ? failureCode(task, error) : notStarted;
           throw new AppError('failedPrecondition', `${spec.name}: ${error || message}`);
         }
         if (task !== undefined && compareTaskStates(now, state) >= 0) return task;
         if (live.SERVICE.get(id)?.removing !== false)
-          throw new AppError('failedPrecondition', `${spec.name} was removed`);
-        if (error === obstacle) continue;
-        obstacle = error;
+          throw new AppError(
+            'failedPrecondition',
+            `${spec.name} was removed${obstacle && ` while waiting: ${obstacle}`}`,
+          );
+        // The scheduler and the allocator give their reason as the message.
+        const reason = blocked ? message : error;
+        if (reason === obstacle) continue;
+        obstacle = reason;
         clearTimeout(timer);
         if (obstacle === '') continue;
         note(this.#context.io, `waiting: ${obstacle}`);
