@@ -1,6 +1,6 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, optionsOf, type Service } from '../../proto/model/index.ts';
-import { pickPolicyLabels } from '../../proto/model/policy-labels.ts';
+import { allowFromLabel, allowToLabel, pickPolicyLabels } from '../../proto/model/policy-labels.ts';
 import {
   hostsWithoutPolicies,
   isEnforced,
@@ -45,6 +45,23 @@ export function policyWarnings(view: View, specs: readonly ServiceSpec[], others
     ...warningsOfPolicy(spec, known),
     ...unprotectedTasks(view, view.byName('SERVICE', spec.name)?.id).map((one) => `service ${spec.name}: ${one}`),
   ]);
+}
+
+/** Rules are often in an override file, and leaving that out must not go unnoticed. */
+export function lostPolicyWarnings(before: View, specs: readonly ServiceSpec[]): string[] {
+  return specs.flatMap((spec) => {
+    const { policy, oneOffService } = optionsOf(spec);
+    const stored = before.byName('SERVICE', oneOffService ?? spec.name);
+    const old = stored && optionsOf(stored).policy;
+    const lost = [
+      old?.allowFrom && !policy?.allowFrom && allowFromLabel,
+      old?.allowTo && !policy?.allowTo && allowToLabel,
+    ];
+    const labels = lost.filter(Boolean).join(' and ');
+    const subject = oneOffService === undefined ? `service ${spec.name} loses` : `this job of ${oneOffService} lacks`;
+    if (labels !== '') return `${subject} its ${labels}; if the rules are in an override file, pass that file too`;
+    return isEnforced(old) && policy?.audit ? `${subject} its protection: audit mode blocks nothing` : [];
+  });
 }
 
 function unprotectedTasks(view: View, serviceId: string | undefined): string[] {

@@ -15,7 +15,7 @@ import { planChanges } from './change.ts';
 import { requireUpgraded } from './feature-gate.ts';
 import { checkHosts, definesVolume } from './host-conflicts.ts';
 import { checkIngressHosts } from './ingress-hosts.ts';
-import { policyWarnings } from './network-policy.ts';
+import { lostPolicyWarnings, policyWarnings } from './network-policy.ts';
 import { parseChange, type AnyObjectChange } from './object-change.ts';
 import { rehearse, rehearseChanges } from './rehearse.ts';
 import { find } from './resolve.ts';
@@ -67,6 +67,7 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
   return [
     ...new Set([...hosts.warnings, ...ingress.warnings]),
     ...left.warnings,
+    ...lostPolicyWarnings(before, desired.services),
     ...policyWarnings(after, desired.services, desired.inactiveServices),
     ...manualScaleWarnings(desired.services, storedOf, deployed?.services ?? []),
   ];
@@ -92,7 +93,7 @@ export async function checkChanges(options: CheckOptions, changes: readonly AnyO
   // Removing a service by its name is no rename.
   const left = leftBehind(before, written, { pruned: written.length === 0 ? [] : removed });
   refuseAll(left.errors.map(invalid));
-  const warnings = [...left.warnings, ...policyWarnings(before, written)];
+  const warnings = [...left.warnings, ...lostPolicyWarnings(before, written), ...policyWarnings(before, written)];
   if (!changes.some((change) => mayClaim(before, change))) return warnings;
   const after = rehearse(before, [(tx) => planChanges(tx, changes, options.raft.status())]);
   const specs = writtenServices(before, after).flatMap(({ spec, removing }) => (removing ? [] : spec));

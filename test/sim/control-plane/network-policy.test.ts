@@ -250,6 +250,19 @@ describe('network policies', { concurrency: 4 }, () => {
     assert.match(await run('network policy ls'), /not applied while an older manager leads; upgrade node1/);
   });
 
+  it('tell a one-off job that it lacks its rules, or why no node takes it', async (t) => {
+    const { deploy, run, directory, setCapabilities } = await start(t);
+    const runWith = (labels: object): Promise<string> => {
+      const web = service(labels, { pull_policy: 'never' }, on('node2'));
+      writeFileSync(`${directory}/compose.yaml`, JSON.stringify({ name: 'shop', services: { web } }));
+      return run('stack run -d web');
+    };
+    await deploy({ web: service({ [to]: 'none' }) });
+    assert.match(await runWith({}), /^\d+ warning: this job of shop_web lacks its tallship.allow-to;/s);
+    await setCapabilities('node2', ...formatCapabilities, lacksModule);
+    assert.match(await runWith({ [to]: 'none' }), /^125 .*shop_web-run-\d .*: no suitable node .*lacks br_netfilter/s);
+  });
+
   it('refuse what would not protect, and warn of rules that match nothing', async (t) => {
     const { cluster, deploy, run, find, directory } = await start(t);
     for (const [db, error] of [
@@ -376,13 +389,37 @@ describe('network policies', { concurrency: 4 }, () => {
       /shop_weekly: the scheduled job did not run in this period/,
       /shop_side: it gets no rules; it uses the network of shop_db/,
       /shop_db: tallship.allow-from no longer has old:1\n/,
+      /shop_db: tallship.allow-from gains ops\/metrics:9187, migrate:5432, web-app:icmp, web-app:5432-5433, web-app:8125\/udp, which/,
     ])
       assert.match(err, warning);
     writeFileSync(`${directory}/policy.yaml`, out);
     assert.match(await deploy(stack, '-c policy.yaml'), /^0 /);
     assert.deepEqual([find('shop_db').spec.labels['team'], find('shop_db').options?.policy?.audit], ['data', false]);
     assert.equal((await run('network policy suggest --audit shop')).match(/tallship.policy: "audit"/g)?.length, 3);
-    assert.match(await deploy({ idle: stack.idle }), /^0 /);
+    assert.equal(err.match(/ gains /g)?.length, 1);
+    const wider = {
+      'web.app': service(
+        { [from]: 'external:80', [to]: 'any:5432-5433, db, 203.0.113.9, [fd00::/8]' },
+        { ports: ['8080:80', '53:53/udp'] },
+      ),
+    };
+    assert.match(await deploy(wider), /^0 /);
+    assert.deepEqual((await run('network policy suggest shop')).match(/\S+ gains .*(?=, which)/g), [
+      'tallship.allow-from gains external:53/udp',
+      'tallship.allow-to gains external:443',
+    ]);
+    assert.match(
+      await deploy({ idle: service({ [from]: 'none', [to]: 'none', 'tallship.policy': 'audit' }) }, '--dry-run'),
+      /^0 .*warning: service shop_idle loses its protection: audit mode blocks nothing/s,
+    );
+    assert.match(
+      await run(`service update -d --label-rm ${to} shop_db`),
+      /^0 warning: service shop_db loses its tallship.allow-to;/,
+    );
+    assert.match(
+      await deploy({ idle: stack.idle }),
+      /^0 .*warning: service shop_idle loses its tallship.allow-from and tallship.allow-to; if the rules are in an override file/s,
+    );
     assert.equal(find('shop_idle').options?.policy, undefined, 'a deploy without the override removes the rules');
     assert.deepEqual(cluster.violations, []);
   });
