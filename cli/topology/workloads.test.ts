@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { isChanging, noHealthyTask, type Workloads } from './workloads.ts';
+import { isChanging, noHealthyTask, shouldServe, type Workloads } from './workloads.ts';
 
 const service = decode('Service', encode('Service', { id: 's', spec: { name: 'web', replicas: 1 } }));
 
@@ -29,6 +29,16 @@ test('a task that cannot be scheduled becomes a fault after a while', () => {
     [true, false],
   );
   assert.match(noHealthyTask(pending, service) ?? '', /pending \(no suitable node\)/);
+});
+
+test('a service that has completed or was stopped need not serve, but one that failed should', () => {
+  const once = structuredClone(service);
+  once.spec.task.restart.condition = 'RESTART_NONE';
+  const ended = (state: 'COMPLETE' | 'FAILED'): Workloads => withTasks({ spec: once.spec.task, status: { state } });
+  assert.equal(shouldServe(ended('COMPLETE'), once), false);
+  assert.equal(shouldServe(ended('FAILED'), once), true);
+  assert.equal(shouldServe(ended('COMPLETE'), service), true);
+  assert.equal(shouldServe(withTasks(), { ...service, stopped: true }), false);
 });
 
 test('a rollout is excused while it makes progress, and not once it is stuck', () => {

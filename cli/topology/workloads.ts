@@ -1,6 +1,7 @@
 import { hasBandwidthLimit } from '../../proto/model/bandwidth.ts';
-import { isFinal, type Network, type Service, type Task } from '../../proto/model/index.ts';
-import { hasFailed, isServing } from '../../proto/model/task-status.ts';
+import { isFinal, isJob, type Network, type Service, type Task } from '../../proto/model/index.ts';
+import { completedTasks, hasStoppedByFailure } from '../../proto/model/judge.ts';
+import { hasFailed, isActive, isServing } from '../../proto/model/task-status.ts';
 
 /** PURE. What the managers know about services, which tells a fault from a rollout. All lists are empty outside of a cluster. */
 export interface Workloads {
@@ -83,6 +84,15 @@ function replacementMsMax({ spec }: Service): number {
 function lastFailure(tasks: readonly Task[]): Task | undefined {
   const [last] = tasks.filter(({ status }) => isFinal(status.state)).toSorted((a, b) => b.createdAtMs - a.createdAtMs);
   return last !== undefined && hasFailed(last) ? last : undefined;
+}
+
+/** False for a job, and for a service that was stopped, scaled to 0 or has run to its end, as a migration does. */
+export function shouldServe({ tasks }: Workloads, service: Service): boolean {
+  const { id, spec, removing, stopped, ports } = service;
+  if (removing || stopped || isJob(spec.mode) || (spec.mode === 'REPLICATED' && spec.replicas === 0)) return false;
+  const own = tasks.filter(({ serviceId }) => serviceId === id);
+  const hasCompleted = !own.some(isActive) && completedTasks(service, own).length > 0 && !hasStoppedByFailure(own);
+  return !hasCompleted || ports.length > 0;
 }
 
 /** Why nothing serves the service. Undefined if a task does. */

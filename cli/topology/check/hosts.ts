@@ -5,7 +5,7 @@ import { mapLimited } from '../../base/map-limited.ts';
 import { observationOf, shortName } from '../model.ts';
 import { hostProblemsOf } from '../problems.ts';
 import { hostEndpoint } from '../trace-path.ts';
-import { noHealthyTask } from '../workloads.ts';
+import { noHealthyTask, shouldServe } from '../workloads.ts';
 import { concurrentHosts, failedToTest, type CheckContext, type Finding, type Section } from './section.ts';
 
 /** Resolvers answer it themselves (RFC 6761), so the query goes no further. */
@@ -75,9 +75,7 @@ function dnsSection(resolvers: readonly (ResolverTest & { readonly host: string 
 
 /** Services that nothing serves, and networks whose `encrypted` option has no effect. */
 export function checkServices({ workloads, agents }: CheckContext): Section {
-  const expected = workloads.services.filter(
-    ({ spec, removing }) => !removing && (spec.mode === 'GLOBAL' || (spec.mode === 'REPLICATED' && spec.replicas > 0)),
-  );
+  const expected = workloads.services.filter((service) => shouldServe(workloads, service));
   const findings = expected.flatMap((service): Finding[] => {
     const message = noHealthyTask(workloads, service);
     return message === undefined
