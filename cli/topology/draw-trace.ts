@@ -14,6 +14,8 @@ export interface Trace extends Partial<Diagnosis> {
   readonly stations: readonly Hop[];
   /** Absent if the destination answers no ICMP echo requests, or the source's agent is too old to measure. */
   readonly quality?: PathQuality;
+  /** A policy denies echo requests, so `quality` was not measured. */
+  readonly isPingDenied?: true;
   /** Absent if neither end has a network policy. */
   readonly policy?: readonly Ruling[];
 }
@@ -54,11 +56,8 @@ export function drawTrace({ name, addresses, port, traces, untested, reason }: T
   ].slice(0, -1);
 }
 
-function drawOne(
-  { way: path, tookMs, stations: hops, cause, reason, quality, policy = [] }: Trace,
-  port: number,
-  paint: Paint,
-): string[] {
+function drawOne(trace: Trace, port: number, paint: Paint): string[] {
+  const { way: path, tookMs, stations: hops, cause, reason, policy = [] } = trace;
   const owner = path.entry ?? path.to?.container;
   const target = owner === undefined ? path.address : `${shortName(owner)} ${path.address}`;
   const result =
@@ -72,7 +71,7 @@ function drawOne(
   return [
     `${shortName(path.from.container)} to ${target}${port === 0 ? '' : ` port ${port}`}: ${result}`,
     ...alignColumns(['HOST', 'HOP', 'REQUEST', 'REPLY'], rows).map((line) => `  ${line}`),
-    ...(reason === undefined ? [`  ${describeQuality(quality, paint)}`] : []),
+    ...(reason === undefined ? [`  ${describeQuality(trace, paint)}`] : []),
     ...(cause === 'unenforced' ? [] : describePolicy(policy, paint)).map((line) => `  ${line}`),
   ];
 }
@@ -87,7 +86,8 @@ export function describePolicy(policy: readonly Ruling[], paint: Paint): string[
   ];
 }
 
-export function describeQuality(quality: PathQuality | undefined, paint: Paint): string {
+export function describeQuality({ quality, isPingDenied }: Trace, paint: Paint): string {
+  if (isPingDenied) return 'loss and packet size were not measured, because the policy denies ping';
   if (quality === undefined) return 'only this one exchange was tested: no replies to ICMP echo, or an older agent';
   const { sent, loss, rttMs = 0, mtu, droppedBytes } = quality;
   const size = mtu === undefined ? 'full-size packets not tested' : `packets up to ${mtu} bytes pass`;

@@ -73,7 +73,8 @@ async function diagnose(agents: Agents, path: TracePath, first: Attempt): Promis
   const hasArrived = first.path.to !== undefined && first.hops.at(-1)?.there === 'passed';
   const diagnosis = explainPolicy(policy, first.outcome === 'answered' || hasArrived);
   if (diagnosis !== undefined) return { ...traceOf(first, undefined, diagnosis), policy };
-  const trace = await diagnoseNetwork(agents, path, first);
+  const unmeasured = isDenied(agents.judge(path, 0)) && { isPingDenied: true as const };
+  const trace = { ...(await diagnoseNetwork(agents, path, first)), ...unmeasured };
   const allowing = policy.filter(({ outcome }) => outcome !== 'denied');
   if (trace.cause !== 'policy') return allowing.length === 0 ? trace : { ...trace, policy: allowing };
   if (!agents.knowsServices || policy.some(({ isUncertain }) => isUncertain)) return trace;

@@ -74,7 +74,7 @@ async function trace({ agents }: CheckContext, source: string, address: string, 
   const [from = hostEndpoint(source)] = findContainers(agents.topology, source);
   const traces = [await follow(agents, pathTo(agents.topology, from, address), port)];
   const drawn = drawTrace({ name: address, addresses: [address], port, traces }, (_, text) => text);
-  return drawn.filter((line) => /^\S|allow|audit/.test(line)).map((line) => line.replace(/^\S.*?: |^ +/, ''));
+  return drawn.filter((line) => /^\S|allow|audit|policy/.test(line)).map((line) => line.replace(/^\S.*?: |^ +/, ''));
 }
 
 const lines = ({ summary, findings }: Section): string[] => [
@@ -107,6 +107,14 @@ test('a trace says which rule allows it, and what audit mode would deny', async 
     'replied in 1.0 ms',
     'audit mode: allow-from of shop_db would deny this',
     'to allow it, add "job:5432" to the label tallship.allow-from of shop_db',
+  ]);
+});
+
+test('a trace says when a policy keeps it from measuring', async () => {
+  assert.deepEqual(await trace(shop(onlyWeb, true), 'shop_web', '10.0.1.3', 5432), [
+    'replied in 1.0 ms',
+    'loss and packet size were not measured, because the policy denies ping',
+    'allowed by "web:5432" in allow-from of shop_db',
   ]);
 });
 

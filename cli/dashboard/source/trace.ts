@@ -35,10 +35,8 @@ function rate(hops: readonly Hop['there'][], hasFailed: boolean): Health[] {
   return hops.map((hop, index) => (hop === 'passed' ? 'ok' : index === lostAt ? 'failed' : 'unknown'));
 }
 
-function describePath(
-  { way: path, stations: hops, cause, reason, tookMs, quality, policy = [] }: Trace,
-  port: number,
-): TracedPath {
+function describePath(trace: Trace, port: number): TracedPath {
+  const { way: path, stations: hops, cause, reason, tookMs, policy = [] } = trace;
   const isDenied = cause === 'policy';
   const requests = rate(
     hops.map(({ there }) => there),
@@ -52,7 +50,7 @@ function describePath(
   ).reverse();
   const target = shortName(path.entry ?? path.to?.container ?? path.address);
   const plain = (_colour: string, text: string): string => text;
-  const outcome = reason ?? `Replied in ${latency(tookMs)}; ${describeQuality(quality, plain)}`;
+  const outcome = reason ?? `Replied in ${latency(tookMs)}; ${describeQuality(trace, plain)}`;
   return {
     title: `${shortName(path.from.container)} → ${target}${port === 0 ? '' : ` port ${port}`}${path.encrypted ? ', encrypted' : ''}`,
     health: reason === undefined ? 'ok' : isDenied ? 'unknown' : 'failed',
