@@ -26,7 +26,10 @@ const taskFeatures = new WeakMap<Task['spec'], readonly Feature[]>();
 export function missingFeature(node: Node, task: Task): string | undefined {
   const features = taskFeatures.get(task.spec) ?? featuresOf('TaskSpec', task.spec);
   taskFeatures.set(task.spec, features);
-  const missing = features.filter(({ version }) => isOlderThan(node, version));
+  // An agent of version 1 or 2 may report no capabilities at all, but later ones always do.
+  const missing = features.filter(
+    ({ version }) => isOlderThan(node, version) || (version > 2 && versionOf(node) === 0),
+  );
   if (missing.some(({ name }) => name === 'imageContent')) return 'to fetch built images';
   if (isFenced(task) && versionOf(node) < 2) return 'to fence tasks';
   return missing.length > 0 ? "for the service's settings" : undefined;

@@ -62,9 +62,11 @@ test('a service in the network namespace of another cannot have a limit', () => 
 });
 
 test('an older node gets no task that has a limit', () => {
-  const node = decode('Node', encode('Node', { description: { capabilities: ['format-2'] } }));
-  const needs = (keys: string): unknown =>
-    missingFeature(node, decode('Task', encode('Task', { spec: specFor(limits(keys)).task })));
-  assert.equal(needs('x-bandwidth-in: 0'), undefined);
-  assert.ok(needs('x-bandwidth-in: 1mbit'));
+  for (const capabilities of [['vxlan'], ['vxlan', 'format-2'], []]) {
+    const node = decode('Node', encode('Node', { description: { capabilities } }));
+    const needs = (keys: string): unknown =>
+      missingFeature(node, decode('Task', encode('Task', { spec: specFor(limits(keys)).task })));
+    assert.equal(needs('x-bandwidth-in: 0'), undefined);
+    assert.ok(needs('x-bandwidth-in: 1mbit'));
+  }
 });
