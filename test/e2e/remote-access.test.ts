@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { powerOff } from '../../deploy/lab/index.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import { allReady, closeCluster, eventually, listNodes, openCluster, type Cluster } from './cluster.ts';
-import { asUser, setUpSsh } from './ssh-access.ts';
+import { asUser, endSshMasters, listSshMasters, setUpSsh } from './ssh-access.ts';
 
 let cluster: Cluster;
 
@@ -39,11 +39,34 @@ describe('an ordinary user on a machine that is not a node', needs('sshd'), () =
     await allReady(cluster);
     await succeeds('tsctl context create lab ssh://alice@h1 ssh://h2; tsctl context use lab');
   });
+  after(() => endSshMasters(cluster));
   after(() => closeCluster(cluster));
 
   test('on a manager, only members of the socket group can run cluster commands', async () => {
     assert.match(await succeeds('tsctl node ls', 'h1'), /h5/);
     assert.match((await asUser(cluster, 'tsctl node ls', 'h1', '4321')).stderr, /permission denied.*socketGroup/);
+  });
+
+  test('commands share a login, which holds no pipe of the caller, unless the SSH configuration says otherwise', async (t) => {
+    t.after(() => succeeds('rm -f .ssh/config; [ ! -e key ] || mv key .ssh/id_ed25519'));
+    // A master that held one of the pipes would have expired by the time that the substitution ends.
+    await succeeds('nodes=$(tsctl node ls 2>&1 3>&1); mv .ssh/id_ed25519 key');
+    assert.match(await succeeds('tsctl node ls'), /h5/);
+    await fails(`echo 'ControlMaster no' >.ssh/config; tsctl -H ssh://alice@h1 node ls`, /Permission denied/);
+    await succeeds(`
+      mv key .ssh/id_ed25519
+      printf 'ControlMaster auto\\nControlPath ~/mine\\nControlPersist 30\\n' >.ssh/config
+      tsctl node ls; ssh -O exit alice@h1`);
+  });
+
+  test('a login that was killed or does not answer is replaced', async () => {
+    for (const signal of ['KILL', 'STOP']) {
+      const masters = (await succeeds(listSshMasters)).trim();
+      assert.match(masters, /^\d+$/);
+      const { code, stdout, stderr } = await asUser(cluster, `kill -${signal} ${masters}; tsctl node ls`);
+      assert.deepEqual([code, stderr], [0, '']);
+      assert.match(stdout, /h5/);
+    }
   });
 
   test('deploys a stack with a build and project files, then uses logs, exec and trace', async () => {

@@ -12,13 +12,19 @@ const bundle = process.env['TALLSHIP_TEST_BUNDLE'];
 /** The programs are mounted under `base`, because the checkout may be in a directory that only root can enter. */
 const [programs, bin] = bundle === undefined ? [repository, 'cli'] : [join(bundle, '..'), 'bin'];
 
+/** Prints the IDs of alice's kept SSH logins, which are named after their sockets. */
+export const listSshMasters = `grep -sla '^ssh: ${base}/.*mux' /proc/[0-9]*/cmdline | cut -d/ -f3`;
+const endMasters = `for id in $(${listSshMasters}); do kill -KILL $id 2>/dev/null || true; done`;
+
 const addUser = `
+  ${endMasters}
   [ ! -e ${base}/sshd.pid ] || kill "$(cat ${base}/sshd.pid)"
   rm -rf ${base}/home ${base}/bin ${base}/host-key*
   mkdir -p ${base}/home/.ssh ${base}/bin ${base}/programs /run/sshd
   mountpoint -q ${base}/programs || mount --bind -o ro "$1" ${base}/programs
   cp --remove-destination /run/machine/etc/passwd /etc/passwd
   echo "alice:*:${uid}:$(getent group users | cut -d: -f3)::${base}/home:/bin/sh" >>/etc/passwd
+  mkdir -m 700 ${base}/home/.run
   chown -R alice ${base}/home`;
 
 /** The PATH of a login has the docker shim, and no Docker CLI. */
@@ -34,7 +40,11 @@ const startSshd = `
 /** Runs a shell script as alice, in her home directory. Her group is the hosts' socket group. */
 export function asUser(cluster: Cluster, script: string, host = routerName, group = 'users'): Promise<RunResult> {
   const user = ['nice', '-n', '15', 'setpriv', '--reuid', uid, '--regid', group, '--clear-groups'];
-  const shell = ['sh', '-ec', `export HOME=${base}/home PATH=${base}/programs/${bin}:$PATH; cd; ${script}`];
+  const shell = [
+    'sh',
+    '-ec',
+    `export HOME=${base}/home XDG_RUNTIME_DIR=${base}/home/.run PATH=${base}/programs/${bin}:$PATH; cd; ${script}`,
+  ];
   return execResult(cluster.lab, host, [...user, ...shell], { timeoutMs: 3 * waitLimitMs });
 }
 
@@ -51,6 +61,11 @@ export async function setUpSsh(cluster: Cluster, hosts: readonly string[]): Prom
     await killAgent(cluster, host);
     await run(host, 'mv /etc/tallship/agent.yaml.saved /etc/tallship/agent.yaml');
   }
+}
+
+/** For a lab that outlives the test. */
+export async function endSshMasters(cluster: Cluster): Promise<void> {
+  await onHost(cluster, routerName, ['sh', '-ec', endMasters]);
 }
 
 /** Renames alice on a host that `setUpSsh` has prepared, and lets her use sudo without a password. */

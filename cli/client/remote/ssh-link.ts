@@ -1,5 +1,6 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync, rmSync } from 'node:fs';
 import { Duplex } from 'node:stream';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { exitCodes } from '../../base/exit-codes.ts';
@@ -7,12 +8,15 @@ import type { Io } from '../../base/io.ts';
 import { noSshAccess } from '../../legacy/agents.ts';
 import type { SshEndpoint } from '../endpoint.ts';
 import { sshArguments } from '../ssh-arguments.ts';
-import { withDefaultTimeouts } from '../ssh-timeouts.ts';
+import { findControlSocket, masterOptions, reuseOptions } from '../ssh-sharing.ts';
+import { addTimeouts, readSshConfiguration } from '../ssh-timeouts.ts';
 import type { Link } from './link.ts';
 import { openMultiplexed } from './multiplex.ts';
 
 const remoteCommand = ['tsctl', 'system', 'dial-stdio', '--multiplex'];
 const stderrLengthMax = 4096;
+/** After a change of network, a kept login neither answers nor fails until its keepalives run out. */
+const reuseMsMax = 3000;
 
 /** Logs in with the system's ssh. `signal` cancels the login; an open link ends only with `close`. */
 export async function openSshLink(
@@ -20,13 +24,41 @@ export async function openSshLink(
   given: readonly string[],
   io: Pick<Io, 'env' | 'signal'>,
 ): Promise<Link> {
-  const options = await withDefaultTimeouts(io, endpoint, given);
+  const configuration = readSshConfiguration(io, endpoint, given);
+  const socket = await findControlSocket(io, endpoint, given, configuration);
+  const options = addTimeouts(given, await configuration);
+  const open = (sharing: readonly string[], signal = io.signal): Promise<Link> =>
+    logIn(sshArguments(endpoint, remoteCommand, ['-T', ...sharing, ...options]), { env: io.env, signal });
+  if (socket !== undefined) {
+    return (await reuse(socket, open, io.signal)) ?? open(masterOptions(socket));
+  }
   try {
-    return await logIn(sshArguments(endpoint, remoteCommand, ['-T', ...options]), io);
+    return await open([]);
   } catch (error) {
     if (toAppError(error).code !== 'forbidden') throw error;
     // A shared connection keeps the groups of its login, which may predate the user's joining the socket group.
-    return logIn(sshArguments(endpoint, remoteCommand, ['-T', '-o', 'ControlPath=none', ...options]), io);
+    return open(['-o', 'ControlPath=none']);
+  }
+}
+
+/** Undefined after any failure. No request has been sent by then, and a new login either works or reports the cause. */
+async function reuse(
+  socket: string,
+  open: (sharing: readonly string[], signal: AbortSignal) => Promise<Link>,
+  signal: AbortSignal,
+): Promise<Link | undefined> {
+  if (!existsSync(socket)) return undefined;
+  const late = new AbortController();
+  const timer = setTimeout(() => late.abort(), reuseMsMax);
+  try {
+    return await open(reuseOptions(socket), AbortSignal.any([signal, late.signal]));
+  } catch {
+    signal.throwIfAborted();
+    // Its master is left to expire, because it may still carry other commands.
+    rmSync(socket, { force: true });
+    return undefined;
+  } finally {
+    clearTimeout(timer);
   }
 }
 
@@ -36,7 +68,11 @@ async function logIn(args: readonly string[], { env, signal }: Pick<Io, 'env' | 
   let stderr = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr = (stderr + text).slice(-stderrLengthMax)));
   const exited = once(child, 'close').catch((error: Error) => (stderr = `cannot run ssh: ${error.message}`));
-  const kill = (): void => void child.kill();
+  const kill = (): void => {
+    child.kill();
+    // A master holds the other ends of these pipes, also one that has lost its network.
+    for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.destroy();
+  };
   signal.addEventListener('abort', kill);
   const link = await openMultiplexed(Duplex.from({ readable: child.stdout, writable: child.stdin }));
   if (link === undefined) await exited;
