@@ -53,8 +53,9 @@ if (args.length === 1 && args[0] === 'version' && selectedContext(io, {}) === 'd
   const { printVersion } = await import('./quick-version.ts');
   process.exitCode = await printVersion(io, settingsOf(io).agentSocket);
 } else {
-  const { run } = await import('./run.ts');
-  const code = await run(args, io);
+  const isRelay = args.length === 3 && args.join(' ') === 'system dial-stdio --multiplex';
+  const hasRelayed = isRelay && (await (await import('./client/remote/serve-stdio.ts')).tryServeStdio(io));
+  const code = hasRelayed ? 0 : await (await import('./run.ts')).run(args, io);
   // Flush buffered output before exiting. Ctrl-C still ends the wait for a reader that has stalled.
   onSignal = () => process.exit(130);
   await Promise.all(

@@ -1,4 +1,3 @@
-import { Duplex, PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { Command } from 'commander';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -21,10 +20,7 @@ export function dialStdioCommand(context: Context): Command {
         const socket = io.stdin.pipe(await dialAgent(agentSocket));
         return pipeline(socket, io.stdout, { end: false, signal: io.signal });
       }
-      const { serveMultiplexed } = await import('../client/remote/multiplex.ts');
-      const link = await openSocketLink(agentSocket, io.signal);
-      const writable = new PassThrough({ signal: io.signal });
-      writable.pipe(io.stdout);
-      await serveMultiplexed(Duplex.from({ readable: io.stdin, writable }), link);
+      const { serveStdio } = await import('../client/remote/serve-stdio.ts');
+      await serveStdio(io, await openSocketLink(agentSocket, io.signal));
     });
 }

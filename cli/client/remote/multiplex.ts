@@ -62,10 +62,20 @@ export async function openMultiplexed(transport: Duplex): Promise<Link | undefin
   transport.once('end', () => session.destroy(connectionLost()));
   return {
     hasManager: role === 'manager',
-    agent: async () => (await request(session, '/agent')).stream,
-    manager: async () => (await request(session, '/manager')).stream,
+    agent: async () => {
+      // The request travels with the opening of its stream, which saves a round trip. A refusal becomes the stream's error.
+      const { stream, accepted } = request(session, '/agent');
+      accepted.catch(() => undefined);
+      return stream;
+    },
+    manager: async () => {
+      // Failover has to know whether this host has a manager.
+      const { stream, accepted } = request(session, '/manager');
+      await accepted;
+      return stream;
+    },
     sendFile: async (path) =>
-      decodeURIComponent((await request(session, '/file', readNamed(path))).headers.location ?? ''),
+      decodeURIComponent((await request(session, '/file', readNamed(path)).accepted).location ?? ''),
     isClosed: () => session.closed || session.destroyed,
     close: () => session.destroy(),
   };
@@ -93,19 +103,21 @@ function request(
   session: ClientHttp2Session,
   path: string,
   body?: Buffer,
-): Promise<{ stream: ClientHttp2Stream; headers: IncomingHttpHeaders }> {
-  return new Promise((resolve, reject) => {
-    const stream = session.request({ ':method': 'POST', ':path': path });
-    skipEmptyWrites(stream);
-    if (body !== undefined) stream.end(body);
+): { stream: ClientHttp2Stream; accepted: Promise<IncomingHttpHeaders> } {
+  const stream = session.request({ ':method': 'POST', ':path': path });
+  skipEmptyWrites(stream);
+  if (body !== undefined) stream.end(body);
+  const accepted = new Promise<IncomingHttpHeaders>((resolve, reject) => {
     for (const event of ['error', 'close']) stream.on(event, () => reject(connectionLost()));
     stream.once('response', (headers) => {
-      if (headers[':status'] === 200) return resolve({ stream, headers });
+      if (headers[':status'] === 200) return resolve(headers);
       const code = (Object.keys(errorCodes) as ErrorCode[]).find((known) => known === headers['code']);
-      reject(new AppError(code ?? 'internal', decodeURIComponent(String(headers['message']))));
-      stream.destroy();
+      const refusal = new AppError(code ?? 'internal', decodeURIComponent(String(headers['message'])));
+      reject(refusal);
+      stream.destroy(refusal);
     });
   });
+  return { stream, accepted };
 }
 
 /**

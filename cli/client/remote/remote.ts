@@ -56,7 +56,7 @@ export class Remote {
   dialManager(): Promise<Duplex> {
     const start = this.#position + Number(this.#hasDialedManager);
     this.#hasDialedManager = true;
-    return this.#firstWorking(start, async (endpoint) => (await this.#link(endpoint)).manager());
+    return this.#firstWorking(start, async (endpoint) => (await this.#link(endpoint, true)).manager());
   }
 
   /** The link to a host, preferably a manager. It stays the same host for the whole command, which may leave files there. */
@@ -121,30 +121,33 @@ export class Remote {
   }
 
   /** Concurrent callers share one attempt. A link that failed or closed is opened again. */
-  async #link(endpoint: Endpoint): Promise<Link> {
+  async #link(endpoint: Endpoint, isForManager = false): Promise<Link> {
     const known = this.#links.get(endpoint);
     if (known === undefined) {
-      const opening = this.#open(endpoint);
+      const opening = this.#open(endpoint, isForManager);
       this.#links.set(endpoint, opening);
       opening.catch(() => this.#links.delete(endpoint));
       return opening;
     }
     if (!(await known).isClosed()) return known;
     if (this.#links.get(endpoint) === known) this.#links.delete(endpoint);
-    return this.#link(endpoint);
+    return this.#link(endpoint, isForManager);
   }
 
-  async #open(endpoint: Endpoint): Promise<Link> {
+  async #open(endpoint: Endpoint, isForManager: boolean): Promise<Link> {
     const { signal } = this.#closing;
     const link = await this.#connect(endpoint, AbortSignal.any([this.#io.signal, signal]));
     if (signal.aborted) link.close();
     else signal.addEventListener('abort', () => link.close());
     if (this.#routing === undefined || typeof link.agent !== 'function') return link;
+    // Opened beside the check to save a round trip. Nothing is sent on it unless the host is admitted.
+    const early = isForManager ? [link.manager()] : [];
+    early[0]?.catch(() => undefined);
     try {
       const clusterId = await clusterIdOf(link.agent, this.#io.signal);
       this.#routing.admit(endpoint, clusterId);
       this.#clusterIds.set(endpoint, clusterId);
-      return link;
+      return { ...link, manager: () => early.pop() ?? link.manager() };
     } catch (error) {
       link.close();
       throw error;

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { Duplex, PassThrough, Readable } from 'node:stream';
+import { test, type TestContext } from 'node:test';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { Engine } from '../engine.ts';
+import type { Link } from './link.ts';
+import { openMultiplexed, serveMultiplexed } from './multiplex.ts';
+
+/** The client's end of a link to a host whose sockets `dial` opens. */
+async function linkTo(t: TestContext, dial: () => Promise<Duplex>): Promise<Link & { agent: typeof dial }> {
+  const [up, down] = [new PassThrough(), new PassThrough()];
+  const host = { hasManager: true, agent: dial, manager: dial, sendFile: async () => '', isClosed: () => false };
+  void serveMultiplexed(Duplex.from({ readable: up, writable: down }), { ...host, close: () => undefined });
+  const link = await openMultiplexed(Duplex.from({ readable: down, writable: up }));
+  assert.ok(link !== undefined && typeof link.agent === 'function');
+  t.after(() => link.close());
+  return { ...link, agent: link.agent };
+}
+
+test('a request to the agent is sent before the host has accepted its stream', async (t) => {
+  const echo = Promise.withResolvers<Duplex>();
+  const stream = await (await linkTo(t, () => echo.promise)).agent();
+  stream.write('early');
+  echo.resolve(new PassThrough());
+  assert.equal(String(await once(stream, 'data')), 'early');
+});
+
+test("the host's reason for refusing a stream reaches the caller", async (t) => {
+  const refusal = { code: 'forbidden', message: 'permission denied on the socket' } as const;
+  const link = await linkTo(t, () => Promise.reject(new AppError(refusal.code, refusal.message)));
+  const engine = new Engine({ name: 'the remote host', dial: link.agent }, t.signal);
+  await assert.rejects(engine.json('GET', '/info'), refusal);
+  await assert.rejects(engine.hijack('POST', '/exec/1/start', { body: {} }), refusal);
+  await assert.rejects(engine.json('POST', '/build', { stream: Readable.from([Buffer.alloc(8 << 20)]) }), refusal);
+  await assert.rejects(link.manager(), refusal);
+});
