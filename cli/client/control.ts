@@ -51,6 +51,9 @@ export class Control {
   #isNodeListDue: boolean;
   readonly #services = new Map<ServiceName, { close(): void }>();
   #leaderlessSinceMs: number | undefined;
+  #callCount = 0;
+  /** What the calls in progress have told the user. */
+  readonly #noted = new Set<'waiting' | 'lostMajority'>();
 
   /** Without a relay, connects to the local manager or to TALLSHIP_MANAGER. */
   constructor(io: Io, actor: string, relay?: Relay, observer?: NodeObserver) {
@@ -167,9 +170,10 @@ export class Control {
     const shouldRetry = (error: AppError, attempt: number): boolean => {
       if (error.code !== 'conflict' && !isTransient(error, this.signal)) return false;
       this.reportFailure(error);
-      if (attempt === 3) note(this.#io, `waiting for a manager: ${error.message}`);
+      if (attempt === 3) this.#noteOnce('waiting', `waiting for a manager: ${error.message}`);
       return true;
     };
+    this.#callCount += 1;
     try {
       // Sent together with the call, so that it adds no round trip.
       const reported = this.#reportNodes();
@@ -180,9 +184,19 @@ export class Control {
       return result;
     } catch (error) {
       // Reported only now, because an election looks the same for a moment.
-      if (toAppError(error).reason === 'noLeader' || (await isLeaderless(this, error))) note(this.#io, lostMajority);
+      if (toAppError(error).reason === 'noLeader' || (await isLeaderless(this, error)))
+        this.#noteOnce('lostMajority', lostMajority);
       throw isTransient(error, this.signal) ? (this.#relay?.failure() ?? error) : error;
+    } finally {
+      this.#callCount -= 1;
+      if (this.#callCount === 0) this.#noted.clear();
     }
+  }
+
+  /** Calls that are made together fail together. */
+  #noteOnce(subject: 'waiting' | 'lostMajority', text: string): void {
+    if (!this.#noted.has(subject)) note(this.#io, text);
+    this.#noted.add(subject);
   }
 }
 
