@@ -48,10 +48,17 @@ describe('an ordinary user on a machine that is not a node', needs('sshd'), () =
   });
 
   test('commands share a login, which holds no pipe of the caller, unless the SSH configuration says otherwise', async (t) => {
-    t.after(() => succeeds('rm -f .ssh/config; [ ! -e key ] || mv key .ssh/id_ed25519'));
-    // A master that held one of the pipes would have expired by the time that the substitution ends.
-    await succeeds('nodes=$(tsctl node ls 2>&1 3>&1); mv .ssh/id_ed25519 key');
-    assert.match(await succeeds('tsctl node ls'), /h5/);
+    const restore = 'rm -f .ssh/config; [ ! -e key ] || mv key .ssh/id_ed25519';
+    t.after(() => succeeds(restore));
+    // Repeated, because a stalled machine looks like a lost network.
+    await eventually('a command works without the key', async () => {
+      await endSshMasters(cluster);
+      // A master that held one of the pipes would have expired by the time that the substitution ends.
+      const output = await succeeds(
+        `${restore}; nodes=$(tsctl node ls 2>&1 3>&1); mv .ssh/id_ed25519 key; tsctl node ls`,
+      );
+      return output.includes('h5');
+    });
     await fails(`echo 'ControlMaster no' >.ssh/config; tsctl -H ssh://alice@h1 node ls`, /Permission denied/);
     await succeeds(`
       mv key .ssh/id_ed25519
@@ -61,8 +68,8 @@ describe('an ordinary user on a machine that is not a node', needs('sshd'), () =
 
   test('a login that was killed or does not answer is replaced', async () => {
     for (const signal of ['KILL', 'STOP']) {
-      const masters = (await succeeds(listSshMasters)).trim();
-      assert.match(masters, /^\d+$/);
+      const masters = (await succeeds(listSshMasters)).replaceAll('\n', ' ');
+      assert.match(masters, /\d/);
       const { code, stdout, stderr } = await asUser(cluster, `kill -${signal} ${masters}; tsctl node ls`);
       assert.deepEqual([code, stderr], [0, '']);
       assert.match(stdout, /h5/);

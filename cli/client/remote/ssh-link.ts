@@ -27,31 +27,35 @@ export async function openSshLink(
   const configuration = readSshConfiguration(io, endpoint, given);
   const socket = await findControlSocket(io, endpoint, given, configuration);
   const options = addTimeouts(given, await configuration);
-  const open = (sharing: readonly string[], signal = io.signal): Promise<Link> =>
-    logIn(sshArguments(endpoint, remoteCommand, ['-T', ...sharing, ...options]), { env: io.env, signal });
-  if (socket !== undefined) {
-    return (await reuse(socket, open, io.signal)) ?? open(masterOptions(socket));
-  }
+  const argumentsWith = (sharing: readonly string[]): string[] =>
+    sshArguments(endpoint, remoteCommand, ['-T', ...sharing, ...options]);
+  if (socket !== undefined)
+    return (
+      (await reuse(socket, argumentsWith(reuseOptions(socket)), io)) ?? logIn(argumentsWith(masterOptions(socket)), io)
+    );
   try {
-    return await open([]);
+    return await logIn(argumentsWith([]), io);
   } catch (error) {
     if (toAppError(error).code !== 'forbidden') throw error;
     // A shared connection keeps the groups of its login, which may predate the user's joining the socket group.
-    return open(['-o', 'ControlPath=none']);
+    return logIn(argumentsWith(['-o', 'ControlPath=none']), io);
   }
 }
 
 /** Undefined after any failure. No request has been sent by then, and a new login either works or reports the cause. */
 async function reuse(
   socket: string,
-  open: (sharing: readonly string[], signal: AbortSignal) => Promise<Link>,
-  signal: AbortSignal,
+  args: readonly string[],
+  { env, signal }: Pick<Io, 'env' | 'signal'>,
 ): Promise<Link | undefined> {
   if (!existsSync(socket)) return undefined;
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), reuseMsMax);
   try {
-    return await open(reuseOptions(socket), AbortSignal.any([signal, late.signal]));
+    return await logIn(['-v', ...args], { env, signal: AbortSignal.any([signal, late.signal]) }, (stderr) => {
+      // ssh logs this once the server has answered. A busy host may take longer than the limit to start tsctl.
+      if (stderr.includes('master session id')) clearTimeout(timer);
+    });
   } catch {
     signal.throwIfAborted();
     // Its master is left to expire, because it may still carry other commands.
@@ -62,11 +66,18 @@ async function reuse(
   }
 }
 
-async function logIn(args: readonly string[], { env, signal }: Pick<Io, 'env' | 'signal'>): Promise<Link> {
+async function logIn(
+  args: readonly string[],
+  { env, signal }: Pick<Io, 'env' | 'signal'>,
+  onStderr?: (stderr: string) => void,
+): Promise<Link> {
   signal.throwIfAborted();
   const child = spawnSsh(args, env);
   let stderr = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr = (stderr + text).slice(-stderrLengthMax)));
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    stderr = (stderr + text).slice(-stderrLengthMax);
+    onStderr?.(stderr);
+  });
   const exited = once(child, 'close').catch((error: Error) => (stderr = `cannot run ssh: ${error.message}`));
   const kill = (): void => {
     child.kill();
