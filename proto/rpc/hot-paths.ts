@@ -21,5 +21,9 @@ export const hotPaths: Readonly<Partial<Record<string, HotPath>>> = {
   'Control/Change': { benchmarks: ['control-api', 'scale'] },
   'Control/Watch': { benchmarks: ['scale'] },
   'Control/Tunnel': { benchmarks: ['transfer'] },
+  'Control/PlanDeployment': { benchmarks: ['remote'] },
+  'Control/PlanVolumes': { benchmarks: ['remote'] },
+  'Control/SubmitDeployment': { benchmarks: ['remote'] },
+  'Control/WatchDeployment': { benchmarks: ['remote'] },
   'Dispatcher/AcceptTunnel': { benchmarks: ['transfer'] },
 } satisfies Partial<Record<RpcName, HotPath>>;

@@ -26,6 +26,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   bandwidth: () => import('./bandwidth.ts'),
   encryption: () => import('./encryption.ts'),
   ingress: () => import('./ingress.ts'),
+  remote: () => import('./remote.ts'),
   runtime: () => import('./runtime.ts'),
   'replicated-volume': () => import('./replicated-volume.ts'),
   transfer: () => import('./transfer.ts'),

@@ -40,8 +40,11 @@ function download(name: string): string {
   return join(target, file);
 }
 
-/** Installs the missing programs from Debian's packages of the same names. Unlike `fetchPrograms`, this brings their libraries. */
-export function installPrograms(names: readonly string[]): void {
+/**
+ * Installs the missing programs from Debian's packages, which have the same names unless `packages` has others. Unlike `fetchPrograms`,
+ * this brings their libraries.
+ */
+export function installPrograms(names: readonly string[], packages: Readonly<Record<string, string>> = {}): void {
   const missing = names.filter((name) => spawnSync(name, ['--version']).error !== undefined);
   if (missing.length === 0) return;
   // Without a terminal to ask at, iperf3's package does not start its daemon.
@@ -50,5 +53,5 @@ export function installPrograms(names: readonly string[]): void {
     execFileSync('apt-get', ['-q', '-y', ...args], { env, stdio: ['ignore', 'ignore', 'inherit'] });
   };
   apt('update');
-  apt('install', '--no-install-recommends', ...missing);
+  apt('install', '--no-install-recommends', ...missing.map((name) => packages[name] ?? name));
 }

@@ -99,13 +99,12 @@ function portsText(ports: readonly number[]): string {
 }
 
 /** For the end of a deploy. It looks once, and never fails. */
-export async function reportPortProblems(context: Context, specs: readonly Service['spec'][]): Promise<void> {
-  const names = specs.filter((spec) => targetsOf({ spec }).length > 0).map(({ name }) => name);
-  if (names.length === 0) return;
+export async function reportPortProblems(
+  context: Context,
+  services: readonly Service[],
+  tasks: readonly Task[],
+): Promise<void> {
   try {
-    const control = await context.control();
-    const services = (await control.list('SERVICE', { names })).filter(({ spec }) => names.includes(spec.name));
-    const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
     const problems = await findPortProblems(context, services, tasks);
     for (const { id, spec } of services) {
       const problem = problems.get(id);

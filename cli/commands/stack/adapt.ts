@@ -5,11 +5,16 @@ import type { Project } from '../../compose/project.ts';
 import { adaptNetworks, forceRestarts } from '../../compose/redeploy.ts';
 import { hasStoppedByFailure } from '../../../proto/model/judge.ts';
 import { note, type Io } from '../../base/io.ts';
-import { loadStack } from './changes.ts';
+import { loadStack, type LoadedStack } from './changes.ts';
 import { prepareHost } from './host.ts';
 
-/** Changes `specs` where their meaning depends on what the cluster already runs. Call it last before planning. */
-export async function adaptToCluster(io: Io, control: Control, project: Project, specs: StackSpecs): Promise<void> {
+/** Changes `specs` where their meaning depends on what the cluster already runs, and returns that. Call it last before planning. */
+export async function adaptToCluster(
+  io: Io,
+  control: Control,
+  project: Project,
+  specs: StackSpecs,
+): Promise<LoadedStack> {
   const stored = await loadStack(control, project.name);
   for (const warning of adaptNetworks(specs, stored)) note(io, `warning: ${warning}`);
   await warnOfV1Limits(io, control, specs);
@@ -23,6 +28,7 @@ export async function adaptToCluster(io: Io, control: Control, project: Project,
     hasStoppedByFailure(own),
   );
   forceRestarts(project, specs, stored, new Set(failed.map(([name]) => name)));
+  return stored;
 }
 
 async function warnOfV1Limits(io: Io, control: Control, { services }: StackSpecs): Promise<void> {

@@ -1,4 +1,5 @@
-import type { Service } from '../../../proto/model/index.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { Service, Task } from '../../../proto/model/index.ts';
 import type { Control } from '../../client/control.ts';
 import { withDefaults } from '../../client/defaults.ts';
 import type { StackSpecs, StoredStack } from '../../../proto/model/stack-plan.ts';
@@ -14,7 +15,7 @@ export function specsOf({ services, networks, secrets, configs }: Project): Stac
   };
 }
 
-interface LoadedStack extends StoredStack {
+export interface LoadedStack extends StoredStack {
   readonly services: readonly Service[];
 }
 
@@ -38,4 +39,15 @@ export async function loadStack(control: Control, stack: string): Promise<Loaded
     secrets: own(secrets),
     configs: own(configs),
   };
+}
+
+/** The stored services of these specs, and their tasks. */
+export async function loadWithTasks(
+  control: Control,
+  specs: readonly ServiceSpec[],
+): Promise<{ services: Service[]; tasks: Task[] }> {
+  const names = specs.map(({ name }) => name);
+  const services = await control.list('SERVICE', { names });
+  const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
+  return { services: services.filter(({ spec }) => names.includes(spec.name)), tasks };
 }

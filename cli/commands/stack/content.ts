@@ -31,16 +31,18 @@ export function withFileFlags(command: Command): Command {
 /**
  * Builds images, sends project files, and completes the specs in place with their digests. Returns once both are safe from the loss
  * of any one node. A dry run only completes the specs. Returns the plan's lines about files.
- * `services` include the project's omitted ones, because their mounts decide which files are data.
+ * `services` include the project's omitted ones, because their mounts decide which files are data. `listed` are the stack's
+ * deployed services, if the caller has just read them.
  */
 export async function prepareContent(
   context: Context,
   { project, directory }: LoadedCompose,
   services: readonly ServiceSpec[],
   flags: ContentFlags & { readonly timeoutMs: number },
+  listed?: readonly Service[],
 ): Promise<readonly string[]> {
   const control = await context.control();
-  const deployed = await control.list('SERVICE', { labels: [`${stackLabel}=${project.name}`] });
+  const deployed = listed ?? (await control.list('SERVICE', { labels: [`${stackLabel}=${project.name}`] }));
   await sendBoundVolumes(services, {
     stack: project.name,
     directory,

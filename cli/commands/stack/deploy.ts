@@ -5,6 +5,7 @@ import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { reportPortProblems } from '../service/listeners.ts';
 import { reportUrls } from '../shared/urls.ts';
+import { loadWithTasks } from './changes.ts';
 import { withFileFlags } from './content.ts';
 import { desiredStack } from './desired.ts';
 import { diffStack } from './diff.ts';
@@ -50,7 +51,9 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   // After the plan: the API never returns credentials, so they would always show as a change.
   for (const spec of specs.services) addRegistryAuth(context, spec, flags);
   await flags.beforeChange?.(project);
-  if (!(await runsDeployments(context))) return deployFromClient(context, prepared, flags, report);
+  // A cluster's version only rises.
+  if (!prepared.leaderDeploys && !(await runsDeployments(context)))
+    return deployFromClient(context, prepared, flags, report);
   const desired = desiredStack(project, specs, { prune: flags.prune === true, inactiveServices });
   report.outcome = 'failed';
   const message = flags.message ?? (flags.service === undefined ? '' : `only ${flags.service.join(', ')}`);
@@ -60,9 +63,10 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
     options: { ...deploymentOptionsOf({ ...flags, message }), rerunsExited: flags.rerunsExited === true },
   });
   await followDeployment(context, status, flags, report);
-  await warnOfMissingData(context, specs.services);
+  const { services, tasks } = await loadWithTasks(await context.control(), specs.services);
+  warnOfMissingData(context, tasks);
   if (flags.detach) return;
-  await reportPortProblems(context, specs.services);
+  await reportPortProblems(context, services, tasks);
   const urls = await reportUrls(context, specs.services, flags.quiet);
   if (urls.length > 0) report.urls = urls;
 }

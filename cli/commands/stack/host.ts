@@ -12,8 +12,11 @@ export async function prepareHost(
   services: readonly Service[],
 ): Promise<void> {
   if (!needsHost(specs)) return;
-  const [nodes, copies] = await Promise.all([control.list('NODE'), listVolumeCopies(control)]);
-  const tasks = services.length === 0 ? [] : await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
+  const [nodes, copies, tasks] = await Promise.all([
+    control.list('NODE'),
+    listVolumeCopies(control),
+    services.length === 0 ? [] : control.list('TASK', { serviceIds: services.map(({ id }) => id) }),
+  ]);
   const pinning = copies.filter(({ status }) => status !== 'stale' && status !== 'unpinned');
   labelHost(specs, {
     nodes,

@@ -3,6 +3,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { isGlobal, type Service } from '../../../proto/model/index.ts';
 import { autoscaleLabel } from '../../../proto/model/autoscale.ts';
 import { keepScaleLabel, keepsScale } from '../../../proto/model/kept-scale.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import {
   keepInactive,
@@ -12,7 +13,7 @@ import {
   type PlannedChange,
 } from '../../../proto/model/stack-changes.ts';
 import { buildOrder } from '../../compose/build-order.ts';
-import { planStack, type StackPlan, type StackSpecs } from '../../../proto/model/stack-plan.ts';
+import { planStack, type StackPlan, type StackSpecs, type StoredStack } from '../../../proto/model/stack-plan.ts';
 import { narrowProject } from '../../compose/narrow.ts';
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
@@ -31,6 +32,7 @@ import { loadStack, specsOf } from './changes.ts';
 import { prepareContent, type ContentFlags } from './content.ts';
 import { desiredStack } from './desired.ts';
 import { checkImplicitName, checkServiceName } from './implicit-name.ts';
+import { runsDeployments } from './legacy/version.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import type { Report } from './report.ts';
 import { namedStack, pickService } from './select.ts';
@@ -54,6 +56,8 @@ export interface PreparedStack {
   readonly project: Project;
   readonly specs: StackSpecs;
   readonly inactiveServices: readonly string[];
+  /** Whether the managers could carry out deploys before the builds. */
+  readonly leaderDeploys: boolean;
   /** Compares the specs with the cluster's current state. */
   readonly planned: () => Promise<StackPlan>;
 }
@@ -69,15 +73,25 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const control = await context.control();
   if (!named) await checkImplicitName(control, loaded);
   else if (flags.service === undefined) await checkServiceName(context, loaded, flags);
-  const specs = await shareNetworks(context, project.name, specsOf(project));
+  const [specs, deployed, leaderDeploys] = await Promise.all([
+    shareNetworks(context, project.name, specsOf(project)),
+    control.list('SERVICE', { labels: [`${stackLabel}=${project.name}`] }),
+    runsDeployments(context),
+  ]);
   for (const text of flags.scale ?? []) applyScale(project, specs, text);
   const all = [...specs.services, ...specsOf({ ...project, services: project.omitted ?? [] }).services];
-  const fileLines = await prepareContent(context, { ...loaded, project }, all, {
-    ...flags,
-    timeoutMs: waitOptionsOf(flags).timeoutMs,
-  });
-  await adaptToCluster(context.io, control, project, { ...specs, services: all });
-  const stored = (await loadStack(control, project.name)).services;
+  const fileLines = await prepareContent(
+    context,
+    { ...loaded, project },
+    all,
+    {
+      ...flags,
+      timeoutMs: waitOptionsOf(flags).timeoutMs,
+    },
+    deployed,
+  );
+  const current = await adaptToCluster(context.io, control, project, { ...specs, services: all });
+  const stored = current.services;
   await Promise.all(specs.services.map((spec) => completeDomain(context, project, spec, stored, flags)));
   if (flags.forceRecreate)
     forceRecreation(
@@ -85,9 +99,9 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
       stored,
       flags.service?.map((name) => fullNameIn(project, name)),
     );
-  const planned = async (): Promise<StackPlan> =>
-    keepInactive(planStack(specs, await loadStack(control, project.name)), inactiveServices);
-  const plan = withStarts(await planned(), stored);
+  const planFor = (state: StoredStack): StackPlan => keepInactive(planStack(specs, state), inactiveServices);
+  const planned = async (): Promise<StackPlan> => planFor(await loadStack(control, project.name));
+  const plan = withStarts(planFor(current), stored);
   const builds = (dryRun && flags.build ? buildOrder(project) : []).map(({ image }): PlannedChange => ({
     kind: 'image',
     name: image,
@@ -105,7 +119,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const rehearsal = await callIfSupported(control, 'planDeployment', { stack: project.name, desired });
   for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
   await planVolumes(context, project.name, specs.services, dryRun);
-  return { project, specs, inactiveServices, planned };
+  return { project, specs, inactiveServices, leaderDeploys, planned };
 }
 
 function completeDomain(

@@ -1,6 +1,6 @@
 import type { PlannedVolume } from '../../../proto/gen/tallship/v1/PlannedVolume.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { describeSource, joinedServicesOf } from '../../../proto/model/index.ts';
+import { describeSource, joinedServicesOf, type Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { hostLines, needsHost } from '../../compose/project-host.ts';
 import type { Context } from '../../context.ts';
@@ -31,11 +31,8 @@ export async function planVolumes(
   if (plan.errors.length > 0) throw new AppError('invalid', plan.errors.join('\n'));
 }
 
-/** Prints what the running tasks of these services had to start without. */
-export async function warnOfMissingData(context: Context, specs: readonly ServiceSpec[]): Promise<void> {
-  const control = await context.control();
-  const services = await control.list('SERVICE', { names: specs.map(({ name }) => name) });
-  const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
+/** Prints what the running ones of these tasks had to start without. */
+export function warnOfMissingData(context: Context, tasks: readonly Task[]): void {
   const warnings = tasks.flatMap(({ serviceName, status, storage }) =>
     status.state === 'RUNNING' && storage?.warning ? `warning: service ${serviceName}: ${storage.warning}` : [],
   );

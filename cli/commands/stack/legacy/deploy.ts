@@ -3,6 +3,7 @@ import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
 import { exitCodes } from '../../../base/exit-codes.ts';
 import { note } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
+import { loadWithTasks } from '../changes.ts';
 import type { RevisionFlags } from '../flags.ts';
 import type { PlanFlags, PreparedStack } from '../prepare.ts';
 import type { Report } from '../report.ts';
@@ -48,7 +49,7 @@ export async function deployFromClient(
     throw error;
   }
   try {
-    await warnOfMissingData(context, specs.services);
+    warnOfMissingData(context, (await loadWithTasks(await context.control(), specs.services)).tasks);
     if (flags.prune) await prune(context, await planned(), detach);
   } finally {
     if (!context.io.signal.aborted) await record(detach ? 'unverified' : 'healthy');
