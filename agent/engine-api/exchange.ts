@@ -30,8 +30,7 @@ export class Exchange {
   readonly query: URLSearchParams;
   readonly headers: IncomingMessage['headers'];
   readonly body: Readable;
-  /** Aborts when the client has gone. */
-  readonly signal: AbortSignal;
+  readonly #request: { readonly signal: AbortSignal };
   readonly #responder: Responder;
 
   constructor(
@@ -45,11 +44,16 @@ export class Exchange {
   ) {
     this.headers = request.headers;
     this.body = guarded(request.body);
-    this.signal = request.signal;
+    this.#request = request;
     this.version = target.version;
     this.parameters = target.parameters;
     this.query = target.query;
     this.#responder = responder;
+  }
+
+  /** Aborts when the client has gone. */
+  get signal(): AbortSignal {
+    return this.#request.signal;
   }
 
   get begun(): boolean {
@@ -127,8 +131,13 @@ export class Exchange {
   }
 
   send(status: number, value?: unknown, headers: Readonly<Record<string, string>> = {}): void {
-    const text = value === undefined ? '' : `${JSON.stringify(value)}\n`;
-    const type = value === undefined ? {} : { 'Content-Type': 'application/json' };
+    this.sendJson(status, value === undefined ? undefined : JSON.stringify(value), headers);
+  }
+
+  /** Like `send`, for a value that is already serialized. */
+  sendJson(status: number, json: string | undefined, headers: Readonly<Record<string, string>> = {}): void {
+    const text = json === undefined ? '' : `${json}\n`;
+    const type = json === undefined ? {} : { 'Content-Type': 'application/json' };
     const length = status === 204 || status === 304 ? {} : { 'Content-Length': String(Buffer.byteLength(text)) };
     guarded(this.#responder.begin(status, { ...type, ...length, ...headers })).end(text);
   }
@@ -185,7 +194,8 @@ export function httpResponder(response: ServerResponse): Responder {
   return {
     begin(status, headers) {
       response.writeHead(status, headers);
-      response.flushHeaders();
+      // A stream may stay silent for long. A body of known length follows at once, and shares a write with the head.
+      if (!('Content-Length' in headers)) response.flushHeaders();
       return response;
     },
     hijack(contentType) {

@@ -54,6 +54,7 @@ export function makeServer(router: Router<Handler>, log: ServerLog, version: str
 
 interface Call {
   readonly request: IncomingMessage;
+  readonly headers: IncomingMessage['headers'];
   readonly body: Readable;
   readonly responder: Responder;
   readonly signal: AbortSignal;
@@ -68,11 +69,7 @@ async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promi
     if (match === undefined) throw new AppError('unknownRoute', 'page not found');
     if (isReadOnly(request.headers) && match?.role !== 'read-only') throw deniedToReadOnly(`${request.method} ${path}`);
     const target = { version, query: url.searchParams, parameters: match.parameters };
-    const exchange = new Exchange(
-      { headers: request.headers, body: call.body, signal: call.signal },
-      target,
-      responder,
-    );
+    const exchange = new Exchange(call, target, responder);
     await withActor(request.headers, () => match.handler(exchange));
   } catch (error) {
     fail(toAppError(error), call, log);
@@ -95,9 +92,24 @@ export function sendError(responder: Responder, error: AppError): void {
 }
 
 function plainCall(request: IncomingMessage, response: ServerResponse): Call {
+  let signal: AbortSignal | undefined;
+  return {
+    request,
+    headers: request.headers,
+    body: request,
+    responder: httpResponder(response),
+    // Made on demand: most requests never look at it, and aborting captures a stack trace.
+    get signal() {
+      return (signal ??= closeSignal(response));
+    },
+  };
+}
+
+function closeSignal(response: ServerResponse): AbortSignal {
+  if (response.closed) return AbortSignal.abort();
   const gone = new AbortController();
   response.on('close', () => gone.abort());
-  return { request, body: request, responder: httpResponder(response), signal: gone.signal };
+  return gone.signal;
 }
 
 /** After an upgrade, Node neither reads the body nor writes the response. */
@@ -108,7 +120,8 @@ function upgradedCall(request: IncomingMessage, socket: Duplex, head: Buffer, co
   if (head.length > 0 && !wantsWebSocket(request)) socket.unshift(head);
   const length = Number(request.headers['content-length'] ?? 0);
   const body = Readable.from(take(socket, length));
-  return { request, body, signal: gone.signal, responder: socketResponder(request, socket, head, common) };
+  const responder = socketResponder(request, socket, head, common);
+  return { request, headers: request.headers, body, signal: gone.signal, responder };
 }
 
 function wantsWebSocket({ headers }: IncomingMessage): boolean {
