@@ -41,6 +41,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Control.RestoreStackRevision': admins,
   'Control.SubmitDeployment': admins,
   'Control.WatchDeployment': readers,
+  'Control.Sync': admins,
   'Control.Change': admins,
   'Control.RotateToken': admins,
   'Control.Rebalance': admins,

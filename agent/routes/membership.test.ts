@@ -106,6 +106,7 @@ describe('the recovery of a cluster', () => {
       AdoptVolume: never,
       MoveVolume: never,
       UpdateVolume: never,
+      Sync: never,
     };
     const services = {
       Control: {

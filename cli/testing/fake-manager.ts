@@ -202,6 +202,7 @@ export class FakeManager {
       ForgetVolume: async () => ({}),
       MoveVolume: async () => ({}),
       UpdateVolume: async () => ({}),
+      Sync: async () => undefined,
       AdoptVolume: async () => ({}),
       RotateToken: async () => this.all('CLUSTER')[0] ?? {},
       Snapshot: async function* snapshot() {

@@ -1,9 +1,11 @@
 import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import type { ChangeRequest } from '../../proto/gen/tallship/v1/ChangeRequest.ts';
 import type { Kind } from '../../proto/gen/tallship/v1/Kind.ts';
 import { fieldOfKind, type KnownKind, type StoredObject } from '../../proto/model/index.ts';
 import { stoppedWarnings } from '../../proto/model/stack-changes.ts';
 import { AppError, type Implementation } from '../../proto/rpc/index.ts';
+import { select } from '../../proto/rpc/select.ts';
 import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import { createCredential, createToken, listCredentials, revokeCredential } from '../ca/index.ts';
@@ -21,9 +23,9 @@ import { ListPages } from './list-pages.ts';
 import { checkChanges, checkDeploy } from './plan-deploy.ts';
 import { present } from './present.ts';
 import { find } from './resolve.ts';
-import { select } from './select.ts';
 import { listRevisions, recordRevision } from './stack-history.ts';
 import { restoreRevision } from './stack-restore.ts';
+import { serveSync } from './sync.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
 import { adoptVolume, forgetVolume, moveVolume, planVolumes, updateVolume } from './volumes.ts';
 import { watchDeployment } from './watch-deployment.ts';
@@ -50,10 +52,19 @@ export function createControl(options: ControlOptions): Implementation<'Control'
   const methods = { ...objectMethods(options), ...clusterMethods(options), ...stackAndVolumeMethods(options) };
   return intercept('Control', methods satisfies Implementation<'Control'>, async ({ name, input, context }, next) => {
     requireOperator(context, store.view());
-    // A leader that is cut off must not answer from stale state. Its metrics, however, matter most at that time.
-    if (name !== 'Metrics') await raft.linearizableRead(context.signal);
+    if (needsConfirmation(name, input, raft)) await raft.linearizableRead(context.signal);
     return next(input, context);
   });
+}
+
+/** A leader that is cut off must not answer from stale state. Its metrics, however, matter most at that time. */
+function needsConfirmation(name: string, input: unknown, raft: ControlOptions['raft']): boolean {
+  // `Sync` confirms the leadership for each of its requests.
+  if (name === 'Metrics' || name === 'Sync') return false;
+  const readTerm = name === 'Change' ? (input as ChangeRequest).readTerm : undefined;
+  if (readTerm === undefined) return true;
+  const { leading, term } = raft.status();
+  return !leading || term !== readTerm;
 }
 
 function objectMethods({ store, raft, openTunnel }: ControlOptions) {
@@ -107,6 +118,7 @@ function objectMethods({ store, raft, openTunnel }: ControlOptions) {
       warnings: await checkDeploy({ store, raft, openTunnel }, stack, desired),
     }),
     Watch: (request, { signal }) => watchObjects(store, request, () => raft.status(), signal),
+    Sync: (stream, context) => serveSync({ store, raft }, stream, context),
   } satisfies Methods;
 }
 

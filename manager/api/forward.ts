@@ -1,4 +1,4 @@
-import type { TunnelFrame, TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
+import type { ClientDuplex } from '../../proto/rpc/client.ts';
 import type { Duplex, Implementation } from '../../proto/rpc/index.ts';
 import type { Store } from '../store/index.ts';
 import { requireOperator } from './access.ts';
@@ -17,8 +17,9 @@ export function forwardToLeader(own: Control, leader: LeaderClient, store: Store
     if (leader.isLeading) return next(input, context);
     requireOperator(context, store.view());
     const client = leader.to('Control', context);
-    if (name !== 'Tunnel') return callByName(client, name, input);
-    const [stream, onward] = [input as Duplex<TunnelFrame, TunnelFrameInput>, client.tunnel()];
+    if (name !== 'Tunnel' && name !== 'Sync') return callByName(client, name, input);
+    const stream = input as Duplex<object, object>;
+    const onward: ClientDuplex<object, object> = name === 'Sync' ? client.sync() : client.tunnel();
     // Each direction stays open after the other has ended.
     return Promise.all([pump(stream, onward).then(() => onward.end()), pump(onward, stream)]);
   });
@@ -33,9 +34,6 @@ export function forwardToLeader(own: Control, leader: LeaderClient, store: Store
   };
 }
 
-async function pump(
-  from: AsyncIterable<TunnelFrame>,
-  to: Pick<Duplex<TunnelFrame, TunnelFrameInput>, 'write'>,
-): Promise<void> {
+async function pump(from: AsyncIterable<object>, to: Pick<Duplex<object, object>, 'write'>): Promise<void> {
   for await (const frame of from) await to.write(frame);
 }

@@ -3,11 +3,11 @@ import type { WatchEvent } from '../../proto/gen/tallship/v1/WatchEvent.ts';
 import type { WatchRequest } from '../../proto/gen/tallship/v1/WatchRequest.ts';
 import { fieldOfKind, isEqual, type KnownKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
+import { scopeTest, select } from '../../proto/rpc/select.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { ChangeEvent, Store } from '../store/index.ts';
 import { eventsOf } from '../volumes/index.ts';
 import { present, withoutStorage } from './present.ts';
-import { scopeTest, select } from './select.ts';
 
 const actions: Readonly<Record<ChangeEvent['action'], WatchAction>> = {
   created: 'CREATED',

@@ -48,6 +48,11 @@ export class View {
     return this.tables[kind].byId.size;
   }
 
+  /** Identical in two views only if no object of the kind differs between them. */
+  stamp(kind: StoredKind): object {
+    return this.tables[kind];
+  }
+
   /** Objects whose ids begin so: users write the first characters only. */
   withIdPrefix<K extends StoredKind>(kind: K, prefix: string): ObjectOfKind[K][] {
     return [...this.#table(kind).byId.startingWith(prefix)];

@@ -230,6 +230,7 @@ import type * as RemoveCertificateResponse_ from './tallship/v1/RemoveCertificat
 import type * as RemoveFloatingIpRequest_ from './tallship/v1/RemoveFloatingIpRequest.ts';
 import type * as RemoveFloatingIpResponse_ from './tallship/v1/RemoveFloatingIpResponse.ts';
 import type * as RemoveNotifyTargetResponse_ from './tallship/v1/RemoveNotifyTargetResponse.ts';
+import type * as RemovedObject_ from './tallship/v1/RemovedObject.ts';
 import type * as RenewCertificateRequest_ from './tallship/v1/RenewCertificateRequest.ts';
 import type * as ReplicaCleanup_ from './tallship/v1/ReplicaCleanup.ts';
 import type * as ReplicaSnapshot_ from './tallship/v1/ReplicaSnapshot.ts';
@@ -294,6 +295,8 @@ import type * as StoreAction_ from './tallship/v1/StoreAction.ts';
 import type * as StoredKeySettings_ from './tallship/v1/StoredKeySettings.ts';
 import type * as SubmitDeploymentRequest_ from './tallship/v1/SubmitDeploymentRequest.ts';
 import type * as Subnet_ from './tallship/v1/Subnet.ts';
+import type * as SyncRequest_ from './tallship/v1/SyncRequest.ts';
+import type * as SyncResponse_ from './tallship/v1/SyncResponse.ts';
 import type * as Task_ from './tallship/v1/Task.ts';
 import type * as TaskCounts_ from './tallship/v1/TaskCounts.ts';
 import type * as TaskMove_ from './tallship/v1/TaskMove.ts';
@@ -572,6 +575,7 @@ export interface MessageTypes {
   RemoveFloatingIpRequest: { input: RemoveFloatingIpRequest_.RemoveFloatingIpRequestInput; output: RemoveFloatingIpRequest_.RemoveFloatingIpRequest };
   RemoveFloatingIpResponse: { input: RemoveFloatingIpResponse_.RemoveFloatingIpResponseInput; output: RemoveFloatingIpResponse_.RemoveFloatingIpResponse };
   RemoveNotifyTargetResponse: { input: RemoveNotifyTargetResponse_.RemoveNotifyTargetResponseInput; output: RemoveNotifyTargetResponse_.RemoveNotifyTargetResponse };
+  RemovedObject: { input: RemovedObject_.RemovedObjectInput; output: RemovedObject_.RemovedObject };
   RenewCertificateRequest: { input: RenewCertificateRequest_.RenewCertificateRequestInput; output: RenewCertificateRequest_.RenewCertificateRequest };
   ReplicaCleanup: { input: ReplicaCleanup_.ReplicaCleanupInput; output: ReplicaCleanup_.ReplicaCleanup };
   ReplicaSnapshot: { input: ReplicaSnapshot_.ReplicaSnapshotInput; output: ReplicaSnapshot_.ReplicaSnapshot };
@@ -636,6 +640,8 @@ export interface MessageTypes {
   StoredKeySettings: { input: StoredKeySettings_.StoredKeySettingsInput; output: StoredKeySettings_.StoredKeySettings };
   SubmitDeploymentRequest: { input: SubmitDeploymentRequest_.SubmitDeploymentRequestInput; output: SubmitDeploymentRequest_.SubmitDeploymentRequest };
   Subnet: { input: Subnet_.SubnetInput; output: Subnet_.Subnet };
+  SyncRequest: { input: SyncRequest_.SyncRequestInput; output: SyncRequest_.SyncRequest };
+  SyncResponse: { input: SyncResponse_.SyncResponseInput; output: SyncResponse_.SyncResponse };
   Task: { input: Task_.TaskInput; output: Task_.Task };
   TaskCounts: { input: TaskCounts_.TaskCountsInput; output: TaskCounts_.TaskCounts };
   TaskMove: { input: TaskMove_.TaskMoveInput; output: TaskMove_.TaskMove };
@@ -708,6 +714,7 @@ export interface ServiceTypes {
     List: { kind: 'unary'; request: 'ListRequest'; response: 'ObjectList' };
     Change: { kind: 'unary'; request: 'ChangeRequest'; response: 'ObjectList' };
     Watch: { kind: 'serverStream'; request: 'WatchRequest'; response: 'WatchEvent' };
+    Sync: { kind: 'duplex'; request: 'SyncRequest'; response: 'SyncResponse' };
     Logs: { kind: 'serverStream'; request: 'LogsRequest'; response: 'LogRecord' };
     Tunnel: { kind: 'duplex'; request: 'TunnelFrame'; response: 'TunnelFrame' };
     RotateToken: { kind: 'unary'; request: 'RotateTokenRequest'; response: 'Cluster' };

@@ -19,6 +19,7 @@ export const hotPaths: Readonly<Partial<Record<string, HotPath>>> = {
   'Control/Get': { benchmarks: ['control-api'] },
   'Control/List': { benchmarks: ['control-api', 'scale'] },
   'Control/Change': { benchmarks: ['control-api', 'scale'] },
+  'Control/Sync': { benchmarks: ['control-api'] },
   'Control/Watch': { benchmarks: ['scale'] },
   'Control/Tunnel': { benchmarks: ['transfer'] },
   'Control/PlanDeployment': { benchmarks: ['remote'] },

@@ -1,8 +1,7 @@
-import { compareTaskStates, isFinal, type KnownKind, type ObjectOfKind } from '../../proto/model/index.ts';
-import type { ListFilter } from '../../proto/gen/tallship/v1/ListFilter.ts';
-import type { ListRequest } from '../../proto/gen/tallship/v1/ListRequest.ts';
-import type { View } from '../store/index.ts';
-import { nameOf } from './resolve.ts';
+import { compareTaskStates, isFinal, type KnownKind, type ObjectOfKind } from '../model/index.ts';
+import type { ListFilter } from '../gen/tallship/v1/ListFilter.ts';
+import type { ListRequest } from '../gen/tallship/v1/ListRequest.ts';
+import { nameOf, type ObjectIndex } from './find.ts';
 
 type AnyObject = ObjectOfKind[KnownKind];
 export type Scope = Pick<ListRequest, 'serviceIds' | 'nodeIds'>;
@@ -55,7 +54,7 @@ function hasLabel(object: AnyObject, wanted: string): boolean {
 
 /** The objects that a request asks for, oldest first. */
 export function select<K extends KnownKind>(
-  view: View,
+  view: ObjectIndex,
   kind: K,
   request: Omit<ListRequest, 'kind'>,
 ): ObjectOfKind[K][] {
@@ -70,7 +69,7 @@ export function select<K extends KnownKind>(
 
 /** Tasks are many: an index narrows them first. */
 function candidates<K extends KnownKind>(
-  view: View,
+  view: ObjectIndex,
   kind: K,
   { ids, serviceIds, nodeIds }: Omit<ListRequest, 'kind'>,
 ): ObjectOfKind[K][] {

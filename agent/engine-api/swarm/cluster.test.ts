@@ -40,7 +40,8 @@ async function clusterThatThrows(t: TestContext, errorOf: () => AppError): Promi
     Rebalance: never,
     RotateToken: never,
     Metrics: never,
-    Get,
+    Get: never,
+    Sync: Get,
     Change: Get,
   };
   const server = await serve({ address: `unix:${managerSocket}`, services: { Control }, onError: () => undefined });

@@ -1,11 +1,11 @@
 import { hostname } from 'node:os';
 import { Reconciler, sleep, type Clock } from '../../../proto/base/index.ts';
 import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
-import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListRequest.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../../proto/model/index.ts';
 import { AppError, connect, type Client } from '../../../proto/rpc/index.ts';
-import { listAll, listCountedServices, type CountedService } from '../../../proto/rpc/list.ts';
 import { currentActor } from '../actor.ts';
+import { Mirror, type Wanted } from './mirror.ts';
+import { nounOf, type Narrow, type Objects } from './objects.ts';
 
 /** This host's place in a cluster. */
 export interface SwarmMember {
@@ -46,22 +46,12 @@ const refusals = {
     "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. Please run this command on a manager node or promote the current node to a manager.",
 } as const;
 
-const nouns: Readonly<Record<KnownKind, string>> = {
-  CLUSTER: 'swarm',
-  NODE: 'node',
-  SERVICE: 'service',
-  TASK: 'task',
-  NETWORK: 'network',
-  ENDPOINT: 'endpoint',
-  SECRET: 'secret',
-  CONFIG: 'config',
-};
-
 /** The cluster as this host's own manager shows it. Every method throws Docker's 503 on a host that has none. */
 export class Cluster {
   readonly clock: Clock;
   readonly #options: ClusterOptions;
   #client: Client<'Control'> | undefined;
+  #mirror: Mirror | undefined;
 
   constructor(options: ClusterOptions) {
     this.clock = options.clock;
@@ -87,6 +77,8 @@ export class Cluster {
   }
 
   close(): void {
+    this.#mirror?.close();
+    this.#mirror = undefined;
     this.#client?.close();
     this.#client = undefined;
   }
@@ -105,22 +97,28 @@ export class Cluster {
     if (!signal.aborted) reconciler.markDirty();
   }
 
-  /** Waits for a manager that is starting, or for an election. Only for reads: a change might be applied twice. */
-  async #read<T>(call: (control: Client<'Control'>) => Promise<T>, timeoutMs: number): Promise<T> {
+  /**
+   * The objects of these kinds, with every change that ended before the call. Waits for a manager that is starting, or for an
+   * election. The result changes with later reads, so use it before the next `await`.
+   */
+  async read(wanted: Wanted, { timeoutMs = answerTimeoutMs }: TimeoutOptions = {}): Promise<Objects> {
     // A timer, because the date may be stepped meanwhile.
     let isOverdue = false;
     const cancelTimer = this.clock.after(Math.min(timeoutMs, startTimeoutMs), () => (isOverdue = true));
-    const attempt = (): Promise<T> =>
-      call(this.control).catch(async (error: unknown) => {
-        if (this.member?.role !== 'manager' || !(error instanceof AppError) || error.code !== 'unavailable')
-          throw error;
-        const refusal = error.reason === 'noLeader' ? refusals.leaderless : refusals.starting;
-        if (isOverdue) throw new AppError('unavailable', refusal, error);
-        await sleep(this.clock, startPollMs);
-        return attempt();
-      });
     try {
-      return await attempt();
+      for (;;) {
+        try {
+          const { control } = this;
+          this.#mirror ??= new Mirror(control, this.clock);
+          return await this.#mirror.read(wanted, timeoutMs);
+        } catch (error) {
+          if (this.member?.role !== 'manager' || !(error instanceof AppError) || error.code !== 'unavailable')
+            throw error;
+          const refusal = error.reason === 'noLeader' ? refusals.leaderless : refusals.starting;
+          if (isOverdue) throw new AppError('unavailable', refusal, error);
+          await sleep(this.clock, startPollMs);
+        }
+      }
     } finally {
       cancelTimer();
     }
@@ -128,42 +126,22 @@ export class Cluster {
 
   /** Call before validating a change, so that a missing manager is reported first and a starting one is waited for. */
   async ready(): Promise<void> {
-    await this.find('CLUSTER', '');
+    await this.read({ kinds: [] });
   }
 
-  async list<K extends KnownKind>(
-    kind: K,
-    narrow: Omit<ListRequestInput, 'kind'> = {},
-    { timeoutMs = answerTimeoutMs }: TimeoutOptions = {},
-  ): Promise<ObjectOfKind[K][]> {
-    const objects = await this.#read(
-      (control) => listAll((page) => control.list(page, { timeoutMs }), { ...narrow, kind }),
-      timeoutMs,
-    );
-    return objects.flatMap((object) => object[fieldOfKind[kind]] ?? []) as ObjectOfKind[K][];
-  }
-
-  listCountedServices(narrow: ListRequestInput): Promise<CountedService[]> {
-    const timeoutMs = answerTimeoutMs;
-    return this.#read((control) => listCountedServices((page) => control.list(page, { timeoutMs }), narrow), timeoutMs);
+  async list<K extends KnownKind>(kind: K, narrow: Narrow = {}, options?: TimeoutOptions): Promise<ObjectOfKind[K][]> {
+    return (await this.read({ kinds: [kind] }, options)).select(kind, narrow);
   }
 
   /** By id, name or start of an id. */
-  async find<K extends KnownKind>(
-    kind: K,
-    reference: string,
-    { timeoutMs = answerTimeoutMs }: TimeoutOptions = {},
-  ): Promise<ObjectOfKind[K]> {
-    const call = this.#read((control) => control.get({ kind, reference }, { timeoutMs }), timeoutMs);
-    const stored = await call.catch((error: unknown) => {
-      throw error instanceof AppError && error.code === 'notFound' ? missing(kind, reference) : error;
-    });
-    const object = stored[fieldOfKind[kind]];
-    if (object === undefined || ('removing' in object && object.removing)) throw missing(kind, reference);
-    return object as ObjectOfKind[K];
+  async find<K extends KnownKind>(kind: K, reference: string, options?: TimeoutOptions): Promise<ObjectOfKind[K]> {
+    return (await this.read({ kinds: [kind] }, options)).find(kind, reference);
   }
 
-  /** Applies one change and returns the resulting object. `name` is for error messages. */
+  /**
+   * Applies one change and returns the resulting object. `name` is for error messages. Call only after a read in the same request:
+   * the leader relies on that read's quorum round trip.
+   */
   async change<K extends KnownKind>(kind: K, name: string, change: ChangeInput): Promise<ObjectOfKind[K]> {
     return (await this.changeWithWarnings(kind, name, change)).object;
   }
@@ -174,7 +152,10 @@ export class Cluster {
     name: string,
     change: ChangeInput,
   ): Promise<{ object: ObjectOfKind[K]; warnings: string[] | null }> {
-    const call = this.control.change({ changes: [change] }, { timeoutMs: answerTimeoutMs });
+    const call = this.control.change(
+      { changes: [change], readTerm: this.#mirror?.term ?? 0 },
+      { timeoutMs: answerTimeoutMs },
+    );
     const { objects, warnings } = await call.catch((error: unknown) => {
       throw toDocker(error, kind, name);
     });
@@ -182,10 +163,6 @@ export class Cluster {
     if (object === undefined) throw new AppError('internal', `the manager returned no result for ${name}`);
     return { object: object as ObjectOfKind[K], warnings: warnings.length === 0 ? null : warnings };
   }
-}
-
-function missing(kind: KnownKind, reference: string): AppError {
-  return new AppError('notFound', `${nouns[kind]} ${reference} not found`);
 }
 
 /** Translates an error to the code and, where clients match it, the text that Docker's managers send. */
@@ -215,5 +192,5 @@ function toDocker(error: unknown, kind: KnownKind, name: string): unknown {
 function describeTaken(kind: KnownKind, name: string): string {
   if (kind === 'SERVICE') return `name conflicts with an existing object: service ${name} already exists`;
   if (kind === 'NETWORK') return `network with name ${name} already exists`;
-  return `${nouns[kind]} ${name} already exists`;
+  return `${nounOf(kind)} ${name} already exists`;
 }

@@ -5,24 +5,28 @@ import { nodeSpec } from '../mapping/cluster.ts';
 import { bindRoutes, type Routes } from '../routes.ts';
 import { object } from '../schema.ts';
 import type { Cluster } from './cluster.ts';
-import { showNode, showRole } from './node-object.ts';
+import { showRole } from './node-object.ts';
+import type { Objects } from './objects.ts';
 import { versionOf } from './request.ts';
+import { nodeText } from './texts.ts';
 import { describeRoot, type TlsInfo } from './trust.ts';
 
+const kinds = ['NODE', 'CLUSTER'] as const;
 const refused = { Name: 'a node is named by its hostname' };
 
 export function nodeRoutes(cluster: Cluster): Routes {
   return bindRoutes(cluster, {
     'GET /nodes read-only': async (_, exchange) => {
       const filters = exchange.filters(['id', 'label', 'membership', 'name', 'node.label', 'role']);
-      const nodes = await cluster.list('NODE');
-      const tls = await readTls(cluster);
-      const shown = nodes.filter((node) => fits(node, filters)).map((node) => showNode(node, tls));
-      exchange.send(200, shown);
+      const objects = await cluster.read({ kinds });
+      const nodes = objects.select('NODE').filter((node) => fits(node, filters));
+      const tls = await tlsOf(objects);
+      exchange.sendJson(200, `[${nodes.map((node) => nodeText(node, tls)).join(',')}]`);
     },
     'GET /nodes/{id} read-only': async (_, exchange) => {
-      const node = await cluster.find('NODE', exchange.parameter('id'));
-      exchange.send(200, showNode(node, await readTls(cluster)));
+      const objects = await cluster.read({ kinds });
+      const node = objects.find('NODE', exchange.parameter('id'));
+      exchange.sendJson(200, nodeText(node, await tlsOf(objects)));
     },
     'DELETE /nodes/{id}': async (_, exchange) => {
       const { id, description } = await cluster.find('NODE', exchange.parameter('id'));
@@ -34,9 +38,8 @@ export function nodeRoutes(cluster: Cluster): Routes {
   });
 }
 
-export async function readTls(cluster: Cluster): Promise<TlsInfo> {
-  const { rootCertificate } = await cluster.find('CLUSTER', '');
-  return describeRoot(rootCertificate);
+function tlsOf(objects: Objects): Promise<TlsInfo> {
+  return describeRoot(objects.find('CLUSTER', '').rootCertificate);
 }
 
 function fits({ id, spec, description }: Node, filters: Filters): boolean {

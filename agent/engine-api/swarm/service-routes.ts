@@ -9,11 +9,14 @@ import type { Filters } from '../filters.ts';
 import { bindRoutes, type Routes } from '../routes.ts';
 import { object } from '../schema.ts';
 import type { Cluster } from './cluster.ts';
+import { contextKinds, contextOf } from './context.ts';
 import { sendLogs } from './logs.ts';
 import { credentialsOf, versionOf } from './request.ts';
-import { showService, showTaskCounts } from './service-object.ts';
+import { showTaskCounts } from './service-object.ts';
 import { refusedKeys, toServiceSpec, updateServiceSpec } from './service-spec.ts';
-import { contextOf } from './context.ts';
+import { serviceText } from './texts.ts';
+
+const kinds = ['SERVICE', ...contextKinds] as const;
 
 export function serviceRoutes(cluster: Cluster): Routes {
   return bindRoutes(cluster, {
@@ -31,22 +34,22 @@ export function serviceRoutes(cluster: Cluster): Routes {
 
 async function list(cluster: Cluster, exchange: Exchange): Promise<void> {
   const filters = exchange.filters(['id', 'label', 'mode', 'name', 'runtime']);
-  const narrow = narrowByFilters((key) => filters.get(key));
-  const listed = exchange.flag('status')
-    ? await cluster.listCountedServices(narrow)
-    : (await cluster.list('SERVICE', narrow)).map((service) => ({ service, counts: undefined }));
-  const rows = listed.filter(({ service }) => !service.removing && fits(service, filters));
-  const context = await contextOf(
-    cluster,
-    rows.map(({ service }) => service.spec.task),
-  );
-  exchange.send(
-    200,
-    rows.map(({ service, counts }) => ({
-      ...showService(service, context),
-      ...(counts && { ServiceStatus: showTaskCounts(service, counts) }),
-    })),
-  );
+  const taskCounts = exchange.flag('status');
+  const objects = await cluster.read({ kinds, taskCounts });
+  const context = contextOf(cluster, objects);
+  const texts = objects
+    .select(
+      'SERVICE',
+      narrowByFilters((key) => filters.get(key)),
+    )
+    .filter((service) => !service.removing && fits(service, filters))
+    .map((service) => {
+      const text = serviceText(service, context);
+      const counts = taskCounts ? objects.taskCounts(service.id) : undefined;
+      if (counts === undefined) return text;
+      return `${text.slice(0, -1)},"ServiceStatus":${JSON.stringify(showTaskCounts(service, counts))}}`;
+    });
+  exchange.sendJson(200, `[${texts.join(',')}]`);
 }
 
 function fits({ id, spec }: Service, filters: Filters): boolean {
@@ -60,9 +63,9 @@ function fits({ id, spec }: Service, filters: Filters): boolean {
 }
 
 async function inspect(cluster: Cluster, exchange: Exchange): Promise<void> {
-  const service = await cluster.find('SERVICE', exchange.parameter('id'));
-  const specs = [service.spec.task, ...(service.previousSpec === undefined ? [] : [service.previousSpec.task])];
-  exchange.send(200, showService(service, await contextOf(cluster, specs), exchange.flag('insertDefaults')));
+  const objects = await cluster.read({ kinds });
+  const service = objects.find('SERVICE', exchange.parameter('id'));
+  exchange.sendJson(200, serviceText(service, contextOf(cluster, objects), exchange.flag('insertDefaults')));
 }
 
 async function create(cluster: Cluster, exchange: Exchange): Promise<void> {
@@ -81,7 +84,9 @@ function withCredentials(spec: ServiceSpec, registryAuth: string): ServiceSpec {
 }
 
 async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
-  const service = await cluster.find('SERVICE', exchange.parameter('id'));
+  const objects = await cluster.read({ kinds });
+  const service = objects.find('SERVICE', exchange.parameter('id'));
+  const { nameOf, networks } = contextOf(cluster, objects);
   const version = versionOf(exchange, 'service');
   const { id, spec: present, previousSpec } = service;
   const [rollback, authFrom] = [exchange.text('rollback'), exchange.text('registryAuthFrom')];
@@ -92,7 +97,6 @@ async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
     throw new AppError('invalid', `unsupported registryAuthFrom value: ${authFrom}`);
   }
   const body = await exchange.json(object, refusedKeys);
-  const { nameOf, networks } = await contextOf(cluster, [present.task, (previousSpec ?? present).task]);
   const networkIdOf = (name: string): string | undefined =>
     networks.values().find(({ spec, removing }) => spec.name === name && !removing)?.id;
   const applyTo = (spec: ServiceSpec): ServiceSpec =>

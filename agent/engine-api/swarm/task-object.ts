@@ -27,21 +27,20 @@ export function desiredStateOf(task: Task): string {
 /** What the tasks of one response share: specs by service and version, and networks by ID. Mapping them is most of the work. */
 export type ShownParts = Map<string, unknown>;
 
-/** PURE: a task as Docker shows it. `endpoints` are those of all tasks that are shown. */
+/** PURE: a task as Docker shows it. `endpoints` are those of its own that still exist. */
 export function showTask(
   task: Task,
   { nameOf, networks }: SwarmContext,
-  endpoints: ReadonlyMap<string, Endpoint>,
+  endpoints: readonly Endpoint[],
   service: Service | undefined,
   nodeAddress: string | undefined,
   parts: ShownParts = new Map(),
 ): object {
   const once = (key: string, show: () => unknown): unknown => parts.get(key) ?? parts.set(key, show()).get(key);
   const ofJob = service !== undefined && isJob(service.spec.mode);
-  const attachments = task.endpointIds.flatMap((id) => {
-    const endpoint = endpoints.get(id);
-    const network = networks.get(endpoint?.networkId ?? '');
-    if (endpoint === undefined || network === undefined) return [];
+  const attachments = endpoints.flatMap((endpoint) => {
+    const network = networks.get(endpoint.networkId);
+    if (network === undefined) return [];
     const addresses = [endpoint.ipv4, endpoint.ipv6].filter((address) => address !== '');
     return [
       {

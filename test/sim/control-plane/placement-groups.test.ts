@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { find } from '../../../manager/api/resolve.ts';
-import { select } from '../../../manager/api/select.ts';
+import { select } from '../../../proto/rpc/select.ts';
 import { planVolumes } from '../../../manager/api/volumes.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { VolumePlan } from '../../../proto/gen/tallship/v1/VolumePlan.ts';
