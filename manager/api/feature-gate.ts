@@ -1,6 +1,7 @@
 import { featuresOfChange, upgradeRefusal } from '../../proto/gate/feature-gate.ts';
 import type { Change } from '../../proto/gen/tallship/v1/Change.ts';
-import { isFinal, type Node } from '../../proto/model/index.ts';
+import { type Node } from '../../proto/model/index.ts';
+import { isOnNode } from '../../proto/model/task-status.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
 
@@ -12,7 +13,7 @@ export function requireUpgraded(view: View, changes: readonly Change[]): void {
     const isAffected = ({ id, status }: Node): boolean =>
       name === undefined
         ? status.state !== 'DOWN'
-        : view.tasksOfNode(id).some((task) => task.serviceName === name && !isFinal(task.status.state));
+        : view.tasksOfNode(id).some((task) => task.serviceName === name && isOnNode(task));
     const refusal = upgradeRefusal(change, view.list('NODE'), isAffected);
     if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
   }

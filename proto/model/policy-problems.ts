@@ -5,7 +5,7 @@ import type { Node, Task } from './objects.ts';
 import { allowFromLabel, allowToLabel, formatRule, isPolicyLabel, parsePolicyLabels } from './policy-labels.ts';
 import { coversPort, policyCapability, policyMissingPrefix, type NetworkPolicy, type PolicyRule } from './policy.ts';
 import { optionsOf, stackOfLabels } from './service-options.ts';
-import { isFinal } from './task-state.ts';
+import { isOnNode } from './task-status.ts';
 
 /** `drivers` are those of the service's networks. */
 export function problemsOfNetworkPolicy({ labels, task }: ServiceSpec, drivers: readonly string[]): string[] {
@@ -40,7 +40,7 @@ export function whyNoPolicies({ description: { capabilities } }: Node): string {
 
 /** The nodes that have some of the tasks but would ignore their policy, as `h3 (Tallship needs an upgrade)`. */
 export function hostsWithoutPolicies(tasks: readonly Task[], findNode: (id: string) => Node | undefined): string[] {
-  const nodes = tasks.flatMap(({ nodeId, status }) => (isFinal(status.state) ? [] : (findNode(nodeId) ?? [])));
+  const nodes = tasks.filter(isOnNode).flatMap(({ nodeId }) => findNode(nodeId) ?? []);
   const names = nodes
     .filter((node) => !appliesPolicies(node))
     .map((node) => `${node.description.hostname || node.id} (${whyNoPolicies(node)})`);
@@ -80,6 +80,9 @@ function warningsOfRule({ kind, peer }: PolicyRule, { name, labels }: ServiceSpe
   const near = closestWord(short, siblings);
   // A full name, or that of a service outside the stack, may have been written like one of the stack's own.
   const guess = known.has(short) ? short : near && prefix + near;
-  const form = guess && formatRule({ kind, peer: guess, protocol: '', firstPort: 0, lastPort: 0 }, stack);
+  const form =
+    short === 'all'
+      ? 'any'
+      : guess && formatRule({ kind, peer: guess, protocol: '', firstPort: 0, lastPort: 0 }, stack);
   return [`the service ${peer}, which does not exist${form ? `; did you mean "${form}"?` : ''}`];
 }

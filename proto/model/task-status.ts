@@ -5,6 +5,11 @@ export function isActive({ desiredState, status }: Task): boolean {
   return compareTaskStates(desiredState, 'RUNNING') <= 0 && !isFinal(status.state);
 }
 
+/** A global service's task names its node before the scheduler has accepted that. */
+export function isOnNode({ status }: Task): boolean {
+  return compareTaskStates(status.state, 'ASSIGNED') >= 0 && !isFinal(status.state);
+}
+
 export function isServing({ desiredState, status }: Task): boolean {
   return desiredState === 'RUNNING' && status.state === 'RUNNING' && status.healthy;
 }
