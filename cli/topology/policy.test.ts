@@ -49,6 +49,7 @@ function host(name: string, address: string, ...own: Name[]): Host {
     networks,
     containers,
     publishedPorts,
+    ingressAddresses: [`10.255.0.${address.at(-1)}`],
   };
   return { name, address, seen: { ...seen, differences: [] } };
 }
@@ -116,6 +117,25 @@ test('a trace says when a policy keeps it from measuring', async () => {
     'loss and packet size were not measured, because the policy denies ping',
     'allowed by "web:5432" in allow-from of shop_db',
   ]);
+});
+
+test('a connection that the routing mesh masquerades needs the addresses of both nodes', () => {
+  const verdict = (rules: string, source: string, entry = 'a'): string => {
+    const { agents } = shop({ db: { 'allow-from': rules } }, true);
+    const [from = hostEndpoint(source)] = findContainers(agents.topology, source);
+    const [to = assert.fail()] = findContainers(agents.topology, 'shop_db');
+    const path = { ...pathTo(agents.topology, from, entry === 'a' ? '192.0.2.1' : '192.0.2.2'), entry, to };
+    const [ruling] = agents.judge({ ...path, published: { taskAddress: '172.18.0.3', targetPort: 5432 } }, 15_432);
+    return `${ruling?.outcome} ${ruling?.rule}`;
+  };
+  for (const source of ['b', 'shop_web']) {
+    assert.equal(verdict('web', source), 'denied 192.0.2.1:5432, 192.0.2.2:5432');
+    assert.equal(verdict('192.0.2.2', source), 'denied 192.0.2.1:5432');
+    assert.equal(verdict('192.0.2.0/24', source), 'allowed 192.0.2.0/24');
+  }
+  assert.equal(verdict('192.0.2.2', 'shop_db', 'b'), 'denied 172.18.0.3:5432');
+  assert.equal(verdict('192.0.2.1', 'a'), 'allowed 192.0.2.1');
+  assert.equal(verdict('192.0.2.1', 'shop_web', 'b'), 'allowed 192.0.2.1');
 });
 
 test('a policy is not blamed for the failure of a connection that it allows', async () => {

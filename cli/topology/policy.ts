@@ -1,5 +1,5 @@
 import type { Service } from '../../proto/model/index.ts';
-import { formatRule } from '../../proto/model/policy-labels.ts';
+import { formatRules } from '../../proto/model/policy-labels.ts';
 import { judgeConnection, nameRules, partyOfService } from '../../proto/model/policy.ts';
 import type { PolicyCheck, PolicyConnection, PolicyParty, PolicyRule } from '../../proto/model/policy.ts';
 import { stackOfLabels } from '../../proto/model/service-options.ts';
@@ -12,7 +12,7 @@ import { serviceLookup, type Workloads } from './workloads.ts';
 
 /** The answer of one label. The keys are those of `network trace -o json`. */
 export interface Ruling extends Pick<PolicyCheck, 'service' | 'direction' | 'outcome'> {
-  /** In the label's syntax: the rule that allows the connection, or else one that would. */
+  /** In the label's syntax: the rule that allows the connection, or else those that would. */
   readonly rule: string;
   /** The label is `none`, which a rule must replace. */
   readonly isNone?: true;
@@ -49,13 +49,13 @@ export function judgeOf(topology: Topology, workloads: Workloads): Judge {
     );
     if (published === undefined) return rulings;
     const destination = partyOf(server, published.taskAddress);
-    const legFrom = (own: string): PolicyConnection => ({
+    const legFrom = (source: PolicyParty): PolicyConnection => ({
       ...first,
-      source: { address: own },
+      source,
       destination,
       port: published.targetPort,
     });
-    const [likely = '', ...others] = clientAddresses(topology, path);
+    const [likely = { address: '' }, ...others] = clientsOf(topology, path);
     const { outcome, checks } = judgeConnection(legFrom(likely));
     const isUncertain =
       checks.length > 0 && others.some((other) => judgeConnection(legFrom(other)).outcome !== outcome);
@@ -63,18 +63,25 @@ export function judgeOf(topology: Topology, workloads: Workloads): Judge {
   };
 }
 
-/** The source addresses that routing and NAT may give a connection to a published port, the likeliest first. */
-function clientAddresses(topology: Topology, { from, address, entry = '' }: ProbePath): string[] {
-  if (address.startsWith('127.')) return ['127.0.0.1', ...(hostNamed(topology, entry)?.ingressAddresses ?? [])];
-  const { addresses = [], containers = [] } = hostNamed(topology, from.host) ?? {};
-  return [
-    topology.hosts.find(({ name }) => name === from.host)?.address ?? '',
-    ...addresses,
-    ...(containers.find(({ id }) => id === from.containerId)?.devices ?? []).flatMap((one) => one.addresses),
-    ...(hostNamed(topology, entry)?.ingressAddresses ?? []),
-  ]
-    .map(withoutPrefix)
-    .filter((one) => one !== '' && one.includes(':') === address.includes(':'));
+/** The sources that routing and NAT may give a connection to a published port, the likeliest first. */
+function clientsOf(topology: Topology, { from, to, address, entry = '' }: ProbePath): PolicyParty[] {
+  const advertised = (host = ''): string => topology.hosts.find(({ name }) => name === host)?.address ?? '';
+  const inFamily = (all: readonly string[] = []): PolicyParty[] =>
+    all
+      .map(withoutPrefix)
+      .flatMap((one) => (one !== '' && one.includes(':') === address.includes(':') ? { address: one } : []));
+  const isLoopback = address.startsWith('127.');
+  const isHostLocal = from.host === entry && (isLoopback || from.containerId !== '');
+  if (entry !== to?.host && (isHostLocal || from.host === to?.host)) {
+    const standsFor = [advertised(entry), advertised(to?.host)];
+    return inFamily(hostNamed(topology, entry)?.ingressAddresses).map((one) => ({ ...one, standsFor }));
+  }
+  const { addresses = [], containers = [], networks = [] } = hostNamed(topology, from.host) ?? {};
+  if (!isHostLocal) return inFamily([advertised(from.host), ...addresses]);
+  const bridges = new Set(networks.flatMap(({ id, driver }) => (driver === 'bridge' ? id : [])));
+  const devices =
+    containers.find(({ id }) => id === from.containerId)?.devices.filter((one) => bridges.has(one.networkId)) ?? [];
+  return inFamily(isLoopback ? ['127.0.0.1'] : devices.flatMap((one) => one.addresses));
 }
 
 function rulingOf(
@@ -88,10 +95,18 @@ function rulingOf(
     service,
     direction,
     outcome,
-    rule: formatRule(check.rule ?? missingRule(connection, check), stackOfLabels(owner?.spec.labels ?? {})),
+    rule: formatRules(
+      check.rule ? [check.rule] : missingRules(connection, check),
+      stackOfLabels(owner?.spec.labels ?? {}),
+    ),
     ...(rules.length === 0 && { isNone: true }),
     ...(isUncertain && { isUncertain }),
   };
+}
+
+function missingRules(connection: PolicyConnection, check: PolicyCheck): PolicyRule[] {
+  const each = connection.source.standsFor?.map((address) => ({ ...connection, source: { address } })) ?? [connection];
+  return each.filter((one) => judgeConnection(one).outcome !== 'allowed').map((one) => missingRule(one, check));
 }
 
 /** The narrowest rule that allows the connection. */

@@ -22,6 +22,11 @@ export interface PolicyParty {
   readonly policy?: NetworkPolicy | undefined;
   /** Empty if unknown. */
   readonly address: string;
+  /**
+   * If `address` is a node's in the routing mesh: the advertised addresses of that node and of the task's. The mesh gives it to the
+   * connections of both, so it is admitted where both are.
+   */
+  readonly standsFor?: readonly string[] | undefined;
   /** The ingress proxy, which every service admits. It connects only to those that have a domain. */
   readonly isProxy?: boolean;
 }
@@ -70,7 +75,10 @@ function check(connection: PolicyConnection, direction: PolicyDirection): Policy
   const [{ service = '', policy }, peer] = direction === 'allow-to' ? [source, destination] : [destination, source];
   const rules = (direction === 'allow-to' ? policy?.allowTo : policy?.allowFrom)?.rules;
   if (rules === undefined) return [];
-  const rule = rules.find((one) => coversPort(one, connection) && matchesPeer(one, peer, connection.isOverlay));
+  const ruleFor = (party: PolicyParty): PolicyRule | undefined =>
+    rules.find((one) => coversPort(one, connection) && matchesPeer(one, party, connection.isOverlay));
+  const ofNodes = peer.standsFor?.map((address) => ruleFor({ address })) ?? [];
+  const rule = ruleFor(peer) ?? (ofNodes.includes(undefined) ? undefined : ofNodes[0]);
   const refusal = policy?.audit ? 'audited' : 'denied';
   return [{ service, direction, outcome: rule === undefined ? refusal : 'allowed', rule, rules }];
 }
@@ -80,7 +88,7 @@ export function coversPort(rule: PolicyRule, { protocol, port }: Pick<PolicyConn
   return rule.protocol === protocol && (protocol === 'icmp' || (rule.firstPort <= port && port <= rule.lastPort));
 }
 
-function matchesPeer({ kind, peer }: PolicyRule, party: PolicyParty, isOverlay: boolean): boolean {
+export function matchesPeer({ kind, peer }: PolicyRule, party: PolicyParty, isOverlay: boolean): boolean {
   switch (kind) {
     case 'PEER_SERVICE':
       return isOverlay && party.service === peer;

@@ -1,5 +1,5 @@
-import type { PolicyDirection, PolicyRule } from '../../../proto/model/policy.ts';
-import { ingressDevice } from '../host-plan.ts';
+import { matchesPeer, type PolicyDirection, type PolicyRule } from '../../../proto/model/policy.ts';
+import { ingressAddresses, ingressDevice, type Cluster } from '../host-plan.ts';
 import { families, type Family } from '../ip.ts';
 import { gatewayNetworkName, withoutPrefixLength } from '../records.ts';
 import { addCounting } from './counters.ts';
@@ -14,10 +14,12 @@ const gateways = `"${gatewayNetworkName}*"`;
 const isUndecided = 'ct state new,invalid,untracked';
 const isForged = `iifname "ts*" iifname != "${ingressDevice}" fib saddr . iif oif missing`;
 
-export function gatewayTables(guards: readonly Guard[]): Table[] {
+type Nodes = Pick<Cluster, 'self' | 'peers'>;
+
+export function gatewayTables(guards: readonly Guard[], nodes: Nodes = { peers: [] }): Table[] {
   const enforced = guards.filter(({ policy }) => !policy.audit);
   return [
-    ...(guards.length === 0 ? [] : [judgingTable(guards, enforced)]),
+    ...(guards.length === 0 ? [] : [judgingTable(guards, enforced, nodes)]),
     ...(enforced.length === 0 ? [] : [bindingTable(enforced)]),
   ];
 }
@@ -56,13 +58,15 @@ const baseChains: Record<PolicyDirection, Record<string, Chain>> = {
   },
 };
 
-function judgingTable(guards: readonly Guard[], enforced: readonly Guard[]): Table {
+function judgingTable(guards: readonly Guard[], enforced: readonly Guard[], nodes: Nodes): Table {
   const table = emptyTable('inet');
   addGuardedSets(table, enforced);
   for (const direction of directions) {
     const lists = guards.flatMap((guard) => {
       const rules = rulesOf(guard, direction);
-      return rules === undefined ? [] : [{ guard, name: addList(table, direction, rules, guard.policy.audit) }];
+      if (rules === undefined) return [];
+      const all = direction === 'allow-from' ? [...rules, ...meshRules(rules, nodes)] : rules;
+      return [{ guard, name: addList(table, direction, all, guard.policy.audit) }];
     });
     if (lists.length === 0) continue;
     const rules = families.map((family) => {
@@ -76,6 +80,25 @@ function judgingTable(guards: readonly Guard[], enforced: readonly Guard[]): Tab
       table.chains.set(name, chain);
   }
   return table;
+}
+
+/** Admits each peer's address in the routing mesh to the ports that both it and this node may use; see `PolicyParty.standsFor`. */
+function meshRules(rules: readonly PolicyRule[], { self, peers }: Nodes): PolicyRule[] {
+  const admitting = (address = ''): PolicyRule[] =>
+    rules.filter((rule) => rule.kind === 'PEER_SUBNET' && matchesPeer(rule, { address }, false));
+  const own = admitting(self?.network.vtepAddress);
+  return (own.length === 0 ? [] : peers).flatMap(({ network }) => {
+    const shared = admitting(network.vtepAddress).flatMap((theirs) => own.flatMap((one) => sharedPorts(one, theirs)));
+    return ingressAddresses(network).flatMap((address) =>
+      shared.map((rule) => ({ ...rule, peer: `${address}/${address.includes(':') ? 128 : 32}` })),
+    );
+  });
+}
+
+function sharedPorts(a: PolicyRule, b: PolicyRule): PolicyRule[] {
+  if (a.protocol === '' || b.protocol === '') return [a.protocol === '' ? b : a];
+  const [firstPort, lastPort] = [Math.max(a.firstPort, b.firstPort), Math.min(a.lastPort, b.lastPort)];
+  return a.protocol === b.protocol && firstPort <= lastPort ? [{ ...a, firstPort, lastPort }] : [];
 }
 
 /** Returns the name of its chain. */

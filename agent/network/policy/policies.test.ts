@@ -316,6 +316,21 @@ for (const value of ['0', '1'])
     assert.match((await denials(1)).join('\n'), /^audit allow-from of db: 10.77.9.2 \S+ 6\/80 x2$/m);
   });
 
+test("a node's address in the routing mesh is admitted where that node and the task's both are", async () => {
+  const clients = [host(1).namespace, box(far)];
+  const outcomes = async (...from: string[]): Promise<string[]> => {
+    await spread({ db: testPolicy({ from }) });
+    return Promise.all(clients.map((client) => tryPort(client, host(2).address, 8080)));
+  };
+  assert.deepEqual(await outcomes('10.77.0.0/16 tcp 80'), ['open', 'open']);
+  assert.deepEqual(await outcomes('10.77.1.2/32', '10.77.2.0/24 tcp 70 90'), ['open', 'open']);
+  assert.deepEqual(await outcomes('10.77.1.2/32 tcp 80', '10.77.2.2/32 tcp 81', '10.77.2.2/32 udp 80'), [
+    refused,
+    refused,
+  ]);
+  assert.deepEqual(await outcomes('10.77.2.2/32'), [refused, refused]);
+});
+
 test('an open connection survives the first policy', async (t) => {
   await spread({});
   const server = createServer((socket) => socket.on('error', () => undefined).pipe(socket));

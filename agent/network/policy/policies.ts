@@ -48,6 +48,9 @@ export class Policies {
     this.#subscriptions = [
       model.changes.state.subscribe(({ networkId }) => this.#onNetworkChange(networkId)),
       model.changes.network.subscribe((networkId) => this.#onNetworkChange(networkId)),
+      ...[model.changes.cluster, model.changes.peers].map((one) =>
+        one.subscribe(() => this.#filters.get(hostId)?.markDirty()),
+      ),
       model.changes.sandbox.subscribe(({ containerId }) => this.#onSandboxChange(containerId)),
     ];
     for (const id of new Set([...model.states.keys(), ...this.#stored.keys()])) this.#onNetworkChange(id);
@@ -203,7 +206,10 @@ export class Policies {
     const guards = [...this.#context.model.sandboxes.values()].flatMap((one) => this.#gatewayGuards(one));
     const describe = gatewayDenial(guards);
     await this.#save(hostId, []);
-    return { tables: gatewayTables(guards), onAttempts: (attempts) => this.#note(attempts, describe) };
+    return {
+      tables: gatewayTables(guards, this.#context.model.cluster()),
+      onAttempts: (attempts) => this.#note(attempts, describe),
+    };
   }
 
   async #save(id: string, tasks: readonly NetworkEndpoint[]): Promise<void> {

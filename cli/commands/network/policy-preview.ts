@@ -8,7 +8,14 @@ import { note, print } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { FlowGaps } from './flow-gaps.ts';
 import { localTime } from './history-time.ts';
-import { describeConnection, hasWorked, judgeRecorded, RecordedTraffic, type Connection } from './recorded-traffic.ts';
+import {
+  describeConnection,
+  hasWorked,
+  judgeRecorded,
+  RecordedTraffic,
+  withMeshClients,
+  type Connection,
+} from './recorded-traffic.ts';
 
 export interface BlockedFlow {
   readonly flow: string;
@@ -52,7 +59,12 @@ export async function previewPolicies(
   }
   for (const line of gaps.take()) note(io, `warning: flows are incomplete: ${line}`);
   const after = new Map(changed.map((spec) => [spec.name, spec]));
-  const blocked = blockedFlows(traffic.list(), before, after);
+  const nodes = new Map((await control.list('NODE')).map((node) => [node.id, node]));
+  const blocked = blockedFlows(
+    traffic.list().map((one) => withMeshClients(one, nodes)),
+    before,
+    after,
+  );
   if (traffic.endMs === 0) return blocked;
   const since = `since ${localTime(Math.max(sinceMs, traffic.startMs))}`;
   print(

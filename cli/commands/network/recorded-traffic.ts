@@ -2,11 +2,14 @@
 import { judgeConnection, partyOfService } from '../../../proto/model/policy.ts';
 import type { PolicyParty, PolicyVerdict } from '../../../proto/model/policy.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { Node } from '../../../proto/model/index.ts';
 import type { Flow, FlowPeer, NodeReport } from '../../../proto/model/telemetry.ts';
 
 /** The flows between two addresses to one port, added up over time. A peer's `service` is the name by which rules match it. */
 export interface Connection extends Pick<Flow, 'source' | 'destination' | 'protocol' | 'port' | 'via'> {
   readonly isOverlay: boolean;
+  /** Of the source. */
+  readonly standsFor?: PolicyParty['standsFor'];
   connections: number;
   lastSeenMs: number;
   wasAnswered: boolean;
@@ -59,6 +62,7 @@ export class RecordedTraffic {
       source.address,
       destination.service,
       destination.address,
+      destination.nodeId,
       protocol,
       port,
       isOverlay,
@@ -89,13 +93,31 @@ export function hasWorked({ protocol, wasAnswered, wasRefused }: Connection): bo
   return wasAnswered || (protocol !== 'tcp' && !wasRefused);
 }
 
+/** Names both nodes that a source address of the routing mesh may stand for. */
+export function withMeshClients(connection: Connection, nodes: ReadonlyMap<string, Node>): Connection {
+  const { source, destination } = connection;
+  const [entry, own] = [nodes.get(source.nodeId), nodes.get(destination.nodeId)];
+  if (!entry || !own || ![entry.network.ingressIpv4, entry.network.ingressIpv6].includes(source.address))
+    return connection;
+  const name = `${entry.description.hostname} or ${own.description.hostname}`;
+  return {
+    ...connection,
+    source: { ...source, name },
+    standsFor: [entry, own].map(({ network }) => network.vtepAddress),
+  };
+}
+
 export function judgeRecorded(connection: Connection, specs: ReadonlyMap<string, ServiceSpec>): PolicyVerdict {
   const partyOf = ({ service, address }: FlowPeer): PolicyParty => {
     const spec = specs.get(service);
     return spec === undefined ? { service, address } : partyOfService({ spec }, address);
   };
-  const { source, destination } = connection;
-  return judgeConnection({ ...connection, source: partyOf(source), destination: partyOf(destination) });
+  const { source, destination, standsFor } = connection;
+  return judgeConnection({
+    ...connection,
+    source: { ...partyOf(source), standsFor },
+    destination: partyOf(destination),
+  });
 }
 
 /** Such as `shop_web -> shop_db:5432/tcp`. */
