@@ -75,17 +75,20 @@ export function recordRevision(
   return [...remaining(), added];
 }
 
+export function isAtRest({ update }: Service): boolean {
+  return ['UPDATE_NONE', 'UPDATE_COMPLETED', 'ROLLBACK_COMPLETED'].includes(update.state);
+}
+
 /** The services whose present spec was neither part of a healthy revision nor has been seen to work since. */
 export function unverifiedServices(view: View, stack: string, nowMs: number): string[] {
   const healthy = revisionsOf(view, stack).findLast(({ summary }) => summary.status === 'healthy');
   const isVerified = (service: Service): boolean => {
-    const { spec, specVersion, update } = service;
+    const { spec, specVersion } = service;
     if (specVersion <= (healthy?.version ?? 0) && healthy?.summary.optionalServices.includes(spec.name) === false)
       return true;
     // Each scheduled run has a new spec version.
     if (optionsOf(spec).schedule !== undefined) return true;
-    const isAtRest = ['UPDATE_NONE', 'UPDATE_COMPLETED', 'ROLLBACK_COMPLETED'].includes(update.state);
-    return isAtRest && hasWorked(view, service, nowMs);
+    return isAtRest(service) && hasWorked(view, service, nowMs);
   };
   return servicesOfStack(view, stack).flatMap((service) => (isVerified(service) ? [] : [service.spec.name]));
 }

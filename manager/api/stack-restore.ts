@@ -1,19 +1,22 @@
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { RestoreStackRevisionRequest } from '../../proto/gen/tallship/v1/RestoreStackRevisionRequest.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import type { Service } from '../../proto/model/index.ts';
+import type { TaskSpec } from '../../proto/gen/tallship/v1/TaskSpec.ts';
+import { isEqual, type Service } from '../../proto/model/index.ts';
+import { withNames } from '../../proto/model/stack.ts';
 import { restoredSpec } from '../../proto/model/kept-scale.ts';
 import { registryOf } from '../../proto/model/registry.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import { stoppedWarnings } from '../../proto/model/stack-changes.ts';
-import { stopped } from '../deployments/index.ts';
+import { namesIn, stopped } from '../deployments/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { announceServices, followProjectData, hasAnonymousVolumes } from '../volumes/index.ts';
 import { declareReplicas } from '../orchestrator/index.ts';
 import { clusterVersion, type Transaction, type View } from '../store/index.ts';
 import { planChanges } from './change.ts';
 import { rollbackStatus } from './change-service.ts';
-import { revisionsOf, servicesOfStack } from './stack-history.ts';
+import { lostPolicyWarnings } from './network-policy.ts';
+import { isAtRest, revisionsOf, servicesOfStack } from './stack-history.ts';
 import { parseDeployedChange } from './object-change.ts';
 
 /** Gives a stack the specs of a revision, with the checks of any other change. Idempotent. Returns warnings. */
@@ -60,7 +63,7 @@ export function restoreRevision(
     .map(
       ({ spec: { name } }) => `service ${name} stays scaled to 0; start it with \`tsctl service scale ${name}=COUNT\``,
     );
-  return [...warnings, ...idle, ...stoppedWarnings(restored)];
+  return [...warnings, ...idle, ...lostPolicyWarnings(view, wanted.services), ...stoppedWarnings(restored)];
 }
 
 function restoringChanges(view: View, revision: Revision, live: readonly Service[]): ChangeInput[] {
@@ -77,10 +80,21 @@ function restoringChanges(view: View, revision: Revision, live: readonly Service
       if (registryAuth !== '' && registryOf(image) === registryOf(container.image))
         container.registryAuth = registryAuth;
       const { replicas } = restoredSpec({ ...rest, task }, revision, current);
-      const service = { id: current?.id ?? '', spec: { ...rest, replicas, task: { ...task, container } } };
+      const service = {
+        id: current?.id ?? '',
+        spec: { ...rest, replicas, task: keepRestart({ ...task, container }, current, namesIn(view)) },
+      };
       return { action: current === undefined ? 'CREATE' : 'UPDATE', object: { service } };
     }),
   ];
+}
+
+/** Undoing a finished restart would only restart the tasks again. During one, the old tasks are worth keeping. */
+function keepRestart(task: TaskSpec, current: Service | undefined, names: ReturnType<typeof namesIn>): TaskSpec {
+  if (current === undefined || !isAtRest(current)) return task;
+  const { task: present } = withNames(current.spec, names);
+  const kept = { ...task, forceUpdate: present.forceUpdate };
+  return isEqual(kept, present) ? kept : task;
 }
 
 /** Removing a service deletes its anonymous volumes. Only agents know of those that an image declares. */

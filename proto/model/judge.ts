@@ -214,9 +214,10 @@ export function progressProblem(
   { running, wanted, outdated, hasUnhealthy, detail, isBack }: Progress,
 ): string {
   const [state, on] = hasUnhealthy ? ['healthy', 'on '] : ['running', ''];
-  if (isBack) return `${name} has ${running} of ${wanted} tasks ${state} ${on}the previous version; ${detail}`;
+  const why = detail && `; ${detail}`;
+  if (isBack) return `${name} has ${running} of ${wanted} tasks ${state} ${on}the previous version${why}`;
   const previous = outdated === undefined ? '' : ` ${on}the new version, and ${outdated} ${on}the previous one`;
-  return `${name} has ${running} of ${wanted} tasks ${state}${previous}; ${detail}`;
+  return `${name} has ${running} of ${wanted} tasks ${state}${previous}${why}`;
 }
 
 /** Says at once why a wait may take until its timeout. The text stays the same while the check's output changes. */

@@ -250,6 +250,32 @@ describe('network policies', { concurrency: 4 }, () => {
     assert.match(await run('network policy ls'), /not applied while an older manager leads; upgrade node1/);
   });
 
+  it('of a global service can change while an older node waits for its task', async (t) => {
+    const { cluster, deploy, run, setCapabilities } = await start(t);
+    await setCapabilities('node2', 'format-2');
+    for (const rules of ['none', 'any:80']) {
+      assert.match(await deploy({ log: service({ [from]: rules }, {}, { mode: 'global' }) }, '-d'), /^0 /);
+      await cluster.clock.advance(5000);
+    }
+    assert.match(await run('service ps shop_log'), /node2 .*Pending.*cannot enforce network policies/);
+    assert.match(await run('network policy ls'), /shop_log +enforce +any:80 +any *\n$/);
+  });
+
+  it('are rolled back with a warning, and without restarting a restarted service', async (t) => {
+    const { cluster, deploy, run, find } = await start(t);
+    await deploy({ db: service(), web: service() });
+    await deploy({ db: service({ [from]: 'web' }), web: service() });
+    assert.match(await run('service update --force shop_web'), /^0 /);
+    const ids = (): string[] => cluster.tasks(find('shop_web').id).map(({ id }) => id);
+    const before = ids();
+    assert.match(
+      await run('stack rollback shop 1'),
+      /^0 .*shop_db loses its tallship.allow-from.*shop_web: unchanged/s,
+    );
+    await cluster.clock.advance(30_000);
+    assert.deepEqual(ids(), before);
+  });
+
   it('tell a one-off job that it lacks its rules, or why no node takes it', async (t) => {
     const { deploy, run, directory, setCapabilities } = await start(t);
     const runWith = (labels: object): Promise<string> => {
@@ -297,7 +323,7 @@ describe('network policies', { concurrency: 4 }, () => {
     const out = await deploy(
       {
         db: service(
-          { [from]: 'wbe, shop_web, solo, /solo, migrate, external:80' },
+          { [from]: 'wbe, all, shop_web, solo, /solo, migrate, external:80' },
           { ports: ['80:80', '53:53/udp'], labels: { [from]: 'any' } },
         ),
         web: service({}, { environment: { [to]: 'none' } }),
@@ -309,6 +335,7 @@ describe('network policies', { concurrency: 4 }, () => {
     assert.match(out, /services.web.environment: tallship.allow-to protects nothing here/);
     assert.deepEqual(out.match(/(?<=warning: service shop_db: tallship.allow-from ).*/g), [
       'names the service shop_wbe, which does not exist; did you mean "web"?',
+      'names the service shop_all, which does not exist; did you mean "any"?',
       'names the service shop_shop_web, which does not exist; did you mean "web"?',
       'names the service shop_solo, which does not exist; did you mean "/solo"?',
       'names solo, which shares no network with it',
@@ -425,7 +452,7 @@ describe('network policies', { concurrency: 4 }, () => {
   });
 
   it('show in the plan which recorded flows they would block, and in the flows what they did', async (t) => {
-    const { deploy, run, history } = await start(t);
+    const { cluster, deploy, run, history } = await start(t);
     const stack = (labels: object): object => ({ db: service(labels), web: service(), cron: service() });
     await deploy(stack({}));
     await deploy(stack({}));
@@ -463,6 +490,19 @@ describe('network policies', { concurrency: 4 }, () => {
     );
     assert.match(await failures('audited'), /^0 shop_cron:2 would be denied by allow-from of shop_db\n$/);
     assert.doesNotMatch(await failures('failed'), /shop_cron/);
+    await cluster.store.update((tx) => {
+      for (const at of [1, 2]) {
+        const { network } = tx.get('NODE', `node${at}`) ?? assert.fail();
+        tx.patch('NODE', `node${at}`, {
+          network: { ...network, vtepAddress: `192.0.2.${at}`, ingressIpv4: `10.255.0.${at}` },
+        });
+      }
+    });
+    const entry = { kind: 'node', name: 'node2', nodeId: 'node2', address: '10.255.0.2' };
+    history.report = { flows: [flow(entry, { ...task('shop_web'), nodeId: 'node1' }, 80, { via: 'published' })] };
+    const admitting = (subnet: string): Promise<string> => deploy({ web: service({ [from]: subnet }) }, '--dry-run');
+    assert.match(await admitting('192.0.2.2'), /! node2 or node1 -> shop_web:80/);
+    assert.match(await admitting('192.0.2.0/24'), /the new rules block no traffic/);
     history.isBroken = true;
     assert.match(
       await deploy(stack({ [from]: 'none' })),
