@@ -53,3 +53,16 @@ test('a denial on the gateway bridge names the outside peer, or the published se
     'container db > service db 8080/tcp [published] allow-to of db x3',
   );
 });
+
+test("a denial of a node's address in the routing mesh names both nodes that may have it", () => {
+  const clients = ['10.255.0.2', '10.77.2.2'].map((source) => {
+    const denial = gatewayDenial([testGuard(db)])({
+      ...counted,
+      direction: 'allow-from',
+      source,
+      destination: db.ipv4,
+    });
+    return names.denied(denial ?? assert.fail()).source.name;
+  });
+  assert.deepEqual(clients, ['host2 or host1', 'host2']);
+});

@@ -49,7 +49,15 @@ export class FlowNames {
       denial.direction === 'allow-to'
         ? this.#outbound(container, { ...common, peer: destination, target: destination })
         : this.#arrival(container, { ...common, peer: source, target: destination });
-    return { ...flow, ...common };
+    return { ...flow, ...common, source: this.#suspects(flow.source) };
+  }
+
+  /** The routing mesh gives a node's address also to the connections that it forwards back to this node. */
+  #suspects(peer: FlowPeer): FlowPeer {
+    const { nodes, nodeId } = this.#view;
+    const isMesh = nodes.some(({ network }) => [network.ingressIpv4, network.ingressIpv6].includes(peer.address));
+    if (peer.kind !== 'node' || !isMesh || peer.nodeId === nodeId) return peer;
+    return { ...peer, name: `${peer.name} or ${nodes.find((node) => node.nodeId === nodeId)?.hostname}` };
   }
 
   container({ sandbox, service }: LocalContainer, address: string = ''): FlowPeer {
