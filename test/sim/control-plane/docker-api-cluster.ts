@@ -27,7 +27,7 @@ export interface DockerApi {
 /** Two managers that share a store, under a Raft that the test controls. The Docker API is on the host of `m1`. */
 export class TwoManagers {
   readonly store: Store = createMemoryStore({ now: () => 1 });
-  /** Stands in for the quorum round trip. */
+  /** Simulates the quorum round trip. */
   confirm: () => Promise<void> = async () => undefined;
   reachable = [1, 2];
   /** Whether `m2` predates `Sync`. */
