@@ -32,6 +32,19 @@ describe('events of the cluster', () => {
     );
   });
 
+  it('say why the autoscaler acted', () => {
+    const cache = new EventLog();
+    tell(cache, [service('CREATED', 'a', 1), caughtUp]);
+    const updates = ['autoscaler', 'alice'].map((actor, at) => {
+      const object = { service: { id: 'a', version: 2 + at, autoscale: { message: 'cpu was 90%' } } };
+      return decode('WatchEvent', encode('WatchEvent', { action: 'UPDATED', object, actor }));
+    });
+    assert.deepEqual(
+      updates.flatMap((update) => cache.take(update, 5)).map(({ attributes }) => attributes['tallship.reason']),
+      ['cpu was 90%', undefined],
+    );
+  });
+
   it('report missed changes once after a reconnect', () => {
     const cache = new EventLog();
     tell(cache, [service('CREATED', 'a', 1), service('CREATED', 'b', 1), caughtUp]);

@@ -1,4 +1,5 @@
 import type { WatchEvent } from '../../../proto/gen/tallship/v1/WatchEvent.ts';
+import { autoscalerActor } from '../../../proto/model/autoscale.ts';
 import { unwrap, type KnownKind, type Network, type Node, type Service } from '../../../proto/model/index.ts';
 import { actorAttribute } from '../actor.ts';
 import { reachabilityOf, showAvailability, showNodeState, showRole } from './node-object.ts';
@@ -43,10 +44,12 @@ export class EventLog {
     if (object !== undefined && 'removing' in object && object.removing && change.actor !== '') {
       this.#removers.set(object.id, change.actor);
     }
+    const reason = change.actor === autoscalerActor ? change.object?.service?.autoscale?.message : undefined;
     return this.#eventsOf(change, nowMs).map((event) => {
       const remover = event.action === 'remove' ? this.#removers.get(event.id) : undefined;
       if (remover !== undefined) this.#removers.delete(event.id);
-      return { ...event, attributes: { ...event.attributes, ...actorAttribute(remover ?? change.actor) } };
+      const cause = { ...actorAttribute(remover ?? change.actor), ...(reason && { 'tallship.reason': reason }) };
+      return { ...event, attributes: { ...event.attributes, ...cause } };
     });
   }
 
