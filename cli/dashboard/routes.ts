@@ -101,7 +101,7 @@ export async function callBackend(
         action: action as ActionRequest['action'],
         id: read('id', /^\w+$/, 'a service or node ID'),
         replicas:
-          action === 'scale' ? Number(read('replicas', /^\d{1,6}$/, 'a whole number below a million')) : undefined,
+          action === 'scale' ? Number(read('replicas', /^\d{1,6}$/, 'a whole number from 0 to 999999')) : undefined,
       });
     }
     case 'api/apply':

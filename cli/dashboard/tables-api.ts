@@ -88,6 +88,8 @@ export interface LogBatch {
   readonly entries: readonly LogEntry[];
   /** Lines read so far, matching or not. */
   readonly read: number;
+  /** The stored lines have been read, and new ones follow. */
+  readonly isCaughtUp?: boolean;
   readonly end?: { readonly error?: string };
 }
 

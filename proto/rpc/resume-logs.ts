@@ -3,7 +3,7 @@ import type { LogRecord } from '../gen/tallship/v1/LogRecord.ts';
 import type { LogsRequestInput } from '../gen/tallship/v1/LogsRequest.ts';
 import { toAppError } from './error.ts';
 
-type Mark = Pick<LogRecord, 'position' | 'atMs'>;
+export type Mark = Pick<LogRecord, 'position' | 'atMs'>;
 
 const retryDelayMs = 500;
 const outageMsMax = { follow: 60_000, once: 10_000 } as const;
@@ -12,17 +12,21 @@ const workingMs = 15_000;
 /** How a call ends when a manager or its connection goes away. */
 const transientCodes: ReadonlySet<string> = new Set(['unavailable', 'cancelled', 'timeout']);
 
-/** Reads service logs across restarts of the event bus and changes of leader, without losing or repeating a line. */
+/**
+ * Reads service logs across restarts of the event bus and changes of leader, without losing or repeating a line. A call continues
+ * after an earlier one that was given the same `marks`.
+ */
 export async function* resumeLogs(
   open: (request: LogsRequestInput) => AsyncIterable<LogRecord>,
   request: LogsRequestInput,
   signal: AbortSignal,
+  marks = new Map<string, Mark>(),
 ): AsyncGenerator<LogRecord> {
   const startedMs = Date.now();
   const limitMs = request.follow === true ? outageMsMax.follow : outageMsMax.once;
-  const marks = new Map<string, Mark>();
   let workedMs = startedMs;
-  for (let next = request; ; next = continuation(request, marks, startedMs)) {
+  const first = marks.size === 0 ? request : continuation(request, marks, startedMs);
+  for (let next = first; ; next = continuation(request, marks, startedMs)) {
     const [before, openedMs] = [new Map(marks), Date.now()];
     try {
       for await (const record of open(next)) {

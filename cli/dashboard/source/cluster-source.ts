@@ -1,6 +1,5 @@
 import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '../../../proto/model/telemetry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
 import { objectOfKind, type Control } from '../../client/control.ts';
 import { watchLive, type Live } from '../../client/live.ts';
 import type { Context } from '../../context.ts';
@@ -11,7 +10,7 @@ import type { Domain, LogBatch, LogQuery, Resources, Volumes } from '../tables-a
 import { byName } from '../view/text.ts';
 import { describeDomain } from './domains.ts';
 import { Feeds } from './feeds.ts';
-import { logRequestOf, searchLog } from './log-search.ts';
+import { readLog, searchLog } from './log-search.ts';
 import { describeObjects, type StoredObjects } from './objects.ts';
 import { resourcesOf } from './resources.ts';
 import { recentLogs, recentReports } from './streams.ts';
@@ -128,7 +127,7 @@ export class ClusterSource implements Source, Tables {
 
   log(query: LogQuery, closed: AbortSignal): AsyncIterable<LogBatch> {
     const signal = AbortSignal.any([closed, this.#control.signal]);
-    const records = resumeLogs((next) => this.#control.api.logs(next, { signal }), logRequestOf(query), signal);
+    const records = readLog((next) => this.#control.api.logs(next, { signal }), query, signal);
     return searchLog(records, query, signal);
   }
 

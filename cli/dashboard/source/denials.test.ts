@@ -68,7 +68,7 @@ test('a refusal that the policy does not explain stays a fault', () => {
     describe({ 'tallship.allow-from': 'none', 'tallship.policy': 'audit' }, [refused], [denial(5, true)]),
     fault,
   );
-  assert.deepEqual(describe({}, [refused], [{ ...denial(1), port: 22 }]), ['failed: 5432/tcp, 22/tcp · 5 refused']);
+  assert.deepEqual(describe({}, [refused], [{ ...denial(1), port: 22 }]), ['failed: 5432/tcp · 5 refused']);
 });
 
 test('audit mode names the rule that would deny working traffic', () => {

@@ -3,6 +3,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequestInput } from '../../../proto/gen/tallship/v1/LogsRequest.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
+import { resumeLogs, type Mark } from '../../../proto/rpc/resume-logs.ts';
 import { printable } from '../../base/io.ts';
 import { shorten, shortId } from '../../output/units.ts';
 import { logEntriesMax, newestEntries, type LogBatch, type LogEntry, type LogQuery } from '../tables-api.ts';
@@ -18,15 +19,35 @@ export function logRequestOf({ serviceId, search, untilMs }: LogQuery): LogsRequ
   return { serviceIds: [serviceId], ...range, ...(search === '' && { tail: logEntriesMax }) };
 }
 
+/** `caughtUp` separates the stored lines from the new ones. */
+export async function* readLog(
+  open: (request: LogsRequestInput) => AsyncIterable<LogRecord>,
+  query: LogQuery,
+  signal: AbortSignal,
+): AsyncGenerator<LogRecord | 'caughtUp'> {
+  const [request, marks] = [logRequestOf(query), new Map<string, Mark>()];
+  yield* resumeLogs(open, { ...request, follow: false }, signal, marks);
+  if (request.follow !== true) return;
+  yield 'caughtUp';
+  yield* resumeLogs(open, request, signal, marks);
+}
+
 /** Yields the newest matches since the last batch. Memory is bounded, however fast the log is and however slow the page. */
 export async function* searchLog(
-  records: AsyncIterable<LogRecord>,
+  records: AsyncIterable<LogRecord | 'caughtUp'>,
   query: LogQuery,
   signal: AbortSignal,
 ): AsyncGenerator<LogBatch> {
-  const state: { entries: LogEntry[]; read: number; end?: { error?: string } } = { entries: [], read: 0 };
+  const state: { entries: LogEntry[]; read: number; isCaughtUp?: boolean; end?: { error?: string } } = {
+    entries: [],
+    read: 0,
+  };
   const read = async (): Promise<void> => {
     for await (const record of records) {
+      if (record === 'caughtUp') {
+        state.isCaughtUp = true;
+        continue;
+      }
       state.read += 1;
       const entry = entryOf(record, state.read, query);
       if (entry !== undefined) state.entries.push(entry);
@@ -37,11 +58,11 @@ export async function* searchLog(
     () => (state.end = {}),
     (error: unknown) => (state.end = { error: toAppError(error).message }),
   );
-  for (let sent = -1; !signal.aborted;) {
+  for (let sent: LogBatch | undefined; !signal.aborted;) {
     await sleep(batchPeriodMs);
-    if (state.read === sent && state.end === undefined) continue;
+    if (state.read === sent?.read && state.isCaughtUp === sent.isCaughtUp && state.end === undefined) continue;
     const batch = { ...state, entries: newestEntries(state.entries) };
-    [state.entries, sent] = [[], state.read];
+    [state.entries, sent] = [[], batch];
     yield batch;
     if (batch.end !== undefined) return;
   }

@@ -8,7 +8,7 @@ import type { VolumeCopyInput } from '../../../proto/gen/tallship/v1/VolumeCopy.
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { logEntriesMax, type LogBatch, type LogQuery, type Volumes } from '../tables-api.ts';
 import { describeDomain } from './domains.ts';
-import { logRequestOf, searchLog } from './log-search.ts';
+import { logRequestOf, readLog, searchLog } from './log-search.ts';
 import { describeObjects } from './objects.ts';
 import { resourcesOf } from './resources.ts';
 import { describeVolumes } from './volumes.ts';
@@ -180,6 +180,20 @@ function read(records: Iterable<LogRecord>, query: Partial<LogQuery>): Promise<L
     searchLog(ReadableStream.from(records), { ...everything, ...query }, new AbortController().signal),
   );
 }
+
+test('the stored lines are read to their end, and following continues after them', async () => {
+  const requests: object[] = [];
+  const open = (request: { follow?: boolean | undefined }): AsyncIterable<LogRecord> => {
+    requests.push(request);
+    return ReadableStream.from([record(request.follow ? 'new' : 'old', { position: `${requests.length}` })]);
+  };
+  const all = await Array.fromAsync(readLog(open, everything, new AbortController().signal));
+  assert.deepEqual(
+    all.map((one) => (one === 'caughtUp' ? one : Buffer.from(one.line).toString())),
+    ['old', 'caughtUp', 'new'],
+  );
+  assert.deepEqual(requests.at(-1), { serviceIds: ['s'], follow: true, after: { t: '1' } });
+});
 
 test('a search is plain text in any case, covers whole lines and all history, and keeps notes of gaps', async () => {
   const records = [

@@ -1,5 +1,6 @@
 import type { Health, Host, Network, Service, Task } from '../api.ts';
 import type { Selection } from './graph.ts';
+import { isFaulty } from './health.ts';
 import { describeFlows, describeTunnel, type Connection, type Denial, type Link, type Model } from './model.ts';
 import { shortList } from './text.ts';
 
@@ -48,7 +49,10 @@ export function linkEntry({ from, to, name, health, tunnels }: Link): Entry {
 }
 
 export function connectionEntry({ from, to, health, denial, flows }: Connection): Entry {
-  const ports = shortList(flows.map(({ port, protocol }) => (port === 0 ? protocol : `${port}/${protocol}`)));
+  // The detail counts failures or denials, so it names only the ports that have them.
+  const affected = [flows.filter(isFaulty), flows.filter(({ denied }) => denied), flows];
+  const shown = affected.find(({ length }) => length > 0) ?? flows;
+  const ports = shortList(shown.map(({ port, protocol }) => (port === 0 ? protocol : `${port}/${protocol}`)));
   return {
     title: `${shortList(flows.map((flow) => flow.from.name))} → ${shortList(flows.map((flow) => flow.to.name))}`,
     detail: `${ports} · ${describeFlows(flows)}${denial ? ` by ${shortList(flows.flatMap(({ denied }) => denied?.rule ?? []))}` : ''}`,

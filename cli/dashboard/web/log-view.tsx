@@ -37,6 +37,8 @@ function Log({ page: { model }, route, navigate, service, services }: LogProps):
       .map(({ name, hostId }) => [name.slice(service.name.length + 1), model.hostsById.get(hostId)?.name]),
   );
   const isFollowing = untilMs === undefined && held === undefined && log.end === undefined;
+  const isReading = log.end === undefined && log.isCaughtUp !== true;
+  const state = untilMs ? `until ${clockTime(untilMs)}` : isFollowing ? 'following' : 'paused';
   const follow = (): void => {
     setUntilMs(undefined);
     setHeld(isFollowing ? entries : undefined);
@@ -112,13 +114,13 @@ function Log({ page: { model }, route, navigate, service, services }: LogProps):
         )}
         {lines}
         {entries.length === 0 && (
-          <p class="nothing">{`No ${search ? 'matching ' : ''}lines${log.end ? '' : ' so far'}`}</p>
+          <p class="nothing">
+            {isReading ? 'Reading the log…' : `No ${search ? 'matching ' : ''}lines${log.end ? '' : ' so far'}`}
+          </p>
         )}
       </div>
       <p class={`log-state ${log.end?.error ? 'failed' : ''}`}>
-        {summaryOf({ ...log, entries }, search)} ·{' '}
-        {log.end?.error ??
-          (untilMs ? `${log.end ? '' : 'reading, '}until ${clockTime(untilMs)}` : isFollowing ? 'following' : 'paused')}
+        {summaryOf({ ...log, entries }, search)} · {log.end?.error ?? (isReading ? 'reading…' : state)}
       </p>
     </section>
   );

@@ -96,7 +96,7 @@ function domainOf(
   return describeDomain(decode('RouteStatus', encode('RouteStatus', status)));
 }
 
-async function* records({ untilMs }: LogQuery, signal: AbortSignal): AsyncGenerator<LogRecord> {
+async function* records({ untilMs }: LogQuery, signal: AbortSignal): AsyncGenerator<LogRecord | 'caughtUp'> {
   const record = (index: number, atMs: number): LogRecord => {
     const isError = index % 11 === 0;
     const text = isError
@@ -109,5 +109,6 @@ async function* records({ untilMs }: LogQuery, signal: AbortSignal): AsyncGenera
   for (let index = 0; index < historyLines && startMs + index * 1037 <= (untilMs ?? Infinity); index += 1)
     yield record(index, startMs + index * 1037);
   if (untilMs !== undefined) return;
+  yield 'caughtUp';
   for (let index = historyLines; ; index += 1) yield await sleep(300, record(index, Date.now()), { signal });
 }
