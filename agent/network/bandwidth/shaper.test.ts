@@ -165,6 +165,7 @@ test('a running container gets, changes and loses its limits, and keeps its inte
   assert.deepEqual(await limitsOf(limited, 'eth1'), ['outbound 100Gbit']);
   await lab.host.call('limitBandwidth', 'limited', {});
   assert.deepEqual(await limitsOf(limited), []);
+  assert.doesNotMatch(await inside(shaperOf(limited), 'tc qdisc'), /tbf/);
   await Promise.all(connections.map(([client, own]) => transfer(own, client)));
   await lab.host.call('limitBandwidth', 'limited', { inboundBitsPerSecond: 100e3 });
   assert.deepEqual(await limitsOf(limited), ['inbound 100Kbit']);

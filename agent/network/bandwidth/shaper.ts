@@ -29,7 +29,7 @@ import { setSysctls } from '../sysctl.ts';
  *   eth0 ---veth---  eth0-inner  --> outbound -->  eth0-outer  ---veth--- bridge port
  *                                <-- inbound  <--
  *
- * `inbound` and `outbound` are IFB devices with a token bucket, which all interfaces share. An unlimited direction skips its device.
+ * `inbound` and `outbound` are IFB devices with a token bucket, which all interfaces share. An unlimited direction has none.
  */
 
 export const shaperOf = (namespace: string): string => `${namespace}.shaper`;
@@ -54,13 +54,18 @@ export async function applyLimits({ path, endpoints }: SandboxRecord, bandwidth:
   using shaper = Netlink.open(shaperOf(path));
   // Otherwise its interfaces would announce link-local addresses.
   if (hasIpv6()) setSysctls(shaperOf(path), { 'net.ipv6.conf.default.disable_ipv6': '1' });
-  for (const { queue } of directions)
+  for (const { queue } of directions.filter(({ limit }) => bandwidth[limit]))
     await applyOrExplain(shaper, createLink({ name: queue, kind: { kind: 'ifb' }, up: true }), 'ifb');
   await setRates(shaper, path, bandwidth);
   await probeFilters(shaper);
   const links = await readLinks(shaper);
   for (const { endpoint } of endpoints)
     if (isWired(links, endpoint.device)) await selectQueues(shaper, endpoint.device, bandwidth);
+  const unused = directions.filter(({ limit }) => !bandwidth[limit]);
+  await shaper.applyAll(
+    unused.map(({ queue }) => removeLink(queue)),
+    ['ENODEV'],
+  );
 }
 
 /** A bucket holds at least two of the container's largest packets. */
