@@ -61,7 +61,8 @@ function trafficOf({ flows, requests, warnings, error }: Traffic): string[] {
   ];
 }
 
-function edgeOf(flow: Flow): { label: string; hasFailed: boolean } {
+function edgeOf(flow: Flow & { readonly dnsError?: string }): { label: string; hasFailed: boolean } {
+  if (flow.dnsError !== undefined) return { label: `dns\n${flow.connections} ${flow.dnsError}`, hasFailed: true };
   const { protocol, port, connections, bytesSent, bytesReceived, denial } = flow;
   const hasFailed = failureCount(flow) > 0 || denial?.audit === false;
   const lines = [

@@ -96,7 +96,8 @@ function findHostSource(topology: Topology, workloads: Workloads, reference: str
     ...containerNames(topology),
     ...topology.hosts.map(({ name }) => name),
   ];
-  const close = service === undefined ? closestWord(reference, names) : undefined;
+  const inStack = workloads.services.find(({ spec }) => spec.name.endsWith(`_${reference}`))?.spec.name;
+  const close = service === undefined ? (inStack ?? closestWord(reference, names)) : undefined;
   const hint = close === undefined ? 'see `tsctl network topology`' : `did you mean "${close}"?`;
   throw new AppError(
     'notFound',

@@ -10,6 +10,8 @@ import { localTime } from './history-time.ts';
 /** A failed lookup is shown as a flow with the protocol `dns`, whose destination is the name and whose `connections` are queries. */
 export interface FlowRow extends Flow {
   readonly dnsError?: string;
+  /** Only in a topology: the port that leads to `port`, if just one does. */
+  readonly publishedPort?: number;
   readonly firstSeenMs: number;
   readonly lastSeenMs: number;
 }
@@ -111,8 +113,10 @@ export function flowListing(hostnames: Hostnames): Listing<FlowRow> {
     (value: (row: FlowRow) => string) =>
     (row: FlowRow): string =>
       row.dnsError === undefined ? value(row) : '-';
-  const portOf = ({ port, protocol, dnsError }: FlowRow): string =>
-    port === 0 || dnsError !== undefined ? protocol : `${port}/${protocol}`;
+  const portOf = ({ port, protocol, dnsError, publishedPort = port }: FlowRow): string =>
+    port === 0 || dnsError !== undefined
+      ? protocol
+      : `${publishedPort === port ? '' : `${publishedPort}->`}${port}/${protocol}`;
   return {
     id: (row, full) => `${peerName(row.source, full)} ${peerName(row.destination, full)} ${portOf(row)}`,
     columns: [

@@ -18,7 +18,8 @@ function trafficOf(fields: object): ReturnType<TrafficTotals['result']> {
   const totals = new TrafficTotals(0, 300_000);
   totals.addFlows(report(fields));
   totals.addRequests(report(fields));
-  return totals.result([]);
+  const ports = [{ publishedPort: 8080, targetPort: 80 }];
+  return totals.result([], [decode('Service', encode('Service', { spec: { name: 'web' }, ports }))]);
 }
 
 const traffic = trafficOf({
@@ -27,6 +28,7 @@ const traffic = trafficOf({
     ...['192.0.2.1', '192.0.2.2'].map((address) => ({
       ...tcp,
       source: { kind: 'external', address },
+      via: 'published',
       destination: task('web'),
       port: 80,
     })),
@@ -38,6 +40,7 @@ const traffic = trafficOf({
       denial: { rule: 'allow-from of db', attempts: 3 },
     },
   ],
+  dnsFailures: [{ source: task('web'), name: 'cahce', code: 'SERVFAIL', count: 4 }],
   requests: [{ serviceId: 'w', service: 'web', responses: [0, 7, 0, 1, 2] }],
 });
 
@@ -47,8 +50,9 @@ test('adds up tasks and outside clients, and shows denials and the requests of t
     [
       'traffic in the 5 minutes before 1970-01-01 00:05:00',
       ' SOURCE DESTINATION PORT VIA CONNECTIONS SENT RECEIVED FAILURES',
-      ' external web 80/tcp 2 0B 0B',
+      ' external web 8080->80/tcp published 2 0B 0B',
       ' job db 5432/tcp 0 0B 0B 3 denied by allow-from of db',
+      ' web cahce dns - - - 4 SERVFAIL',
       ' web db 5432/tcp 2 0B 0B',
       ' ingress proxy → web: 10 requests, 2 with a 5xx status',
       '',
@@ -61,6 +65,7 @@ test('DOT has an arrow for each flow, red if it failed', () => {
   const dot = dotOf({ hosts: [], services: {} }, traffic);
   assert.match(dot, /"traffic web" -- "traffic db" \[dir=forward,color=blue,label="5432\/tcp\\n2 connections, 0B"\]/);
   assert.match(dot, /"traffic job" -- "traffic db" \[dir=forward,color=red,.*denied by allow-from of db/);
+  assert.match(dot, /"traffic web" -- "traffic cahce" \[dir=forward,color=red,label="dns\\n4 SERVFAIL"/);
   assert.match(dot, /"traffic ingress proxy" -- "traffic web" .*10 requests/);
 });
 
@@ -73,8 +78,9 @@ test('of many flows, those that failed and the largest are drawn', () => {
     bytesSent: port,
     refused: port === 0 ? 1 : 0,
   }));
-  const text = drawTraffic(trafficOf({ flows }), false, Infinity).join('\n');
-  assert.match(text, / 1\/tcp .*\n.* 12\/tcp [^]* 30\/tcp .*\n {2}and 10 more flows/);
+  const dnsFailures = [{ source: task('web'), name: 'a', code: 'NXDOMAIN', count: 1 }];
+  const text = drawTraffic(trafficOf({ flows, dnsFailures }), false, Infinity).join('\n');
+  assert.match(text, /NXDOMAIN\n.* 1\/tcp .*\n.* 13\/tcp [^]* 30\/tcp .*\n {2}and 11 more flows/);
 });
 
 test('says that flows are turned off', () => {
@@ -92,4 +98,11 @@ test('a manager without a history changes neither the topology nor the exit code
   assert.match(`${code} ${out}`, /^0 traffic is not shown: this manager is too old.*no problems found/s);
   const json = (await runTsctl('network topology -o json', { env: manager.env })).out;
   assert.match(json, /"hosts": \[\],\s+"services": \{\},\s+"traffic": \{.*"error": "this manager is too old/s);
+});
+
+test("a trace from a service's short name suggests its full name", async (t) => {
+  const manager = await FakeManager.start();
+  t.after(() => manager.stop());
+  manager.put('SERVICE', { id: 's', spec: { name: 'shop_web' } });
+  assert.match((await runTsctl('network trace web db:5432', { env: manager.env })).err, /did you mean "shop_web"/);
 });

@@ -1,4 +1,4 @@
-import type { Node } from '../../../proto/model/index.ts';
+import type { Node, Service } from '../../../proto/model/index.ts';
 import { statusClasses, sumRequests, type RequestStats } from '../../../proto/model/requests.ts';
 import { domainOf } from '../../../proto/model/routes.ts';
 import {
@@ -42,7 +42,7 @@ export async function readTraffic(context: Context, past?: TopologySnapshot): Pr
       (past !== undefined || services.some(domainOf)) &&
         eachReport(control, 'stat', range, (report) => totals.addRequests(report)),
     ]);
-    return totals.result(nodes);
+    return totals.result(nodes, services);
   } catch (error) {
     if (context.io.signal.aborted) throw error;
     return totals.failure(toAppError(error).message);
@@ -78,6 +78,15 @@ function clientOf(peer: FlowPeer): FlowPeer {
   return peer.kind === 'node' && peer.name !== '' ? { ...peer, address: '' } : peer;
 }
 
+/** The task's node records the container's port. A service that connects records the published one itself. */
+function withPublishedPort(row: FlowRow, ports: Service['ports'] = []): FlowRow {
+  const [only, other] = ports.filter(
+    (one) => one.targetPort === row.port && one.protocol.toLowerCase() === row.protocol,
+  );
+  const isArrival = row.via === 'published' && ['external', 'node'].includes(row.source.kind);
+  return isArrival && only && !other ? { ...row, publishedPort: only.publishedPort } : row;
+}
+
 export class TrafficTotals {
   readonly sinceMs: number;
   readonly #untilMs: number;
@@ -92,24 +101,25 @@ export class TrafficTotals {
 
   addFlows(report: NodeReport): void {
     this.#gaps.add(report);
-    for (const row of rowsOf({ ...report, dnsFailures: [] })) this.#flows.add({ ...row, source: clientOf(row.source) });
+    for (const row of rowsOf(report)) this.#flows.add({ ...row, source: clientOf(row.source) });
   }
 
   addRequests({ requests }: NodeReport): void {
     if (requests.length > 0) this.#requests = sumRequests([...this.#requests, ...requests]);
   }
 
-  result(nodes: readonly Node[]): Traffic<FlowRow> {
+  result(nodes: readonly Node[], services: readonly Service[] = []): Traffic<FlowRow> {
     const [sinceMs, untilMs] = [this.sinceMs, this.#untilMs];
     const requests = this.#requests.map(({ service, responses }) => ({
       service,
       requests: responses.reduce((sum, count) => sum + count, 0),
       errors: responses[statusClasses.indexOf('5xx')] ?? 0,
     }));
+    const ports = new Map(services.map((service) => [service.spec.name, service.ports]));
     return {
       sinceMs,
       untilMs,
-      flows: this.#flows.rows(),
+      flows: this.#flows.rows().map((row) => withPublishedPort(row, ports.get(row.destination.service))),
       requests: requests.toSorted((a, b) => a.service.localeCompare(b.service)),
       warnings: [...this.#gaps.take(), ...this.#gaps.finishStored(nodes, sinceMs, untilMs)],
     };
@@ -125,7 +135,8 @@ export function drawTraffic(traffic: Traffic<FlowRow>, isPast: boolean, width: n
   const { flows, requests, warnings, error, untilMs } = traffic;
   if (error !== undefined) return [printable(`traffic is not shown: ${error}`), ''];
   const period = isPast ? `the ${spanMinutes} minutes before ${localTime(untilMs)}` : `the last ${spanMinutes} minutes`;
-  const failures = (row: FlowRow): number => failureCount(row) + (row.denial?.attempts ?? 0);
+  const failures = (row: FlowRow): number =>
+    row.dnsError === undefined ? failureCount(row) + (row.denial?.attempts ?? 0) : row.connections;
   const bytes = (row: FlowRow): number => row.bytesSent + row.bytesReceived;
   const chosen = new Set(
     flows.toSorted((a, b) => failures(b) - failures(a) || bytes(b) - bytes(a)).slice(0, shownMax.flows),
