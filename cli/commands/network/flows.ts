@@ -58,7 +58,12 @@ async function showFlows(context: Context, flags: FlowsFlags): Promise<void> {
   );
   const { streamReports, topologyAt } = await import('../../client/telemetry.ts');
   // Unlike a node list, this needs no quorum.
-  const { nodes } = await topologyAt(control, 0);
+  const { nodes, services } = await topologyAt(control, 0);
+  const names = services.map(({ spec }) => spec.name);
+  for (const name of filter.flatMap((one) => /^(?:service|source|destination)=(.+)/.exec(one)?.[1] ?? [])) {
+    const full = names.includes(name) ? [] : names.filter((one) => one.endsWith(`_${name}`));
+    if (full.length > 0) note(io, `warning: no service is named ${name}; did you mean ${full.join(' or ')}?`);
+  }
   for (const { id, description } of nodes) hostnames.set(id, description.hostname);
 
   const listing = flowListing(hostnames);

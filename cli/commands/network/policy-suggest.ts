@@ -4,6 +4,7 @@ import { stackLabel } from '../../../proto/model/stack.ts';
 import { historyMs } from '../../../proto/model/telemetry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note, print } from '../../base/io.ts';
+import { localStackName } from '../../client/local-project.ts';
 import { streamReports } from '../../client/telemetry.ts';
 import type { Context } from '../../context.ts';
 import { FlowGaps } from './flow-gaps.ts';
@@ -18,8 +19,9 @@ export interface SuggestFlags {
 }
 
 /** Standard output gets only the override, and nothing on failure. */
-export async function suggest(context: Context, stack: string, flags: SuggestFlags): Promise<void> {
+export async function suggest(context: Context, given: string | undefined, flags: SuggestFlags): Promise<void> {
   const { io } = context;
+  const stack = given ?? (await localStackName(io, {}));
   const range = parseHistoryRange(flags, historyMs);
   const control = await context.control();
   const all = (await control.list('SERVICE')).filter((one) => !one.removing && !optionsOf(one).oneOff);

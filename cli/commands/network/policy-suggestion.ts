@@ -68,7 +68,8 @@ export function suggestPolicies(input: SuggestionInput): Suggestion {
   const isGone = (one: Connection): boolean => peersOf(one).some((name) => name !== '' && !input.known.has(name));
   leaveOut(worked.filter(isStandalone), 'only a subnet or "any" matches a container outside services');
   leaveOut(worked.filter(isGone), 'the service no longer exists');
-  const allowed = worked.filter((one) => !isStandalone(one) && !isGone(one));
+  const isToItself = (one: Connection): boolean => one.isOverlay && one.source.address === one.destination.address;
+  const allowed = worked.filter((one) => !isStandalone(one) && !isGone(one) && !isToItself(one));
   const services = input.services.flatMap((service) => {
     const { spec } = service;
     const labels = labelsOf(service, allowed, input, (warning) => warnings.push(`service ${spec.name}: ${warning}`));

@@ -19,7 +19,7 @@ export function policyCommand(context: Context): Command {
     .argument('[stack]', 'only the services of this stack');
   const suggest = new Command('suggest')
     .description("Print a Compose override with the rules that allow a stack's recorded traffic")
-    .argument('<stack>')
+    .argument('[stack]', 'stack name (default: the Compose project name)')
     .option('--since <time>', 'start at a time such as 03:12, 10m or a timestamp (default: 24h)')
     .option('--until <time>', 'end at this time')
     .option('--audit', 'make the rules report what they do not allow, instead of blocking it');
@@ -29,7 +29,7 @@ export function policyCommand(context: Context): Command {
       withListFlags(list).action((stack: string | undefined, flags: ListFlags) => listPolicies(context, stack, flags)),
     )
     .addCommand(
-      suggest.action(async (stack: string, flags: SuggestFlags) =>
+      suggest.action(async (stack: string | undefined, flags: SuggestFlags) =>
         (await import('./policy-suggest.ts')).suggest(context, stack, flags),
       ),
     );
