@@ -33,9 +33,9 @@ const listedMax = 20;
 export async function previewPolicies(
   context: Context,
   specs: readonly ServiceSpec[],
-  stored: readonly Service[],
+  stored: readonly Pick<Service, 'spec'>[],
+  io = context.io,
 ): Promise<BlockedFlow[]> {
-  const { io } = context;
   const before = new Map(stored.map(({ spec }) => [spec.name, spec]));
   const changed = specs.filter((spec) => {
     const [{ policy }, old] = [optionsOf(spec), before.get(spec.name)];
@@ -81,6 +81,15 @@ export async function previewPolicies(
   }
   if (blocked.length > listedMax) print(io, `    and ${blocked.length - listedMax} more`);
   return blocked;
+}
+
+/** For `service update`, whose standard output is the service's name. It follows the change, which may be urgent. */
+export async function reportBlocked(context: Context, before: ServiceSpec, after: ServiceSpec): Promise<void> {
+  const stored = [
+    ...(await (await context.control()).list('SERVICE')).filter((one) => !optionsOf(one).oneOff),
+    { spec: before },
+  ];
+  await previewPolicies(context, [after], stored, { ...context.io, stdout: context.io.stderr });
 }
 
 /** What has worked, and what the `changed` specs treat more strictly than those `before`. */

@@ -33,9 +33,11 @@ export function updateCommand(context: Context): Command {
       if (flags.rollback) refuseEdits(self);
       const control = await context.control();
       const image = flags.image === undefined ? undefined : await resolveImage(context, flags.image, flags);
+      let before: ServiceSpec | undefined;
       const service = flags.rollback
         ? await rollBack(control, reference)
         : await editService(control, reference, async (spec) => {
+            before = structuredClone(spec);
             const hadDomain = optionsOf(spec).domain !== undefined;
             applyFlags(spec, flagsOn('update'), self);
             if (image !== undefined) applyResolvedImage(spec.task, image);
@@ -44,6 +46,8 @@ export function updateCommand(context: Context): Command {
             addRegistryAuth(context, spec, flags);
           });
       print(context.io, service.spec.name);
+      if (before !== undefined && !isEqual(optionsOf(before).policy, optionsOf(service.spec).policy))
+        await (await import('../network/policy-preview.ts')).reportBlocked(context, before, service.spec);
       await follow(context, [service], flags);
       if (!flags.detach) await reportUrls(context, [service.spec], flags.quiet);
     });

@@ -59,7 +59,7 @@ async function start(t: TestContext) {
         yield { caughtUp: true };
       },
       async *ReadStats() {},
-      GetTopology: async () => ({}),
+      GetTopology: async () => ({ services: [...cluster.store.view().list('SERVICE')] }),
       ListOutages: async () => ({}),
     },
   });
@@ -381,6 +381,7 @@ describe('network policies', { concurrency: 4 }, () => {
         flow(web, 'db', 23, { bytesReceived: 0 }),
         flow('migrate-run-2', 'db', 5432),
         flow('gone', 'db', 5432),
+        flow(task('shop_db'), task('shop_db'), 5432, overlay),
         flow(task('ops_metrics'), 'db', 9187, overlay),
         flow({ kind: 'container', name: 'debug', address: '10.0.0.77' }, 'db', 5432, overlay),
         flow(web, outside('203.0.113.9'), 443),
@@ -420,9 +421,10 @@ describe('network policies', { concurrency: 4 }, () => {
     ])
       assert.match(err, warning);
     writeFileSync(`${directory}/policy.yaml`, out);
+    writeFileSync(`${directory}/compose.yaml`, JSON.stringify({ name: 'shop', services: stack }));
     assert.match(await deploy(stack, '-c policy.yaml'), /^0 /);
     assert.deepEqual([find('shop_db').spec.labels['team'], find('shop_db').options?.policy?.audit], ['data', false]);
-    assert.equal((await run('network policy suggest --audit shop')).match(/tallship.policy: "audit"/g)?.length, 3);
+    assert.equal((await run('network policy suggest --audit')).match(/tallship.policy: "audit"/g)?.length, 3);
     assert.equal(err.match(/ gains /g)?.length, 1);
     const wider = {
       'web.app': service(
@@ -452,7 +454,7 @@ describe('network policies', { concurrency: 4 }, () => {
   });
 
   it('show in the plan which recorded flows they would block, and in the flows what they did', async (t) => {
-    const { cluster, deploy, run, history } = await start(t);
+    const { cluster, deploy, run, tsctl, history } = await start(t);
     const stack = (labels: object): object => ({ db: service(labels), web: service(), cron: service() });
     await deploy(stack({}));
     await deploy(stack({}));
@@ -479,6 +481,9 @@ describe('network policies', { concurrency: 4 }, () => {
       await deploy(stack({ [from]: 'web, cron' }), '--dry-run'),
       /the new rules block no traffic recorded since/,
     );
+    const updated = await tsctl(`service update -d --label-add ${from}=none shop_db`);
+    assert.deepEqual([updated.out, updated.err.match(/(?<=! )\S+/g)], ['shop_db\n', ['shop_cron', 'shop_web']]);
+    await deploy(stack({}));
     assert.match(await deploy(stack({ ...rules, 'tallship.policy': 'audit' })), /^0 .*5432\/tcp: audited by/s);
     assert.match(await deploy(stack(rules)), /^0 .*5432\/tcp: blocked by/s);
     assert.doesNotMatch(await deploy(stack({ [from]: 'none' }), '--dry-run'), /shop_cron -> /);
@@ -490,6 +495,10 @@ describe('network policies', { concurrency: 4 }, () => {
     );
     assert.match(await failures('audited'), /^0 shop_cron:2 would be denied by allow-from of shop_db\n$/);
     assert.doesNotMatch(await failures('failed'), /shop_cron/);
+    assert.match(
+      await run('network flows --filter service=db'),
+      /^0 warning: no service is named db; did you mean shop_db\?/,
+    );
     await cluster.store.update((tx) => {
       for (const at of [1, 2]) {
         const { network } = tx.get('NODE', `node${at}`) ?? assert.fail();
