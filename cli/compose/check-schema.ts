@@ -112,7 +112,10 @@ function messageOf(group: readonly SchemaError[], path: readonly string[]): stri
 
 function unknownKeyMessage(key: string, path: readonly string[]): string {
   const siblings = siblingsOf(path);
-  const close = closestWord(key, siblings);
+  const close = closestWord(
+    key,
+    path.at(-1) === 'limits' ? [...siblings, 'x-bandwidth-in', 'x-bandwidth-out'] : siblings,
+  );
   if (close !== undefined) return `unknown key '${key}'; did you mean '${close}'?`;
   const [section] = path;
   if (siblings.length === 0 && section !== undefined) return `invalid name '${key}'`;

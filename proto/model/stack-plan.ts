@@ -3,6 +3,7 @@ import type { DataSpec } from '../gen/tallship/v1/DataSpec.ts';
 import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
+import { formatBitRate } from './bandwidth.ts';
 import { deployedReplicas } from './kept-scale.ts';
 import { behaviorLabel } from './service-options.ts';
 import { imageLabel } from './stack.ts';
@@ -149,9 +150,10 @@ function differencesOf(before: unknown, after: unknown, path: string): string[] 
     if (gone.length + added.length === 0) return [`${path}: reordered`];
     return [...gone.map((item) => `${path}: - ${textOf(item)}`), ...added.map((item) => `${path}: + ${textOf(item)}`)];
   }
-  const [from, to] = [before, after].map((value) =>
-    value === '' && [before, after].includes(undefined) ? '(empty)' : textOf(value),
-  );
+  const [from, to] = [before, after].map((value) => {
+    if (typeof value === 'number' && path.endsWith('BitsPerSecond')) return formatBitRate(value);
+    return value === '' && [before, after].includes(undefined) ? '(empty)' : textOf(value);
+  });
   return [`${path}: ${from} -> ${to}`];
 }
 

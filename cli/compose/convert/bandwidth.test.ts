@@ -29,11 +29,11 @@ test('the plan shows limits that are added, changed and removed', () => {
   };
   assert.deepEqual(differences('x-bandwidth-in: 10000kbit'), []);
   assert.deepEqual(differences('x-bandwidth-in: 20mbit, x-bandwidth-out: 1mbit'), [
-    'task.limits.inboundBitsPerSecond: 10000000 -> 20000000',
-    'task.limits.outboundBitsPerSecond: (none) -> 1000000',
+    'task.limits.inboundBitsPerSecond: 10mbit -> 20mbit',
+    'task.limits.outboundBitsPerSecond: (none) -> 1mbit',
   ]);
   for (const none of ['0', '"${UNSET:-}"'])
-    assert.deepEqual(differences(`x-bandwidth-in: ${none}`), ['task.limits.inboundBitsPerSecond: 10000000 -> (none)']);
+    assert.deepEqual(differences(`x-bandwidth-in: ${none}`), ['task.limits.inboundBitsPerSecond: 10mbit -> (none)']);
 });
 
 test('an invalid rate is an error, and a misspelt or misplaced key a warning', () => {
@@ -42,6 +42,7 @@ test('an invalid rate is an error, and a misspelt or misplaced key a warning', (
     assert.equal(result.ok, false, value);
     assert.match(JSON.stringify(result), /limits\.x-bandwidth-out: .*10mbit/);
   }
+  assert.match(JSON.stringify(load(limits('bandwidth-in: 1mbit'))), /did you mean 'x-bandwidth-in'/);
   for (const keys of [
     limits('x-bandwith-in: 1mbit'),
     limits('x-bandwidth: 1mbit'),
