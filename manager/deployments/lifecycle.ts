@@ -169,7 +169,9 @@ export function performLifecycle(tx: Transaction, { action, ids, taskIds }: Depl
     // The orchestrator replaces a task that was told to stop, whatever the restart policy says.
     tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN' });
     const mode = tx.get('SERVICE', task.serviceId)?.spec.mode;
-    if (mode !== undefined && isJob(mode) && isFinal(task.status.state) && !hasFailed(task))
+    if (mode === undefined) continue;
+    tx.patch('SERVICE', task.serviceId, { restartedAtMs: tx.nowMs });
+    if (isJob(mode) && isFinal(task.status.state) && !hasFailed(task))
       tx.patch('SERVICE', task.serviceId, { specVersion: 0 });
   }
   return ids.flatMap((id) => tx.get('SERVICE', id) ?? []);

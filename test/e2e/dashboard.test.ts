@@ -248,7 +248,11 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
     await button('Restart map_server').click();
     await says('Replaces the only task of map_server');
     await confirm('Restart');
-    await recorded('task updated map_server');
+    await eventually('the stored events have the restart', async () =>
+      /service update .*restarted\.new=.*\/dashboard/.test(
+        await tsctl(cluster, ['events', '--since=5m', '--until=0s']),
+      ),
+    );
     await eventually('a new task runs', async () =>
       (await replicasOf(cluster, 'map_server')).some(({ task }) => task.id !== old?.task.id),
     );

@@ -118,6 +118,7 @@ function serviceFacts(service: Service): Record<string, string> {
     image: spec.task.container.image,
     replicas: spec.mode === 'REPLICATED' ? String(spec.replicas) : '',
     updatestate: updateStateOf(service),
+    restarted: service.restartedAtMs === undefined ? '' : new Date(service.restartedAtMs).toISOString(),
   };
 }
 
