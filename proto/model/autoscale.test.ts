@@ -58,6 +58,7 @@ test('a service that could not follow the label is refused', () => {
     problemsOf('max=4,cpu=150', { task: { limits: { nanoCpus: 1e9 }, reservations: { nanoCpus: 5e8 } } }),
     '',
   );
+  assert.match(problemsOf(cpu, { labels: { 'talship.autoscale': cpu } }), /unknown label talship\.autoscale/);
   assert.match(problemsOf(cpu, { labels: { 'tallship.autoscaling': cpu } }), /unknown label tallship\.autoscaling/);
   assert.match(problemsOf(cpu, { labels: { 'tallship.autoscale.min': '2' } }), /unknown label/);
   assert.match(problemsOf(cpu, { task: { container: { labels: { [autoscaleLabel]: cpu } } } }), /container label/);

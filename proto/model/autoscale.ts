@@ -1,4 +1,5 @@
 /** The label that lets the leader set a service's replica count. `manager/autoscaler` acts on it. */
+import { closestWord } from '../base/closest-word.ts';
 import { nanosecondsPerMs, parseDuration } from '../base/duration.ts';
 import type { AutoscalePolicy } from '../gen/tallship/v1/AutoscalePolicy.ts';
 import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
@@ -51,7 +52,7 @@ const keys = new Map<string, Key>([
 
 /** The label, or a misspelling of it. */
 export function isAutoscaleLabel(key: string): boolean {
-  return /^tallship[._-]auto[._-]?sca/i.test(key);
+  return /^tallship[._-]auto[._-]?sca/i.test(key) || closestWord(key.toLowerCase(), [autoscaleLabel], 2) !== undefined;
 }
 
 /** There is no policy without the label, or if its value has a problem. */

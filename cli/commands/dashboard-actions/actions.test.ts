@@ -173,6 +173,10 @@ test('a restart says when the service goes down, and a name is never read as a f
   assert.doesNotMatch(await restart({}), /may be down/);
   assert.match(await restart({ replicas: 1 }), /may be down/);
   assert.match(await restart({ update: { parallelism: 2 } }), /all at once[^]*may be down/);
+  const node = manager.put('NODE', { description: { hostname: 'h3' }, status: { state: 'DOWN' } });
+  const { id } = manager.put('SERVICE', { spec });
+  manager.put('TASK', { serviceId: id, nodeId: node.id });
+  assert.match(await shown(actions, { action: 'restart', id }), /on h3 cannot start while that host is down/);
   assert.match(await restart({ name: 'shop_-q' }), /--project-name=shop -- -q$/);
 });
 

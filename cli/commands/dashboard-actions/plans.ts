@@ -43,7 +43,8 @@ export function scaleStep(service: Service, replicas: number): Step {
   };
 }
 
-export function restartStep(service: Service): Step {
+/** `downHosts` have tasks of the service. */
+export function restartStep(service: Service, downHosts: readonly string[]): Step {
   const { name, labels, mode, replicas, update } = service.spec;
   const stack = labels[stackLabel];
   if (optionsOf(service).schedule !== undefined)
@@ -69,6 +70,8 @@ export function restartStep(service: Service): Step {
     ],
     warnings: [
       isInterrupted && `${name} may be down until a new task has started.`,
+      downHosts.length > 0 &&
+        `A task that needs its data or its place on ${listSome(downHosts, namesMax)} cannot start while that host is down.`,
       restartNote([service.spec]),
     ].filter((one) => typeof one === 'string'),
   };

@@ -28,8 +28,18 @@ export async function prepare(context: Context, request: ActionRequest): Promise
   }
   const service = await control.getExact('SERVICE', id);
   if (service.removing) refuse(`service ${service.spec.name} is being removed`);
-  const step = action === 'restart' ? restartStep(service) : await specChange(context, service, request);
+  const step =
+    action === 'restart'
+      ? restartStep(service, await downHostsOf(context, service))
+      : await specChange(context, service, request);
   return { ...step, basis: [service.specVersion, service.stopped] };
+}
+
+async function downHostsOf(context: Context, { id }: Service): Promise<string[]> {
+  const control = await context.control();
+  const [nodes, tasks] = await Promise.all([control.list('NODE'), control.list('TASK', { serviceIds: [id] })]);
+  const used = new Set(tasks.map(({ nodeId }) => nodeId));
+  return nodes.flatMap((node) => (node.status.state === 'DOWN' && used.has(node.id) ? node.description.hostname : []));
 }
 
 /** The manager previews what the new spec means for the service's data, as it does for a deploy. */

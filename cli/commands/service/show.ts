@@ -67,7 +67,8 @@ function remarkOf({ service, counts: { crashing } }: ServiceRow): string {
   if (crashing !== undefined) return ` (${crashing} in a crash loop)`;
   const policy = optionsOf(service).autoscale;
   if (policy === undefined || service.autoscale === undefined) return '';
-  return ` (auto ${policy.min}-${policy.max}${service.autoscale.limited ? ', limited' : ''})`;
+  const state = service.spec.replicas === 0 ? ', off' : service.autoscale.limited ? ', limited' : '';
+  return ` (auto ${policy.min}-${policy.max}${state})`;
 }
 
 export function portsOf({ ports, spec }: Service): string {

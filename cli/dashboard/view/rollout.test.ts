@@ -14,5 +14,5 @@ test('a version is named by the least that tells it from the other', () => {
   assert.equal(change('updating', 'new.example/api:1', 'old.example/api:1'), 'old.example/api:1 → new.example/api:1');
   assert.equal(change('updating', 'api:1', 'api:1'), 'old spec → new spec');
   assert.equal(change('rolling back', 'api:1', 'api:1'), 'new spec → old spec');
-  assert.equal(change('updating', 'api:1'), '→ 1');
+  assert.equal(change('updating', 'api:1'), '→ api:1');
 });

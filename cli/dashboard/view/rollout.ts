@@ -21,7 +21,10 @@ export function versionName({ versions, state }: Progress, version: Version): st
     (image: string): string => image.replace(/.*\//, ''),
     (image: string): string => image,
   ];
-  const shorten = shortenings.find((one) => others.every(({ image }) => one(image) !== one(version.image)));
+  // A tag alone, such as `15`, means nothing without another beside it.
+  const shorten = shortenings
+    .slice(others.length === 0 ? 1 : 0)
+    .find((one) => others.every(({ image }) => one(image) !== one(version.image)));
   if (shorten) return shorten(version.image);
   return version.isTarget === state.startsWith('roll') ? 'old spec' : 'new spec';
 }

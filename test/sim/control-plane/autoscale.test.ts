@@ -294,6 +294,7 @@ describe('the autoscaler', { concurrency: true }, () => {
     await shop.reaches(2);
     assert.match(shop.service.autoscale?.lastChange ?? '', /^scaled from 6 to 2/);
     assert.match(await shop.ok('service scale shop_web=0'), /does not autoscale until you scale it up/);
+    assert.match(await shop.ok('service ls'), /\(auto \d+-\d+, off\)/);
     await shop.says(/^off: the service is scaled to 0/);
     assert.match(await shop.deploy('web', byCpu), /shop_web stays at 0 replicas/);
     shop.load.cpuCores = 2.3;

@@ -63,6 +63,10 @@ export interface ServiceInput {
    */
   'autoscale'?: (_tallship_v1_AutoscaleStatusInput);
   /**
+   * When `stack restart` or `start` last replaced tasks. Writing it gives the service an event with the actor.
+   */
+  'restartedAtMs'?: (number | string | Long);
+  /**
    * Set by `stack stop`: it runs no task, but keeps its spec, slots, addresses and ports.
    */
   'stopped'?: (boolean);
@@ -120,6 +124,10 @@ export interface Service {
    * Written by the autoscaler.
    */
   'autoscale'?: (_tallship_v1_AutoscaleStatus);
+  /**
+   * When `stack restart` or `start` last replaced tasks. Writing it gives the service an event with the actor.
+   */
+  'restartedAtMs'?: (number);
   /**
    * Set by `stack stop`: it runs no task, but keeps its spec, slots, addresses and ports.
    */
