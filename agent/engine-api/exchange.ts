@@ -20,7 +20,7 @@ export interface Responder {
   hijack(contentType: string): Duplex;
   /** Turns the connection into a WebSocket; absent when the client did not ask for one. */
   readonly webSocket?: () => Promise<Duplex>;
-  readonly begun: boolean;
+  hasBegun(): boolean;
 }
 
 /** One request and its response, in Docker's conventions. */
@@ -30,11 +30,15 @@ export class Exchange {
   readonly query: URLSearchParams;
   readonly headers: IncomingMessage['headers'];
   readonly body: Readable;
-  readonly #request: { readonly signal: AbortSignal };
+  readonly #signal: () => AbortSignal;
   readonly #responder: Responder;
 
   constructor(
-    request: { readonly headers: IncomingMessage['headers']; readonly body: Readable; readonly signal: AbortSignal },
+    request: {
+      readonly headers: IncomingMessage['headers'];
+      readonly body: Readable;
+      readonly signal: () => AbortSignal;
+    },
     target: {
       readonly version: string;
       readonly parameters: Readonly<Record<string, string>>;
@@ -44,7 +48,7 @@ export class Exchange {
   ) {
     this.headers = request.headers;
     this.body = guarded(request.body);
-    this.#request = request;
+    this.#signal = request.signal;
     this.version = target.version;
     this.parameters = target.parameters;
     this.query = target.query;
@@ -53,11 +57,11 @@ export class Exchange {
 
   /** Aborts when the client has gone. */
   get signal(): AbortSignal {
-    return this.#request.signal;
+    return this.#signal();
   }
 
   get begun(): boolean {
-    return this.#responder.begun;
+    return this.#responder.hasBegun();
   }
 
   /** A part of the path, such as `id`. */
@@ -214,8 +218,6 @@ export function httpResponder(response: ServerResponse): Responder {
       const isCounted = headers['content-length'] !== undefined;
       return Duplex.from({ readable: isCounted ? inputBehind(response.req) : response.req, writable: response });
     },
-    get begun() {
-      return response.headersSent;
-    },
+    hasBegun: () => response.headersSent,
   };
 }

@@ -57,7 +57,8 @@ interface Call {
   readonly headers: IncomingMessage['headers'];
   readonly body: Readable;
   readonly responder: Responder;
-  readonly signal: AbortSignal;
+  /** Not a getter: one in an object literal keeps the whole request alive until a full garbage collection. */
+  readonly signal: () => AbortSignal;
 }
 
 async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promise<void> {
@@ -77,10 +78,10 @@ async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promi
 }
 
 function fail(error: AppError, { request, responder, signal }: Call, log: ServerLog): void {
-  if (signal.aborted) return;
+  if (signal().aborted) return;
   if (error.code === 'internal') log.warn({ url: request.url, error }, 'API request failed');
   // The status has been sent, so only a broken connection can report the error.
-  if (responder.begun) request.socket.destroy();
+  if (responder.hasBegun()) request.socket.destroy();
   else sendError(responder, error);
 }
 
@@ -99,9 +100,7 @@ function plainCall(request: IncomingMessage, response: ServerResponse): Call {
     body: request,
     responder: httpResponder(response),
     // Made on demand: most requests never look at it, and aborting captures a stack trace.
-    get signal() {
-      return (signal ??= closeSignal(response));
-    },
+    signal: () => (signal ??= closeSignal(response)),
   };
 }
 
@@ -121,7 +120,7 @@ function upgradedCall(request: IncomingMessage, socket: Duplex, head: Buffer, co
   const length = Number(request.headers['content-length'] ?? 0);
   const body = Readable.from(take(socket, length));
   const responder = socketResponder(request, socket, head, common);
-  return { request, headers: request.headers, body, signal: gone.signal, responder };
+  return { request, headers: request.headers, body, signal: () => gone.signal, responder };
 }
 
 function wantsWebSocket({ headers }: IncomingMessage): boolean {
@@ -152,9 +151,7 @@ function socketResponder(request: IncomingMessage, socket: Duplex, head: Buffer,
       return begin('101 UPGRADED', { 'Content-Type': contentType, ...upgrade, ...common });
     },
     ...(wantsWebSocket(request) ? { webSocket } : {}),
-    get begun() {
-      return begun;
-    },
+    hasBegun: () => begun,
   };
 }
 
