@@ -9,7 +9,7 @@ import {
   readSaved,
   removalText,
 } from './firewall-plan.ts';
-import type { FirewallState } from './firewall-plan.ts';
+import type { FirewallState, ServiceRule } from './firewall-plan.ts';
 
 const state: FirewallState = {
   bridges: [
@@ -95,6 +95,69 @@ test('a service port goes to local tasks in equal shares, else on to a node that
       '-p tcp --dport 30001 -j DNAT --to-destination 10.255.0.2:30001',
     ],
   );
+});
+
+/** Two local tasks, three on node 2 and one on node 3. */
+const spreading: ServiceRule = {
+  protocol: 'tcp',
+  publishedPort: 8080,
+  meshPort: 30000,
+  targetPort: 80,
+  hostIp: '',
+  local: ['172.19.0.2', '172.19.0.3', 'fd02::2', 'fd02::3'],
+  remote: ['10.255.0.2', '10.255.0.3', 'fd01::2', 'fd01::3'],
+  spread: {
+    taskCounts: new Map(Object.entries({ '10.255.0.2': 3, '10.255.0.3': 1, 'fd01::2': 3, 'fd01::3': 1 })),
+    keepsSources: false,
+  },
+};
+
+const tablesOf = (family: 'ipv4' | 'ipv6', service: ServiceRule) =>
+  firewallTables(family, { ...state, ports: [], services: [service] });
+
+/** Where 60 connections go on average. `from` is an interface or a source, as the rules match it. */
+function shares(family: 'ipv4' | 'ipv6', service: ServiceRule, from = ''): Record<string, number> {
+  const result: Record<string, number> = {};
+  let left = 60;
+  for (const rule of tablesOf(family, service).flatMap(({ chains }) => chains['TS-PORTS'] ?? [])) {
+    if (/^-[is] /.test(rule) && rule.split(' ')[1] !== from) continue;
+    if (rule.endsWith('RETURN') || left === 0) break;
+    const taken = left * Number(/--probability (\S+)/.exec(rule)?.[1] ?? 1);
+    result[rule.split(' ').at(-1) ?? ''] = Math.round(taken);
+    left -= taken;
+  }
+  return result;
+}
+
+const overAll = { '172.19.0.2:80': 10, '172.19.0.3:80': 10, '10.255.0.2:30000': 30, '10.255.0.3:30000': 10 };
+const overLocal = { '172.19.0.2:80': 30, '172.19.0.3:80': 30 };
+
+test('a spread port gives every task of the cluster the same share', () => {
+  assert.deepEqual(shares('ipv4', spreading), overAll);
+  assert.deepEqual(shares('ipv4', spreading, '127.0.0.0/8'), overAll);
+  assert.deepEqual(shares('ipv6', spreading), {
+    '[fd02::2]:80': 10,
+    '[fd02::3]:80': 10,
+    '[fd01::2]:30000': 30,
+    '[fd01::3]:30000': 10,
+  });
+  assert.deepEqual(shares('ipv4', { ...spreading, local: [] }), { '10.255.0.2:30000': 45, '10.255.0.3:30000': 15 });
+  assert.deepEqual(shares('ipv4', { ...spreading, meshPort: undefined }), overLocal);
+});
+
+test('a spread port does not forward a forwarded connection', () => {
+  assert.deepEqual(shares('ipv4', spreading, 'ts-ingress'), overLocal);
+  assert.deepEqual(shares('ipv4', { ...spreading, local: [] }, 'ts-ingress'), {});
+});
+
+test('clients whose address a policy needs stay with the local tasks if forwarding could masquerade them', () => {
+  assert.ok(spreading.spread);
+  const guarded = { ...spreading, spread: { ...spreading.spread, keepsSources: true } };
+  for (const source of ['127.0.0.0/8', '172.17.0.0/16', '192.0.2.2'])
+    assert.deepEqual(shares('ipv4', guarded, source), overLocal);
+  assert.deepEqual(shares('ipv6', guarded, '2001:db8::2'), { '[fd02::2]:80': 30, '[fd02::3]:80': 30 });
+  assert.deepEqual(shares('ipv4', guarded), overAll);
+  assert.deepEqual(readPorts(firewallText(tablesOf('ipv4', guarded), []))[0]?.targets, Object.keys(overAll));
 });
 
 test('packets that do not come through the ingress pass few rules, however many nodes there are', () => {

@@ -42,6 +42,13 @@ export interface ServiceRule {
   readonly local: readonly string[];
   /** Ingress addresses of other nodes that run ready tasks, both families. */
   readonly remote: readonly string[];
+  /** Set if connections are spread over all tasks. Otherwise `remote` gets them only while `local` is empty. */
+  readonly spread?: {
+    /** The ready tasks behind each address in `remote`. */
+    readonly taskCounts: ReadonlyMap<string, number>;
+    /** Clients that forwarding could masquerade stay with the local tasks, because a policy admits them by address. */
+    readonly keepsSources: boolean;
+  };
 }
 
 export interface FirewallState {
@@ -196,9 +203,25 @@ function ingressArrivals(family: Family, { ingress, services }: FirewallState): 
   const arrivals = services.flatMap(({ protocol, meshPort, local, targetPort }) =>
     meshPort === undefined
       ? []
-      : balanced(`-i ${ingress.device} -p ${protocol} --dport ${meshPort}`, ofFamily(family, local), targetPort),
+      : balanced(`-i ${ingress.device} -p ${protocol} --dport ${meshPort}`, targetsAt(family, local, targetPort)),
   );
   return [...arrivals, `-i ${ingress.device} -j RETURN`];
+}
+
+interface Target {
+  readonly address: string;
+  readonly port: number;
+  /** Its share of the connections, relative to the other targets. */
+  readonly weight: number;
+}
+
+function targetsAt(
+  family: Family,
+  addresses: readonly string[],
+  port: number,
+  weights?: ReadonlyMap<string, number>,
+): Target[] {
+  return ofFamily(family, addresses).map((address) => ({ address, port, weight: weights?.get(address) ?? 1 }));
 }
 
 /** A published port of a container or a service, in one family. */
@@ -207,25 +230,38 @@ interface Route {
   /** Empty for every address of the host. */
   readonly hostIp: string;
   readonly port: number;
-  readonly targets: readonly string[];
-  readonly targetPort: number;
+  readonly targets: readonly Target[];
+  /** Clients in `sources` get only these targets. */
+  readonly kept?: { readonly sources: readonly string[]; readonly targets: readonly Target[] };
+}
+
+function serviceTargets(family: Family, service: ServiceRule, state: FirewallState): Pick<Route, 'targets' | 'kept'> {
+  const { meshPort, spread } = service;
+  const local = targetsAt(family, service.local, service.targetPort);
+  const remote = meshPort === undefined ? [] : targetsAt(family, service.remote, meshPort, spread?.taskCounts);
+  if (local.length === 0) return { targets: remote };
+  if (spread === undefined || state.ingress === undefined || remote.length === 0) return { targets: local };
+  const targets = [...local, ...remote];
+  if (!spread.keepsSources) return { targets };
+  const returning = state.ingress.peers
+    .filter(({ ingressAddresses }) => ingressAddresses.some((address) => spread.taskCounts.has(address)))
+    .flatMap(({ hostAddresses }) => hostAddresses);
+  return { targets, kept: { sources: ofFamily(family, [...hostLocalSubnets(state), ...returning]), targets: local } };
 }
 
 /** As with sockets, a port on one address takes precedence over the same port on all addresses. */
-function routesOf(family: Family, { ports, services }: FirewallState): Route[] {
+function routesOf(family: Family, state: FirewallState): Route[] {
+  const { ports, services } = state;
   const all: Route[] = [
     ...ports.map(({ protocol, hostIp, hostPort, containerPort, [family]: address }) => ({
       protocol,
       hostIp,
       port: hostPort,
-      targets: address === '' ? [] : [address],
-      targetPort: containerPort,
+      targets: address === '' ? [] : targetsAt(family, [address], containerPort),
     })),
-    ...services.map(({ protocol, hostIp, publishedPort: port, targetPort, meshPort, local, remote }) => {
-      const targets = ofFamily(family, local);
-      return targets.length > 0 || meshPort === undefined
-        ? { protocol, hostIp, port, targets, targetPort }
-        : { protocol, hostIp, port, targets: ofFamily(family, remote), targetPort: meshPort };
+    ...services.map((service) => {
+      const { protocol, hostIp, publishedPort: port } = service;
+      return { protocol, hostIp, port, ...serviceTargets(family, service, state) };
     }),
   ];
   return all
@@ -239,22 +275,22 @@ function publishedRules(family: Family, state: FirewallState): string[] {
   const portMatch = ({ protocol, port }: Route): string => `-p ${protocol} --dport ${port}`;
   const onAll = new Set(routes.filter(({ hostIp }) => hostIp === '').map(portMatch));
   return routes.flatMap((route) => {
-    const { hostIp, targets, targetPort } = route;
-    if (hostIp === '') return balanced(portMatch(route), targets, targetPort);
-    const match = `-d ${hostIp} ${portMatch(route)}`;
+    const { hostIp, targets, kept } = route;
+    const match = hostIp === '' ? portMatch(route) : `-d ${hostIp} ${portMatch(route)}`;
     // Without a target, its clients must not fall through to another one.
-    return targets.length === 0 && onAll.has(portMatch(route))
-      ? [`${match} -j RETURN`]
-      : balanced(match, targets, targetPort);
+    if (hostIp !== '' && targets.length === 0 && onAll.has(portMatch(route))) return [`${match} -j RETURN`];
+    const exceptions = kept?.sources.flatMap((source) => balanced(`-s ${source} ${match}`, kept.targets)) ?? [];
+    return [...exceptions, ...balanced(match, targets)];
   });
 }
 
-/** The first rule takes 1/n of the new connections, the second 1/(n-1) of the rest, and so on. */
-function balanced(match: string, addresses: readonly string[], targetPort: number): string[] {
-  return addresses.map((address, index) => {
-    const left = addresses.length - index;
-    const share = left === 1 ? '' : ` -m statistic --mode random --probability ${(1 / left).toFixed(8)}`;
-    return `${match}${share} -j DNAT --to-destination ${target(address, targetPort)}`;
+/** Each rule takes its target's share of the new connections that the rules before it have left. */
+function balanced(match: string, targets: readonly Target[]): string[] {
+  let left = targets.reduce((sum, { weight }) => sum + weight, 0);
+  return targets.map(({ address, port, weight }) => {
+    const share = left === weight ? '' : ` -m statistic --mode random --probability ${(weight / left).toFixed(8)}`;
+    left -= weight;
+    return `${match}${share} -j DNAT --to-destination ${target(address, port)}`;
   });
 }
 
@@ -277,11 +313,15 @@ function leaveRules(family: Family, { bridges, ingress }: FirewallState): string
 }
 
 /** Not MASQUERADE, whose connections the kernel drops when the interface is re-created, as it is to turn encryption on or off. */
-function meshSourceRules(family: Family, { ingress, bridges }: FirewallState): string[] {
-  if (ingress === undefined) return [];
-  const subnets = bridges.flatMap((bridge) => (bridge.masquerade && !bridge.internal ? bridge.subnets : []));
-  const local = ofFamily(family, ['127.0.0.0/8', ...subnets]).map((subnet) => `-s ${subnet} -j TS-SNAT`);
-  return local.concat(...ingress.peers.map(returningRules[family]));
+function meshSourceRules(family: Family, state: FirewallState): string[] {
+  if (state.ingress === undefined) return [];
+  const local = ofFamily(family, hostLocalSubnets(state)).map((subnet) => `-s ${subnet} -j TS-SNAT`);
+  return local.concat(...state.ingress.peers.map(returningRules[family]));
+}
+
+/** The sources that mean nothing on another node. */
+function hostLocalSubnets({ bridges }: FirewallState): string[] {
+  return ['127.0.0.0/8', ...bridges.flatMap((bridge) => (bridge.masquerade && !bridge.internal ? bridge.subnets : []))];
 }
 
 /**
@@ -398,11 +438,11 @@ export function readSaved(family: Family, text: string): SavedRules {
   return { counts, missingHooks, dropsForwarded: text.includes('\n:FORWARD DROP') };
 }
 
-/** Parses the published ports from the output of `iptables-save`, without the rules for forwarded connections. */
+/** Parses the published ports from the output of `iptables-save`, without the rules for forwarded connections or for some sources. */
 export function readPorts(saved: string): ObservedPort[] {
   const ports = new Map<string, ObservedPort>();
   for (const line of saved.split('\n')) {
-    if (!line.startsWith('-A TS-PORTS ') || line.includes(' -i ')) continue;
+    if (!line.startsWith('-A TS-PORTS ') || / -[is] /.test(line)) continue;
     const value = (option: string): string => new RegExp(` ${option} (\\S+)`).exec(line)?.[1] ?? '';
     const [protocol, hostIp, port] = [value('-p'), value('-d').replace(/\/(32|128)$/, ''), value('--dport')];
     const target = value('--to-destination');

@@ -156,8 +156,8 @@ export class Firewall {
     const own = new Set(Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address)));
     await deleteConntrackEntries(this.#netlink, ({ destination, port, replySource, replySourcePort }) => {
       if (!changed.has(port) || !(own.has(destination) || destination.startsWith('127.'))) return false;
-      const route = findDatagramRoute(after, destination, port);
-      return route?.targetPort !== replySourcePort || !route.targets.map(canonical).includes(replySource);
+      const { targets = [] } = findDatagramRoute(after, destination, port) ?? {};
+      return !targets.some((target) => target.port === replySourcePort && canonical(target.address) === replySource);
     });
   }
 
