@@ -273,6 +273,7 @@ function serviceRules(
     .flatMap((id) => peersById(model.cluster.peers).get(id) ?? [])
     .flatMap(({ network }) => ingressAddresses(network));
   const meshPortOf = meshPorts(model.cluster.published);
+  const spread = spreadOf(service, model.cluster);
   return service.ports.map((port) => ({
     protocol: port.protocol === 'UDP' ? 'udp' : 'tcp',
     publishedPort: port.publishedPort,
@@ -282,5 +283,16 @@ function serviceRules(
     hostIp: port.hostIp === model.cluster.self?.network.vtepAddress ? localVtepOf(model.cluster) : port.hostIp,
     local: local.sort(),
     remote: remote.sort(),
+    ...(spread && { spread }),
   }));
+}
+
+function spreadOf({ nodeIds, spread }: PublishedService, { peers }: Cluster): ServiceRule['spread'] {
+  if (spread === undefined) return undefined;
+  const counts = nodeIds.flatMap((id, at) => {
+    const peer = peersById(peers).get(id);
+    const addresses = peer === undefined ? [] : ingressAddresses(peer.network);
+    return addresses.map((address) => [address, spread.taskCounts[at] ?? 1] as const);
+  });
+  return { taskCounts: new Map(counts), keepsSources: spread.keepsSources };
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { once, type EventEmitter } from 'node:events';
 import { Socket, createServer } from 'node:net';
 import { after, before, test } from 'node:test';
 import type { Network } from '../../proto/gen/tallship/v1/Network.ts';
@@ -243,6 +243,84 @@ test('every host answers on a published port, and the task sees the client’s o
     assert.match(await ask(lab.client, `10.77.${number}.2`, 8080), /^(one|two) 10\.77\.9\.2$/);
     assert.match(await ask(lab.client, `fd77:${number}::2`, 8080), /^(one|two) fd77:9::2$/);
   }
+});
+
+const publishEverywhere = (service: PublishedService): Promise<unknown> =>
+  Promise.all(lab.hosts.map((each) => each.call('applyPublished', [service])));
+const evenly = { taskCounts: [1, 1], keepsSources: false };
+
+/** The distinct answers to 40 connections. Two equal targets both appear in all but one of 500 billion runs. */
+async function answersOf(from: string, address: string): Promise<string[]> {
+  const answers = new Set<string>();
+  for (let count = 0; count < 40; count++) answers.add(await ask(from, address, 8080));
+  return [...answers].toSorted();
+}
+
+test('a host with a task shares a spread port with the others, and forwards nothing twice', async (t) => {
+  t.after(() => publishEverywhere(published));
+  assert.deepEqual(await answersOf(lab.client, '10.77.1.2'), ['one 10.77.9.2']);
+  await publishEverywhere({ ...published, spread: evenly });
+  assert.deepEqual(await answersOf(lab.client, '10.77.1.2'), ['one 10.77.9.2', 'two 10.77.9.2']);
+  assert.deepEqual(await answersOf(lab.client, 'fd77:1::2'), ['one fd77:9::2', 'two fd77:9::2']);
+  assert.deepEqual(await answersOf(host(1).namespace, '10.77.1.2'), ['one 10.77.1.2', 'two 10.77.1.2']);
+  assert.deepEqual(await answersOf(host(2).namespace, '10.77.1.2'), ['one 10.77.2.2', 'two 10.255.0.1']);
+  for (const [from, address] of [
+    [host(1).namespace, '127.0.0.1'],
+    [box(1), '10.77.1.2'],
+  ] as const)
+    assert.match((await answersOf(from, address)).join(), /^one \S+,two 10\.255\.0\.1$/);
+  // Host 2 still spreads its own clients, but not those from host 3.
+  await host(3).call('applyPublished', [{ ...published, nodeIds: ['node2'] }]);
+  assert.deepEqual(await answersOf(lab.client, '10.77.3.2'), ['two 10.77.9.2']);
+  assert.deepEqual(await answersOf(lab.client, 'fd77:3::2'), ['two fd77:9::2']);
+});
+
+test('a spread port weights the other hosts by their tasks', async (t) => {
+  t.after(() => publishEverywhere(published));
+  await publishEverywhere({ ...published, spread: { ...evenly, taskCounts: [1, 3] } });
+  for (const number of [1, 3])
+    for (const program of ['iptables-save', 'ip6tables-save']) {
+      const { stdout } = await runOrThrow(program, ['-t', 'nat'], { networkNamespace: host(number).namespace });
+      assert.match(stdout, /--probability 0\.250* -j DNAT .*\n.* 8080 -j DNAT \S+ (10\.255\.0\.2|\[fd99::2\]):8080/);
+    }
+});
+
+test('TCP and UDP flows of a spread port stay with their tasks, and a drained host gets no new ones', async (t) => {
+  t.after(() => publishEverywhere(published));
+  const ports = (['TCP', 'UDP'] as const).map(
+    (protocol) => ({ protocol, publishedPort: 8085, targetPort: 85, mode: 'INGRESS', name: '', hostIp: '' }) as const,
+  );
+  const service = { ...published, ports: [...published.ports, ...ports], spread: evenly };
+  const descriptorIn = (namespace: string, port: number): number =>
+    openSocket({ namespace, protocol: 'tcp', address: '0.0.0.0', port }).descriptor;
+  for (const number of [1, 2]) {
+    const udp = await lab.datagrams(box(number), 85);
+    udp.on('message', (_, from) => udp.send(`${number}`, from.port, from.address));
+    const tcp = createServer((socket) => socket.on('data', () => socket.write(`${number}`)));
+    tcp.listen({ fd: descriptorIn(box(number), 85) });
+    t.after(() => void tcp.close());
+  }
+  await publishEverywhere(service);
+  const flows = Array.from({ length: 32 });
+  const senders = await Promise.all(flows.map(() => lab.datagrams(lab.client)));
+  const connections = flows.map(() => new Socket({ fd: descriptorIn(lab.client, 0), readable: true, writable: true }));
+  t.after(() => connections.forEach((each) => each.end()));
+  await Promise.all(connections.map((each) => once(each.connect(8085, '10.77.1.2'), 'connect')));
+  const reply = async (socket: EventEmitter, event: string): Promise<string> =>
+    String((await once(socket, event, { signal: AbortSignal.timeout(20_000) }))[0]);
+  const round = async (): Promise<{ tcp: string[]; udp: string[] }> => {
+    for (const each of connections) each.write('?');
+    const tcp = await Promise.all(connections.map((each) => reply(each, 'data')));
+    for (const each of senders) each.send('?', 8085, '10.77.1.2');
+    return { tcp, udp: await Promise.all(senders.map((each) => reply(each, 'message'))) };
+  };
+  const first = await round();
+  for (const answers of [first.tcp, first.udp]) assert.deepEqual(new Set(answers), new Set(['1', '2']));
+  await publishEverywhere({ ...service, spread: { ...evenly, taskCounts: [1, 2] } });
+  assert.deepEqual(await round(), first);
+  await publishEverywhere({ ...service, nodeIds: ['node1'], spread: { ...evenly, taskCounts: [1] } });
+  assert.deepEqual(await round(), { tcp: first.tcp, udp: flows.map(() => '1') });
+  assert.deepEqual(await answersOf(lab.client, '10.77.1.2'), ['one 10.77.9.2']);
 });
 
 test('one port on several host addresses reaches each address’s own target, on every host', async (t) => {

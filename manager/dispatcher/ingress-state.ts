@@ -58,7 +58,7 @@ export class IngressState {
     return [...ids].filter((id) => this.nodes.set('nodes', id, describeNode(view.get('NODE', id), view))).length > 0;
   }
 
-  /** Returns the task's service if its set of serving nodes has changed. */
+  /** Returns the task's service if its set of serving nodes has changed, or a count by which nodes spread its connections. */
   #updateTask(id: string, task: Task | undefined, view: View): string | undefined {
     const before = this.#serving.get(id);
     const now = task && placementOf(task, view.get('NODE', task.nodeId));
@@ -67,7 +67,9 @@ export class IngressState {
     else this.#serving.set(id, now);
     const hasLeft = before !== undefined && this.#count(before, -1);
     const hasJoined = now !== undefined && this.#count(now, 1);
-    return hasLeft || hasJoined ? (now ?? before)?.serviceId : undefined;
+    const serviceId = (now ?? before)?.serviceId ?? '';
+    const isSpread = view.get('SERVICE', serviceId)?.options?.autoscale !== undefined;
+    return hasLeft || hasJoined || isSpread ? serviceId : undefined;
   }
 
   /** Returns whether the node started or stopped serving. */
@@ -87,7 +89,12 @@ export class IngressState {
     if (service === undefined || service.removing || ports.length === 0) return undefined;
     const counts = this.#counts.healthy.get(id) ?? this.#counts.fallback.get(id);
     const nodeIds = [...(counts?.keys() ?? [])].toSorted();
-    return { serviceId: id, name: service.spec.name, ports, nodeIds };
+    const { autoscale, policy } = service.options ?? {};
+    const spread = autoscale && {
+      taskCounts: nodeIds.map((nodeId) => counts?.get(nodeId) ?? 0),
+      keepsSources: policy?.allowFrom?.rules.some(({ kind }) => kind === 'PEER_SUBNET') === true,
+    };
+    return { serviceId: id, name: service.spec.name, ports, nodeIds, ...(spread && { spread }) };
   }
 }
 

@@ -202,6 +202,7 @@ import type * as PlannedVolume_ from './tallship/v1/PlannedVolume.ts';
 import type * as Platform_ from './tallship/v1/Platform.ts';
 import type * as PolicyRule_ from './tallship/v1/PolicyRule.ts';
 import type * as PolicyRules_ from './tallship/v1/PolicyRules.ts';
+import type * as PortSpread_ from './tallship/v1/PortSpread.ts';
 import type * as Problem_ from './tallship/v1/Problem.ts';
 import type * as ProjectSource_ from './tallship/v1/ProjectSource.ts';
 import type * as PromoteVolumeRequest_ from './tallship/v1/PromoteVolumeRequest.ts';
@@ -547,6 +548,7 @@ export interface MessageTypes {
   Platform: { input: Platform_.PlatformInput; output: Platform_.Platform };
   PolicyRule: { input: PolicyRule_.PolicyRuleInput; output: PolicyRule_.PolicyRule };
   PolicyRules: { input: PolicyRules_.PolicyRulesInput; output: PolicyRules_.PolicyRules };
+  PortSpread: { input: PortSpread_.PortSpreadInput; output: PortSpread_.PortSpread };
   Problem: { input: Problem_.ProblemInput; output: Problem_.Problem };
   ProjectSource: { input: ProjectSource_.ProjectSourceInput; output: ProjectSource_.ProjectSource };
   PromoteVolumeRequest: { input: PromoteVolumeRequest_.PromoteVolumeRequestInput; output: PromoteVolumeRequest_.PromoteVolumeRequest };

@@ -22,7 +22,9 @@ async function findProblems(context: Context, sandboxes: readonly SandboxRecord[
   const { model } = context;
   const published = datagramRoutes(firewallState(model.host()));
   const targetsOf: TargetsOf = (address, port) =>
-    model.uplinks.addresses.includes(address) ? findDatagramRoute(published, address, port)?.targets : undefined;
+    model.uplinks.addresses.includes(address)
+      ? findDatagramRoute(published, address, port)?.targets.map((target) => target.address)
+      : undefined;
   const found = await Promise.all([
     duplicatesOf(context, model.localVtep),
     published.size === 0 ? [] : staleFlows(targetsOf),

@@ -331,6 +331,29 @@ test("a node's address in the routing mesh is admitted where that node and the t
   assert.deepEqual(await outcomes('10.77.2.2/32'), [refused, refused]);
 });
 
+test('a spread port admits and refuses the same clients, whichever task they reach', async (t) => {
+  const ports = [
+    { protocol: 'TCP', targetPort: 80, publishedPort: 8080, mode: 'INGRESS', name: '', hostIp: '' } as const,
+  ];
+  const publish = (change: object): Promise<unknown> =>
+    Promise.all(
+      lab.hosts.map((each) =>
+        each.call('applyPublished', [{ serviceId: 'db', name: 'db', nodeIds: ['node1'], ports, ...change }]),
+      ),
+    );
+  t.after(() => Promise.all([publish({}), host(2).call('serve', far.id, undefined)]));
+  await host(2).call('serve', far.id, 'db');
+  await publish({ nodeIds: ['node1', 'node2'], spread: { taskCounts: [1, 1], keepsSources: true } });
+  const policy = testPolicy({ from: ['10.77.9.0/24', '127.0.0.0/8', '10.77.2.2/32'] });
+  await spread({ db: policy, far: policy });
+  for (let round = 0; round < 16; round++) {
+    assert.equal(await tryPort(lab.client, host(1).address, 8080), 'open');
+    assert.equal(await tryPort(host(1).namespace, '127.0.0.1', 8080), 'open');
+    assert.equal(await tryPort(host(2).namespace, host(1).address, 8080), 'open');
+    assert.equal(await tryPort(lab.client, 'fd77:1::2', 8080), refused);
+  }
+});
+
 test('an open connection survives the first policy', async (t) => {
   await spread({});
   const server = createServer((socket) => socket.on('error', () => undefined).pipe(socket));

@@ -2,6 +2,7 @@
 // Original file: dispatcher.proto
 
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
+import type { PortSpreadInput as _tallship_v1_PortSpreadInput, PortSpread as _tallship_v1_PortSpread } from '../../tallship/v1/PortSpread.ts';
 
 export interface PublishedServiceInput {
   'serviceId'?: (string);
@@ -14,6 +15,10 @@ export interface PublishedServiceInput {
    * Nodes that run a ready task, each once.
    */
   'nodeIds'?: (string)[];
+  /**
+   * Set for an autoscaled service: a node spreads connections over all its tasks, instead of preferring its own.
+   */
+  'spread'?: (_tallship_v1_PortSpreadInput);
 }
 
 export interface PublishedService {
@@ -27,4 +32,8 @@ export interface PublishedService {
    * Nodes that run a ready task, each once.
    */
   'nodeIds': (string)[];
+  /**
+   * Set for an autoscaled service: a node spreads connections over all its tasks, instead of preferring its own.
+   */
+  'spread'?: (_tallship_v1_PortSpread);
 }
