@@ -129,7 +129,7 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
         await inHome(system, `client tsctl context create far ssh://${sshHost}; client tsctl context use far`);
     }
     const results = new Results(systems);
-    if (wants('commands')) await measureCommands(systems, results, countOption(given, 'rounds', 4));
+    if (wants('commands')) await measureCommands(systems, results, countOption(given, 'rounds', 3));
     if (wants('edit')) await measureEdits(systems, results, given);
     results.print();
   });
