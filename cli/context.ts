@@ -126,13 +126,17 @@ export class Context {
   async #openControl(): Promise<Control> {
     const { manager, managerSocket } = settingsOf(this.io);
     const actor = this.#actor ?? actorOf(this.io, this.target);
-    const { Control } = await import('./client/control.ts');
-    if (!this.isRemote && (manager !== undefined || !isDenied(managerSocket))) return new Control(this.io, actor);
+    const load = async (): Promise<typeof Control> => (await import('./client/control.ts')).Control;
+    if (!this.isRemote && (manager !== undefined || !isDenied(managerSocket)))
+      return new (await load())(this.io, actor);
     const { openRelay } = await import('./client/remote/relay.ts');
     const remote = await this.#openRemote();
-    const relay = await openRelay(() => remote.dialManager());
+    const opening = openRelay(() => remote.dialManager());
+    // Loading gRPC blocks this process, so it happens while ssh waits for the host.
+    await Promise.race([opening, remote.sshStarted]);
+    const [Client, relay] = await Promise.all([load(), opening]);
     const failover = await this.#openFailover();
-    return new Control(
+    return new Client(
       this.io,
       actor,
       relay,

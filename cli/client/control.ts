@@ -25,6 +25,7 @@ import { ifFound } from '../base/if-found.ts';
 import { note, type Io } from '../base/io.ts';
 import { requireUpgraded } from '../legacy/change-gate.ts';
 import { isLeaderless, isUnexplained } from '../legacy/reasons.ts';
+import { objectOfKind } from './object-of-kind.ts';
 import type { Relay } from './remote/relay.ts';
 import { isTransient, retry } from './retry.ts';
 import { hasManager, lockReasonOf, settingsOf, type Settings } from './settings.ts';
@@ -202,12 +203,6 @@ export class Control {
 
 const lostMajority =
   "The managers have no quorum. If this host's address changed, run `tsctl cluster move`. If a majority of managers is permanently lost, run `tsctl cluster recover` on a remaining one.";
-
-export function objectOfKind<K extends KnownKind>(kind: K, stored: StoredObject): ObjectOfKind[K] {
-  const object = stored[fieldOfKind[kind]];
-  if (object === undefined) throw new AppError('internal', `the manager's response contains no ${fieldOfKind[kind]}`);
-  return object as ObjectOfKind[K];
-}
 
 function destinationOf(settings: Settings): ConnectOptions {
   if (settings.manager !== undefined) {

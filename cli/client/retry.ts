@@ -1,7 +1,6 @@
 import { backoffMs, type BackoffOptions } from '../../proto/base/backoff.ts';
 import { sleep, systemClock } from '../../proto/base/clock.ts';
-import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import { UntrustedError } from '../../proto/rpc/status.ts';
+import { AppError, toAppError, UntrustedError } from '../../proto/rpc/error.ts';
 
 /** An election takes about a second; after this long something else is wrong. */
 export const waitLimitMs = 30_000;

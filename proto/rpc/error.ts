@@ -66,3 +66,11 @@ export function toAppError(error: unknown): AppError {
   if (error instanceof AppError) return error;
   return new AppError('internal', error instanceof Error ? error.message : String(error), error);
 }
+
+/** The server's certificate was rejected. Retrying does not help. */
+export class UntrustedError extends AppError {
+  constructor(reason: string) {
+    const now = new Date().toISOString();
+    super('unavailable', `the manager is not trusted: ${reason}; check this host's clock, which reads ${now}`);
+  }
+}

@@ -1,5 +1,5 @@
 export { connect, type CallOptions, type Client, type ClientDuplex, type ConnectOptions, type Sink } from './client.ts';
-export { AppError, errorCodes, toAppError, type ErrorCode } from './error.ts';
+export { AppError, errorCodes, toAppError, UntrustedError, type ErrorCode } from './error.ts';
 export { identityOf, serverName, type Credentials, type Identity } from './identity.ts';
 export { TlsListener } from './listener.ts';
 export { decode, encode, type ServiceName } from './protocol.ts';
@@ -11,4 +11,4 @@ export {
   type Implementations,
   type RpcServer,
 } from './server.ts';
-export { leaderKey, NotLeaderError, UntrustedError } from './status.ts';
+export { leaderKey, NotLeaderError } from './status.ts';

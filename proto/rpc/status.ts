@@ -1,5 +1,13 @@
 import { Metadata, type ServiceError, type StatusObject } from '@grpc/grpc-js';
-import { AppError, errorCodes, isErrorReason, reasonHeader, toAppError, type ErrorCode } from './error.ts';
+import {
+  AppError,
+  errorCodes,
+  isErrorReason,
+  reasonHeader,
+  toAppError,
+  UntrustedError,
+  type ErrorCode,
+} from './error.ts';
 
 const codeKey = 'ts-code';
 /** Metadata entry by which a manager that does not lead names the one that does (`host:port`). */
@@ -39,14 +47,6 @@ export class NotLeaderError extends AppError {
   constructor(message: string, leader?: string) {
     super('noLeader', message);
     this.leader = leader;
-  }
-}
-
-/** The server's certificate was rejected. Retrying does not help. */
-export class UntrustedError extends AppError {
-  constructor(reason: string) {
-    const now = new Date().toISOString();
-    super('unavailable', `the manager is not trusted: ${reason}; check this host's clock, which reads ${now}`);
   }
 }
 

@@ -1,6 +1,7 @@
 import { Duplex } from 'node:stream';
 import type { TunnelFrame } from '../gen/tallship/v1/TunnelFrame.ts';
-import { AppError, type Client } from './index.ts';
+import type { Client } from './client.ts';
+import { AppError } from './error.ts';
 import { withBypass, type BypassHost } from './tunnel-bypass.ts';
 
 /** Larger frames would delay other calls on the same connection. */

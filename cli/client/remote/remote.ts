@@ -31,6 +31,7 @@ export class Remote {
   readonly #endpoints: readonly Endpoint[];
   readonly #clusterIds = new Map<Endpoint, string>();
   readonly #closing = new AbortController();
+  readonly #sshStarted = Promise.withResolvers<void>();
   readonly #links = new Map<Endpoint, Promise<Link>>();
   /** Position of the endpoint that answered last. */
   #position = 0;
@@ -50,6 +51,11 @@ export class Remote {
   get clusterId(): string {
     const endpoint = this.#endpoints[this.#position];
     return (endpoint && this.#clusterIds.get(endpoint)) ?? '';
+  }
+
+  /** Resolves when a login is first under way, which is never for other endpoints. */
+  get sshStarted(): Promise<void> {
+    return this.#sshStarted.promise;
   }
 
   /** Connects to a manager. A second call means that the first one failed, so it starts with the next endpoint. */
@@ -158,7 +164,8 @@ export class Remote {
     const { credential } = this.#target;
     const { sshOptions = [] } = this.#routing?.routes.find((route) => route.endpoint === endpoint) ?? this.#target;
     if (endpoint.kind === 'unix') return openSocketLink(endpoint.path, signal);
-    if (endpoint.kind === 'ssh') return openSshLink(endpoint, sshOptions, { env: this.#io.env, signal });
+    if (endpoint.kind === 'ssh')
+      return openSshLink(endpoint, sshOptions, { env: this.#io.env, signal }, this.#sshStarted.resolve);
     if (credential === undefined) throw new AppError('invalid', 'a credential is required');
     return openTlsLink(endpoint, credential, signal, (root) => saveRotatedRoot(this.#io, this.#target, root));
   }

@@ -23,10 +23,13 @@ export async function openSshLink(
   endpoint: SshEndpoint,
   given: readonly string[],
   io: Pick<Io, 'env' | 'signal'>,
+  onStart: () => void,
 ): Promise<Link> {
   const configuration = readSshConfiguration(io, endpoint, given);
   const socket = await findControlSocket(io, endpoint, given, configuration);
   const options = addTimeouts(given, await configuration);
+  // ssh is spawned below, before whatever waits for this can run.
+  onStart();
   const argumentsWith = (sharing: readonly string[]): string[] =>
     sshArguments(endpoint, remoteCommand, ['-T', ...sharing, ...options]);
   if (socket !== undefined)

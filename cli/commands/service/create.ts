@@ -1,8 +1,9 @@
 import { Command, Option } from 'commander';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, serviceModes, type Service } from '../../../proto/model/index.ts';
-import { AppError } from '../../../proto/rpc/index.ts';
-import { objectOfKind, type Control } from '../../client/control.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Control } from '../../client/control.ts';
+import { objectOfKind } from '../../client/object-of-kind.ts';
 import { withDefaults } from '../../client/defaults.ts';
 import { parseDuration } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';

@@ -4,7 +4,8 @@ import { isEqual, isGlobal, optionsOf, type Service } from '../../../proto/model
 import { manualScaleNote } from '../../../proto/model/kept-scale.ts';
 import { isSpecChanged } from '../../../proto/model/up-to-date.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { objectOfKind, type Control } from '../../client/control.ts';
+import type { Control } from '../../client/control.ts';
+import { objectOfKind } from '../../client/object-of-kind.ts';
 import { withNames } from '../../../proto/model/stack.ts';
 import { parseCount } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';

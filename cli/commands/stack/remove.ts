@@ -3,7 +3,7 @@ import type { KnownKind } from '../../../proto/model/index.ts';
 import { fieldOfKind } from '../../../proto/model/index.ts';
 import { oneOffLabel } from '../../../proto/model/service-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
-import { AppError } from '../../../proto/rpc/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { watchLive } from '../../client/live.ts';
 import type { Context } from '../../context.ts';

@@ -1,6 +1,7 @@
 import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '../../../proto/model/telemetry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { objectOfKind, type Control } from '../../client/control.ts';
+import type { Control } from '../../client/control.ts';
+import { objectOfKind } from '../../client/object-of-kind.ts';
 import { watchLive, type Live } from '../../client/live.ts';
 import type { Context } from '../../context.ts';
 import { explainTelemetryError } from '../../legacy/managers.ts';
