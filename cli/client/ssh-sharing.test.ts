@@ -37,7 +37,7 @@ test('a directory that others can enter, a link or a file is not used', () => {
   }
 });
 
-test('/tmp stands in for a runtime directory that is missing, open, too long, or has characters that ssh expands', () => {
+test('/tmp replaces a runtime directory that is missing, open, too long, or has characters that ssh expands', () => {
   const open = newRuntime();
   chmodSync(open, 0o755);
   for (const runtime of [undefined, join(root, 'missing'), open, newRuntime('x'.repeat(50)), newRuntime('%h ')])

@@ -73,8 +73,8 @@ function clientsOf(topology: Topology, { from, to, address, entry = '' }: ProbeP
   const isLoopback = address.startsWith('127.');
   const isHostLocal = from.host === entry && (isLoopback || from.containerId !== '');
   if (entry !== to?.host && (isHostLocal || from.host === to?.host)) {
-    const standsFor = [advertised(entry), advertised(to?.host)];
-    return inFamily(hostNamed(topology, entry)?.ingressAddresses).map((one) => ({ ...one, standsFor }));
+    const sharedBy = [advertised(entry), advertised(to?.host)];
+    return inFamily(hostNamed(topology, entry)?.ingressAddresses).map((one) => ({ ...one, sharedBy }));
   }
   const { addresses = [], containers = [], networks = [] } = hostNamed(topology, from.host) ?? {};
   if (!isHostLocal) return inFamily([advertised(from.host), ...addresses]);
@@ -105,7 +105,7 @@ function rulingOf(
 }
 
 function missingRules(connection: PolicyConnection, check: PolicyCheck): PolicyRule[] {
-  const each = connection.source.standsFor?.map((address) => ({ ...connection, source: { address } })) ?? [connection];
+  const each = connection.source.sharedBy?.map((address) => ({ ...connection, source: { address } })) ?? [connection];
   return each.filter((one) => judgeConnection(one).outcome !== 'allowed').map((one) => missingRule(one, check));
 }
 

@@ -12,7 +12,7 @@ import { clusterVersion, type Transaction } from '../store/index.ts';
 import { followProjectData, keepProjectData } from '../volumes/index.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 import { problemsOfReloadLabel, reloadTasks } from './reload-tasks.ts';
-import type { References } from './resolve.ts';
+import type { References } from './references.ts';
 
 /** Drivers whose containers cannot be reached from the outside by ports of the host. */
 const unpublishable = ['macvlan', 'host', 'none'];

@@ -8,7 +8,7 @@ import { readOnlyFloatingIps } from './floating-ips.ts';
 import { intercept } from './intercept.ts';
 import { readOnlyNotifications } from './notifications.ts';
 import { readOnlyControl } from './read-only.ts';
-import { find } from './resolve.ts';
+import { find } from '../../proto/rpc/find.ts';
 
 export interface ClientAccessOptions {
   readonly certificates: Implementation<'Certificates'>;

@@ -22,7 +22,7 @@ import { intercept } from './intercept.ts';
 import { ListPages } from './list-pages.ts';
 import { checkChanges, checkDeploy } from './plan-deploy.ts';
 import { present } from './present.ts';
-import { find } from './resolve.ts';
+import { find } from '../../proto/rpc/find.ts';
 import { listRevisions, recordRevision } from './stack-history.ts';
 import { restoreRevision } from './stack-restore.ts';
 import { serveSync } from './sync.ts';

@@ -6,7 +6,7 @@ import type { Store } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { callByName, intercept } from './intercept.ts';
 import type { LeaderClient } from './leader-client.ts';
-import { find } from './resolve.ts';
+import { find } from '../../proto/rpc/find.ts';
 
 type FloatingIps = Implementation<'FloatingIps'>;
 

@@ -15,7 +15,7 @@ import { createMemoryStore, type Store } from '../store/index.ts';
 import { planChanges } from './change.ts';
 import { parseChange } from './object-change.ts';
 import { checkChanges, checkDeploy, type CheckOptions } from './plan-deploy.ts';
-import { find } from './resolve.ts';
+import { find } from '../../proto/rpc/find.ts';
 
 const labels = { [stackLabel]: 's' };
 const status = {} as RaftStatus;

@@ -18,7 +18,7 @@ import { checkIngressHosts } from './ingress-hosts.ts';
 import { lostPolicyWarnings, policyWarnings } from './network-policy.ts';
 import { parseChange, type AnyObjectChange } from './object-change.ts';
 import { rehearse, rehearseChanges } from './rehearse.ts';
-import { find } from './resolve.ts';
+import { find } from '../../proto/rpc/find.ts';
 import { revisionsOf, servicesOfStack } from './stack-history.ts';
 import type { OpenTunnel } from './tunnel.ts';
 

@@ -8,7 +8,7 @@ import type { RaftStatus } from '../raft/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
 import { planChanges } from './change.ts';
 import { parseChange } from './object-change.ts';
-import { find } from './resolve.ts';
+import { find } from '../../proto/rpc/find.ts';
 
 let store: Store;
 beforeEach(() => {

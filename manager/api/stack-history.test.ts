@@ -6,7 +6,7 @@ import { stackLabel } from '../../proto/model/stack.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { createMemoryStore, retainedContainers, type Store } from '../store/index.ts';
-import { find } from './resolve.ts';
+import { find } from '../../proto/rpc/find.ts';
 import { listRevisions, recordRevision } from './stack-history.ts';
 import { restoreRevision } from './stack-restore.ts';
 

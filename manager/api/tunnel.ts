@@ -3,7 +3,7 @@ import { AppError, type Duplex } from '../../proto/rpc/index.ts';
 import { newSecret } from '../../proto/rpc/tunnel-bypass-socket.ts';
 import { readRoots } from '../ca/index.ts';
 import type { Store } from '../store/index.ts';
-import { find } from './resolve.ts';
+import { find } from '../../proto/rpc/find.ts';
 
 type Frames = Duplex<TunnelFrame, TunnelFrameInput>;
 

@@ -1,7 +1,7 @@
 import type { ObjectOfKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
-import type { Named } from './resolve.ts';
+import type { Named } from './references.ts';
 
 /** Throws with the names of the services that use the object, unless the same transaction removes them. */
 export function refuseUsed<K extends Named>(tx: Transaction, kind: K, object: ObjectOfKind[K]): void {

@@ -6,7 +6,7 @@ import type { Store } from '../store/index.ts';
 import { applyPromoteRequest } from '../volumes/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import type { LeaderClient } from './leader-client.ts';
-import { find } from './resolve.ts';
+import { find } from '../../proto/rpc/find.ts';
 
 export function volumeReplication(store: Store, leader: LeaderClient): Implementation<'VolumeReplication'> {
   return {

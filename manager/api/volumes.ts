@@ -20,7 +20,7 @@ import {
   moveStatusOf,
 } from '../volumes/index.ts';
 import { updateVolumeLabels } from '../volumes/settings/index.ts';
-import { find } from './resolve.ts';
+import { find } from '../../proto/rpc/find.ts';
 
 export async function planVolumes(store: Store, { stack, services, dryRun }: PlanVolumesRequest): Promise<VolumePlan> {
   const preview = new DataPreview(store.view(), services);

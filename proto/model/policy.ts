@@ -26,7 +26,7 @@ export interface PolicyParty {
    * If `address` is a node's in the routing mesh: the advertised addresses of that node and of the task's. The mesh gives it to the
    * connections of both, so it is admitted where both are.
    */
-  readonly standsFor?: readonly string[] | undefined;
+  readonly sharedBy?: readonly string[] | undefined;
   /** The ingress proxy, which every service admits. It connects only to those that have a domain. */
   readonly isProxy?: boolean;
 }
@@ -77,7 +77,7 @@ function check(connection: PolicyConnection, direction: PolicyDirection): Policy
   if (rules === undefined) return [];
   const ruleFor = (party: PolicyParty): PolicyRule | undefined =>
     rules.find((one) => coversPort(one, connection) && matchesPeer(one, party, connection.isOverlay));
-  const ofNodes = peer.standsFor?.map((address) => ruleFor({ address })) ?? [];
+  const ofNodes = peer.sharedBy?.map((address) => ruleFor({ address })) ?? [];
   const rule = ruleFor(peer) ?? (ofNodes.includes(undefined) ? undefined : ofNodes[0]);
   const refusal = policy?.audit ? 'audited' : 'denied';
   return [{ service, direction, outcome: rule === undefined ? refusal : 'allowed', rule, rules }];

@@ -82,7 +82,7 @@ function judgingTable(guards: readonly Guard[], enforced: readonly Guard[], node
   return table;
 }
 
-/** Admits each peer's address in the routing mesh to the ports that both it and this node may use; see `PolicyParty.standsFor`. */
+/** Admits each peer's address in the routing mesh to the ports that both it and this node may use; see `PolicyParty.sharedBy`. */
 function meshRules(rules: readonly PolicyRule[], { self, peers }: Nodes): PolicyRule[] {
   const admitting = (address = ''): PolicyRule[] =>
     rules.filter((rule) => rule.kind === 'PEER_SUBNET' && matchesPeer(rule, { address }, false));

@@ -9,7 +9,7 @@ import type { Flow, FlowPeer, NodeReport } from '../../../proto/model/telemetry.
 export interface Connection extends Pick<Flow, 'source' | 'destination' | 'protocol' | 'port' | 'via'> {
   readonly isOverlay: boolean;
   /** Of the source. */
-  readonly standsFor?: PolicyParty['standsFor'];
+  readonly sharedBy?: PolicyParty['sharedBy'];
   connections: number;
   lastSeenMs: number;
   wasAnswered: boolean;
@@ -103,7 +103,7 @@ export function withMeshClients(connection: Connection, nodes: ReadonlyMap<strin
   return {
     ...connection,
     source: { ...source, name },
-    standsFor: [entry, own].map(({ network }) => network.vtepAddress),
+    sharedBy: [entry, own].map(({ network }) => network.vtepAddress),
   };
 }
 
@@ -112,10 +112,10 @@ export function judgeRecorded(connection: Connection, specs: ReadonlyMap<string,
     const spec = specs.get(service);
     return spec === undefined ? { service, address } : partyOfService({ spec }, address);
   };
-  const { source, destination, standsFor } = connection;
+  const { source, destination, sharedBy } = connection;
   return judgeConnection({
     ...connection,
-    source: { ...partyOf(source), standsFor },
+    source: { ...partyOf(source), sharedBy },
     destination: partyOf(destination),
   });
 }

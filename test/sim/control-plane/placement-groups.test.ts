@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { find } from '../../../manager/api/resolve.ts';
+import { find } from '../../../proto/rpc/find.ts';
 import { select } from '../../../proto/rpc/select.ts';
 import { planVolumes } from '../../../manager/api/volumes.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';

@@ -3,8 +3,6 @@ import { find } from '../../proto/rpc/find.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
 
-export { find, nameOf } from '../../proto/rpc/find.ts';
-
 export type Named = 'NETWORK' | 'SECRET' | 'CONFIG';
 
 /** Turns references inside specs into ids, also those to objects that the same transaction makes. */
