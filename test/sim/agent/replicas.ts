@@ -136,7 +136,7 @@ export class FakePool {
   }
 }
 
-/** Stands in for the agents' steps of replication, which need btrfs. A step on a host that is cut off never returns. */
+/** Simulates the agents' steps of replication, which need btrfs. A step on a host that is cut off never returns. */
 export class FakeReplicas {
   /** Runs before a step. It may throw, or hold the step back. */
   beforeStep: ((step: ReplicationStep, host: SimulatedHost) => unknown) | undefined;
