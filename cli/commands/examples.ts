@@ -84,7 +84,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'https://shop.example.org',
   ],
   'network check': ['--outbound example.com:443'],
-  'network policy suggest': ['shop > policy.yaml', '--audit --since 2h shop'],
+  'network policy suggest': ['shop', '--audit --since 2h shop'],
   events: ['--filter type=node', '--local --since 10m'],
   run: ['--rm -it alpine sh', '-d --name web -p 8080:80 nginx'],
   exec: ['-it web sh'],

@@ -20,7 +20,9 @@ test('a restore gives a replicated volume a higher generation, and its standby t
   const seen = Promise.withResolvers<void>();
   data.sim.replicas.beforeStep = ({ type }) => type === 'convert' && seen.promise;
   const { code, err } = await cluster.tsctl('data', {
-    onOutput: (text) => void (text.includes('preparing volume') && seen.resolve()),
+    onOutput(text) {
+      if (text.includes('preparing volume')) seen.resolve();
+    },
   });
   assert.match(err, /preparing volume data for copies/);
   assert.deepEqual([code, data.record().pooledNodeId, data.nodesOf('db')], [0, 'node1', [1]]);
