@@ -3,7 +3,10 @@ import { run } from '../../deploy/lab/run.ts';
 
 const project = resolve(import.meta.dirname, '../..');
 
-/** Bundles a commit in an empty directory, and returns the directory of its programs. */
+/**
+ * Bundles a commit in an empty directory, and returns the directory of its programs. It uses this checkout's modules, so `package.json`
+ * keeps those that only a release needs: `elkjs` for `dd273dc`.
+ */
 export async function buildRelease(commit: string, directory: string): Promise<string> {
   const build = 'git -C "$1" archive "$2" | tar -x; ln -s "$1/node_modules" .; node_modules/.bin/node deploy/bundle.ts';
   await run('env', ['-C', directory, 'sh', '-ec', build, 'sh', project, commit]);
