@@ -9,6 +9,7 @@ import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedServ
 import { openSocket, runOrThrow } from '../host/index.ts';
 import { TestLab, ask, eventually, resolve } from './testing/lab.ts';
 import type { TestHost } from './testing/lab.ts';
+import { testNode } from './testing/policies.ts';
 import type { Sandbox, SandboxRequest } from './types.ts';
 
 /*
@@ -20,19 +21,7 @@ const lab = new TestLab();
 const boxes: Sandbox[] = [];
 let version = 1;
 
-const nodes = [1, 2, 3].map((number) => ({
-  nodeId: `node${number}`,
-  hostname: `host${number}`,
-  addresses: [`10.77.${number}.2`, `fd77:${number}::2`],
-  network: {
-    number,
-    vtepAddress: `10.77.${number}.2`,
-    ingressIpv4: `10.255.0.${number}`,
-    ingressIpv6: `fd99::${number}`,
-    vtepPort: 0,
-    ingressMac: `02:99:00:00:00:0${number}`,
-  },
-}));
+const nodes = [1, 2, 3].map(testNode);
 
 const network: Network = {
   id: 'net1',
