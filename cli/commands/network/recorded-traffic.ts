@@ -16,7 +16,7 @@ export interface Connection extends Pick<Flow, 'source' | 'destination' | 'proto
   wasRefused: boolean;
 }
 
-/** A busy published port has any number of clients. Beyond this, new outside addresses are added up without their address. */
+/** Bounds memory on a busy published port. Beyond this, further external clients are counted together, without their addresses. */
 const connectionsMax = 100_000;
 /** An ICMPv6 error quotes the whole SYN, or a datagram up to the minimum MTU. */
 const refusalBytesMax = { tcp: 128, other: 1280 };

@@ -72,7 +72,7 @@ async function eachReport(
   }
 }
 
-/** A published port has any number of outside clients, and a node several addresses. */
+/** Merges all external clients into one row, and all addresses of a node into another. */
 function clientOf(peer: FlowPeer): FlowPeer {
   if (peer.kind === 'external') return { ...peer, address: '', name: 'external' };
   return peer.kind === 'node' && peer.name !== '' ? { ...peer, address: '' } : peer;
