@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { closeSync, mkdirSync, writeFileSync, writeSync } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { createPipe, prepareCgroupMove, spawnProcess, streamOf } from '../host/index.ts';
@@ -9,7 +9,15 @@ import type { Context } from './context.ts';
 import { specText } from './bundle.ts';
 import { readExitCode } from './exits.ts';
 import { monitorEnd } from './liveness.ts';
-import { commonArgs, environment, firstLine, parseMessage, runtimeMessage, shellExitCode } from './monitor.ts';
+import {
+  commonArgs,
+  environment,
+  firstLine,
+  parseMessage,
+  removeMonitorDirectory,
+  runtimeMessage,
+  shellExitCode,
+} from './monitor.ts';
 import { buildProcess } from './oci/build-spec.ts';
 import type { OciProcess } from './oci/spec.ts';
 import type { Exec, ExecConfig, ProcessStreams } from './port.ts';
@@ -99,7 +107,7 @@ export async function runExec(context: Context, session: ExecSession): Promise<P
     return streams;
   } catch (error) {
     session.end(126);
-    await rm(directory, { recursive: true, force: true });
+    await removeMonitorDirectory(directory);
     throw error;
   }
 }
@@ -197,7 +205,7 @@ async function follow(
   exitCode ??= (await exitCodeInFile(context, session, directory)) ?? 255;
   session.end(exitCode, failure);
   context.events.emit(session.entry.container, 'exec_die', { execID: session.id, exitCode: String(exitCode) });
-  await rm(directory, { recursive: true, force: true }).catch(() => undefined);
+  await removeMonitorDirectory(directory).catch(() => undefined);
 }
 
 /** conmon 2.0.25 closes its pipe before it reports the exit code. It still writes the exit file, just before it ends. */

@@ -1,4 +1,5 @@
 import { closeSync, constants, openSync, rmSync, unlinkSync, writeSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { createPipe, Descriptor, runOrThrow, spawnProcess, streamOf } from '../host/index.ts';
@@ -160,4 +161,12 @@ export async function runOciCommand({ runtime, runtimeArgs }: Tools, ...args: re
 export function shellExitCode(message: string): number | undefined {
   if (/not found|no such file/i.test(message)) return 127;
   return /permission denied|is a directory/i.test(message) ? 126 : undefined;
+}
+
+/**
+ * conmon writes its last files after it has reported an exit, and that of an exec can outlive the container. A file that appears during
+ * the removal fails it with ENOTEMPTY, so it is repeated.
+ */
+export function removeMonitorDirectory(directory: string): Promise<void> {
+  return rm(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 10 });
 }

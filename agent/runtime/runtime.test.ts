@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { after, before, test } from 'node:test';
@@ -39,6 +39,23 @@ if (inOwnMounts(import.meta.filename)) {
     await runtime.remove(container.id);
     assert.equal((await run('find', [host.directory, '-name', `*${container.id}*`])).stdout, '');
     assert.throws(() => runtime.get(container.id), codeIs('notFound'));
+  });
+
+  test('a removal succeeds although the conmon of an exec writes its exit file meanwhile', async () => {
+    const { container } = await runToEnd(runtime, { command: ['true'] });
+    const directory = join(host.directory, 'run/bundles', container.id, 'execs/last');
+    mkdirSync(directory, { recursive: true });
+    for (let index = 0; index < 100; index++) writeFileSync(join(directory, String(index)), '');
+    const watcher = watch(directory, () => {
+      watcher.close();
+      try {
+        writeFileSync(join(directory, 'exit'), '0');
+      } catch {
+        // The directory is already gone.
+      }
+    });
+    await runtime.remove(container.id);
+    assert.ok(!existsSync(directory));
   });
 
   test('a start that the kernel refuses leaves no control group', async () => {

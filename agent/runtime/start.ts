@@ -12,7 +12,7 @@ import { timestamp } from './context.ts';
 import { removeCgroups } from './cgroups.ts';
 import { dropMounts } from './held-mounts.ts';
 import type { Context } from './context.ts';
-import { deleteContainer, launchContainer, shellExitCode, startProcess } from './monitor.ts';
+import { deleteContainer, launchContainer, removeMonitorDirectory, shellExitCode, startProcess } from './monitor.ts';
 import { buildSpec } from './oci/build-spec.ts';
 import { capabilityNames } from './oci/capabilities.ts';
 import type { OciSpec } from './oci/spec.ts';
@@ -232,7 +232,7 @@ export async function removeBundle(context: Context, id: string): Promise<void> 
   const bundle = context.paths.bundle(id);
   await dropMounts(context, id);
   await removeSecretFiles(join(bundle, 'files'));
-  await rm(bundle, { recursive: true, force: true });
+  await removeMonitorDirectory(bundle);
 }
 
 async function failStart(context: Context, entry: ContainerEntry, error: unknown): Promise<void> {
