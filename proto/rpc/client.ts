@@ -3,7 +3,8 @@ import * as grpc from '@grpc/grpc-js';
 import type { ServiceTypes } from '../gen/index.ts';
 import { protocolKey, protocolVersion } from '../model/format.ts';
 import { actorHeader } from './actor.ts';
-import { callDirectly, responseOf, type DirectCall } from './direct-client.ts';
+import { callDirectly, responseOf, type DirectCall, type DirectTarget } from './direct-client.ts';
+import { DirectPool } from './direct-pool.ts';
 import { AppError } from './error.ts';
 import { flowWindowBytes } from './flow-window.ts';
 import { serverName, type Credentials } from './identity.ts';
@@ -22,6 +23,7 @@ import { writeTo } from './write.ts';
 
 export interface CallOptions {
   readonly signal?: AbortSignal;
+  /** Direct streams have no time limit. */
   readonly timeoutMs?: number;
   readonly metadata?: Readonly<Record<string, string>>;
 }
@@ -82,20 +84,23 @@ function channelCredentials({ credentials, root }: ConnectOptions): grpc.Channel
 /** Connects on the first call, and reconnects after a failure. */
 export function connect<Name extends ServiceName>(service: Name, options: ConnectOptions): Client<Name> {
   let client: grpc.Client | undefined;
-  let isClosed = false;
+  const closed = new AbortController();
   // Costs milliseconds, and direct calls do not need it.
   const open = (): grpc.Client => {
     client ??= createClient(options);
-    if (isClosed) client.close();
+    if (closed.signal.aborted) client.close();
     return client;
   };
   const methods = Object.entries(serviceDefinition(service)).map(([name, method]) => {
     const plain = name.slice(0, 1).toLowerCase() + name.slice(1);
     const isDirect = method.direct === 'always' || (method.direct === 'optional' && options.isDirect === true);
-    return [plain, isDirect ? directCallerOf(method, options) : callerOf(open, method, options)] as const;
+    return [
+      plain,
+      isDirect ? directCallerOf(method, options, closed.signal) : callerOf(open, method, options),
+    ] as const;
   });
   const close = (): void => {
-    isClosed = true;
+    closed.abort(new AppError('cancelled', 'the client is closed'));
     client?.close();
   };
   return { ...Object.fromEntries(methods), close } as unknown as Client<Name>;
@@ -120,16 +125,34 @@ function createClient(options: ConnectOptions): grpc.Client {
 
 type Call = { cancel(): void };
 
-function directCallerOf(method: Method, { address, credentials }: ConnectOptions) {
-  return ({ signal }: CallOptions = {}): DirectCall & { readonly answer?: Promise<object> } => {
-    if (credentials === undefined) throw new AppError('unauthenticated', `${method.path} requires a certificate`);
-    const call = callDirectly(method, { address, credentials, signal });
-    if (method.responseStream) return call;
-    const answer = responseOf(call);
-    // Avoid an unhandled rejection if the response is never awaited.
-    answer.catch(() => undefined);
-    return { ...call, answer };
+function directCallerOf(method: Method, { address, credentials, actor }: ConnectOptions, closed: AbortSignal) {
+  const targetOf = ({ signal, metadata }: CallOptions = {}): DirectTarget => {
+    closed.throwIfAborted();
+    if (credentials === undefined && !address.startsWith('unix:'))
+      throw new AppError('unauthenticated', `${method.path} requires a certificate`);
+    return { address, credentials, signal, metadata: { ...actorHeader(actor?.() ?? ''), ...metadata } };
   };
+  if (method.requestStream) {
+    return (options?: CallOptions): DirectCall & { readonly answer?: Promise<object> } => {
+      const call = callDirectly(method, targetOf(options));
+      if (method.responseStream) return call;
+      const answer = responseOf(call);
+      // Avoid an unhandled rejection if the response is never awaited.
+      answer.catch(() => undefined);
+      return { ...call, answer };
+    };
+  }
+  if (method.responseStream) {
+    return (request: object, options?: CallOptions): DirectCall => {
+      const call = callDirectly(method, targetOf(options));
+      // The responses report why a call has failed.
+      call.write(request).catch(() => undefined);
+      return call;
+    };
+  }
+  const pool = new DirectPool(method);
+  closed.addEventListener('abort', () => pool.close());
+  return async (request: object, options?: CallOptions) => pool.call(request, targetOf(options), options?.timeoutMs);
 }
 
 function callerOf(client: () => grpc.Client, method: Method, { actor }: ConnectOptions): (...args: never[]) => unknown {

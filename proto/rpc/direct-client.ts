@@ -1,6 +1,7 @@
+import { connect as connectPlain, type Socket } from 'node:net';
 import { connect } from 'node:tls';
-import { directProtocol, keepAlive, splitAddress } from './direct.ts';
-import { decodeFailure, encodeFrame, FrameReader } from './direct-frames.ts';
+import { directProtocol, endpointOf, keepAlive, splitAddress } from './direct.ts';
+import { decodeFailure, encodeFrame, encodeOpening, FrameReader } from './direct-frames.ts';
 import { AppError } from './error.ts';
 import { secureContextOf, serverName, type Credentials } from './identity.ts';
 import { Messages } from './messages.ts';
@@ -9,7 +10,9 @@ import { writeTo } from './write.ts';
 
 export interface DirectTarget {
   readonly address: string;
-  readonly credentials: Credentials;
+  /** Absent: plain text on a unix socket. */
+  readonly credentials: Credentials | undefined;
+  readonly metadata: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -18,17 +21,24 @@ export interface DirectCall extends AsyncIterable<object, undefined> {
   /** Resolves when there is room for more. */
   write(message: object): Promise<void>;
   end(): void;
-  cancel(): void;
+  cancel(reason?: AppError): void;
+  isOpen(): boolean;
 }
 
-/** Starts a direct call (`direct.ts`). Writes are buffered until the connection is established. */
-export function callDirectly(method: Method, { address, credentials, signal }: DirectTarget): DirectCall {
-  const socket = connect({
+function dial({ address, credentials }: DirectTarget): Socket {
+  if (credentials === undefined) return connectPlain(endpointOf(address));
+  return connect({
     ...splitAddress(address),
     ...secureContextOf(credentials),
     servername: serverName,
     ALPNProtocols: [directProtocol],
   });
+}
+
+/** Starts a direct call (`direct.ts`). Writes are buffered until the connection is established. */
+export function callDirectly(method: Method, target: DirectTarget): DirectCall {
+  const { signal } = target;
+  const socket = dial(target);
   keepAlive(socket);
   const frames = new FrameReader(messageBytesMax);
   const ended = new AbortController();
@@ -46,7 +56,7 @@ export function callDirectly(method: Method, { address, credentials, signal }: D
       for (const { kind, bytes } of frames.read(chunk)) {
         if (kind !== 'message') return finish(kind === 'end' ? undefined : decodeFailure(bytes));
         responses.put(method.responseDeserialize(bytes));
-        if (!method.responseStream) return finish();
+        if (method.requestStream && !method.responseStream) return finish();
       }
     } catch (error) {
       finish(new AppError('unavailable', 'malformed response', error));
@@ -58,11 +68,12 @@ export function callDirectly(method: Method, { address, credentials, signal }: D
     finish(new AppError('unavailable', 'the connection was closed'));
   });
 
-  socket.write(encodeFrame('method', Buffer.from(method.path)));
+  socket.write(encodeOpening(method.path, target.metadata));
   if (signal?.aborted === true) cancel();
   return {
     [Symbol.asyncIterator]: () => responses,
-    cancel,
+    cancel: (reason) => (reason === undefined ? cancel() : finish(reason)),
+    isOpen: () => socket.writable,
     write: async (message) =>
       writeTo<Buffer>(socket, encodeFrame('message', method.requestSerialize(message)), ended.signal),
     end: () => {

@@ -7,7 +7,7 @@ import { fromServiceError, toStatus } from './status.ts';
 const kinds = ['method', 'message', 'end', 'failure'] as const;
 
 /**
- * `method`: what is called, the caller's first frame. `message`: a request or a response. `end`: the sender has no
+ * `method`: what is called (`encodeOpening`), the caller's first frame. `message`: a request or a response. `end`: the sender has no
  * more messages. `failure`: the call's error, as JSON with gRPC's code, details and metadata.
  */
 export type FrameKind = (typeof kinds)[number];
@@ -43,6 +43,23 @@ export function frameChunks([first = Buffer.alloc(0), ...others]: readonly Uint8
   return [start, ...others];
 }
 
+/** The method's path and, if there is metadata, a space and that as JSON. */
+export function encodeOpening(path: string, metadata: Readonly<Record<string, string>>): Buffer {
+  const text = Object.keys(metadata).length === 0 ? path : `${path} ${JSON.stringify(metadata)}`;
+  return encodeFrame('method', Buffer.from(text));
+}
+
+export function decodeOpening(bytes: Buffer): { readonly path: string; readonly metadata: Metadata } {
+  const [path = '', ...json] = bytes.toString().split(' ');
+  return { path, metadata: metadataOf(JSON.parse(json.join(' ') || '{}') as Record<string, string>) };
+}
+
+function metadataOf(entries: Readonly<Record<string, string>>): Metadata {
+  const metadata = new Metadata();
+  for (const [key, value] of Object.entries(entries)) metadata.set(key, value);
+  return metadata;
+}
+
 export function encodeFailure(error: unknown): Buffer {
   const { code, details, metadata } = toStatus(error);
   return encodeFrame('failure', Buffer.from(JSON.stringify({ code, details, metadata: metadata.getMap() })));
@@ -51,9 +68,7 @@ export function encodeFailure(error: unknown): Buffer {
 export function decodeFailure(bytes: Buffer): AppError {
   type Failure = Pick<ServiceError, 'code' | 'details'> & { readonly metadata?: Record<string, string> };
   const { code, details, metadata: entries = {} } = JSON.parse(bytes.toString()) as Failure;
-  const metadata = new Metadata();
-  for (const [key, value] of Object.entries(entries)) metadata.set(key, value);
-  return fromServiceError(Object.assign(new Error(details), { code, details, metadata }));
+  return fromServiceError(Object.assign(new Error(details), { code, details, metadata: metadataOf(entries) }));
 }
 
 /** Reassembles frames from the chunks of a connection. */

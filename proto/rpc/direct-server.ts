@@ -1,6 +1,7 @@
-import type { TLSSocket } from 'node:tls';
+import type { Socket } from 'node:net';
+import type { Metadata } from '@grpc/grpc-js';
 import { keepAlive } from './direct.ts';
-import { encodeFailure, encodeFrame, frameChunks, FrameReader, type Frame } from './direct-frames.ts';
+import { decodeOpening, encodeFailure, encodeFrame, frameChunks, FrameReader, type Frame } from './direct-frames.ts';
 import { AppError } from './error.ts';
 import { Messages } from './messages.ts';
 import type { Method } from './protocol.ts';
@@ -8,20 +9,44 @@ import { writeTo } from './write.ts';
 
 export interface DirectService {
   readonly method: Method;
-  /** Resolves with the response, unless the method writes a stream of them. `signal` is aborted when the call ends. */
-  handle(
-    stream: AsyncIterable<object> & { write(response: object): Promise<void> },
-    signal: AbortSignal,
-  ): Promise<object>;
+  /** The method's handler. `signal` is aborted when the connection ends. */
+  handle(input: object, signal: AbortSignal): unknown;
+  /** Sees every error that a handler sends. */
+  onError(error: unknown): void;
+}
+
+type Stream = AsyncIterable<object> & { write(response: object): Promise<void> };
+
+/** Resolves with the last frame. */
+async function run(service: DirectService, stream: Stream, signal: AbortSignal): Promise<Buffer> {
+  const { requestStream, responseStream, responseSerialize } = service.method;
+  const end = encodeFrame('end', Buffer.alloc(0));
+  if (requestStream) {
+    const answer = await service.handle(stream, signal);
+    return responseStream ? end : encodeFrame('message', responseSerialize(answer as object));
+  }
+  for await (const request of stream) {
+    const result = await service.handle(request, signal);
+    if (responseStream) {
+      for await (const response of result as AsyncIterable<object>) await stream.write(response);
+      break;
+    }
+    await stream.write(result as object);
+  }
+  return end;
 }
 
 /** Limits until the caller has named its method. */
-const opening = { bytesMax: 256, timeoutMs: 10_000 };
+const opening = { bytesMax: 2048, timeoutMs: 10_000 };
 /** Time for the caller to read the status before the connection is destroyed. */
 const lingerMs = 1000;
 
-/** Serves the one direct call of a connection. An error of `find` is sent to the caller. */
-export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectService, requestBytesMax: number): void {
+/** Serves the one method of a direct connection. An error of `find` is sent to the caller. */
+export function serveDirectly(
+  socket: Socket,
+  find: (path: string, metadata: Metadata) => DirectService,
+  requestBytesMax: number,
+): void {
   const requests = new Messages(socket);
   const frames = new FrameReader(opening.bytesMax);
   const ended = new AbortController();
@@ -44,23 +69,22 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
     ended.abort(new AppError('cancelled', 'the call has ended'));
     setTimeout(() => socket.destroy(), lingerMs).unref();
   };
-  const begin = (found: DirectService): void => {
+  const begin = (bytes: Buffer): void => {
+    const { path, metadata } = decodeOpening(bytes);
+    const found = find(path, metadata);
     service = found;
     frames.bytesMax = requestBytesMax;
     clearTimeout(openingTimer);
-    const { responseStream, responseSerialize, responseChunks } = found.method;
+    const { responseChunks } = found.method;
     const write = async (response: object): Promise<void> =>
       writeTo(sink, frameChunks(responseChunks(response)), ended.signal);
-    found.handle({ [Symbol.asyncIterator]: () => requests, write }, ended.signal).then(
-      (answer) =>
-        finish(
-          responseStream ? encodeFrame('end', Buffer.alloc(0)) : encodeFrame('message', responseSerialize(answer)),
-        ),
-      (error: unknown) => finish(encodeFailure(error)),
-    );
+    run(found, { [Symbol.asyncIterator]: () => requests, write }, ended.signal).then(finish, (error: unknown) => {
+      found.onError(error);
+      finish(encodeFailure(error));
+    });
   };
   const take = ({ kind, bytes }: Frame): void => {
-    if (service === undefined && kind === 'method') begin(find(bytes.toString()));
+    if (service === undefined && kind === 'method') begin(bytes);
     else if (service !== undefined && kind === 'message') requests.put(service.method.requestDeserialize(bytes));
     else if (service !== undefined && kind === 'end') requests.end();
     else throw new RangeError(`unexpected frame of type ${kind}`);
@@ -76,7 +100,7 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
   };
 
   keepAlive(socket);
-  socket.on('data', read);
+  socket.on('data', read).resume();
   socket.on('error', () => undefined);
   socket.on('close', () => {
     const error = new AppError('cancelled', 'the client disconnected');

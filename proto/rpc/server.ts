@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
@@ -10,6 +11,7 @@ import { widenFlowWindow } from './flow-window.ts';
 import { toGrpcHandler, type AnyCall } from './grpc-handler.ts';
 import { type Identity, identityOf } from './identity.ts';
 import type { TlsListener } from './listener.ts';
+import { LocalListener } from './local-listener.ts';
 import { messagesOf } from './messages.ts';
 import {
   messageBytesMax,
@@ -162,14 +164,15 @@ export async function serve(options: ServerOptions): Promise<RpcServer> {
 }
 
 async function serveLocally(options: ServerOptions): Promise<RpcServer> {
-  const server = createServer(handlersOf(options.services), options);
-  const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync(options.address, grpc.ServerCredentials.createInsecure(), (error, bound) =>
-      error === null ? resolve(bound) : reject(error),
-    );
-  });
+  const handlers = handlersOf(options.services);
+  const server = createServer(handlers, options);
+  const connections = server.createConnectionInjector(grpc.ServerCredentials.createInsecure());
   widenFlowWindow(server);
-  return { port, stop: (graceMs) => stop([server], undefined, graceMs) };
+  const listener = new LocalListener();
+  const port = await listener.listen(options.address, (socket, isDirect) =>
+    isDirect ? acceptDirect(socket, 'local', handlers, options) : connections.injectConnection(socket),
+  );
+  return { port, stop: (graceMs) => stop([server], listener, graceMs) };
 }
 
 async function serveRemotely(options: ServerOptions, listener: TlsListener): Promise<RpcServer> {
@@ -181,11 +184,10 @@ async function serveRemotely(options: ServerOptions, listener: TlsListener): Pro
     if (caller !== 'anonymous') widenFlowWindow(server);
     return { caller, server, connections };
   });
-  const direct = handlers.filter(({ method }) => method.direct !== undefined);
   const port = await listener.listen(options.address, (socket) => {
     const raw = socket.authorized ? socket.getPeerCertificate().raw : undefined;
     const peer = raw && identityOf(raw);
-    if (socket.alpnProtocol === directProtocol) return acceptDirect(socket, peer, direct, options);
+    if (socket.alpnProtocol === directProtocol) return acceptDirect(socket, peer, handlers, options);
     const unsigned: Buffer | undefined = socket.authorized ? undefined : socket.getPeerCertificate()?.raw;
     const client = unsigned && options.admitClient?.(unsigned);
     if (client !== undefined) return serveClient(socket, client, options);
@@ -249,42 +251,42 @@ function handlersOf(services: Implementations): readonly Handler[] {
   });
 }
 
-async function stop(servers: readonly grpc.Server[], listener?: TlsListener, graceMs = 1000): Promise<void> {
+async function stop(
+  servers: readonly grpc.Server[],
+  listener: TlsListener | LocalListener,
+  graceMs = 1000,
+): Promise<void> {
   const { promise: graceEnded, resolve } = Promise.withResolvers<void>();
   const timer = setTimeout(() => {
     for (const server of servers) server.forceShutdown();
-    listener?.cutOff();
+    listener.cutOff();
     // grpc-js never reports the end of a connection that was about to break.
     resolve();
   }, graceMs);
   const ends = servers.map((server) => promisify(server.tryShutdown.bind(server))());
-  await Promise.all([Promise.race([Promise.all(ends), graceEnded]), listener?.close()]);
+  await Promise.all([Promise.race([Promise.all(ends), graceEnded]), listener.close()]);
   clearTimeout(timer);
 }
 
 function acceptDirect(
-  socket: TLSSocket,
-  peer: Identity | undefined,
+  socket: Socket,
+  peer: CallContext['peer'],
   handlers: readonly Handler[],
   options: ServerOptions,
 ): void {
-  const address = `${socket.remoteAddress}:${socket.remotePort}`;
-  const find = (path: string): DirectService => {
-    const refusal = findRefusal(path, peer);
+  const address = peer === 'local' ? 'unknown' : `${socket.remoteAddress}:${socket.remotePort}`;
+  const find = (path: string, metadata: grpc.Metadata): DirectService => {
+    const refusal = peer === 'local' ? undefined : findRefusal(path, peer);
     if (refusal !== undefined) throw refusal;
-    const found = handlers.find(({ method }) => method.path === path);
+    const found = handlers.find(({ method }) => method.path === path && method.direct !== undefined);
     if (found === undefined) throw new AppError('unsupported', `unknown method ${path}`);
-    const handle: DirectService['handle'] = async (requests, signal) => {
-      try {
-        return (await found.handle(requests, { peer, signal, metadata: new grpc.Metadata(), address })) as object;
-      } catch (error) {
-        report(path, error, options);
-        throw error;
-      }
+    return {
+      method: found.method,
+      handle: (input, signal) => found.handle(input, { peer, signal, metadata, address }),
+      onError: (error) => report(path, error, options),
     };
-    return { method: found.method, handle };
   };
-  serveDirectly(socket, find, peer?.role === 'worker' ? workerMessageBytesMax : messageBytesMax);
+  serveDirectly(socket, find, peer !== 'local' && peer?.role === 'worker' ? workerMessageBytesMax : messageBytesMax);
 }
 
 function report(path: string, error: unknown, { onError }: ServerOptions): void {

@@ -71,6 +71,8 @@ export class Cluster {
     if (this.member.role !== 'manager') throw new AppError('unavailable', refusals.worker);
     this.#client ??= connect('Control', {
       address: `unix:${this.#options.managerSocket}`,
+      // The agent starts its manager, so both have the same version.
+      isDirect: true,
       actor: () => currentActor() || `docker-api@${hostname()}`,
     });
     return this.#client;

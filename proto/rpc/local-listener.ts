@@ -1,0 +1,37 @@
+import { once } from 'node:events';
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { endpointOf } from './direct.ts';
+
+/** HTTP/2 clients speak first, with `PRI * HTTP/2.0`. No direct frame starts with this byte. */
+const http2FirstByte = 0x50;
+
+/** The socket on which a server takes connections without TLS, for gRPC and for direct calls. */
+export class LocalListener {
+  readonly #server: Server = createServer();
+  readonly #sockets = new Set<Socket>();
+
+  /** Gives the port, or 0 for a unix socket; rejects when the address is taken. */
+  async listen(address: string, onConnection: (socket: Socket, isDirect: boolean) => void): Promise<number> {
+    this.#server.on('connection', (socket) => {
+      this.#sockets.add(socket);
+      socket.on('error', () => undefined).once('close', () => this.#sockets.delete(socket));
+      socket.once('data', (first: Buffer) => {
+        socket.pause().unshift(first);
+        onConnection(socket, first[0] !== http2FirstByte);
+      });
+    });
+    await once(this.#server.listen(endpointOf(address)), 'listening');
+    return (this.#server.address() as Partial<AddressInfo>).port ?? 0;
+  }
+
+  /** Takes no more connections; resolves when the last one has gone. */
+  async close(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#server.close(() => resolve());
+    });
+  }
+
+  cutOff(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+}
