@@ -25,5 +25,16 @@ it('every version of a sorted map keeps its content while later edits split and 
     assert.deepEqual([...actual.values()], valuesOf(''));
     for (const prefix of ['1', '25', '9']) assert.deepEqual([...actual.startingWith(prefix)], valuesOf(prefix));
     for (const key of keys) assert.equal(actual.get(key), expected.get(key));
+    const edit = Symbol('small');
+    const edited = { actual: actual.set('7', -1, edit).delete('300', edit), expected: new Map(expected).set('7', -1) };
+    edited.expected.delete('300');
+    for (const other of [...versions, edited]) {
+      assert.deepEqual(other.actual.changesSince(actual), {
+        changed: keys
+          .filter((key) => other.expected.get(key) !== expected.get(key))
+          .flatMap((key) => other.expected.get(key) ?? []),
+        goneKeys: keys.filter((key) => expected.has(key) && !other.expected.has(key)),
+      });
+    }
   }
 });

@@ -82,6 +82,19 @@ export class SortedMap<V> {
     }
   }
 
+  /** Values are compared by identity. Only the leaves that the maps do not share are read. */
+  changesSince(before: SortedMap<V>): { changed: V[]; goneKeys: string[] } {
+    if (before === this) return { changed: [], goneKeys: [] };
+    const [old, present] = [new Set(before.#leaves), new Set(this.#leaves)];
+    const changed = this.#leaves
+      .filter((leaf) => !old.has(leaf))
+      .flatMap(({ keys, values }) => values.filter((value, at) => before.get(keys[at] ?? '') !== value));
+    const goneKeys = before.#leaves
+      .filter((leaf) => !present.has(leaf))
+      .flatMap(({ keys }) => keys.filter((key) => this.get(key) === undefined));
+    return { changed, goneKeys };
+  }
+
   #leafOf(key: string): number {
     const at = firstNotBelow(this.#bounds, key);
     return this.#bounds[at] === key ? at + 1 : at;

@@ -53,6 +53,13 @@ export class View {
     return this.tables[kind];
   }
 
+  /** What differs from the view that gave this `stamp` for the kind; without one, everything. */
+  changesSince<K extends StoredKind>(kind: K, stamp?: object): { changed: ObjectOfKind[K][]; goneIds: string[] } {
+    const before = (stamp as Table<K> | undefined) ?? emptyTable(kind);
+    const { changed, goneKeys } = this.#table(kind).byId.changesSince(before.byId);
+    return { changed, goneIds: goneKeys };
+  }
+
   /** Objects whose ids begin so: users write the first characters only. */
   withIdPrefix<K extends StoredKind>(kind: K, prefix: string): ObjectOfKind[K][] {
     return [...this.#table(kind).byId.startingWith(prefix)];
