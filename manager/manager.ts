@@ -41,7 +41,12 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
   let credentials = await readCredentials(config);
   const clusterId = identityOf(new X509Certificate(credentials.certificate).raw)?.clusterId ?? '';
   const listener = new TlsListener(credentials, boundPort);
-  const { store, raft, metrics } = await openState({ config, clusterId, credentials: () => credentials, onFailure });
+  const { store, raft, lease, metrics } = await openState({
+    config,
+    clusterId,
+    credentials: () => credentials,
+    onFailure,
+  });
   const bus = new Bus(busOptions(config, clusterId, store));
   const leader = new LeaderClient(raft, () => credentials);
   let term: ReturnType<typeof startLeading> | undefined;
@@ -58,6 +63,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
   const services = createServices({
     store,
     raft,
+    lease,
     metrics,
     bus,
     leader,

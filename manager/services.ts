@@ -23,6 +23,7 @@ import { ClusterMetrics } from './cluster-metrics.ts';
 import { dispatcherService, type Dispatcher } from './dispatcher/index.ts';
 import { nodeServices } from './node-services.ts';
 import type { RaftNode } from './raft/index.ts';
+import type { ReadLease } from './read-lease.ts';
 import type { Store } from './store/index.ts';
 
 /** A certificate renewal waits this long for a quorum, and then proceeds without one. */
@@ -31,6 +32,7 @@ const refreshTimeoutMs = 2000;
 export interface ServicesOptions {
   readonly store: Store;
   readonly raft: RaftNode;
+  readonly lease: ReadLease;
   readonly metrics: Registry;
   readonly bus: Bus;
   readonly leader: LeaderClient;
@@ -44,6 +46,7 @@ export interface ServicesOptions {
 export function createServices({
   store,
   raft,
+  lease,
   metrics,
   bus,
   leader,
@@ -74,7 +77,8 @@ export function createServices({
   };
   const control = createControl({
     store,
-    raft,
+    raft: { status: () => raft.status(), linearizableRead: (signal) => lease.confirm(signal) },
+    leasedRead: () => lease.read(),
     openTunnel,
     readLogs: (request, signal) => bus.readLogs(request, signal),
     readMetrics: async () => (await metrics.metrics()) + (await clusterMetrics.text()),

@@ -5,8 +5,9 @@ import { createLog } from '../proto/base/index.ts';
 import type { Credentials } from '../proto/rpc/index.ts';
 import type { ManagerConfig } from './config.ts';
 import { openRaft, recoverRaft, type RaftNode, type RaftStart } from './raft/index.ts';
+import { ReadLease } from './read-lease.ts';
 import { restoreCluster, seedCluster } from './seed.ts';
-import { Store, type View } from './store/index.ts';
+import { clusterVersion, Store, type View } from './store/index.ts';
 import { createPacer } from './store/pacer.ts';
 
 export interface StateOptions {
@@ -19,6 +20,7 @@ export interface StateOptions {
 export interface State {
   readonly store: Store;
   readonly raft: RaftNode;
+  readonly lease: ReadLease;
   /** This member's Raft metrics. */
   readonly metrics: Registry;
 }
@@ -27,11 +29,11 @@ export interface State {
 export async function openState(options: StateOptions): Promise<State> {
   const { config, clusterId, credentials, onFailure } = options;
   const log = createLog({ component: 'raft' });
-  const opened: { raft?: RaftNode } = {};
+  const opened: { lease?: ReadLease } = {};
   const store: Store = new Store({
     pace: createPacer(Date.now),
     proposer: {
-      propose: async (data) => opened.raft?.propose(data) ?? store.apply([{ data }]),
+      propose: async (data) => opened.lease?.propose(data) ?? store.apply([{ data }]),
     },
   });
   const snapshotFile = config.init?.snapshotFile;
@@ -66,8 +68,9 @@ export async function openState(options: StateOptions): Promise<State> {
     onFailure,
     metrics,
   });
-  opened.raft = raft;
-  return { store, raft, metrics };
+  const lease = new ReadLease({ raft, isHonored: () => clusterVersion(store.view()) >= 3 });
+  opened.lease = lease;
+  return { store, raft, lease, metrics };
 }
 
 /**

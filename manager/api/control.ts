@@ -37,6 +37,8 @@ const changesMax = 10_000;
 export interface ControlOptions {
   readonly store: Store;
   readonly raft: Pick<RaftNode, 'status' | 'linearizableRead'>;
+  /** Confirms the requests of `Sync`. Default: a quorum round for each. */
+  readonly leasedRead?: () => Promise<void>;
   readonly openTunnel: OpenTunnel;
   /** Reads container logs from the bus; throws `unavailable` without a bus. */
   readonly readLogs: (request: LogsRequest, signal: AbortSignal) => AsyncIterable<LogRecord>;
@@ -67,7 +69,7 @@ function needsConfirmation(name: string, input: unknown, raft: ControlOptions['r
   return !leading || term !== readTerm;
 }
 
-function objectMethods({ store, raft, openTunnel }: ControlOptions) {
+function objectMethods({ store, raft, openTunnel, leasedRead = () => raft.linearizableRead() }: ControlOptions) {
   const pages = new ListPages(systemClock);
   return {
     async Get({ kind, reference }) {
@@ -118,7 +120,7 @@ function objectMethods({ store, raft, openTunnel }: ControlOptions) {
       warnings: await checkDeploy({ store, raft, openTunnel }, stack, desired),
     }),
     Watch: (request, { signal }) => watchObjects(store, request, () => raft.status(), signal),
-    Sync: (stream, context) => serveSync({ store, raft }, stream, context),
+    Sync: (stream, context) => serveSync({ store, raft, leasedRead }, stream, context),
   } satisfies Methods;
 }
 

@@ -2,7 +2,7 @@ import type { RemovedObject } from '../../proto/gen/tallship/v1/RemovedObject.ts
 import type { SyncRequest } from '../../proto/gen/tallship/v1/SyncRequest.ts';
 import type { SyncResponseInput } from '../../proto/gen/tallship/v1/SyncResponse.ts';
 import type { TaskCounts } from '../../proto/gen/tallship/v1/TaskCounts.ts';
-import { fieldOfKind, isEqual, type KnownKind, type ObjectOfKind, type StoredObject } from '../../proto/model/index.ts';
+import { fieldOfKind, isEqual, type KnownKind, type StoredObject } from '../../proto/model/index.ts';
 import { encode, NotLeaderError, type CallContext, type Duplex } from '../../proto/rpc/index.ts';
 import type { RaftNode, RaftStatus } from '../raft/index.ts';
 import type { Store, View } from '../store/index.ts';
@@ -14,17 +14,21 @@ const partBytesTarget = 2 * 1024 * 1024;
 
 const knownKinds = Object.keys(fieldOfKind) as KnownKind[];
 
-type AnyObject = ObjectOfKind[KnownKind];
+interface SyncOptions {
+  readonly store: Store;
+  readonly raft: Pick<RaftNode, 'status'>;
+  readonly leasedRead: () => Promise<void>;
+}
 
 /** Serves `Control.Sync`. Nothing is queued between requests: each compares the store with what was sent, so none can fall behind. */
 export async function serveSync(
-  { store, raft }: { readonly store: Store; readonly raft: Pick<RaftNode, 'status' | 'linearizableRead'> },
+  { store, raft, leasedRead }: SyncOptions,
   stream: Duplex<SyncRequest, SyncResponseInput>,
   context: CallContext,
 ): Promise<void> {
   const sent = new Sent();
   for await (const request of stream) {
-    await raft.linearizableRead();
+    await leasedRead();
     const [view, status] = [store.view(), raft.status()];
     // Only the leader knows which managers are reachable.
     if (!status.leading) throw new NotLeaderError('this manager is no longer the leader', status.leader?.address);
@@ -33,9 +37,9 @@ export async function serveSync(
   }
 }
 
-/** What one client has. Stored objects are frozen, so an object has changed only if its identity has. */
+/** What one client has. */
 class Sent {
-  readonly #kinds = new Map<KnownKind, { readonly stamp: object; readonly objects: readonly AnyObject[] }>();
+  readonly #stamps = new Map<KnownKind, object>();
   #raftState = '';
   #counted: { readonly stamps: readonly object[]; readonly counts: ReadonlyMap<string, TaskCounts> } | undefined;
 
@@ -44,7 +48,8 @@ class Sent {
     let objects: StoredObject[] = [];
     let bytes = 0;
     for (const kind of knownKinds.filter((known) => kinds.includes(known))) {
-      const { changed, goneIds } = this.#changes(view, kind);
+      const { changed, goneIds } = view.changesSince(kind, this.#stamps.get(kind));
+      this.#stamps.set(kind, view.stamp(kind));
       for (const id of goneIds) removed.push({ kind, id });
       if (kind === 'NODE' && this.#takeRaftState(status)) changed.push(...view.managers());
       for (const object of changed) {
@@ -57,14 +62,6 @@ class Sent {
       }
     }
     yield { objects, removed, taskCounts: taskCounts ? this.#changedCounts(view) : {}, term: status.term };
-  }
-
-  #changes(view: View, kind: KnownKind): { changed: AnyObject[]; goneIds: string[] } {
-    const [before, stamp] = [this.#kinds.get(kind), view.stamp(kind)];
-    if (before?.stamp === stamp) return { changed: [], goneIds: [] };
-    const objects = view.list(kind);
-    this.#kinds.set(kind, { stamp, objects });
-    return compare(before?.objects ?? [], objects);
   }
 
   /** Whether the part of the status that nodes show has changed. */
@@ -82,18 +79,4 @@ class Sent {
     this.#counted = { stamps, counts };
     return Object.fromEntries(counts.entries().filter(([id, now]) => !isEqual(now, before?.counts.get(id))));
   }
-}
-
-/** Both lists are in the order of IDs. */
-function compare(before: readonly AnyObject[], now: readonly AnyObject[]): { changed: AnyObject[]; goneIds: string[] } {
-  const changed: AnyObject[] = [];
-  const goneIds: string[] = [];
-  let at = 0;
-  for (const object of now) {
-    for (let old = before[at]; old !== undefined && old !== object && old.id < object.id; old = before[(at += 1)])
-      goneIds.push(old.id);
-    if (before[at] !== object) changed.push(object);
-    if (before[at]?.id === object.id) at += 1;
-  }
-  return { changed, goneIds: goneIds.concat(before.slice(at).map(({ id }) => id)) };
 }

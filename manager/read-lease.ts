@@ -1,0 +1,87 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { RaftNode } from './raft/index.ts';
+
+/** How long after the start of a confirmed quorum round the leader may answer `read` alone. */
+export const leaseMs = 50;
+/** How long a new leader waits for its predecessor's lease. The difference covers the rates of clocks and the rounding of timers. */
+export const holdMs = 60;
+
+export interface LeaseClock {
+  monotonicMs(): number;
+  /** Unlike the monotonic clock, the date goes on while the host is suspended. */
+  dateMs(): number;
+  sleep(delayMs: number): Promise<void>;
+}
+
+export interface ReadLeaseOptions {
+  readonly raft: Pick<RaftNode, 'status' | 'linearizableRead' | 'propose'>;
+  /** Whether every manager that can become the leader waits for leases. */
+  readonly isHonored: () => boolean;
+  readonly clock?: LeaseClock;
+}
+
+const systemClock: LeaseClock = { monotonicMs: () => performance.now(), dateMs: Date.now, sleep };
+
+/**
+ * Lets the leader answer the Docker API's reads without a quorum round for each.
+ *
+ * A round that starts at time S and ends in the same term proves that no later leader had committed anything by S. Every leader waits
+ * `holdMs` after its first commit before it writes or answers. So no later leader does either before S + `leaseMs`. This does not depend on
+ * how soon an election can happen, and therefore covers transfers, elections after a crash, and changes of membership.
+ */
+export class ReadLease {
+  readonly #raft: ReadLeaseOptions['raft'];
+  readonly #isHonored: () => boolean;
+  readonly #clock: LeaseClock;
+  #round: { readonly term: number; readonly monotonicMs: number; readonly dateMs: number } | undefined;
+  #hold: { readonly term: number; readonly ended: Promise<void> } | undefined;
+  #heldTerm = 0;
+
+  constructor({ raft, isHonored, clock = systemClock }: ReadLeaseOptions) {
+    this.#raft = raft;
+    this.#isHonored = isHonored;
+    this.#clock = clock;
+  }
+
+  /** Like `confirm`, but under the lease if there is one. Not for fences, nor for anything else that guards data. */
+  async read(): Promise<void> {
+    if (!this.#isLeased()) await this.confirm();
+  }
+
+  /** A linearizable read with a full quorum round. */
+  async confirm(signal?: AbortSignal): Promise<void> {
+    const { leading, term } = this.#raft.status();
+    const round = { term, monotonicMs: this.#clock.monotonicMs(), dateMs: this.#clock.dateMs() };
+    await this.#raft.linearizableRead(signal);
+    while (this.#mustHold()) await this.#waitForPredecessor();
+    if (leading) this.#round = round;
+  }
+
+  /** Every write to the store must come this way. */
+  async propose(data: Uint8Array): Promise<unknown> {
+    while (this.#mustHold()) await this.#waitForPredecessor();
+    return this.#raft.propose(data);
+  }
+
+  #isLeased(): boolean {
+    const round = this.#round;
+    const { leading, term, applied, committed } = this.#raft.status();
+    if (round?.term !== term || !leading || applied < committed || !this.#isHonored()) return false;
+    const ageMs = Math.max(this.#clock.monotonicMs() - round.monotonicMs, this.#clock.dateMs() - round.dateMs);
+    return ageMs < leaseMs;
+  }
+
+  #mustHold(): boolean {
+    const { role, term } = this.#raft.status();
+    return role === 'leader' && term !== this.#heldTerm;
+  }
+
+  async #waitForPredecessor(): Promise<void> {
+    const { leading, term } = this.#raft.status();
+    // A read waits for the first commit of the term.
+    if (!leading) return this.#raft.linearizableRead();
+    if (this.#hold?.term !== term) this.#hold = { term, ended: this.#clock.sleep(holdMs) };
+    await this.#hold.ended;
+    this.#heldTerm = term;
+  }
+}
