@@ -58,14 +58,20 @@ export function merge<T>(mapping: Pick<Mapping<T>, 'merge'>, stored: T, shown: T
 
 /** Maps an object. The table must name every field of `T`, or it does not compile. */
 export function fields<T extends object>(table: Table<T>, computed?: Computed<T>): ObjectMapping<T> {
-  const all = Object.entries(table) as [keyof T, Field<unknown> | string][];
-  const mapped = all.flatMap(([name, field]) => (typeof field === 'string' ? [] : [{ name, field }]));
-  const build = (entries: [keyof T, unknown][]): T =>
-    Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as T;
+  const all = (Object.entries(table) as [keyof T, Field<unknown> | string][]).map(([name, field]) => ({ name, field }));
+  const mapped = all.flatMap(({ name, field }) => (typeof field === 'string' ? [] : [{ name, field }]));
+  const build = <Entry extends { name: keyof T }>(entries: Entry[], valueOf: (entry: Entry) => unknown): T => {
+    const built: Partial<Record<keyof T, unknown>> = {};
+    for (const entry of entries) {
+      const value = valueOf(entry);
+      if (value !== undefined) built[entry.name] = value;
+    }
+    return built as T;
+  };
   return {
     read(json, context) {
-      const value = build(mapped.map(({ name, field }) => [name, field.read(json, context)]));
-      return { ...value, ...computed?.read(json, context, value) };
+      const value = build(mapped, ({ field }) => field.read(json, context));
+      return computed === undefined ? value : { ...value, ...computed.read(json, context, value) };
     },
     write: (value, context) =>
       overlay(
@@ -73,11 +79,8 @@ export function fields<T extends object>(table: Table<T>, computed?: Computed<T>
         value && computed?.write(value, context),
       ),
     merge: (stored, shown, written) =>
-      build(
-        all.map(([name, field]) => [
-          name,
-          merge<unknown>(typeof field === 'string' ? {} : field, stored[name], shown[name], written[name]),
-        ]),
+      build(all, ({ name, field }) =>
+        merge<unknown>(typeof field === 'string' ? {} : field, stored[name], shown[name], written[name]),
       ),
   };
 }
@@ -93,11 +96,16 @@ export function key<T>(path: string, mapping: Mapping<T>, fallback?: unknown): F
     ...mapping,
     read(json, context) {
       let value = json;
-      for (const [depth, name] of names.entries()) {
+      for (let depth = 0; depth < names.length; depth += 1) {
+        const name = names[depth] ?? '';
         const parent: Json = isObject(value) ? value : inShape(z.object({}), value, inside(context, depth).path);
         value =
           parent[name] ??
-          parent[Object.keys(parent).find((other) => other.toLowerCase() === name.toLowerCase()) ?? name];
+          parent[
+            Object.keys(parent).find(
+              (other) => other.length === name.length && other.toLowerCase() === name.toLowerCase(),
+            ) ?? name
+          ];
         if (value === undefined || value === null) return undefined;
       }
       return mapping.read(value, inside(context));
@@ -197,9 +205,11 @@ export function unordered<T>(mapping: Mapping<T[]>): Mapping<T[]> {
 /** Deep merge of JSON objects; later values win. */
 export function overlay(...parts: readonly (Json | undefined)[]): Json {
   const result = new Map<string, unknown>();
-  for (const [name, value] of parts.flatMap((part) => Object.entries(part ?? {}))) {
-    const below = result.get(name);
-    result.set(name, isObject(below) && isObject(value) ? overlay(below, value) : value);
+  for (const part of parts) {
+    for (const name in part) {
+      const [below, value] = [result.get(name), part[name]];
+      result.set(name, isObject(below) && isObject(value) ? overlay(below, value) : value);
+    }
   }
   return Object.fromEntries(result);
 }
