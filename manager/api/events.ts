@@ -1,4 +1,5 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { Pace } from '../../proto/base/pace.ts';
 import { compareTaskStates } from '../../proto/model/index.ts';
 import { encode } from '../../proto/rpc/index.ts';
 import type { RaftNode } from '../raft/index.ts';
@@ -16,28 +17,46 @@ export interface EventsOptions {
 
 /** Tells the bus of changes, as `ts.event.<kind>.<id>`. Runs on the leader, for one term. */
 export function startEvents({ store, raft, clock, log, publish }: EventsOptions): Running {
-  let waiting: Batch['events'][] = [];
-  return follow({
+  const pace = new Pace();
+  const waiting: (readonly [subject: string, data: Uint8Array])[] = [];
+  let cancelTimer: (() => void) | undefined;
+  const flush = (): void => {
+    cancelTimer?.();
+    cancelTimer = undefined;
+    try {
+      for (const [subject, data] of waiting.splice(0)) publish(subject, data);
+    } catch (error) {
+      onError(error);
+    }
+  };
+  const onError = (error: unknown): void => log.warn({ err: error }, 'cannot publish events');
+  const batches: Batch['events'][] = [];
+  const following = follow({
     source: store.watch(),
     clock,
-    onError: (error) => log.warn({ err: error }, 'cannot publish events'),
+    onError,
     follower: {
-      observe: (batch: Batch) => waiting.push(batch.events),
+      observe: (batch: Batch) => batches.push(batch.events),
       async work() {
-        const events = waiting.flat();
-        waiting = [];
+        const events = batches.splice(0).flat();
         const status = raft.status();
         for (const event of events) logChange(log, event);
         for (const event of events.filter(isVisible).filter(isNotable)) {
           // It holds the join tokens, and managers of format version 1 store events unencrypted.
           if (event.kind === 'CLUSTER') continue;
           const subject = `ts.event.${event.kind.toLowerCase()}.${event.object.id}`;
-          publish(subject, encode('WatchEvent', toWatchEvent(event, status)));
+          waiting.push([subject, encode('WatchEvent', toWatchEvent(event, status))]);
         }
+        if (waiting.length === 0 || cancelTimer !== undefined) return undefined;
+        const nowMs = clock.now();
+        const delayMs = pace.next(nowMs) - nowMs;
+        if (delayMs === 0) flush();
+        else cancelTimer = clock.after(delayMs, flush);
         return undefined;
       },
     },
   });
+  return { stop: () => following.stop().then(flush) };
 }
 
 /** Endpoints and the steps of a starting task would push everything else out of the history. */

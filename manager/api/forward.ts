@@ -1,6 +1,7 @@
+import type { WatchRequest } from '../../proto/gen/tallship/v1/WatchRequest.ts';
 import type { ClientDuplex } from '../../proto/rpc/client.ts';
 import type { Duplex, Implementation } from '../../proto/rpc/index.ts';
-import type { Store } from '../store/index.ts';
+import { clusterVersion, type Store } from '../store/index.ts';
 import { requireOperator } from './access.ts';
 import { requireUpgraded } from './feature-gate.ts';
 import { callByName, intercept } from './intercept.ts';
@@ -16,7 +17,9 @@ export function forwardToLeader(own: Control, leader: LeaderClient, store: Store
   const forwarding = intercept('Control', own, async ({ name, input, context }, next) => {
     if (leader.isLeading) return next(input, context);
     requireOperator(context, store.view());
-    const client = leader.to('Control', context);
+    // gRPC would write each event of a batch by itself.
+    const isDirect = name === 'Watch' && (input as WatchRequest).paced === true && clusterVersion(store.view()) >= 3;
+    const client = leader.to('Control', context, isDirect);
     if (name !== 'Tunnel' && name !== 'Sync') return callByName(client, name, input);
     const stream = input as Duplex<object, object>;
     const onward: ClientDuplex<object, object> = name === 'Sync' ? client.sync() : client.tunnel();

@@ -18,7 +18,7 @@ const forwardedKey = 'ts-forwarded';
 interface Connection {
   readonly address: string;
   readonly credentials: Credentials;
-  readonly clients: Map<ServiceName, { close(): void }>;
+  readonly clients: Map<string, { close(): void }>;
   /** Aborts the calls in flight. */
   readonly closing: AbortController;
 }
@@ -55,7 +55,7 @@ export class LeaderClient {
    * A client for forwarding one call, which is aborted when its caller or the leader goes away. Throws `NotLeaderError` if there is no
    * leader or the call was already forwarded, and `failedPrecondition` on a removed manager.
    */
-  to<Name extends ServiceName>(service: Name, context: CallContext): Client<Name> {
+  to<Name extends ServiceName>(service: Name, context: CallContext, isDirect = false): Client<Name> {
     const { leader, raftId, refusal } = this.#raft.status();
     if (leader === undefined && refusal !== undefined) {
       throw new AppError('failedPrecondition', `this manager is rejected by its peers: ${refusal}`);
@@ -64,8 +64,9 @@ export class LeaderClient {
       throw new NotLeaderError('the managers have no leader at the moment; try again', leader?.address);
     }
     const { clients, credentials, closing } = this.#connect(leader.address);
-    const known = clients.get(service) ?? connect(service, { address: leader.address, credentials });
-    clients.set(service, known);
+    const key = `${service} ${isDirect}`;
+    const known = clients.get(key) ?? connect(service, { address: leader.address, credentials, isDirect });
+    clients.set(key, known);
     const signal = AbortSignal.any([context.signal, closing.signal]);
     return withOptions(known as Client<Name>, {
       signal,

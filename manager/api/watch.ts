@@ -1,3 +1,5 @@
+import { sleep, systemClock } from '../../proto/base/index.ts';
+import { Pace } from '../../proto/base/pace.ts';
 import type { WatchAction } from '../../proto/gen/tallship/v1/WatchAction.ts';
 import type { WatchEvent } from '../../proto/gen/tallship/v1/WatchEvent.ts';
 import type { WatchRequest } from '../../proto/gen/tallship/v1/WatchRequest.ts';
@@ -24,6 +26,7 @@ export async function* watchObjects(
 ): AsyncGenerator<WatchEvent> {
   const kinds = kindsOf(request);
   const isInScope = scopeTest(request);
+  const pace = request.paced === true ? new Pace() : undefined;
   const watch = store.watch({ signal });
   try {
     const { view } = watch;
@@ -45,6 +48,9 @@ export async function* watchObjects(
         if (isVisible(event) && kinds.includes(event.kind) && isInScope(event.kind, event.object))
           yield toWatchEvent(event, raft());
       }
+      const nowMs = systemClock.now();
+      const dueMs = pace?.next(nowMs) ?? nowMs;
+      if (dueMs > nowMs) await sleep(systemClock, dueMs - nowMs);
     }
   } finally {
     watch.close();

@@ -47,9 +47,11 @@ export function callDirectly(method: Method, target: DirectTarget): DirectCall {
     ended.abort(error ?? new AppError('unavailable', 'the stream is closed'));
     socket.destroy();
   };
-  const cancel = (): void => finish(new AppError('cancelled', 'the call was cancelled'));
+  const cancel = (reason: unknown = signal?.reason): void =>
+    finish(reason instanceof AppError ? reason : new AppError('cancelled', 'the call was cancelled'));
+  const onAbort = (): void => cancel();
   const responses = new Messages(socket, cancel);
-  signal?.addEventListener('abort', cancel, { once: true });
+  signal?.addEventListener('abort', onAbort, { once: true });
 
   socket.on('data', (chunk: Buffer) => {
     try {
@@ -64,7 +66,7 @@ export function callDirectly(method: Method, target: DirectTarget): DirectCall {
   });
   socket.on('error', (error) => finish(new AppError('unavailable', error.message, error)));
   socket.on('close', () => {
-    signal?.removeEventListener('abort', cancel);
+    signal?.removeEventListener('abort', onAbort);
     finish(new AppError('unavailable', 'the connection was closed'));
   });
 
@@ -72,7 +74,7 @@ export function callDirectly(method: Method, target: DirectTarget): DirectCall {
   if (signal?.aborted === true) cancel();
   return {
     [Symbol.asyncIterator]: () => responses,
-    cancel: (reason) => (reason === undefined ? cancel() : finish(reason)),
+    cancel,
     isOpen: () => socket.writable,
     write: async (message) =>
       writeTo<Buffer>(socket, encodeFrame('message', method.requestSerialize(message)), ended.signal),

@@ -56,7 +56,10 @@ export function serveDirectly(
     write(chunks: readonly Uint8Array[]): boolean {
       socket.cork();
       for (const chunk of chunks) socket.write(chunk);
-      socket.uncork();
+      // The responses that a stream has ready share one write.
+      if (service?.method.requestStream === false && service.method.responseStream)
+        process.nextTick(() => socket.uncork());
+      else socket.uncork();
       return !socket.writableNeedDrain;
     },
     once: socket.once.bind(socket),

@@ -14,7 +14,7 @@ export function publishEvents(cluster: Cluster, { context: { events, clock }, si
     if (member.nodeId !== nodeId) eventLog = new EventLog();
     nodeId = member.nodeId;
     eventLog.restart();
-    for await (const change of cluster.control.watch({ kinds: watchedKinds }, { signal })) {
+    for await (const change of cluster.control.watch({ kinds: watchedKinds, paced: true }, { signal })) {
       for (const { type, action, id, attributes, timeMs } of eventLog.take(change, clock.now()))
         events.emit(type, action, id, attributes, { timeMs, scope: 'swarm' });
     }

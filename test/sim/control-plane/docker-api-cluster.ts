@@ -33,6 +33,8 @@ export class TwoManagers {
   /** Whether `m2` predates `Sync`. */
   isSecondOld = false;
   openStreams = 0;
+  /** The transport of each watch that `m2` has served. */
+  readonly forwardedWatches: string[] = [];
   readonly #t: TestContext;
   readonly #addresses: string[] = [];
   readonly #listeners = new Set<(leadership: Leadership) => void>();
@@ -117,9 +119,13 @@ export class TwoManagers {
       this.openStreams += 1;
       return own.Sync(stream, context).finally(() => (this.openStreams -= 1));
     };
+    const Watch: Implementation<'Control'>['Watch'] = (request, context) => {
+      if (raftId === 2) this.forwardedWatches.push(context.metadata.get('user-agent').length > 0 ? 'gRPC' : 'direct');
+      return own.Watch(request, context);
+    };
     const leader = new LeaderClient(raft, () => credentials);
     const shared = {
-      services: { Control: forwardToLeader({ ...own, Sync }, leader, this.store) },
+      services: { Control: forwardToLeader({ ...own, Sync, Watch }, leader, this.store) },
       onError: () => undefined,
     };
     const remote = await serve({ ...shared, address: '127.0.0.1:0', listener: new TlsListener(credentials) });

@@ -197,3 +197,23 @@ it('holds a stream only from the first read until it is idle', async (t) => {
   while (managers.openStreams > 0) await turn();
   assert.notEqual(await cluster.read({ kinds: ['NODE'] }), copy);
 });
+
+for (const formatVersion of [2, 3]) {
+  it(`forwards every change of a paced watch in order until the leader changes, at version ${formatVersion}`, async (t) => {
+    const managers = await start(t);
+    await managers.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+    managers.elect(2);
+    const { cluster } = await managers.openApi();
+    const watch = cluster.control.watch({ kinds: ['SECRET'], changesOnly: true, paced: true })[Symbol.asyncIterator]();
+    assert.equal((await watch.next()).value?.action, 'CAUGHT_UP');
+    const names = Array.from({ length: 60 }, (_, at) => `s${at}`);
+    for (const name of names) {
+      await managers.store.update((tx) => void tx.create('SECRET', { spec: { name } }));
+      await turn();
+    }
+    for (const name of names) assert.equal((await watch.next()).value?.object?.secret?.spec.name, name);
+    assert.deepEqual(managers.forwardedWatches, [formatVersion === 3 ? 'direct' : 'gRPC']);
+    managers.elect(1);
+    await assert.rejects(watch.next(), /the leader changed/);
+  });
+}

@@ -1,0 +1,22 @@
+const periodMs = 50;
+const burstMax = 10;
+
+/**
+ * Batches work that costs about the same for one change as for many. It is done at once, unless changes keep coming: then every 50 ms.
+ */
+export class Pace {
+  #credit = burstMax;
+  #lastMs = -Infinity;
+  #dueMs = -Infinity;
+
+  /** When to handle a change that has just arrived. */
+  next(nowMs: number): number {
+    // A time that is further ahead was set before the date was stepped back.
+    if (this.#dueMs > nowMs && this.#dueMs <= nowMs + periodMs) return this.#dueMs;
+    const credit = Math.min(burstMax, this.#credit + Math.max(0, nowMs - this.#lastMs) / periodMs);
+    this.#credit = Math.max(-1, credit - 1);
+    this.#lastMs = nowMs;
+    this.#dueMs = credit >= 1 ? nowMs : nowMs + periodMs;
+    return this.#dueMs;
+  }
+}
