@@ -1,4 +1,5 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { Pace } from '../../proto/base/pace.ts';
 import { isEqual, isFinal, isJob, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import type { NodeReport } from '../../proto/model/telemetry.ts';
@@ -108,6 +109,8 @@ class DirtyServices {
   readonly #routine = new Set<string>();
   readonly #later = new Map<string, number>();
   readonly #throttled = new Map<string, number>();
+  readonly #removed = new Set<string>();
+  readonly #removals = new Pace();
   #lastMs = 0;
 
   add(id: string): void {
@@ -142,6 +145,11 @@ class DirtyServices {
     this.#lastMs = nowMs;
     for (const id of this.#routine) this.wakeAt(id, Math.min(this.#later.get(id) ?? Infinity, nowMs + routine.delayMs));
     this.#routine.clear();
+    if (this.#removed.size > 0) {
+      const atMs = this.#removals.next(nowMs);
+      for (const id of this.#removed) this.wakeAt(id, atMs);
+      this.#removed.clear();
+    }
     // These come first, so that busy services cannot starve those that an earlier pass left out.
     const woken = [...this.#later].filter(([, atMs]) => atMs <= nowMs).map(([id]) => id);
     const due: string[] = [];
@@ -169,7 +177,12 @@ class DirtyServices {
   }
 
   #observeOne(event: ChangeEvent, view: View): void {
-    if (event.kind === 'SERVICE') this.#now.add(event.object.id);
+    if (event.kind === 'SERVICE') {
+      const { id, removing } = event.object;
+      // Only the record is left to delete, and a series of those can share a log entry.
+      const isEmptied = removing && event.action !== 'removed' && view.tasksOfService(id).length === 0;
+      (isEmptied ? this.#removed : this.#now).add(id);
+    }
     if (event.kind === 'TASK' && matters(event.previous, event.object)) {
       const { serviceId } = event.object;
       if (event.action === 'removed' || !isRoutineStart(event.object, view)) this.#now.add(serviceId);

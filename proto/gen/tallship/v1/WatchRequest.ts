@@ -18,6 +18,10 @@ export interface WatchRequestInput {
    * Also report what happens to replicated volumes. Older managers ignore it.
    */
   'withReplication'?: (boolean);
+  /**
+   * For a watch that stays open: while changes keep coming, they may wait 50 ms to be sent together.
+   */
+  'paced'?: (boolean);
 }
 
 export interface WatchRequest {
@@ -35,4 +39,8 @@ export interface WatchRequest {
    * Also report what happens to replicated volumes. Older managers ignore it.
    */
   'withReplication'?: (boolean);
+  /**
+   * For a watch that stays open: while changes keep coming, they may wait 50 ms to be sent together.
+   */
+  'paced'?: (boolean);
 }
