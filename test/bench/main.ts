@@ -30,6 +30,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   runtime: () => import('./runtime.ts'),
   'replicated-volume': () => import('./replicated-volume.ts'),
   transfer: () => import('./transfer.ts'),
+  soak: () => import('./soak.ts'),
 };
 
 interface Selection {

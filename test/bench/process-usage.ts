@@ -1,0 +1,41 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import type { System } from './two-systems.ts';
+
+/** The host's init and the containers' own processes. Everything else counts. */
+const excluded = new Set(['tini', 'sh', 'sleep']);
+
+export interface Usage {
+  readonly name: string;
+  readonly pssMiB: number;
+  readonly anonymousMiB: number;
+  readonly descriptors: number;
+}
+
+function usageOf(directory: string): Usage[] {
+  try {
+    const text = readFileSync(`${directory}/smaps_rollup`, 'utf8');
+    const field = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1]) / 1024;
+    const name = readFileSync(`${directory}/comm`, 'utf8').trim();
+    return [
+      {
+        name,
+        pssMiB: field('Pss'),
+        anonymousMiB: field('Pss_Anon'),
+        descriptors: readdirSync(`${directory}/fd`).length,
+      },
+    ];
+  } catch (error) {
+    // The process has exited.
+    if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
+    throw error;
+  }
+}
+
+export function processesOf(system: System, host: string): Usage[] {
+  const proc = `${system.root(host)}/proc`;
+  const pids = readdirSync(proc).filter((name) => /^\d+$/.test(name));
+  return pids.flatMap((pid) => usageOf(`${proc}/${pid}`)).filter(({ name }) => !excluded.has(name));
+}
+
+export const total = (processes: readonly Usage[], field: Exclude<keyof Usage, 'name'>): number =>
+  processes.reduce((sum, usage) => sum + usage[field], 0);

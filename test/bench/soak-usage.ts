@@ -1,0 +1,37 @@
+import { exec } from '../../deploy/lab/index.ts';
+import { processesOf, total } from './process-usage.ts';
+import type { System } from './two-systems.ts';
+
+/** What a host holds, by the name of its row. */
+export type HostUsage = Readonly<Record<string, number>>;
+
+/** Prints `ROW=COUNT` lines. Overlay networks have namespaces of their own, which only the agent's descriptors or a mount may hold. */
+const script = `
+  count() { echo "$1=$(wc -l)"; }
+  size() { row=$1; shift; echo "$row, MiB=$(du -scxk "$@" 2>/dev/null | awk 'END { print $1 / 1024 }')"; }
+  spaces=$(stat -Lc '%i %n' /proc/[0-9]*/ns/net $(findmnt -rnt nsfs -o TARGET) \\
+    $(find /proc/[0-9]*/fd -lname 'net:*' 2>/dev/null) 2>/dev/null | sort -un | cut -d' ' -f2)
+  everywhere() { for space in $spaces; do nsenter --net=$space sh -c "$1" 2>/dev/null; done; }
+  echo "$spaces" | count 'network namespaces'
+  everywhere 'ip -o link' | count links
+  everywhere 'ip route show table all; ip rule; ip neigh show nud permanent; bridge fdb | grep -E "permanent|static"' |
+    count 'routes, static neighbors and forwarding entries'
+  everywhere 'nft list ruleset' | count 'lines of firewall rules'
+  count mounts </proc/self/mounts
+  find /sys/fs/cgroup/ -mindepth 2 -type d | count 'control groups'
+  ls -d /proc/[0-9]* | count processes
+  cd /var/lib/tallship
+  size 'Raft log and snapshots' manager
+  size 'logs and history' bus
+  size 'other files on disk' --exclude=./manager --exclude=./bus .
+  size 'files in /run' /run/tallship`;
+
+export async function usageOf(system: System, host: string): Promise<HostUsage> {
+  const processes = processesOf(system, host);
+  const lines = (await exec(system.lab, host, ['sh', '-c', script], { timeoutMs: 120_000 })).trim().split('\n');
+  return {
+    'anonymous memory, MiB': total(processes, 'anonymousMiB'),
+    descriptors: total(processes, 'descriptors'),
+    ...Object.fromEntries(lines.map((line) => line.split('=')).map(([row = '', count]) => [row, Number(count)])),
+  };
+}

@@ -1,0 +1,68 @@
+import { hostNames } from '../../deploy/lab/index.ts';
+import { tolerateStalls, type Cluster } from '../e2e/cluster.ts';
+import { countOption } from './comparison.ts';
+import { quantile } from './samples.ts';
+import { usageOf, type HostUsage } from './soak-usage.ts';
+import { deploySite, operate, visit } from './soak-workload.ts';
+import { boxImage, withSystem, type System } from './two-systems.ts';
+
+/** Deploys, scaling and traffic on five hosts for an hour. After each round it records what the hosts hold, which must stop growing. */
+
+export const options: readonly string[] = ['minutes'];
+
+const layout = { name: 'soak', hostCount: 5, managerCount: 3 };
+const roundSeconds = 45;
+const periodCount = 6;
+
+interface Round {
+  /** The sixth of the run in which the round began. */
+  readonly period: number;
+  /** Of all hosts together, because tasks move between them. */
+  readonly usage: HostUsage;
+}
+
+async function clusterUsage(system: System, hosts: readonly string[]): Promise<HostUsage> {
+  const sums: Record<string, number> = {};
+  for (const usage of await Promise.all(hosts.map((host) => usageOf(system, host))))
+    for (const [row, value] of Object.entries(usage)) sums[row] = (sums[row] ?? 0) + value;
+  return sums;
+}
+
+const rounded = (value: number): number => Number(value.toFixed(value < 100 ? 1 : 0));
+
+function printMedians(rounds: readonly Round[], minutes: number): void {
+  const periods = [...Map.groupBy(rounds, ({ period }) => period)];
+  const table = Object.keys(rounds[0]?.usage ?? {}).map((row) => {
+    const cells = periods.map(([period, own]) => {
+      const values = own.map(({ usage }) => usage[row] ?? Number.NaN);
+      return [`to minute ${rounded(((period + 1) * minutes) / periodCount)}`, rounded(quantile(values, 0.5))];
+    });
+    return [row, Object.fromEntries(cells)];
+  });
+  console.table(Object.fromEntries(table));
+}
+
+async function soak(system: System, minutes: number): Promise<void> {
+  const cluster: Cluster = { lab: system.lab, image: boxImage, hosts: hostNames(system.lab.spec) };
+  await tolerateStalls(cluster);
+  await deploySite(cluster);
+  const rounds: Round[] = [];
+  const answers: Record<string, number> = {};
+  const start = performance.now();
+  const progress = (): number => (performance.now() - start) / 60_000 / minutes;
+  for (let share = 0; share < 1; share = progress()) {
+    const [visits] = await Promise.all([visit(cluster, roundSeconds), operate(cluster, rounds.length + 1)]);
+    for (const answer of visits) answers[answer] = (answers[answer] ?? 0) + 1;
+    const usage = await clusterUsage(system, cluster.hosts);
+    rounds.push({ period: Math.floor(share * periodCount), usage });
+    const failed = visits.filter((answer) => !answer.endsWith(' 200')).length;
+    console.log(`round ${rounds.length}: ${failed} failed requests; ${Object.values(usage).map(rounded).join(' ')}`);
+  }
+  printMedians(rounds, minutes);
+  console.log('Requests by HTTP status, where 000 is no answer:', answers);
+}
+
+export async function run(_: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
+  const minutes = countOption(given, 'minutes', 60);
+  await withSystem('Tallship', layout, (system) => soak(system, minutes));
+}
