@@ -26,6 +26,7 @@ export async function findPortProblems(
   services: readonly Service[],
   tasks: readonly Task[],
   notesErrors = false,
+  onNote = (line: string): unknown => note(context.io, line),
 ): Promise<Map<string, PortProblem>> {
   const problems = new Map<string, PortProblem>();
   const running = tasks.filter(({ status, desiredState }) => status.state === 'RUNNING' && desiredState === 'RUNNING');
@@ -52,8 +53,7 @@ export async function findPortProblems(
         check(service).catch((error: unknown) => (notesErrors ? toAppError(error).message : undefined)),
         timeout,
       ]);
-      if (failure)
-        note(context.io, `note: service ${service.spec.name}: its published ports were not checked: ${failure}`);
+      if (failure) onNote(`note: service ${service.spec.name}: its published ports were not checked: ${failure}`);
     }),
   );
   return problems;
@@ -98,20 +98,18 @@ function portsText(ports: readonly number[]): string {
   return `port${ports.length > 1 ? 's' : ''} ${listSome(ports.toSorted((a, b) => a - b).map(String), portsShownMax)}`;
 }
 
-/** For the end of a deploy. It looks once, and never fails. */
-export async function reportPortProblems(
+/** For the end of a deploy. It looks once, prints nothing, and never fails. */
+export async function checkPorts(
   context: Context,
   services: readonly Service[],
   tasks: readonly Task[],
-): Promise<void> {
-  try {
-    const problems = await findPortProblems(context, services, tasks);
-    for (const { id, spec } of services) {
-      const problem = problems.get(id);
-      if (problem !== undefined)
-        note(context.io, `${problem.isCertain ? 'warning' : 'note'}: service ${spec.name}: ${problem.text}`);
-    }
-  } catch {
-    // The deploy has succeeded, whatever happens to the connection afterwards.
+): Promise<{ notes: string[]; hasProblems: boolean }> {
+  const notes: string[] = [];
+  const problems = await findPortProblems(context, services, tasks, false, (line) => notes.push(line));
+  for (const { id, spec } of services) {
+    const problem = problems.get(id);
+    if (problem !== undefined)
+      notes.push(`${problem.isCertain ? 'warning' : 'note'}: service ${spec.name}: ${problem.text}`);
   }
+  return { notes, hasProblems: problems.size > 0 };
 }

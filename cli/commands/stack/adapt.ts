@@ -14,8 +14,9 @@ export async function adaptToCluster(
   control: Control,
   project: Project,
   specs: StackSpecs,
+  justLoaded?: LoadedStack,
 ): Promise<LoadedStack> {
-  const stored = await loadStack(control, project.name);
+  const stored = justLoaded ?? (await loadStack(control, project.name));
   for (const warning of adaptNetworks(specs, stored)) note(io, `warning: ${warning}`);
   await warnOfV1Limits(io, control, specs);
   await prepareHost(control, specs.services, stored.services);

@@ -41,13 +41,21 @@ export async function loadStack(control: Control, stack: string): Promise<Loaded
   };
 }
 
-/** The stored services of these specs, and their tasks. */
+/** The stored services of these specs, and their tasks. If all of them are `known`, that saves a round trip. */
 export async function loadWithTasks(
   control: Control,
   specs: readonly ServiceSpec[],
+  known: readonly Service[] = [],
 ): Promise<{ services: Service[]; tasks: Task[] }> {
   const names = specs.map(({ name }) => name);
-  const services = await control.list('SERVICE', { names });
-  const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
+  const tasksOf = (services: readonly Service[]): Promise<Task[]> =>
+    control.list('TASK', { serviceIds: services.map(({ id }) => id) });
+  const expected = known.filter(({ spec }) => names.includes(spec.name));
+  const [services, early] = await Promise.all([
+    control.list('SERVICE', { names }),
+    expected.length > 0 && expected.length === names.length ? tasksOf(expected) : undefined,
+  ]);
+  const isAsExpected = services.every(({ id }) => expected.some((one) => one.id === id));
+  const tasks = (isAsExpected ? early : undefined) ?? (await tasksOf(services));
   return { services: services.filter(({ spec }) => names.includes(spec.name)), tasks };
 }

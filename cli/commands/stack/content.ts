@@ -6,6 +6,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { buildOrder } from '../../compose/build-order.ts';
 import type { LoadedCompose } from '../../compose/load.ts';
+import type { Project } from '../../compose/project.ts';
 import { isOnNoNode, sendBoundVolumes } from '../../content/bound-volumes.ts';
 import { ContentClient } from '../../content/client.ts';
 import { FilePlanner, type FileFlags, type FilePlan, type FilePlannerOptions } from '../../content/file-planner.ts';
@@ -28,32 +29,41 @@ export function withFileFlags(command: Command): Command {
     .addOption(repeated('--relocate <path>', "give up the data of this project path for this checkout's copy"));
 }
 
+/** If not, `prepareContent` only asks registries for digests. A volume's `device` may be a directory of the project. */
+export function mayHaveContent(project: Project, services: readonly ServiceSpec[]): boolean {
+  const mounts = services.flatMap(({ task }) => task.container.mounts);
+  return (
+    buildOrder(project).length > 0 || mounts.some((one) => one.project !== undefined || 'device' in one.volumeOptions)
+  );
+}
+
 /**
  * Builds images, sends project files, and completes the specs in place with their digests. Returns once both are safe from the loss
  * of any one node. A dry run only completes the specs. Returns the plan's lines about files.
  * `services` include the project's omitted ones, because their mounts decide which files are data. `listed` are the stack's
- * deployed services, if the caller has just read them.
+ * deployed services, if the caller is reading them.
  */
 export async function prepareContent(
   context: Context,
   { project, directory }: LoadedCompose,
   services: readonly ServiceSpec[],
   flags: ContentFlags & { readonly timeoutMs: number },
-  listed?: readonly Service[],
+  listed?: Promise<readonly Service[]>,
 ): Promise<readonly string[]> {
   const control = await context.control();
-  const deployed = listed ?? (await control.list('SERVICE', { labels: [`${stackLabel}=${project.name}`] }));
+  const deployed =
+    listed ?? Promise.resolve(await control.list('SERVICE', { labels: [`${stackLabel}=${project.name}`] }));
   await sendBoundVolumes(services, {
     stack: project.name,
     directory,
-    loadHistory: () => loadHistory(control, deployed),
+    loadHistory: async () => loadHistory(control, await deployed),
     isOnNoNode: (path) => isOnNoNode(context, path),
   });
   const sources = findSources(project.name, directory, services);
   const isNeeded = sources.length > 0 || buildOrder(project).length > 0;
   const opened = isNeeded ? await ContentClient.open(context, directory) : undefined;
   const client = opened?.isSupportedByLeader ? opened : undefined;
-  const history = sources.length > 0 ? await loadHistory(control, deployed) : { services: [], copies: [] };
+  const history = sources.length > 0 ? await loadHistory(control, await deployed) : { services: [], copies: [] };
   // Before the builds, so that a missing file is reported at once.
   const { uploads, lines } = await planFiles(context, client, { directory, sources, history, flags });
   if (!flags.dryRun) for (const [key, snapshot] of uploads) await client?.addFiles(key, snapshot);

@@ -1,9 +1,11 @@
 import { Command } from 'commander';
+import { isUpToDate, isWanted, type Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { note } from '../../base/io.ts';
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
-import { reportPortProblems } from '../service/listeners.ts';
+import { checkPorts } from '../service/listeners.ts';
 import { reportUrls } from '../shared/urls.ts';
 import { loadWithTasks } from './changes.ts';
 import { withFileFlags } from './content.ts';
@@ -13,7 +15,7 @@ import { deploymentOptionsOf, withRevisionFlags, type RevisionFlags } from './fl
 import { followDeployment, submit } from './follow.ts';
 import { deployFromClient } from './legacy/deploy.ts';
 import { runsDeployments } from './legacy/version.ts';
-import { prepareStack, withServiceFlags, type PlanFlags } from './prepare.ts';
+import { prepareStack, withServiceFlags, type PlanFlags, type PreparedStack } from './prepare.ts';
 import { withComposeFlags } from './read.ts';
 import { reporting, type Report } from './report.ts';
 import { withResolveFlags } from './resolve-image.ts';
@@ -57,16 +59,41 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   const desired = desiredStack(project, specs, { prune: flags.prune === true, inactiveServices });
   report.outcome = 'failed';
   const message = flags.message ?? (flags.service === undefined ? '' : `only ${flags.service.join(', ')}`);
+  const inspect = (): Promise<Findings> => inspectServices(context, prepared, flags);
+  // Without changes there is nothing to wait for, so the services are inspected alongside.
+  const early = report.changes.length === 0 ? inspect().catch(() => undefined) : undefined;
   const status = await submit(context, {
     stack: project.name,
     desired,
     options: { ...deploymentOptionsOf({ ...flags, message }), rerunsExited: flags.rerunsExited === true },
   });
   await followDeployment(context, status, flags, report);
-  const { services, tasks } = await loadWithTasks(await context.control(), specs.services);
+  const before = status.changes.length === 0 ? await early : undefined;
+  const { tasks, portNotes } = before?.isSettled ? before : await inspect();
   warnOfMissingData(context, tasks);
+  for (const line of portNotes) note(context.io, line);
   if (flags.detach) return;
-  await reportPortProblems(context, services, tasks);
   const urls = await reportUrls(context, specs.services, flags.quiet);
   if (urls.length > 0) report.urls = urls;
+}
+
+interface Findings {
+  readonly tasks: readonly Task[];
+  readonly portNotes: readonly string[];
+  /** Every service runs, in its current version and with its ports open, so that waiting would not change the findings. */
+  readonly isSettled: boolean;
+}
+
+async function inspectServices(
+  context: Context,
+  { specs, stored }: PreparedStack,
+  flags: DeployFlags,
+): Promise<Findings> {
+  const { services, tasks } = await loadWithTasks(await context.control(), specs.services, stored);
+  const ports = flags.detach ? { notes: [], hasProblems: false } : await checkPorts(context, services, tasks);
+  const wanted = Map.groupBy(tasks.filter(isWanted), ({ serviceId }) => serviceId);
+  const areRunning = services.every((service) =>
+    wanted.get(service.id)?.every((task) => task.status.state === 'RUNNING' && isUpToDate(task, service)),
+  );
+  return { tasks, portNotes: ports.notes, isSettled: areRunning && !ports.hasProblems };
 }

@@ -31,7 +31,7 @@ export const buildArgsLabel = 'tallship.built-with-args';
 export interface ImageRequest {
   readonly project: Project;
   readonly services: readonly ServiceSpec[];
-  readonly deployed: readonly Service[];
+  readonly deployed: Promise<readonly Service[]>;
   /** Undefined while the cluster cannot store images. */
   readonly client: ContentClient | undefined;
   readonly pushesShortNames: boolean;
@@ -68,7 +68,8 @@ export async function prepareImages(context: Context, request: ImageRequest): Pr
     if (local.has(name)) container.pullPolicy = '';
     if (image === undefined) {
       const wasPushed = local.has(name) && flags.build && !flags.dryRun;
-      if (wasPushed || !keepDeployedImage(spec, request.deployed, flags)) await pinTask(context, spec.task, flags);
+      if (wasPushed || !(await keepDeployedImage(spec, request.deployed, flags)))
+        await pinTask(context, spec.task, flags);
       return;
     }
     if (image.id !== '') container.labels[imageLabel] = image.id;
@@ -134,7 +135,7 @@ async function findBuilt(
   request: ImageRequest,
   build: ServiceBuild,
 ): Promise<LocalImage | undefined> {
-  const deployed = request.deployed
+  const deployed = (await request.deployed)
     .map(({ spec }) => spec.task)
     .find(({ container }) => container.image === build.image && imageLabel in container.labels);
   if (deployed !== undefined) {

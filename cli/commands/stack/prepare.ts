@@ -29,14 +29,14 @@ import { repeated } from '../shared/repeated.ts';
 import { adaptToCluster } from './adapt.ts';
 import { waitOptionsOf } from './flags.ts';
 import { loadStack, specsOf } from './changes.ts';
-import { prepareContent, type ContentFlags } from './content.ts';
+import { mayHaveContent, prepareContent, type ContentFlags } from './content.ts';
 import { desiredStack } from './desired.ts';
 import { checkImplicitName, checkServiceName } from './implicit-name.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import type { Report } from './report.ts';
 import { namedStack, pickService } from './select.ts';
-import { planVolumes } from './volume-plan.ts';
+import { askVolumePlan, showVolumePlan, type VolumeAnswer } from './volume-plan.ts';
 
 export interface PlanFlags extends ComposeFlags, WaitFlags, ContentFlags {
   readonly prune?: boolean;
@@ -55,6 +55,8 @@ export function withServiceFlags(command: Command): Command {
 export interface PreparedStack {
   readonly project: Project;
   readonly specs: StackSpecs;
+  /** The stack's services when the plan was made. */
+  readonly stored: readonly Service[];
   readonly inactiveServices: readonly string[];
   /** Whether the managers could carry out deploys before the builds. */
   readonly leaderDeploys: boolean;
@@ -70,27 +72,30 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const project = selectedPart(loaded.project, flags);
   const inactiveServices = [...loaded.inactiveServices, ...(project.omitted ?? []).map(({ spec }) => spec.name ?? '')];
   report.stack = project.name;
+  // Before the connection, for which a remote command is still waiting.
+  const written = specsOf(project);
+  const all = [...written.services, ...specsOf({ ...project, services: project.omitted ?? [] }).services];
   const control = await context.control();
   if (!named) await checkImplicitName(control, loaded);
   else if (flags.service === undefined) await checkServiceName(context, loaded, flags);
-  const [specs, deployed, leaderDeploys] = await Promise.all([
-    shareNetworks(context, project.name, specsOf(project)),
-    control.list('SERVICE', { labels: [`${stackLabel}=${project.name}`] }),
+  for (const text of flags.scale ?? []) applyScale(project, written, text);
+  const contentFlags = { ...flags, timeoutMs: waitOptionsOf(flags).timeoutMs };
+  // Builds and uploads change the cluster and take long: they follow the checks, and the stack is read after them.
+  const isReadOnly = !mayHaveContent(project, all);
+  const deployed = control.list('SERVICE', { labels: [`${stackLabel}=${project.name}`] });
+  const addContent = (): Promise<readonly string[]> =>
+    prepareContent(context, { ...loaded, project }, all, contentFlags, deployed);
+  const earlyLines = isReadOnly ? addContent() : undefined;
+  const [specs, leaderDeploys, earlyStack] = await Promise.all([
+    shareNetworks(context, project.name, written),
     runsDeployments(context),
-  ]);
-  for (const text of flags.scale ?? []) applyScale(project, specs, text);
-  const all = [...specs.services, ...specsOf({ ...project, services: project.omitted ?? [] }).services];
-  const fileLines = await prepareContent(
-    context,
-    { ...loaded, project },
-    all,
-    {
-      ...flags,
-      timeoutMs: waitOptionsOf(flags).timeoutMs,
-    },
+    isReadOnly ? loadStack(control, project.name) : undefined,
     deployed,
-  );
-  const current = await adaptToCluster(context.io, control, project, { ...specs, services: all });
+    earlyLines,
+    // A lookup that outlived an error would add a warning about the closed connection.
+  ]).finally(() => earlyLines);
+  const fileLines = await (earlyLines ?? addContent());
+  const current = await adaptToCluster(context.io, control, project, { ...specs, services: all }, earlyStack);
   const stored = current.services;
   await Promise.all(specs.services.map((spec) => completeDomain(context, project, spec, stored, flags)));
   if (flags.forceRecreate)
@@ -116,10 +121,14 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   if (blocked.length > 0) report.blockedFlows = blocked;
   warnOfRotatedData(context, plan);
   const desired = desiredStack(project, specs, { prune, inactiveServices });
+  const askVolumes = (): Promise<VolumeAnswer> => askVolumePlan(context, project.name, specs.services, dryRun);
+  // That call also announces changed services, which a failed rehearsal must prevent.
+  const volumes = dryRun || report.changes.length === 0 ? askVolumes() : undefined;
+  volumes?.catch(() => undefined);
   const rehearsal = await callIfSupported(control, 'planDeployment', { stack: project.name, desired });
   for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
-  await planVolumes(context, project.name, specs.services, dryRun);
-  return { project, specs, inactiveServices, leaderDeploys, planned };
+  await showVolumePlan(context, specs.services, volumes ?? askVolumes());
+  return { project, specs, stored, inactiveServices, leaderDeploys, planned };
 }
 
 function completeDomain(

@@ -23,13 +23,13 @@ export function withResolveFlags(command: Command): Command {
 }
 
 /** Gives a service the digest that it is deployed with, if the policy allows and its image name is unchanged. Returns whether it did. */
-export function keepDeployedImage(
+export async function keepDeployedImage(
   { name, task }: ServiceSpec,
-  deployed: readonly Service[],
+  deployed: Promise<readonly Service[]>,
   { resolvePolicy = 'always' }: ResolveFlags,
-): boolean {
+): Promise<boolean> {
   if (resolvePolicy === 'always') return false;
-  const current = deployed.find(({ spec }) => spec.name === name)?.spec.task;
+  const current = (await deployed).find(({ spec }) => spec.name === name)?.spec.task;
   if (current?.container.image.split('@')[0] !== task.container.image) return false;
   if (current.container.platform !== task.container.platform) return false;
   task.container.image = current.container.image;

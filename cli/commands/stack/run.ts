@@ -37,7 +37,7 @@ import { readCompose, type ComposeFlags } from './read.ts';
 import { reporting } from './report.ts';
 import { runMountsOf, type RunMounts } from './run-mounts.ts';
 import { pickService } from './select.ts';
-import { planVolumes } from './volume-plan.ts';
+import { askVolumePlan, showVolumePlan } from './volume-plan.ts';
 
 interface RunFlags extends ComposeFlags, ProcessFlags, AuthFlags {
   readonly deps: boolean;
@@ -203,7 +203,8 @@ async function prepareService(
   placement.constraints.push(...added.constraints);
   // A volume that the job creates must be on a node where its later users can run.
   const upcoming = [spec, ...others].filter((one) => !deployed.some((service) => service.spec.name === one.name));
-  if (upcoming.length > 1) await planVolumes(context, project.name, upcoming, false);
+  if (upcoming.length > 1)
+    await showVolumePlan(context, upcoming, askVolumePlan(context, project.name, upcoming, false));
   return spec;
 }
 

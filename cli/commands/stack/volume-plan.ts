@@ -1,5 +1,6 @@
 import type { PlannedVolume } from '../../../proto/gen/tallship/v1/PlannedVolume.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { VolumePlan } from '../../../proto/gen/tallship/v1/VolumePlan.ts';
 import { describeSource, joinedServicesOf, type Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { hostLines, needsHost } from '../../compose/project-host.ts';
@@ -7,24 +8,33 @@ import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { callIfSupported, noVolumeTracking } from '../../legacy/managers.ts';
 
-/**
- * Prints where a stack's data lives, and throws if the deploy would separate a service from it. Unless `dryRun`, it also
- * announces the services to the scheduler, which otherwise learns of them one `depends_on` step at a time.
- */
-export async function planVolumes(
+export type VolumeAnswer = VolumePlan | 'unneeded' | 'unsupported';
+
+/** Unless `dryRun`, this also announces the services to the scheduler, which otherwise learns of them one `depends_on` step at a time. */
+export async function askVolumePlan(
   context: Context,
   stack: string,
   specs: readonly ServiceSpec[],
   dryRun: boolean,
-): Promise<void> {
-  for (const line of hostLines(specs)) print(context.io, line);
+): Promise<VolumeAnswer> {
   const isFree = ({ task: { container } }: ServiceSpec): boolean =>
     container.mounts.length + joinedServicesOf(container).length === 0;
-  if (specs.every(isFree) && !needsHost(specs)) return;
+  if (specs.every(isFree) && !needsHost(specs)) return 'unneeded';
   const control = await context.control();
   const request = { stack, services: [...specs], dryRun };
-  const plan = await callIfSupported(control, 'planVolumes', request);
-  if (plan === undefined) return note(context.io, `warning: ${noVolumeTracking}`);
+  return (await callIfSupported(control, 'planVolumes', request)) ?? 'unsupported';
+}
+
+/** Prints where a stack's data lives, and throws if the deploy would separate a service from it. */
+export async function showVolumePlan(
+  context: Context,
+  specs: readonly ServiceSpec[],
+  answer: Promise<VolumeAnswer>,
+): Promise<void> {
+  for (const line of hostLines(specs)) print(context.io, line);
+  const plan = await answer;
+  if (plan === 'unneeded') return;
+  if (plan === 'unsupported') return note(context.io, `warning: ${noVolumeTracking}`);
   for (const volume of plan.volumes) print(context.io, volumeLine(volume));
   for (const change of plan.labelChanges) print(context.io, `  ~ ${change}`);
   for (const warning of plan.warnings) note(context.io, `warning: ${warning}`);
