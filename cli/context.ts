@@ -1,3 +1,4 @@
+import type { Duplex, Writable } from 'node:stream';
 import { ContextStore } from './client/context-store.ts';
 import type { Control } from './client/control.ts';
 import type { Dialer, Engine } from './client/engine.ts';
@@ -34,6 +35,8 @@ export class Context {
   #failover: Failover | undefined;
   #remoteHasManager = true;
   #control: Promise<Control> | undefined;
+  /** The first connection to a manager, from `logIn` until `control` takes it. */
+  #dialed: Promise<Duplex> | undefined;
   #parent: Context | undefined;
   #actor: string | undefined;
 
@@ -91,6 +94,19 @@ export class Context {
     return hasManager(settings) || (!lockedHostCommands.test(this.#command) && lockReasonOf(settings) !== undefined);
   }
 
+  /**
+   * Starts the SSH login that `control` will need, and returns once ssh runs. Until the login has ended, `messages` are held back, because
+   * ssh may be asking for a password. `control` reports a failure.
+   */
+  async logIn(messages: Pick<Writable, 'cork' | 'uncork'>): Promise<void> {
+    if (this.target.endpoints[0]?.kind !== 'ssh') return;
+    const remote = await this.#openRemote();
+    this.#dialed = remote.dialManager();
+    messages.cork();
+    const release = (): void => messages.uncork();
+    await Promise.race([this.#dialed.then(release, release), remote.sshStarted]);
+  }
+
   control(): Promise<Control> {
     this.#control ??= this.#openControl().catch((error: unknown) => {
       this.#control = undefined;
@@ -129,19 +145,26 @@ export class Context {
     const load = async (): Promise<typeof Control> => (await import('./client/control.ts')).Control;
     if (!this.isRemote && (manager !== undefined || !isDenied(managerSocket)))
       return new (await load())(this.io, actor);
-    const { openRelay } = await import('./client/remote/relay.ts');
     const remote = await this.#openRemote();
-    const opening = openRelay(() => remote.dialManager());
+    const first = this.#dialed ?? remote.dialManager();
+    this.#dialed = undefined;
     // Loading gRPC blocks this process, so it happens while ssh waits for the host.
-    await Promise.race([opening, remote.sshStarted]);
-    const [Client, relay] = await Promise.all([load(), opening]);
-    const failover = await this.#openFailover();
-    return new Client(
+    await Promise.race([first, remote.sshStarted]);
+    const { openRelay } = await import('./client/remote/relay.ts');
+    const [Client, failover] = await Promise.all([load(), this.#openFailover()]);
+    const control = new Client(
       this.io,
       actor,
-      relay,
+      await openRelay(first, () => remote.dialManager()),
       failover && { wantsNodes: failover.wantsNodes, onNodes: (nodes) => failover.learn(remote.clusterId, nodes) },
     );
+    try {
+      await control.connected(first);
+      return control;
+    } catch (error) {
+      control.close();
+      throw error;
+    }
   }
 
   /** Only contexts learn, and not those of a socket, which may be forwarded to another cluster each time. */

@@ -4,6 +4,7 @@ import { settingsOf } from './client/settings.ts';
 import { selectedContext } from './client/target.ts';
 import { terminationSignals } from './base/interruptible.ts';
 import type { Io } from './base/io.ts';
+import { earlyLoginFlags } from './early-login.ts';
 
 setProcessName('tsctl');
 
@@ -49,13 +50,24 @@ const io: Io = {
 };
 const args = process.argv.slice(2);
 
+async function runCommand(): Promise<number> {
+  const context = new (await import('./context.ts')).Context(io);
+  const flags = earlyLoginFlags(args);
+  if (flags !== undefined) {
+    context.targetFlags = flags;
+    // The command finds the same error, after those of its arguments.
+    await context.logIn(process.stderr).catch(() => undefined);
+  }
+  return (await import('./run.ts')).run(args, io, context);
+}
+
 if (args.length === 1 && args[0] === 'version' && selectedContext(io, {}) === 'default') {
   const { printVersion } = await import('./quick-version.ts');
   process.exitCode = await printVersion(io, settingsOf(io).agentSocket);
 } else {
   const isRelay = args.length === 3 && args.join(' ') === 'system dial-stdio --multiplex';
   const hasRelayed = isRelay && (await (await import('./client/remote/serve-stdio.ts')).tryServeStdio(io));
-  const code = hasRelayed ? 0 : await (await import('./run.ts')).run(args, io);
+  const code = hasRelayed ? 0 : await runCommand();
   // Flush buffered output before exiting. Ctrl-C still ends the wait for a reader that has stalled.
   onSignal = () => process.exit(130);
   await Promise.all(

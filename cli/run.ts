@@ -13,8 +13,7 @@ import { acceptFlagValues } from './flag-values.ts';
 import { splitGlobalOptions } from './global-options.ts';
 
 /** Runs a command line and returns its exit code. Never throws. */
-export async function run(args: readonly string[], io: Io): Promise<number> {
-  const context = new Context(io);
+export async function run(args: readonly string[], io: Io, context = new Context(io)): Promise<number> {
   let running: Command | undefined;
   try {
     if (args[0] === 'complete') {

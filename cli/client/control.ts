@@ -25,6 +25,7 @@ import { ifFound } from '../base/if-found.ts';
 import { note, type Io } from '../base/io.ts';
 import { requireUpgraded } from '../legacy/change-gate.ts';
 import { isLeaderless, isUnexplained } from '../legacy/reasons.ts';
+import { warmUpUntil } from './warm-up.ts';
 import { objectOfKind } from './object-of-kind.ts';
 import type { Relay } from './remote/relay.ts';
 import { isTransient, retry } from './retry.ts';
@@ -80,6 +81,11 @@ export class Control {
 
   get signal(): AbortSignal {
     return this.#io.signal;
+  }
+
+  /** Waits for the relay's first connection, so that an unreachable cluster is reported at once. */
+  connected(first: Promise<unknown>): Promise<void> {
+    return warmUpUntil(first, this.api);
   }
 
   close(): void {

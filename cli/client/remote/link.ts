@@ -1,5 +1,11 @@
 import type { Duplex } from 'node:stream';
 
+/** A link whose host has not answered yet. If it never does, the streams fail. */
+export interface OpeningLink {
+  agent(): Promise<Duplex>;
+  manager(): Promise<Duplex>;
+}
+
 /** An established connection to one endpoint. */
 export interface Link {
   /** Whether the host was a manager when the link was opened. */

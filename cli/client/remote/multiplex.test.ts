@@ -12,7 +12,7 @@ async function linkTo(t: TestContext, dial: () => Promise<Duplex>): Promise<Link
   const [up, down] = [new PassThrough(), new PassThrough()];
   const host = { hasManager: true, agent: dial, manager: dial, sendFile: async () => '', isClosed: () => false };
   void serveMultiplexed(Duplex.from({ readable: up, writable: down }), { ...host, close: () => undefined });
-  const link = await openMultiplexed(Duplex.from({ readable: down, writable: up }));
+  const link = await openMultiplexed(down, up);
   assert.ok(link !== undefined && typeof link.agent === 'function');
   t.after(() => link.close());
   return { ...link, agent: link.agent };
@@ -24,6 +24,19 @@ test('a request to the agent is sent before the host has accepted its stream', a
   stream.write('early');
   echo.resolve(new PassThrough());
   assert.equal(String(await once(stream, 'data')), 'early');
+});
+
+test('the first requests are sent before the greeting, and fail if none comes', async () => {
+  const [up, down] = [new PassThrough(), new PassThrough()];
+  const manager = Promise.withResolvers<Duplex>();
+  const opening = openMultiplexed(down, up, (link) => {
+    manager.resolve(link.manager());
+    void link.agent().then((stream) => stream.write('early'));
+  });
+  let sent = '';
+  up.on('data', (chunk) => (sent += String(chunk)).includes('early') && down.end('Permission denied\n'));
+  await assert.rejects(manager.promise, { code: 'unavailable' });
+  assert.equal(await opening, undefined);
 });
 
 test("the host's reason for refusing a stream reaches the caller", async (t) => {

@@ -1,29 +1,30 @@
 import { createWriteStream, mkdtempSync, rmSync } from 'node:fs';
-import { connect, performServerHandshake } from 'node:http2';
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Duplex, Readable } from 'node:stream';
+import { Duplex, PassThrough, type Readable, type Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { joinStreams } from '../../../proto/base/join-streams.ts';
 import { AppError, errorCodes, toAppError, type ErrorCode } from '../../../proto/rpc/error.ts';
 import { readNamed } from '../../base/read-file.ts';
-import type { Link } from './link.ts';
+import type { Link, OpeningLink } from './link.ts';
 
 /**
- * Carries a link over one byte stream, so that a command needs only one SSH login. After a greeting line, both ends
- * speak HTTP/2, and each request is one stream: `/agent`, `/manager` or `/file`.
+ * Carries a link over one byte stream, so that a command needs only one SSH login. Both ends speak HTTP/2, the host after
+ * a greeting line, and each request is one stream: `/agent`, `/manager` or `/file`.
  */
 
 const greeting = 'tallship-multiplex-1';
 /** HTTP/2's default of 64 KiB would limit uploads to about 1 MB/s at a round-trip time of 50 ms. */
 const windowBytes = 4 << 20;
 const sessionOptions = { settings: { initialWindowSize: windowBytes }, maxSessionMemory: 256 };
+/** Loaded on use, so that ssh starts first. */
+const http2 = () => process.getBuiltinModule('node:http2');
 
 /** Serves `link` until the client disconnects. */
 export async function serveMultiplexed(transport: Duplex, link: Link): Promise<void> {
   transport.write(`${greeting} ${link.hasManager ? 'manager' : 'agent'}\n`);
-  const session = performServerHandshake(transport, sessionOptions);
+  const session = http2().performServerHandshake(transport, sessionOptions);
   session.setLocalWindowSize(windowBytes);
   const serve = async (stream: ServerHttp2Stream, path: string | undefined): Promise<void> => {
     if (path === '/file') {
@@ -51,17 +52,20 @@ export async function serveMultiplexed(transport: Duplex, link: Link): Promise<v
   await new Promise((resolve) => session.on('error', () => undefined).once('close', resolve));
 }
 
-/** The client's end. Undefined when the transport ends before the greeting. */
-export async function openMultiplexed(transport: Duplex): Promise<Link | undefined> {
-  const role = await readGreeting(transport);
-  if (role === undefined) return undefined;
-  const session = connect('http://tallship', { ...sessionOptions, createConnection: () => transport });
+/** The client's end. Undefined when `input` ends before the greeting. The requests of `onOpening` do not wait for that. */
+export async function openMultiplexed(
+  input: Readable,
+  output: Writable,
+  onOpening?: (link: OpeningLink) => void,
+): Promise<Link | undefined> {
+  const afterGreeting = new PassThrough();
+  const transport = Duplex.from({ readable: afterGreeting, writable: output });
+  const session = http2().connect('http://tallship', { ...sessionOptions, createConnection: () => transport });
   // Each open stream reports the failure to its own user.
   session.on('error', () => undefined);
   session.once('connect', () => session.destroyed || session.setLocalWindowSize(windowBytes));
   transport.once('end', () => session.destroy(connectionLost()));
-  return {
-    hasManager: role === 'manager',
+  const opening: OpeningLink = {
     agent: async () => {
       // The request travels with the opening of its stream, which saves a round trip. A refusal becomes the stream's error.
       const { stream, accepted } = request(session, '/agent');
@@ -74,6 +78,18 @@ export async function openMultiplexed(transport: Duplex): Promise<Link | undefin
       await accepted;
       return stream;
     },
+  };
+  onOpening?.(opening);
+  const role = await readGreeting(input);
+  if (role === undefined) {
+    session.destroy(connectionLost());
+    return undefined;
+  }
+  // The transport reports a failure.
+  pipeline(input, afterGreeting).catch(() => undefined);
+  return {
+    ...opening,
+    hasManager: role === 'manager',
     sendFile: async (path) =>
       decodeURIComponent((await request(session, '/file', readNamed(path)).accepted).location ?? ''),
     isClosed: () => session.closed || session.destroyed,

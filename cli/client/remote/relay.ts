@@ -21,16 +21,16 @@ export interface Relay {
 /** Socket paths are limited to 103 bytes on macOS and 107 on Linux. */
 const temporaryPathBytesMax = 80;
 
-/** Dials once before it returns, so that an unreachable cluster is reported at once. */
-export async function openRelay(dial: () => Promise<Duplex>): Promise<Relay> {
-  const unused = [await dial()];
+/** `first` serves the first connection, and `dial` the later ones. */
+export async function openRelay(first: Promise<Duplex>, dial: () => Promise<Duplex>): Promise<Relay> {
+  const unused = [first];
   const sockets = new Set<Socket>();
   let failure: AppError | undefined;
   const accept = async (socket: Socket): Promise<void> => {
     sockets.add(socket);
     socket.on('error', () => socket.destroy()).once('close', () => sockets.delete(socket));
     try {
-      joinStreams(socket, unused.pop() ?? (await dial()));
+      joinStreams(socket, await (unused.pop() ?? dial()));
       failure = undefined;
     } catch (error) {
       failure = toAppError(error);
@@ -40,9 +40,13 @@ export async function openRelay(dial: () => Promise<Duplex>): Promise<Relay> {
   const { path, remove } = privateSocketPath();
   process.once('exit', remove);
   const server = createServer((socket) => void accept(socket));
-  await once(server.listen(path), 'listening');
+  await once(server.listen({ path, exclusive: true }), 'listening');
   const disconnect = (): void => {
-    for (const stream of [...sockets, ...unused.splice(0)]) stream.destroy();
+    for (const socket of sockets) socket.destroy();
+    unused
+      .pop()
+      ?.then((stream) => stream.destroy())
+      .catch(() => undefined);
   };
   return {
     address: `unix:${path}`,

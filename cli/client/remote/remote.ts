@@ -3,12 +3,9 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note, type Io } from '../../base/io.ts';
 import { clusterIdFromInfo, ifRouteExists } from '../../legacy/agents.ts';
 import { formatEndpoint, type Endpoint } from '../endpoint.ts';
-import { Engine } from '../engine.ts';
 import { saveRotatedRoot, type Target } from '../target.ts';
-import type { Link } from './link.ts';
-import { openSocketLink } from './socket-link.ts';
+import type { Link, OpeningLink } from './link.ts';
 import { openSshLink } from './ssh-link.ts';
-import { openTlsLink } from './tls-link.ts';
 
 export interface Route {
   readonly endpoint: Endpoint;
@@ -21,6 +18,13 @@ export interface Routing {
   readonly routes: readonly Route[];
   /** Throws if commands must not use an SSH host that is in this cluster, or in none if the ID is empty. */
   admit(endpoint: Endpoint, clusterId: string): void;
+}
+
+/** They travel with the login, and so cost no round trip. */
+interface FirstRequests {
+  readonly clusterId: Promise<string> | undefined;
+  /** A stream to the manager. Nothing is sent on it unless the host is admitted. */
+  readonly unused: Promise<Duplex>[];
 }
 
 /** The links to a target's endpoints, opened on demand, and the choice between them. */
@@ -142,31 +146,43 @@ export class Remote {
 
   async #open(endpoint: Endpoint, isForManager: boolean): Promise<Link> {
     const { signal } = this.#closing;
-    const link = await this.#connect(endpoint, AbortSignal.any([this.#io.signal, signal]));
+    let asked: FirstRequests | undefined;
+    const link = await this.#connect(endpoint, AbortSignal.any([this.#io.signal, signal]), (opening) => {
+      asked = this.#ask(opening, isForManager);
+      this.#sshStarted.resolve();
+    });
     if (signal.aborted) link.close();
     else signal.addEventListener('abort', () => link.close());
-    if (this.#routing === undefined || typeof link.agent !== 'function') return link;
-    // Opened beside the check to save a round trip. Nothing is sent on it unless the host is admitted.
-    const early = isForManager ? [link.manager()] : [];
-    early[0]?.catch(() => undefined);
+    if (typeof link.agent !== 'function') return link;
+    asked ??= this.#ask({ ...link, agent: link.agent }, isForManager);
+    const { unused } = asked;
     try {
-      const clusterId = await clusterIdOf(link.agent, this.#io.signal);
-      this.#routing.admit(endpoint, clusterId);
-      this.#clusterIds.set(endpoint, clusterId);
-      return { ...link, manager: () => early.pop() ?? link.manager() };
+      const clusterId = await asked.clusterId;
+      if (clusterId !== undefined) {
+        this.#routing?.admit(endpoint, clusterId);
+        this.#clusterIds.set(endpoint, clusterId);
+      }
+      return { ...link, manager: () => unused.pop() ?? link.manager() };
     } catch (error) {
       link.close();
       throw error;
     }
   }
 
-  #connect(endpoint: Endpoint, signal: AbortSignal): Promise<Link> {
+  #ask(link: OpeningLink, isForManager: boolean): FirstRequests {
+    const unused = isForManager ? [link.manager()] : [];
+    const clusterId = this.#routing && clusterIdOf(link, this.#io.signal);
+    for (const answer of [...unused, clusterId]) answer?.catch(() => undefined);
+    return { clusterId, unused };
+  }
+
+  async #connect(endpoint: Endpoint, signal: AbortSignal, onOpening: (link: OpeningLink) => void): Promise<Link> {
     const { credential } = this.#target;
     const { sshOptions = [] } = this.#routing?.routes.find((route) => route.endpoint === endpoint) ?? this.#target;
-    if (endpoint.kind === 'unix') return openSocketLink(endpoint.path, signal);
-    if (endpoint.kind === 'ssh')
-      return openSshLink(endpoint, sshOptions, { env: this.#io.env, signal }, this.#sshStarted.resolve);
+    if (endpoint.kind === 'unix') return (await import('./socket-link.ts')).openSocketLink(endpoint.path, signal);
+    if (endpoint.kind === 'ssh') return openSshLink(endpoint, sshOptions, { env: this.#io.env, signal, onOpening });
     if (credential === undefined) throw new AppError('invalid', 'a credential is required');
+    const { openTlsLink } = await import('./tls-link.ts');
     return openTlsLink(endpoint, credential, signal, (root) => saveRotatedRoot(this.#io, this.#target, root));
   }
 }
@@ -177,8 +193,9 @@ function endpointError(endpoint: Endpoint, error: unknown): AppError {
 }
 
 /** The ID of the cluster that an agent's host belongs to. Empty if it is in none, is locked, or cannot tell. */
-async function clusterIdOf(dial: () => Promise<Duplex>, signal: AbortSignal): Promise<string> {
-  const engine = new Engine({ name: 'the remote host', dial }, signal);
+async function clusterIdOf(link: OpeningLink, signal: AbortSignal): Promise<string> {
+  const { Engine } = await import('../engine.ts');
+  const engine = new Engine({ name: 'the remote host', dial: () => link.agent() }, signal);
   return (
     (await ifRouteExists(engine.json<{ ID: string }>('GET', '/tallship/cluster')))?.ID ?? clusterIdFromInfo(engine)
   );

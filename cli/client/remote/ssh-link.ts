@@ -1,7 +1,6 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, rmSync } from 'node:fs';
-import { Duplex } from 'node:stream';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { exitCodes } from '../../base/exit-codes.ts';
 import type { Io } from '../../base/io.ts';
@@ -10,7 +9,7 @@ import type { SshEndpoint } from '../endpoint.ts';
 import { sshArguments } from '../ssh-arguments.ts';
 import { findControlSocket, masterOptions, reuseOptions } from '../ssh-sharing.ts';
 import { addTimeouts, readSshConfiguration } from '../ssh-timeouts.ts';
-import type { Link } from './link.ts';
+import type { Link, OpeningLink } from './link.ts';
 import { openMultiplexed } from './multiplex.ts';
 
 const remoteCommand = ['tsctl', 'system', 'dial-stdio', '--multiplex'];
@@ -18,18 +17,16 @@ const stderrLengthMax = 4096;
 /** After a change of network, a kept login neither answers nor fails until its keepalives run out. */
 const reuseMsMax = 3000;
 
+export interface LoginOptions extends Pick<Io, 'env' | 'signal'> {
+  /** Called for each attempt, once ssh runs. It may only ask for what is safe to repeat. */
+  readonly onOpening: (link: OpeningLink) => void;
+}
+
 /** Logs in with the system's ssh. `signal` cancels the login; an open link ends only with `close`. */
-export async function openSshLink(
-  endpoint: SshEndpoint,
-  given: readonly string[],
-  io: Pick<Io, 'env' | 'signal'>,
-  onStart: () => void,
-): Promise<Link> {
+export async function openSshLink(endpoint: SshEndpoint, given: readonly string[], io: LoginOptions): Promise<Link> {
   const configuration = readSshConfiguration(io, endpoint, given);
   const socket = await findControlSocket(io, endpoint, given, configuration);
   const options = addTimeouts(given, await configuration);
-  // ssh is spawned below, before whatever waits for this can run.
-  onStart();
   const argumentsWith = (sharing: readonly string[]): string[] =>
     sshArguments(endpoint, remoteCommand, ['-T', ...sharing, ...options]);
   if (socket !== undefined)
@@ -45,22 +42,18 @@ export async function openSshLink(
   }
 }
 
-/** Undefined after any failure. No request has been sent by then, and a new login either works or reports the cause. */
-async function reuse(
-  socket: string,
-  args: readonly string[],
-  { env, signal }: Pick<Io, 'env' | 'signal'>,
-): Promise<Link | undefined> {
+/** Undefined after any failure. Only the requests of `onOpening` have been sent by then, and a new login either works or reports the cause. */
+async function reuse(socket: string, args: readonly string[], io: LoginOptions): Promise<Link | undefined> {
   if (!existsSync(socket)) return undefined;
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), reuseMsMax);
   try {
-    return await logIn(['-v', ...args], { env, signal: AbortSignal.any([signal, late.signal]) }, (stderr) => {
+    return await logIn(['-v', ...args], { ...io, signal: AbortSignal.any([io.signal, late.signal]) }, (stderr) => {
       // ssh logs this once the server has answered. A busy host may take longer than the limit to start tsctl.
       if (stderr.includes('master session id')) clearTimeout(timer);
     });
   } catch {
-    signal.throwIfAborted();
+    io.signal.throwIfAborted();
     // Its master is left to expire, because it may still carry other commands.
     rmSync(socket, { force: true });
     return undefined;
@@ -71,7 +64,7 @@ async function reuse(
 
 async function logIn(
   args: readonly string[],
-  { env, signal }: Pick<Io, 'env' | 'signal'>,
+  { env, signal, onOpening }: LoginOptions,
   onStderr?: (stderr: string) => void,
 ): Promise<Link> {
   signal.throwIfAborted();
@@ -88,7 +81,7 @@ async function logIn(
     for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.destroy();
   };
   signal.addEventListener('abort', kill);
-  const link = await openMultiplexed(Duplex.from({ readable: child.stdout, writable: child.stdin }));
+  const link = await openMultiplexed(child.stdout, child.stdin, onOpening);
   if (link === undefined) await exited;
   signal.removeEventListener('abort', kill);
   if (link === undefined) throw loginError(stderr.replaceAll('\r', '').trim(), child.exitCode);
