@@ -66,6 +66,20 @@ describe('an ordinary user on a machine that is not a node', needs('sshd'), () =
       tsctl node ls; ssh -O exit alice@h1`);
   });
 
+  test('a login ends by itself after the time that tsctl gives it, and the next command logs in again', async () => {
+    // A second in place of the minute. Its own runtime directory keeps this login apart from the others.
+    const brief = 'export PATH=$HOME/brief:$PATH XDG_RUNTIME_DIR=$HOME/brief';
+    await succeeds(`mkdir -m 700 brief; cat >brief/ssh <<END
+#!/bin/sh
+for word; do shift; [ "\\$word" != -oControlPersist=60 ] || { word=-oControlPersist=1; echo >>brief/logins; }; set -- "\\$@" "\\$word"; done
+exec $(command -v ssh) "\\$@"
+END
+      chmod +x brief/ssh; ${brief}; tsctl node ls`);
+    await eventually('the login has ended', async () => (await succeeds('find brief -type s')) === '');
+    assert.match(await succeeds(`${brief}; tsctl node ls`), /h5/);
+    assert.equal(await succeeds('wc -l <brief/logins; rm brief/ssh'), '2\n');
+  });
+
   test('a login that was killed or does not answer is replaced', async () => {
     for (const signal of ['KILL', 'STOP']) {
       const masters = (await succeeds(listSshMasters)).replaceAll('\n', ' ');
