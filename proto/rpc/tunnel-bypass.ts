@@ -39,13 +39,22 @@ let uncollectedBytes = 0;
 
 /**
  * Streaming allocates buffers but few objects, so V8 sees no reason for a minor collection. The dead buffers would count against the
- * limit of the old generation, and cause a full collection every few megabytes. The launchers pass `--expose-gc` for this.
+ * limit of the old generation, and cause a full collection every few megabytes.
  */
 function freeBuffers(bytes: number): void {
   uncollectedBytes += bytes;
   if (uncollectedBytes < collectAfterBytes) return;
   uncollectedBytes = 0;
-  globalThis.gc?.({ type: 'minor' });
+  (globalThis.gc ??= exposeCollector())({ type: 'minor' });
+}
+
+/** With `--expose-gc` from the start, V8 rejects the compiled code that Node ships for its own modules, and every command starts slower. */
+function exposeCollector(): NodeJS.GCFunction {
+  const { setFlagsFromString } = process.getBuiltinModule('node:v8');
+  setFlagsFromString('--expose-gc');
+  const collect = process.getBuiltinModule('node:vm').runInNewContext('gc') as NodeJS.GCFunction;
+  setFlagsFromString('--no-expose-gc');
+  return collect;
 }
 
 export function withBypass(stream: TunnelStream, host: BypassHost): TunnelStream {
