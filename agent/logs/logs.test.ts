@@ -63,6 +63,21 @@ test('lines and unfinished lines come back byte for byte, by stream, time and nu
   assert.equal(await read(target, { tail: 99 }), 'one\ntwo\nbad\nend');
 });
 
+test("readers of different logs never see each other's lines", async () => {
+  const texts = ['a\n'.repeat(3), 'b\n'.repeat(5000), 'c\n'.repeat(2000), 'd\n'];
+  const targets = texts.map(() => makeTarget());
+  for (const [index, target] of targets.entries()) {
+    await logs.begin(target);
+    writeFileSync(join(target.directory, 'current.log'), texts[index]?.replaceAll(/(.)\n/g, line(1, '$1')) ?? '');
+    await logs.end(target.id);
+  }
+  const kept = await Promise.all(targets.map((target) => Array.fromAsync(logs.read(target, {}))));
+  assert.deepEqual(
+    kept.map((records) => records.map(({ data }) => data.toString()).join('')),
+    texts,
+  );
+});
+
 test('tail reads rotated and compressed files, with lines of any length', async () => {
   const target = makeTarget();
   await logs.begin(target);

@@ -140,9 +140,15 @@ async function* chunksOf(
   }
 }
 
+/** Most reads find a few lines or nothing, and a buffer for each would lie in memory until the next full collection. */
+let spare: Buffer | undefined;
+
 /** Undefined at the end of the file. A separate function, so that an idle follower holds no buffer. */
 async function readChunk(file: FileHandle, offset: number): Promise<Buffer | undefined> {
-  const buffer = Buffer.allocUnsafe(chunkBytes);
+  const buffer = spare ?? Buffer.allocUnsafe(chunkBytes);
+  spare = undefined;
   const { bytesRead } = await file.read(buffer, 0, chunkBytes, offset);
-  return bytesRead > 0 ? buffer.subarray(0, bytesRead) : undefined;
+  if (bytesRead === chunkBytes) return buffer;
+  spare = buffer;
+  return bytesRead > 0 ? Buffer.copyBytesFrom(buffer, 0, bytesRead) : undefined;
 }
