@@ -55,7 +55,7 @@ export class Bus {
       clock,
       log,
     });
-    this.#writer = new LogWriter(this.#history);
+    this.#writer = new LogWriter(this.#history, (id) => store.view().get('TASK', id) !== undefined);
     this.telemetry = new Telemetry(this.#history, options);
     let isDue = true;
     let reloadedAtMs = -Infinity;

@@ -7,16 +7,22 @@ import type { History } from './history.ts';
 /** Goes before the node ID in the subject, where no worker may publish. */
 export const appendedPrefix = 'from-';
 const cachedCursorsMax = 50_000;
+const firstSweepAtCursors = 500;
 const idPattern = /^[\w-]{1,64}$/;
+
+type LogHistory = Pick<History, 'epoch' | 'hasSpace' | 'append' | 'last' | 'read'>;
 
 /** Appends to the logs of tasks. A batch is stored only if it starts where the stored log ends, which makes retries harmless. */
 export class LogWriter {
-  readonly #history: History;
+  readonly #history: LogHistory;
+  readonly #hasTask: (id: string) => boolean;
   readonly #lock = new KeyedLock();
   readonly #cursors = new Map<string, { readonly cursor: LogCursor; readonly epoch: string }>();
+  #sweepAtCursors = firstSweepAtCursors;
 
-  constructor(history: History) {
+  constructor(history: LogHistory, hasTask: (id: string) => boolean) {
     this.#history = history;
+    this.#hasTask = hasTask;
   }
 
   /** Returns where each batch's task now ends. */
@@ -27,13 +33,22 @@ export class LogWriter {
     if (!(await this.#history.hasSpace())) {
       throw new AppError('unavailable', 'this manager has no disk space left for service logs');
     }
-    if (this.#cursors.size > cachedCursorsMax) this.#cursors.clear();
+    if (this.#cursors.size >= this.#sweepAtCursors) this.#sweep();
     return Promise.all(
       batches.map((batch) => {
         const key = `${nodeId}.${batch.serviceId}.${batch.taskId}`;
         return this.#lock.run(key, () => this.#append(key, batch));
       }),
     );
+  }
+
+  /** A task's last lines may arrive after its removal, so that event is too early to forget its cursor. */
+  #sweep(): void {
+    for (const key of this.#cursors.keys()) {
+      if (!this.#hasTask(key.slice(key.lastIndexOf('.') + 1))) this.#cursors.delete(key);
+    }
+    if (this.#cursors.size > cachedCursorsMax) this.#cursors.clear();
+    this.#sweepAtCursors = Math.max(firstSweepAtCursors, 2 * this.#cursors.size);
   }
 
   async #append(key: string, batch: LogBatch): Promise<LogCursor> {
