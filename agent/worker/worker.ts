@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
-import type { Config, Endpoint, Network, Secret, Task } from '../../proto/model/index.ts';
+import type { Task } from '../../proto/model/index.ts';
 import { needsLease } from '../../proto/model/outage.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Content } from '../content/index.ts';
@@ -16,6 +16,7 @@ import type { NetworkSync } from './network-sync.ts';
 import { OneOffClients } from './one-off-clients.ts';
 import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
+import { TaskDependencies } from './task-dependencies.ts';
 import { TaskRunner, type BackendRole, type TaskRuntime } from './task-runner.ts';
 import { TaskStore } from './task-store.ts';
 import { WriterGate } from './writer-gate.ts';
@@ -44,10 +45,7 @@ export class Worker {
   readonly #images: ImageFetcher;
   readonly #writers: WriterGate;
   readonly #runners = new Map<string, TaskRunner>();
-  readonly #secrets = new Map<string, Secret>();
-  readonly #configs = new Map<string, Config>();
-  readonly #endpoints = new Map<string, Endpoint>();
-  readonly #networks = new Map<string, Network>();
+  readonly #dependencies = new TaskDependencies();
   #unsubscribe: () => void = () => undefined;
 
   constructor(options: WorkerOptions) {
@@ -82,14 +80,7 @@ export class Worker {
   }
 
   apply(assignments: Assignments): void {
-    // A complete list replaces all dependencies, so unused secrets are dropped.
-    if (assignments.complete) {
-      for (const known of [this.#secrets, this.#configs, this.#endpoints, this.#networks]) known.clear();
-    }
-    for (const secret of assignments.secrets) this.#secrets.set(secret.id, secret);
-    for (const config of assignments.configs) this.#configs.set(config.id, config);
-    for (const endpoint of assignments.endpoints) this.#endpoints.set(endpoint.id, endpoint);
-    for (const network of assignments.networks) this.#networks.set(network.id, network);
+    this.#dependencies.apply(assignments);
     for (const task of assignments.tasks) this.#assign(task);
     const named = new Set(assignments.tasks.map(({ id }) => id));
     const gone = assignments.complete
@@ -183,13 +174,8 @@ export class Worker {
   }
 
   #taskContext(): TaskContext {
-    return {
-      ...this.#options.node,
-      secrets: this.#secrets,
-      configs: this.#configs,
-      endpoints: this.#endpoints,
-      networks: this.#networks,
-    };
+    const { secrets, configs, endpoints, networks } = this.#dependencies;
+    return { ...this.#options.node, secrets, configs, endpoints, networks };
   }
 
   async #serve(task: Task, role: BackendRole): Promise<void> {
