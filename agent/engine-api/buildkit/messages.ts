@@ -194,16 +194,21 @@ interface Coder {
   readonly deserialize: (bytes: Buffer) => object;
 }
 
-const nested = Object.fromEntries(Object.entries(schema).map(([name, fields]) => [name, describe(fields)]));
-const definitions = fromJSON({ nested }, { longs: Number, defaults: true }) as unknown as Record<MessageName, Coder>;
+let coders: Record<MessageName, Coder> | undefined;
+
+/** They take half a megabyte, and most hosts never build. */
+function loadCoders(): Record<MessageName, Coder> {
+  const nested = Object.fromEntries(Object.entries(schema).map(([name, fields]) => [name, describe(fields)]));
+  return fromJSON({ nested }, { longs: Number, defaults: true }) as unknown as Record<MessageName, Coder>;
+}
 
 export function encode<Name extends MessageName>(name: Name, message: Draft<Name>): Buffer {
-  return definitions[name].serialize(message);
+  return (coders ??= loadCoders())[name].serialize(message);
 }
 
 /** Throws when the bytes are no such message. */
 export function decode<Name extends MessageName>(name: Name, bytes: Buffer): Message<Name> {
-  return definitions[name].deserialize(bytes) as Message<Name>;
+  return (coders ??= loadCoders())[name].deserialize(bytes) as Message<Name>;
 }
 
 export function timestamp(ms: number): Draft<'Timestamp'> {
