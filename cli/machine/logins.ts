@@ -1,5 +1,4 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { resolve } from 'node:path';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { replaceFile } from '../base/replace-file.ts';
@@ -8,23 +7,12 @@ import { formatEndpoint, parseSshEndpoint } from '../client/endpoint.ts';
 import type { Io } from '../base/io.ts';
 import { clientPath, listClientDirectory } from './client-path.ts';
 import type { Login } from './host.ts';
-import { listVms } from './vm.ts';
 
 export interface SavedLogin extends Login {
   readonly nodeId: string;
   readonly hostname: string;
   /** The context in which the machine was added. */
   readonly context: string | undefined;
-}
-
-/** The login for a destination on the command line. A local VM takes precedence over a host of the same name. */
-export function parseLogin(io: Io, destination: string, identity?: string): Login {
-  const endpoint = parseSshEndpoint(destination);
-  const sshOptions = listVms(io).find(({ name }) => name === endpoint.host)?.login.sshOptions ?? [];
-  if (identity === undefined) return { endpoint, sshOptions };
-  const key = resolve(io.cwd, identity);
-  if (!existsSync(key)) throw new AppError('invalid', `--identity: no such file: ${identity}`);
-  return { endpoint, sshOptions: [...sshOptions, '-i', key] };
 }
 
 export function noLoginFor({ description }: Node): string {
@@ -57,16 +45,6 @@ export class LoginStore {
     return files
       .flatMap((file) => this.get(file.slice(0, -'.json'.length)) ?? [])
       .filter((one) => one.context === context);
-  }
-
-  /** A machine's hostname in the context, or else an SSH destination. */
-  resolve(context: string | undefined, reference: string, identity?: string): Login {
-    const given = formatEndpoint(parseSshEndpoint(reference));
-    const saved = this.inContext(context).find(
-      ({ hostname, endpoint }) => hostname === reference || formatEndpoint(endpoint) === given,
-    );
-    if (saved !== undefined && identity === undefined) return saved;
-    return parseLogin(this.#io, saved === undefined ? given : formatEndpoint(saved.endpoint), identity);
   }
 
   /** Replaces any earlier node of the same hostname in the context. */

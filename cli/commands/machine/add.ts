@@ -12,7 +12,8 @@ import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import { inboundProbe } from '../../machine/inbound.ts';
 import { Installer } from '../../machine/installer.ts';
-import { LoginStore, parseLogin } from '../../machine/logins.ts';
+import { parseLogin } from '../../machine/destination.ts';
+import { LoginStore } from '../../machine/logins.ts';
 import {
   addressArguments,
   joinScript,

@@ -9,6 +9,7 @@ import { attemptAll, Fleet } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import type { Login } from '../../machine/host.ts';
 import { checkKernelTables, kernelTablesScript } from '../../machine/kernel-tables.ts';
+import { resolveLogin } from '../../machine/destination.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { localNodeId } from '../shared/nodes.ts';
@@ -43,7 +44,7 @@ export function doctorCommand(context: Context): Command {
 
 async function diagnose(context: Context, references: readonly string[], identity: string | undefined): Promise<Row[]> {
   const logins = new LoginStore(context.io);
-  const named = references.map((reference) => logins.resolve(context.target.name, reference, identity));
+  const named = references.map((reference) => resolveLogin(context.io, context.target.name, reference, identity));
   const rows: Row[] = [];
   let layout = emptyLayout;
   try {

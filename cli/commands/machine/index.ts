@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { sshArguments } from '../../client/ssh-arguments.ts';
 import { withDefaultTimeouts } from '../../client/ssh-timeouts.ts';
 import type { Context } from '../../context.ts';
-import { LoginStore } from '../../machine/logins.ts';
+import { resolveLogin } from '../../machine/destination.ts';
 import { tryProgram } from '../../machine/program.ts';
 import { addCommand } from './add.ts';
 import { cloudInitCommand } from './cloud-init.ts';
@@ -39,7 +39,7 @@ function sshCommand(context: Context): Command {
     .option('-t, --tty', 'allocate a terminal for the command')
     .passThroughOptions()
     .action(async (reference: string, words: string[], { tty = false }: { tty?: boolean }) => {
-      const { endpoint, sshOptions } = new LoginStore(context.io).resolve(context.target.name, reference);
+      const { endpoint, sshOptions } = resolveLogin(context.io, context.target.name, reference);
       const options = await withDefaultTimeouts(context.io, endpoint, sshOptions);
       const args = sshArguments(endpoint, [], [...options, ...(tty ? ['-t'] : [])]);
       const command = words[0] === '--' ? words.slice(1) : words;

@@ -13,6 +13,7 @@ import { Fleet, throwFailures, withProgress } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import type { Host, Login } from '../../machine/host.ts';
 import { Installer } from '../../machine/installer.ts';
+import { resolveLogin } from '../../machine/destination.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { tsctlLine } from '../../machine/provision.ts';
 import { upgradeInTurn, type UpgradeCluster, type UpgradeTarget } from '../../machine/rolling-upgrade.ts';
@@ -102,7 +103,7 @@ async function loginsOf(
 ): Promise<(Login | undefined)[]> {
   const logins = new LoginStore(context.io);
   if (references.length > 0)
-    return references.map((reference) => logins.resolve(context.target.name, reference, identity));
+    return references.map((reference) => resolveLogin(context.io, context.target.name, reference, identity));
   if (identity !== undefined) throw new AppError('invalid', '--identity requires a list of machines');
   const nodes = await (await requireCluster(context)).list('NODE');
   const localId = context.isRemote ? undefined : await localNodeId(context);
