@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { backoffMs } from '../../proto/base/backoff.ts';
 import { batchBytes } from '../../proto/base/batch-bytes.ts';
 import { sleep, systemClock } from '../../proto/base/clock.ts';
 import type { ReplicationStatus } from '../../proto/gen/tallship/v1/ReplicationStatus.ts';
@@ -16,7 +17,8 @@ import type { Location } from './history.ts';
 import type { Snapshot } from './snapshot.ts';
 
 const bootIdPath = '/proc/sys/kernel/random/boot_id';
-const pollMs = 100;
+/** A small change is copied within a few milliseconds. */
+const polling = { firstMs: 10, maxMs: 100 };
 
 /** Hands built images and project files to the cluster, through the Engine API of one node. */
 export class ContentClient {
@@ -36,14 +38,14 @@ export class ContentClient {
 
   /** Outside the cluster, this points the context at a manager node. Undefined when the agent is too old to store content. */
   static async open(context: Context, directory: string): Promise<ContentClient | undefined> {
-    const nodes = await (await context.control()).list('NODE');
+    const listing = (await context.control()).list('NODE');
     const describe = async (): Promise<ContentHost> =>
       (await context.engine()).json('GET', '/content/host', { query: { path: directory } });
     if (settingsOf(context.io).manager !== undefined) {
-      const local = await describe().catch(() => undefined);
+      const [nodes, local] = await Promise.all([listing, describe().catch(() => undefined)]);
       if (!nodes.some(({ id }) => id === local?.nodeId)) context.node = managerOf(nodes);
     }
-    const host = await ifRouteExists(describe());
+    const [nodes, host] = await Promise.all([listing, ifRouteExists(describe())]);
     return host && new ContentClient(context, host, nodes, directory);
   }
 
@@ -92,7 +94,7 @@ export class ContentClient {
   /** Waits until everything that was added is on two nodes, where the cluster has two. */
   async waitForCopies(timeoutMs: number): Promise<void> {
     const deadlineMs = Date.now() + timeoutMs;
-    while (this.#added.size > 0) {
+    for (let attempt = 0; this.#added.size > 0; attempt += 1) {
       const { pending, missing, error } = await this.#replicate([...this.#added]);
       if (pending.length === 0) return;
       const subject = 'cannot copy built images and project files to a second node';
@@ -101,7 +103,7 @@ export class ContentClient {
         const cause = missing.length > 0 ? 'the node that has them is not connected' : 'timed out (see --timeout)';
         throw new AppError('timeout', `${subject}: ${cause}`);
       }
-      await sleep(systemClock, pollMs, this.#context.io.signal);
+      await sleep(systemClock, backoffMs(polling, attempt), this.#context.io.signal);
     }
   }
 

@@ -111,7 +111,7 @@ async function buildAndPublish(
     }
   }
   if (isInRegistry) return undefined;
-  if (client !== undefined) return storeImage(context, request, id);
+  if (client !== undefined) return storeImage(context, request, { id });
   if ((await (await context.control()).list('NODE')).length === 1) return { ...notBuiltYet, id };
   throw new AppError('failedPrecondition', `image ${build.image} needs a registry until the managers are upgraded`);
 }
@@ -149,7 +149,7 @@ async function findBuilt(
   if (isPushed(request, build, build.image)) return undefined;
   if (request.flags.build) return notBuiltYet;
   try {
-    return await storeImage(context, request, build.image);
+    return await storeImage(context, request, { name: build.image });
   } catch (error) {
     if (toAppError(error).code !== 'notFound') throw error;
     if (build.hasDefaultName !== true) return undefined;
@@ -157,9 +157,17 @@ async function findBuilt(
   }
 }
 
-async function storeImage(context: Context, { client, flags }: ImageRequest, reference: string): Promise<LocalImage> {
+/** A name may move to another image at any time, so it is resolved first. */
+async function storeImage(
+  context: Context,
+  { client, flags }: ImageRequest,
+  image: { id: string } | { name: string },
+): Promise<LocalImage> {
   const engine = await context.engine();
-  const found = await engine.json<{ Id: string; Os: string; Architecture: string }>('GET', `/images/${reference}/json`);
-  const digest = flags.dryRun || client === undefined ? '' : await client.addImage(found.Id);
+  const path = `/images/${'id' in image ? image.id : image.name}/json`;
+  const finding = engine.json<{ Id: string; Os: string; Architecture: string }>('GET', path);
+  const add = async (): Promise<string> =>
+    flags.dryRun || client === undefined ? '' : client.addImage('id' in image ? image.id : (await finding).Id);
+  const [found, digest] = await Promise.all([finding, add()]);
   return { id: found.Id, digest, platforms: [{ os: found.Os, architecture: found.Architecture }] };
 }
