@@ -46,11 +46,13 @@ export async function openSshLink(endpoint: SshEndpoint, given: readonly string[
 async function reuse(socket: string, args: readonly string[], io: LoginOptions): Promise<Link | undefined> {
   if (!existsSync(socket)) return undefined;
   const late = new AbortController();
-  const timer = setTimeout(() => late.abort(), reuseMsMax);
+  let hasAnswered = false;
+  // Reading a large Compose file can block this process past the limit, so what ssh has logged meanwhile is read first.
+  const timer = setTimeout(() => setImmediate(() => hasAnswered || late.abort()), reuseMsMax);
   try {
     return await logIn(['-v', ...args], { ...io, signal: AbortSignal.any([io.signal, late.signal]) }, (stderr) => {
       // ssh logs this once the server has answered. A busy host may take longer than the limit to start tsctl.
-      if (stderr.includes('master session id')) clearTimeout(timer);
+      hasAnswered ||= stderr.includes('master session id');
     });
   } catch {
     io.signal.throwIfAborted();
