@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { closeSync } from 'node:fs';
+import { constants } from 'node:os';
 import { inNamespace } from '../../agent/host/index.ts';
-import { checked, libc } from '../../agent/host/libc.ts';
+import { checked, lastErrno, libc } from '../../agent/host/libc.ts';
 import { quantile } from './samples.ts';
 
 /**
@@ -11,9 +12,14 @@ import { quantile } from './samples.ts';
 
 type Call = (...args: readonly (number | Buffer | null)[]) => number;
 
+/** The kernel does not restart a call on a socket with a timeout after a signal, such as SIGCHLD. */
 function systemCall(signature: string): Call {
   const call: Call = libc.func(signature);
-  return (...args) => checked(call(...args), signature);
+  return (...args) => {
+    let result = call(...args);
+    while (result === -1 && lastErrno() === constants.errno.EINTR) result = call(...args);
+    return checked(result, signature);
+  };
 }
 
 const socket = systemCall('int socket(int, int, int)');
