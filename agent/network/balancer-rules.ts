@@ -1,5 +1,6 @@
 import {
   Netlink,
+  acceptPacket,
   addAddresses,
   addJump,
   addMappings,
@@ -10,7 +11,7 @@ import {
   deleteTable,
   differsFrom,
   flushChain,
-  isIn,
+  isNotIn,
   jumpBy,
   loadDestination,
   loadInputInterface,
@@ -158,7 +159,6 @@ function clearing(family: Family): KernelRequest[] {
 
 function beginning(family: Family, nameServer: NameServerHandle): KernelRequest[] {
   const { table, addresses, services, output, idle } = partsOf(family);
-  const toVirtual = [loadDestination(family), isIn(addresses.name)];
   return [
     newTable(table),
     newAddressSet(addresses, 'set'),
@@ -168,8 +168,9 @@ function beginning(family: Family, nameServer: NameServerHandle): KernelRequest[
     newRule(output, [loadDestination(family), jumpBy(services.name)]),
     // A virtual IP that gets here has no backend. An immediate error is better than a timeout.
     newChain(idle, { type: 'filter', priority: 0 }),
-    newRule(idle, [...toVirtual, loadProtocol, matches(Buffer.from([protocolNumbers.tcp])), refuse(family, 'reset')]),
-    newRule(idle, [...toVirtual, refuse(family, 'unreachable')]),
+    newRule(idle, [loadDestination(family), isNotIn(addresses.name), acceptPacket]),
+    newRule(idle, [loadProtocol, matches(Buffer.from([protocolNumbers.tcp])), refuse(family, 'reset')]),
+    newRule(idle, [refuse(family, 'unreachable')]),
   ];
 }
 

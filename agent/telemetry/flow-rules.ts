@@ -13,7 +13,11 @@ export const elementsMax = 3072;
 
 /** After DNAT to a task, and before the rule that rejects a virtual IP without tasks. */
 const priority = -50;
-const state = { related: Buffer.from([4, 0, 0, 0]), new: Buffer.from([8, 0, 0, 0]) };
+const state = {
+  established: Buffer.from([2, 0, 0, 0]),
+  related: Buffer.from([4, 0, 0, 0]),
+  new: Buffer.from([8, 0, 0, 0]),
+};
 const loopback = { ipv4: Buffer.from([127]), ipv6: nft.addressBytes('::1') };
 /** The codes are "port unreachable" and "administratively prohibited". */
 const icmp = { ipv4: { protocol: 1, rejections: [3, 10, 13] }, ipv6: { protocol: 58, rejections: [1, 4] } };
@@ -62,11 +66,13 @@ type Hook = 'input' | 'output';
 
 const hooks: readonly Hook[] = ['output', 'input'];
 const inboundDirection: Readonly<Record<Hook, Direction>> = { input: 'original', output: 'reply' };
-const chainOf = (family: Family, name: Hook): NftChain => ({ table: flowTable(family), name });
+/** The tests that established connections can skip. */
+const exceptionsOf = (at: Hook): string => `${at}-exceptions`;
+const chainOf = (family: Family, name: string): NftChain => ({ table: flowTable(family), name });
 /** What is the same for all containers is encoded once. */
 const rendered: Record<'table' | 'rules', Partial<Record<Family, readonly KernelRequest[]>>> = { table: {}, rules: {} };
 
-/** Creates the table in a container's namespace, without rules. */
+/** Creates the table in a container's namespace, without the rules of its base chains. */
 export function flowTableRequests(family: Family): readonly KernelRequest[] {
   return (rendered.table[family] ??= [
     nft.newTable(flowTable(family)),
@@ -77,6 +83,7 @@ export function flowTableRequests(family: Family): readonly KernelRequest[] {
     ),
     nft.newCounterSet(overflowSet(family), [nft.conntrackField.status], 64),
     ...hooks.map((at) => nft.newChain(chainOf(family, at), { type: 'filter', priority, at })),
+    ...hooks.flatMap((at) => exceptionChain(family, at)),
   ]);
 }
 
@@ -88,9 +95,9 @@ export function flowRuleRequests(family: Family, overlayAddresses: readonly stri
   const skipping = hooks.flatMap((at) =>
     overlayAddresses.map((address) =>
       nft.newRule(chainOf(family, at), [
-        ...inDirection(inboundDirection[at]),
         at === 'input' ? nft.loadDestination(family) : nft.loadSource(family),
         nft.matches(nft.addressBytes(address)),
+        ...inDirection(inboundDirection[at]),
         nft.acceptPacket,
       ]),
     ),
@@ -111,17 +118,20 @@ function countingRules(family: Family, at: Hook): KernelRequest[] {
     const side = direction === inboundDirection[at] ? 'inbound' : 'outbound';
     return [...inDirection(direction), ...nft.countIn(flowSet(family, side, direction).name, keyFields(family, side))];
   });
-  // The replies to a diagnostic probe do not have its priority, so its connection is marked.
-  const marking = at === 'output' ? [[nft.loadPriority, nft.matches(probeMark), nft.setConntrackMark]] : [];
+  const ignored = [
+    [nft.loadConntrack(nft.conntrackAddress(family, 'original', 'destination')), nft.matches(loopback[family])],
+    [nft.loadConntrack(nft.conntrackField.mark), nft.matches(probeMark)],
+  ];
+  const isException = [nft.loadConntrack(nft.conntrackField.state), nft.differsFrom(state.established)];
   return [
-    ...[...marking, ...ignoredPackets(family), ...counting].map((rule) =>
-      nft.newRule(chain, [...rule, nft.acceptPacket]),
-    ),
+    nft.newRule(chain, [...isException, nft.jumpTo(exceptionsOf(at))]),
+    ...[...ignored, ...counting].map((rule) => nft.newRule(chain, [...rule, nft.acceptPacket])),
     nft.newRule(chain, nft.countIn(overflowSet(family).name, [nft.conntrackField.status])),
   ];
 }
 
-function ignoredPackets(family: Family): NftExpression[][] {
+function exceptionChain(family: Family, at: Hook): KernelRequest[] {
+  const chain = chainOf(family, exceptionsOf(at));
   const packets = (wanted: Buffer, protocol: number): NftExpression[] => [
     nft.loadConntrack(nft.conntrackField.state),
     nft.matches(wanted),
@@ -129,9 +139,9 @@ function ignoredPackets(family: Family): NftExpression[][] {
     nft.matches(byte(protocol)),
   ];
   const { protocol, rejections } = icmp[family];
-  return [
-    [nft.loadConntrack(nft.conntrackAddress(family, 'original', 'destination')), nft.matches(loopback[family])],
-    [nft.loadConntrack(nft.conntrackField.mark), nft.matches(probeMark)],
+  const rules = [
+    // The replies to a diagnostic probe do not have its priority, so its connection is marked.
+    ...(at === 'output' ? [[nft.loadPriority, nft.matches(probeMark), nft.setConntrackMark]] : []),
     // Conntrack picks up stray segments as new connections, but they are not attempts.
     [
       ...packets(state.new, tcp.protocol),
@@ -145,4 +155,5 @@ function ignoredPackets(family: Family): NftExpression[][] {
       ...rejections.flatMap((code) => [nft.loadTransportByte(1), nft.differsFrom(byte(code))]),
     ],
   ];
+  return [nft.newChain(chain), ...rules.map((rule) => nft.newRule(chain, [...rule, nft.acceptPacket]))];
 }

@@ -272,8 +272,16 @@ export function matches(value: Uint8Array): NftExpression {
   return expression('cmp', [...numbered([1, register], [2, 0]), { type: 3, value: [{ type: 1, value }] }]);
 }
 
-/** Matches if the register is in the set. */
-export const isIn = (set: string): NftExpression => expression('lookup', [named(1, set), ...numbered([2, register])]);
+/** Matches unless the register is in the set. */
+export const isNotIn = (set: string): NftExpression =>
+  expression('lookup', [named(1, set), ...numbered([2, register], [5, 1])]);
+
+/** Continues in another chain, and returns unless that decides. */
+export const jumpTo = (chain: string): NftExpression =>
+  expression('immediate', [
+    ...numbered([1, verdictRegister]),
+    { type: 2, value: [{ type: 2, value: [...numbered([1, jumpCode]), named(2, chain)] }] },
+  ]);
 
 /** Looks the register up in a verdict map, and continues if it is missing. */
 export const jumpBy = (map: string): NftExpression =>
