@@ -32,11 +32,13 @@ export class PublishedTimeouts {
     const script = [
       `add table ${table}`,
       `add ct timeout ${table} published { protocol tcp; policy = { ${policy.join(', ')} }; }`,
-      `add chain ${table} assign { type filter hook postrouting priority 0; }`,
-      `flush chain ${table} assign`,
+      // Only a connection's first packet passes a NAT chain. The priority is ahead of any chain that translates, and so ends the walk.
+      `add chain ${table} first { type nat hook postrouting priority -199; }`,
+      `flush chain ${table} first`,
+      // Earlier versions had this chain, which saw every packet.
+      `add chain ${table} assign; flush chain ${table} assign; delete chain ${table} assign`,
       ...devices.map(
-        (device) =>
-          `add rule ${table} assign ct state new ct status dnat oifname "${device}" ct timeout set "published"`,
+        (device) => `add rule ${table} first ct status dnat oifname "${device}" ct timeout set "published"`,
       ),
     ].join('\n');
     if (script === this.#applied) return;

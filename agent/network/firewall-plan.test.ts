@@ -1,17 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  firewallTables,
-  firewallText,
-  hookRules,
-  isIntact,
-  readPorts,
-  readSaved,
-  removalText,
-} from './firewall-plan.ts';
+import { firewallTables, firewallText, isIntact, readPorts, readSaved, removalText } from './firewall-plan.ts';
 import type { FirewallState, ServiceRule } from './firewall-plan.ts';
 
 const state: FirewallState = {
+  usesMesh: true,
   bridges: [
     { device: 'ts0', subnets: ['172.17.0.0/16', 'fd00::/64'], internal: false, masquerade: true, isIccEnabled: true },
     { device: 'ts1', subnets: ['172.18.0.0/16'], internal: true, masquerade: true, isIccEnabled: true },
@@ -160,14 +153,33 @@ test('clients whose address a policy needs stay with the local tasks if forwardi
   assert.deepEqual(readPorts(firewallText(tablesOf('ipv4', guarded), []))[0]?.targets, Object.keys(overAll));
 });
 
-test('packets that do not come through the ingress pass few rules, however many nodes there are', () => {
-  assert.deepEqual(chain('ipv4', 'mangle', 'TS-ARRIVE'), [
-    '! -i lo -d 127.0.0.0/8 -j DROP',
-    '-i ts+ -p udp --dport 4789 -j DROP',
-    '! -i ts-ingress -j RETURN',
-    '-m conntrack ! --ctstate NEW -j RETURN',
-    '-m mac --mac-source 02:00:00:00:00:02 -j CONNMARK --set-xmark 0xfffd0000/0xffff0000',
+const mangleJumps = (text: string): string[] => text.slice(text.indexOf('*mangle')).match(/^-[ID] .*/gm) ?? [];
+const jumpsAfter = (before: FirewallState) =>
+  readSaved(firewallText(firewallTables('ipv4', before), []).replaceAll('-I ', '-A ')).jumps;
+
+test('every jump in mangle has a test, and those of the routing mesh exist only once it is used', () => {
+  const unused = { ...state, usesMesh: false };
+  assert.deepEqual(mangleJumps(firewallText(firewallTables('ipv4', unused), [])).toReversed(), [
+    '-I PREROUTING -d 127.0.0.0/8 -j TS-LOOPBACK',
+    '-I PREROUTING -p udp -j TS-FORGED',
+    '-I INPUT -p udp -j TS-VXLAN',
+    '-I FORWARD -p tcp --tcp-flags SYN,RST SYN -j TS-CLAMP',
   ]);
+  const ofMesh = [
+    'PREROUTING -i ts-ingress -j TS-ARRIVE',
+    'PREROUTING -m connmark ! --mark 0x0/0xffff0000 -j TS-RETURN',
+    'OUTPUT -m connmark ! --mark 0x0/0xffff0000 -j TS-RETURN',
+    'POSTROUTING -o ts-ingress -j TS-TUNNEL',
+  ].toReversed();
+  assert.deepEqual(
+    mangleJumps(firewallText(firewallTables('ipv4', state), jumpsAfter(unused))),
+    ofMesh.map((rule) => `-I ${rule}`),
+  );
+  const { ingress: _, ...left } = state;
+  assert.deepEqual(
+    mangleJumps(firewallText(firewallTables('ipv4', left), jumpsAfter(state))),
+    ofMesh.map((rule) => `-D ${rule}`),
+  );
 });
 
 test('an internal network is shut before anything else is let through', () => {
@@ -177,18 +189,18 @@ test('an internal network is shut before anything else is let through', () => {
 });
 
 test('the operator’s chain stands first, and only missing jumps are put back', () => {
-  const text = firewallText(firewallTables('ipv4', state), hookRules.ipv4);
+  const text = firewallText(firewallTables('ipv4', state), []);
   assert.ok(text.indexOf('-I FORWARD -j TS-FORWARD') < text.indexOf('-I FORWARD -j TS-USER'));
-  assert.ok(!firewallText(firewallTables('ipv4', state), []).includes('-I '));
+  assert.ok(!firewallText(firewallTables('ipv4', state), jumpsAfter(state)).includes('-I '));
 });
 
 test('a flushed chain, a lost rule and a lost jump are noticed', () => {
   const tables = firewallTables('ipv4', state);
-  const whole = firewallText(tables, hookRules.ipv4).replaceAll('-I ', '-A ');
-  assert.ok(isIntact(tables, readSaved('ipv4', whole)));
-  assert.ok(!isIntact(tables, readSaved('ipv4', whole.replace(/-A TS-LEAVE .*\n/, ''))));
-  assert.ok(!isIntact(tables, readSaved('ipv4', whole.replace('-A POSTROUTING -j TS-LEAVE\n', ''))));
-  assert.ok(!isIntact(tables, readSaved('ipv4', '')));
+  const whole = firewallText(tables, []).replaceAll('-I ', '-A ');
+  assert.ok(isIntact(tables, readSaved(whole)));
+  assert.ok(!isIntact(tables, readSaved(whole.replace(/-A TS-LEAVE .*\n/, ''))));
+  assert.ok(!isIntact(tables, readSaved(whole.replace('-A POSTROUTING -j TS-LEAVE\n', ''))));
+  assert.ok(!isIntact(tables, readSaved('')));
 });
 
 test('removal names every chain and jump of ours, and spares the operator’s rules', () => {

@@ -1,11 +1,13 @@
 import type { ObservedPort } from '../../proto/model/index.ts';
+import { hookCommands, hookRules, synPackets, userChain, type HookRule } from './firewall-hooks.ts';
 import { canonical, families, familyOf, type Family } from './ip.ts';
 import { arrivalRule, hex, ingressMask, memberChains, ofFamily, returningRules } from './peer-rules.ts';
 import type { IngressPeer } from './peer-rules.ts';
+import { isGatewayName } from './records.ts';
 
 /**
  * PURE. The host's iptables rules, as input for `iptables-restore --noflush`. They are in the agent's own chains, which are replaced
- * as a whole; the built-in chains hold one jump to each.
+ * as a whole; the built-in chains jump to them (`firewall-hooks.ts`).
  */
 
 export interface BridgeRules {
@@ -67,6 +69,8 @@ export interface FirewallState {
     readonly tunnelSources: readonly string[];
     readonly peers: readonly IngressPeer[];
   };
+  /** See `Cluster.usesMesh`. */
+  readonly usesMesh?: boolean;
   /** Families that are forwarded only for containers; see host-settings.ts. */
   readonly restricted?: readonly Family[];
 }
@@ -76,42 +80,13 @@ export interface Table {
   /** Sets the policy of FORWARD to DROP. Otherwise the policy is left alone. */
   readonly dropsForwarded?: boolean;
   readonly chains: Readonly<Record<string, readonly string[]>>;
-}
-
-/** A jump from a built-in chain to one of the agent's. They must be at the top of the chain, in order. */
-export interface HookRule {
-  readonly table: string;
-  readonly chain: string;
-  readonly rule: string;
-}
-
-export const userChain = 'TS-USER';
-
-export const hookRules: Readonly<Record<Family, readonly HookRule[]>> = {
-  ipv4: hooks('-m addrtype --dst-type LOCAL'),
-  // The kernel cannot route from ::1 to another host: without the exception a client would wait instead of trying 127.0.0.1.
-  ipv6: hooks('! -d ::1/128 -m addrtype --dst-type LOCAL'),
-};
-
-function hooks(toHost: string): HookRule[] {
-  return [
-    { table: 'filter', chain: 'FORWARD', rule: `-j ${userChain}` },
-    { table: 'filter', chain: 'FORWARD', rule: '-j TS-FORWARD' },
-    { table: 'nat', chain: 'PREROUTING', rule: '-m addrtype --dst-type LOCAL -j TS-PORTS' },
-    { table: 'nat', chain: 'OUTPUT', rule: `${toHost} -j TS-PORTS` },
-    { table: 'nat', chain: 'POSTROUTING', rule: '-j TS-LEAVE' },
-    { table: 'mangle', chain: 'PREROUTING', rule: '-j TS-ARRIVE' },
-    { table: 'mangle', chain: 'PREROUTING', rule: '-j TS-RETURN' },
-    // In mangle, so that another firewall's ACCEPT for the VXLAN port cannot bypass it.
-    { table: 'mangle', chain: 'INPUT', rule: '-p udp -j TS-VXLAN' },
-    { table: 'mangle', chain: 'OUTPUT', rule: '-j TS-RETURN' },
-    { table: 'mangle', chain: 'POSTROUTING', rule: '-j TS-TUNNEL' },
-  ];
+  readonly hooks: readonly HookRule[];
 }
 
 /** The chains of one family by table. Equal states give equal texts. */
 export function firewallTables(family: Family, state: FirewallState): Table[] {
-  return [
+  const hooks = hookRules(family, state.usesMesh === true ? state.ingress?.device : undefined);
+  const tables: Omit<Table, 'hooks'>[] = [
     {
       name: 'filter',
       dropsForwarded: state.restricted?.includes(family) ?? false,
@@ -129,35 +104,39 @@ export function firewallTables(family: Family, state: FirewallState): Table[] {
     {
       name: 'mangle',
       chains: {
-        'TS-ARRIVE': [...antiSpoofingRules(family, state), ...arrivalRules(state)],
+        // A container with CAP_NET_RAW can send packets to the host's loopback, whose servers trust their clients.
+        'TS-LOOPBACK': family === 'ipv4' ? ['! -i lo -j DROP'] : [],
+        'TS-FORGED': forgedTunnelRules(state),
+        'TS-ARRIVE': arrivalRules(state),
         'TS-RETURN': returnRules(family, state),
-        'TS-TUNNEL': tunnelRules(state),
-        'TS-CLAMP': [...meshClampRules(family, state), ...clampRules(family, state)],
+        'TS-TUNNEL': tunnelRules(family, state),
+        'TS-CLAMP': clampRules(family, state),
         ...memberChains(family, state.ingress),
       },
     },
   ];
+  return tables.map((table) => ({ ...table, hooks: hooks.filter((hook) => hook.table === table.name) }));
 }
 
-/** `missing` are the jumps that the built-in chains lack. */
-export function firewallText(tables: readonly Table[], missing: readonly HookRule[]): string {
-  const lines = tables.flatMap(({ name, chains, dropsForwarded }) => [
+/** Writes all chains, and corrects the `jumps` that the kernel has. */
+export function firewallText(tables: readonly Table[], jumps: readonly HookRule[]): string {
+  const lines = tables.flatMap(({ name, chains, hooks, dropsForwarded }) => [
     `*${name}`,
     ...(dropsForwarded === true ? [':FORWARD DROP [0:0]'] : []),
     ...Object.keys(chains).map((chain) => `:${chain} - [0:0]`),
     ...Object.entries(chains).flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
-    // Each is inserted at the top, so the last goes first.
-    ...missing
-      .filter((hook) => hook.table === name)
-      .reverse()
-      .map(({ chain, rule }) => `-I ${chain} ${rule}`),
+    ...hookCommands(name, hooks, jumps),
     'COMMIT',
   ]);
   return `${lines.join('\n')}\n`;
 }
 
-/** Turns the applied tables into the desired ones: appends to chains that only grew, and replaces others that differ. */
-export function firewallPatch(applied: readonly Table[], desired: readonly Table[]): string {
+/**
+ * Turns the applied tables into the desired ones: appends to chains that only grew, and replaces others that differ. Undefined if the
+ * jumps differ, because the kernel may already have some.
+ */
+export function firewallPatch(applied: readonly Table[], desired: readonly Table[]): string | undefined {
+  if (desired.some(({ hooks }, at) => hooks.length !== applied[at]?.hooks.length)) return undefined;
   const blocks = desired.map(({ name, chains, dropsForwarded }) => {
     const before = applied.find((table) => table.name === name);
     const changes = Object.entries(chains).map(([chain, rules]) => {
@@ -176,24 +155,30 @@ export function firewallPatch(applied: readonly Table[], desired: readonly Table
 }
 
 /**
- * Accepts replies, published ports and traffic within a bridge. Then drops all other traffic to a bridge, including that from other
- * bridges, and accepts outbound traffic.
+ * Shuts internal bridges. Then accepts established connections, published ports and traffic within a bridge, drops all other traffic to
+ * a bridge, including that from other bridges, and accepts outbound traffic.
  */
 function forwardRules({ bridges, ingress }: FirewallState): string[] {
-  const open = bridges.filter((bridge) => !bridge.internal);
+  const internal = bridges.filter((bridge) => bridge.internal);
+  // A gateway bridge carries the traffic of all overlay networks.
+  const open = bridges
+    .filter((bridge) => !bridge.internal)
+    .sort((a, b) => Number(isGatewayName(b.device)) - Number(isGatewayName(a.device)));
   const devices = [...open.map(({ device }) => device), ...(ingress === undefined ? [] : [ingress.device])];
+  const within = ({ device, isIccEnabled }: BridgeRules): string[] =>
+    isIccEnabled ? [`-i ${device} -o ${device} -j ACCEPT`] : [];
   return [
-    ...bridges.filter((bridge) => bridge.isIccEnabled).map(({ device }) => `-i ${device} -o ${device} -j ACCEPT`),
-    ...bridges
-      .filter((bridge) => bridge.internal)
-      .flatMap(({ device }) => [`-i ${device} -j DROP`, `-o ${device} -j DROP`]),
-    ...devices.map((device) => `-o ${device} -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT`),
+    ...internal.flatMap(within),
+    ...internal.flatMap(({ device }) => [`-i ${device} -j DROP`, `-o ${device} -j DROP`]),
+    ...devices.flatMap((device) => [
+      `-o ${device} -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT`,
+      `-i ${device} -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT`,
+    ]),
+    ...open.flatMap(within),
     ...devices.map((device) => `-o ${device} -j DROP`),
     ...open.map(({ device }) => `-i ${device} -j ACCEPT`),
     // The mesh carries only published ports and their replies; this host is not a router for other nodes.
-    ...(ingress === undefined
-      ? []
-      : [`-i ${ingress.device} -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT`, `-i ${ingress.device} -j DROP`]),
+    ...(ingress === undefined ? [] : [`-i ${ingress.device} -j DROP`]),
   ];
 }
 
@@ -324,31 +309,16 @@ function hostLocalSubnets({ bridges }: FirewallState): string[] {
   return ['127.0.0.0/8', ...bridges.flatMap((bridge) => (bridge.masquerade && !bridge.internal ? bridge.subnets : []))];
 }
 
-/**
- * Drops forged packets, which a container with `CAP_NET_RAW` can send: those for the host's loopback, whose servers trust their
- * clients, and VXLAN from containers, which could enter any network of the cluster.
- */
-function antiSpoofingRules(family: Family, { bridges, ingress }: FirewallState): string[] {
+/** Drops VXLAN from containers, which could enter any network of the cluster. */
+function forgedTunnelRules({ bridges, ingress }: FirewallState): string[] {
+  if (ingress === undefined) return [];
   const named = bridges.map(({ device }) => device).filter((device) => !device.startsWith('ts'));
-  return [
-    ...(family === 'ipv4' ? ['! -i lo -d 127.0.0.0/8 -j DROP'] : []),
-    ...(ingress === undefined ? [] : ['ts+', ...named]).map(
-      (device) => `-i ${device} -p udp --dport ${ingress?.tunnelPort} -j DROP`,
-    ),
-  ];
+  return ['ts+', ...named].map((device) => `-i ${device} -p udp --dport ${ingress.tunnelPort} -j DROP`);
 }
 
-/**
- * Sets a connmark for the forwarding node, identified by the frame's source MAC address. There is a rule per node, and every packet of
- * the host passes here, so those from other interfaces return first.
- */
+/** Sets a connmark for the forwarding node, identified by the frame's source MAC address. */
 function arrivalRules({ ingress }: FirewallState): string[] {
-  if (ingress === undefined) return [];
-  return [
-    `! -i ${ingress.device} -j RETURN`,
-    '-m conntrack ! --ctstate NEW -j RETURN',
-    ...ingress.peers.map(arrivalRule),
-  ];
+  return ingress === undefined ? [] : ['-m conntrack ! --ctstate NEW -j RETURN', ...ingress.peers.map(arrivalRule)];
 }
 
 /**
@@ -359,29 +329,18 @@ function returnRules(family: Family, { ingress }: FirewallState): string[] {
   if (ingress === undefined) return [];
   const mask = hex(ingressMask);
   const restore = `-j CONNMARK --restore-mark --nfmask ${mask} --ctmask ${mask}`;
-  // Every packet of the host comes here, and most fail this test.
-  const marked = `-m connmark ! --mark 0x0/${mask}`;
-  return [
-    `${marked} -m conntrack --ctdir REPLY ${restore}`,
-    ...(family === 'ipv6' ? [`-i ${ingress.device} ${marked} ${restore}`] : []),
-  ];
+  return [`-m conntrack --ctdir REPLY ${restore}`, ...(family === 'ipv6' ? [`-i ${ingress.device} ${restore}`] : [])];
 }
 
-/** Every outgoing packet passes these. The mark is cleared because the VXLAN packet would inherit it and be routed into the tunnel again. */
-function tunnelRules({ ingress }: FirewallState): string[] {
-  const unmark = ingress === undefined ? [] : [`-o ${ingress.device} -j MARK --set-xmark 0x0/${hex(ingressMask)}`];
-  return [...unmark, `${synPackets} -j TS-CLAMP`];
-}
-
-const synPackets = '-p tcp --tcp-flags SYN,RST SYN';
-
-/** Both ends must learn the tunnel's smaller MTU, because some networks drop ICMP "packet too big". */
-function meshClampRules(family: Family, { ingress }: FirewallState): string[] {
+function tunnelRules(family: Family, { ingress }: FirewallState): string[] {
   if (ingress === undefined) return [];
   return [
-    `-o ${ingress.device} ${synPackets} -j TCPMSS --clamp-mss-to-pmtu`,
+    // The VXLAN packet would inherit the mark, and be routed into the tunnel again.
+    `-j MARK --set-xmark 0x0/${hex(ingressMask)}`,
+    // Both ends must learn the tunnel's smaller MTU, because some networks drop ICMP "packet too big".
+    `${synPackets} -j TCPMSS --clamp-mss-to-pmtu`,
     // Leaves room to turn encryption on under open connections. TCPMSS never raises the value.
-    `-o ${ingress.device} ${synPackets} -j TCPMSS --set-mss ${ingress.encryptedMtu - (family === 'ipv4' ? 40 : 60)}`,
+    `${synPackets} -j TCPMSS --set-mss ${ingress.encryptedMtu - (family === 'ipv4' ? 40 : 60)}`,
   ];
 }
 
@@ -416,26 +375,24 @@ export function findDatagramRoute(routes: DatagramRoutes, address: string, port:
 export interface SavedRules {
   /** `table chain` -> number of rules. */
   readonly counts: ReadonlyMap<string, number>;
-  readonly missingHooks: readonly HookRule[];
+  /** From built-in chains to the agent's. */
+  readonly jumps: readonly HookRule[];
   readonly dropsForwarded: boolean;
 }
 
-/** iptables normalizes rules, so a jump is recognized by its target, and a chain by its number of rules. */
-export function readSaved(family: Family, text: string): SavedRules {
+/** iptables normalizes rules, so a chain is recognized by its number of rules. */
+export function readSaved(text: string): SavedRules {
   const counts = new Map<string, number>();
-  const jumps = new Set<string>();
+  const jumps: HookRule[] = [];
   let table = '';
   for (const line of text.split('\n')) {
     if (line.startsWith('*')) table = line.slice(1);
-    const [, chain = '', jump = ''] = /^-A (\S+) .*?-[jg] (\S+)/.exec(line) ?? [];
+    const [, chain = '', rule = ''] = /^-A (\S+) (.*-[jg] .*)/.exec(line) ?? [];
     if (chain === '') continue;
     counts.set(`${table} ${chain}`, (counts.get(`${table} ${chain}`) ?? 0) + 1);
-    jumps.add(`${table} ${chain} ${jump}`);
+    if (/^[A-Z]+$/.test(chain) && /-[jg] TS-/.test(rule)) jumps.push({ table, chain, rule });
   }
-  const missingHooks = hookRules[family].filter(
-    (hook) => !jumps.has(`${hook.table} ${hook.chain} ${hook.rule.replace(/.*-j /, '')}`),
-  );
-  return { counts, missingHooks, dropsForwarded: text.includes('\n:FORWARD DROP') };
+  return { counts, jumps, dropsForwarded: text.includes('\n:FORWARD DROP') };
 }
 
 /** Parses the published ports from the output of `iptables-save`, without the rules for forwarded connections or for some sources. */
@@ -454,13 +411,14 @@ export function readPorts(saved: string): ObservedPort[] {
   return [...ports.values()];
 }
 
-/** Whether every chain has the expected number of rules, and every jump is present. */
+/** Whether every chain has the expected number of rules, and the jumps are right. */
 export function isIntact(tables: readonly Table[], saved: SavedRules): boolean {
   const chains = tables.flatMap(({ name, chains: all }) =>
     Object.entries(all).map(([chain, rules]) => (saved.counts.get(`${name} ${chain}`) ?? 0) === rules.length),
   );
   const hasPolicy = saved.dropsForwarded || !tables.some(({ dropsForwarded }) => dropsForwarded === true);
-  return hasPolicy && saved.missingHooks.length === 0 && chains.every(Boolean);
+  const hasHooks = tables.every(({ name, hooks }) => hookCommands(name, hooks, saved.jumps).length === 0);
+  return hasPolicy && hasHooks && chains.every(Boolean);
 }
 
 /** Removes the agent's jumps and chains, given the output of `iptables-save`. The operator's chain is removed only if it is empty. */

@@ -6,6 +6,7 @@ import { Netlink, deleteConntrackEntries, multicastGroup, run, runOrThrow } from
 import type { BaseContext } from './base-context.ts';
 import { PublishedTimeouts } from './conntrack-timeouts.ts';
 import { canonical, families, type Family } from './ip.ts';
+import { userChain } from './firewall-hooks.ts';
 import {
   datagramRoutes,
   findDatagramRoute,
@@ -16,7 +17,6 @@ import {
   readPorts,
   readSaved,
   removalText,
-  userChain,
 } from './firewall-plan.ts';
 import type { DatagramRoutes, FirewallState, SavedRules, Table } from './firewall-plan.ts';
 import { Firewalld } from './firewalld.ts';
@@ -187,13 +187,13 @@ export class Firewall {
         `${programs[family]} cannot create a chain; check that the kernel supports ${option}, and reboot if it was upgraded: ${stderr.trim()}`,
       );
     }
-    return (await this.#read(family)).missingHooks;
+    return (await this.#read(family)).jumps;
   }
 
   async #read(family: Family): Promise<SavedRules> {
     const saved = await save(family);
     if (!saved.includes('(nf_tables)')) this.#auditMs = legacyAuditMs;
-    return readSaved(family, saved);
+    return readSaved(saved);
   }
 
   /** Compares the kernel with the rules that were applied last; the desired ones may be newer. */

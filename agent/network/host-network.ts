@@ -28,6 +28,7 @@ import { Overlays, overlayNamespaceOf } from './overlays.ts';
 import { PathMonitor } from './path-monitor.ts';
 import { Policies } from './policy/policies.ts';
 import type { AddressPool } from './pool.ts';
+import { attempted } from './reconciling.ts';
 import { isGatewayName, isBridge, isOverlay, type NetworkRecord } from './records.ts';
 import type { ResolverSettings } from './resolver-files.ts';
 import { Sandboxes } from './sandboxes.ts';
@@ -360,8 +361,12 @@ export class HostNetwork implements ContainerNetwork {
 
   /** Takes all services that publish ports through the routing mesh. */
   async applyPublished(services: readonly PublishedService[]): Promise<void> {
-    await this.#context.model.setPublished(services);
-    await this.#context.firewall.applied();
+    const { model, host, firewall } = this.#context;
+    // Replies need their way back before the first connection is accepted.
+    if (services.length > 0 && !model.usesMesh)
+      await Promise.all([model.useMesh(), attempted(host.applied()), attempted(firewall.applied())]);
+    await model.setPublished(services);
+    await firewall.applied();
   }
 
   /** The kernel's actual state, and how it differs from the desired one. */

@@ -2,6 +2,7 @@ import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { NodeNetwork } from '../../proto/gen/tallship/v1/NodeNetwork.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
+import { mainTable } from '../host/index.ts';
 import type { BridgeRules, FirewallState, PortRule, ServiceRule } from './firewall-plan.ts';
 import { ingressMark, ingressMask, type IngressPeer } from './peer-rules.ts';
 import { isAddress, parseSubnet } from './ip.ts';
@@ -20,6 +21,11 @@ export interface Cluster {
   readonly self?: NodeAddress;
   readonly peers: readonly NodeAddress[];
   readonly published: readonly PublishedService[];
+  /**
+   * A port has been published through the routing mesh since the host booted. Until then it has none of the mesh's routing rules and
+   * netfilter hooks, which slow down all its packets. They stay afterwards, because connections outlive their published port.
+   */
+  readonly usesMesh?: boolean;
   readonly states: ReadonlyMap<string, NetworkIndex>;
   /** The MTU of the interface that carries VXLAN. */
   readonly underlayMtu: number;
@@ -49,6 +55,7 @@ const lastTable = firstTable + 0xffff;
 /** Both come before the main table, and the routes to nodes before the return routes. */
 const rulePriorities = { nodes: 110, back: 111 };
 
+/** In the main table, the agent's routes have such a number as their metric. */
 export const ownsTable = (table: number): boolean => firstTable <= table && table <= lastTable;
 
 /** The agent's interfaces in the host's namespace, apart from bridges with user-defined names. */
@@ -92,7 +99,7 @@ export function hostState(model: HostModel): NamespaceState {
     ...ingress,
     links: [...bridges.flatMap((network) => bridgeLinks(network, model)), ...ingress.links],
     addresses: [...bridges.flatMap(bridgeAddresses), ...ingress.addresses],
-    routes: ingress.links.length === 0 ? [] : [...bridges.flatMap(bridgeRoutes), ...ingress.routes],
+    routes: [...(ingress.rules.length === 0 ? [] : bridges.flatMap(bridgeRoutes)), ...ingress.routes],
   };
 }
 
@@ -157,11 +164,23 @@ export function ingressState(cluster: Cluster): NamespaceState {
   const inFamilies = owned.map((address) => familyParts(address).family);
   const { local, mtu, vtepOf } = transportOf(cluster, encryptsAll(cluster));
   const vxlan = { vni: ingressVni, local, port: vxlanPortOf(self), proxy: false };
-  return {
+  const link = {
     links: [{ name: device, kind: 'vxlan', mtu, up: true, master: '', mac: own.ingressMac, vxlan }],
     addresses: owned.map((address) => ({ device, address: `${address}${familyParts(address).host}` })),
     neighbours: returnPaths.map(({ address, mac }) => ({ device, address, mac })),
     tunnels: known.map((node) => ({ device, mac: node.ingressMac, vtep: vtepOf(node) })),
+  } as const;
+  if (cluster.usesMesh !== true) {
+    // Probes reach the other nodes without a routing rule: after the first one, the kernel never again uses its fast lookup.
+    const inMain = { device, gateway: '', table: mainTable, metric: firstTable };
+    return {
+      ...link,
+      routes: returnPaths.map(({ address, host }) => ({ ...inMain, destination: address + host })),
+      rules: [],
+    };
+  }
+  return {
+    ...link,
     routes: returnPaths.flatMap(({ number, address, host, all }) => [
       { device, destination: `${address}${host}`, gateway: '', table: firstTable },
       { device, destination: all, gateway: address, table: firstTable + number },
@@ -194,6 +213,7 @@ export function firewallState(model: HostModel): FirewallState {
   const bridges = model.networks.filter(isBridge);
   const gatewayNetworks = new Set(bridges.filter(providesGateway).map(({ id }) => id));
   return {
+    usesMesh: model.cluster.usesMesh ?? false,
     bridges: bridges.map(bridgeRules),
     ports: model.sandboxes.flatMap((sandbox) => portRules(sandbox, gatewayNetworks)),
     services: model.cluster.published.flatMap((service) => serviceRules(service, model, gatewayNetworks)),

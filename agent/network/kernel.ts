@@ -29,6 +29,7 @@ import {
   replaceForwarding,
   replaceNeighbour,
   replaceRoute,
+  mainTable,
   routeDump,
   ruleDump,
 } from '../host/index.ts';
@@ -39,7 +40,7 @@ import { isTunnelAddress } from './wireguard/addressing.ts';
 /** The part of a namespace that the agent owns. The rest is neither read nor changed. */
 export interface Scope {
   readonly ownsLink: (name: string) => boolean;
-  /** Also covers the policy rules that refer to the table. Absent if the agent owns no table. */
+  /** Also covers the policy rules that refer to the table, and routes in the main table with that metric. Absent if the agent owns no table. */
   readonly ownsTable?: (table: number) => boolean;
 }
 
@@ -145,9 +146,10 @@ async function readTunnels(netlink: Netlink, link: Link): Promise<NamespaceState
 
 async function readRouting(
   netlink: Netlink,
-  { ownsTable }: Scope,
+  scope: Scope,
   names: ReadonlyMap<number, string>,
 ): Promise<Pick<NamespaceState, 'routes' | 'rules'>> {
+  const { ownsTable } = scope;
   if (ownsTable === undefined) return { routes: [], rules: [] };
   const nameOf = (index: number): string => names.get(index) ?? '';
   const [routes, rules] = await Promise.all([
@@ -155,10 +157,11 @@ async function readRouting(
     netlink.dump(ruleDump.type, ruleDump.body),
   ]);
   return {
-    routes: routes
-      .map(parseRoute)
-      .filter((route) => ownsTable(route.table))
-      .map(({ destination, gateway, table, index }) => ({ destination, gateway, table, device: nameOf(index) })),
+    routes: routes.map(parseRoute).flatMap(({ destination, gateway, table, index, metric = 0 }) => {
+      const route = { destination, gateway, table, device: nameOf(index) };
+      if (ownsTable(table)) return [route];
+      return table === mainTable && ownsTable(metric) && scope.ownsLink(route.device) ? [{ ...route, metric }] : [];
+    }),
     rules: rules.map(parseRule).filter((rule) => ownsTable(rule.table)),
   };
 }

@@ -41,6 +41,7 @@ interface ClusterRecord {
   readonly nodeId: string;
   readonly nodes: readonly NodeAddress[];
   readonly published: readonly PublishedService[];
+  readonly usesMesh?: boolean;
 }
 
 interface ClusterChange {
@@ -60,7 +61,8 @@ function parseCluster(value: unknown, lines: readonly unknown[]): ClusterRecord 
     for (const node of change.nodes ?? []) nodes.set(node.nodeId, node);
   }
   const published = changes.findLast((change) => change.published !== undefined)?.published ?? [];
-  return { nodeId: first.nodeId, nodes: [...nodes.values()], published };
+  // An older agent always set up the routing mesh, which may still carry connections.
+  return { nodeId: first.nodeId, usesMesh: first.usesMesh ?? true, nodes: [...nodes.values()], published };
 }
 
 function parseIndex(value: unknown, lines: readonly unknown[]): NetworkIndex | undefined {
@@ -116,6 +118,8 @@ class Model {
   readonly states: ReadonlyMap<string, NetworkIndex>;
   nodes: readonly NodeAddress[];
   published: readonly PublishedService[];
+  /** See `Cluster.usesMesh`. */
+  usesMesh: boolean;
   /** Empty outside a cluster. */
   nodeId: string;
   underlayMtu = 1500;
@@ -145,6 +149,7 @@ class Model {
     // An older agent stored no addresses.
     this.nodes = (cluster?.nodes ?? []).map((node) => ({ ...node, addresses: node.addresses ?? [] }));
     this.published = cluster?.published ?? [];
+    this.usesMesh = cluster?.usesMesh ?? false;
   }
 
   /** By ID, name or unique ID prefix. */
@@ -252,6 +257,12 @@ class Model {
     await this.#saveCluster();
   }
 
+  async useMesh(): Promise<void> {
+    this.usesMesh = true;
+    this.changes.cluster.notify();
+    await this.#saveCluster();
+  }
+
   async setPublished(published: readonly PublishedService[]): Promise<void> {
     this.published = published;
     this.changes.published.notify();
@@ -292,7 +303,7 @@ class Model {
   }
 
   async #saveCluster(change?: ClusterChange): Promise<void> {
-    const whole = { nodeId: this.nodeId, nodes: this.nodes, published: this.published };
+    const whole = { nodeId: this.nodeId, nodes: this.nodes, published: this.published, usesMesh: this.usesMesh };
     if (change === undefined) await this.#clusterStore.write('cluster', whole);
     else await this.#clusterStore.append('cluster', change, () => whole);
   }
@@ -308,6 +319,7 @@ class Model {
       ...(self && { self }),
       peers,
       published: this.published,
+      usesMesh: this.usesMesh,
       states: this.states,
       underlayMtu: this.underlayMtu,
       localVtep: this.localVtep,

@@ -49,6 +49,7 @@ export interface RouteState {
   readonly destination: string;
   readonly gateway: string;
   readonly table: number;
+  readonly metric?: number;
 }
 
 export interface RuleState {

@@ -75,10 +75,11 @@ function subnetsOf(cidrs: readonly string[]): string[] {
 
 /** Changes of the host's own interfaces and routes. A new address always comes with a route. */
 export function uplinkChanges(clock: Clock, ownsLink: (name: string) => boolean): Input {
-  const matters = (message: Message): boolean =>
-    message.type <= lastLinkMessage
-      ? !ownsLink(parseLink(message).name)
-      : !ownsTable(parseRoute(message).table) && !linkScoped.test(parseRoute(message).destination);
+  const matters = (message: Message): boolean => {
+    if (message.type <= lastLinkMessage) return !ownsLink(parseLink(message).name);
+    const { table, metric = 0, destination } = parseRoute(message);
+    return !ownsTable(table) && !ownsTable(metric) && !linkScoped.test(destination);
+  };
   return kernelChanges(clock, {
     groups: [multicastGroup.link, multicastGroup.route4, multicastGroup.route6],
     matters: (messages) => messages?.some(matters) ?? true,
