@@ -214,3 +214,17 @@ describe('store', () => {
     await assert.rejects(createMemoryStore().restore(Readable.from([length, ...pieces])), /snapshot is truncated/);
   });
 });
+
+it("answers a user's write before it wakes the watchers, and wakes them before any I/O", async () => {
+  const store = createMemoryStore();
+  const order: string[] = [];
+  void store
+    .watch()
+    .next()
+    .then(() => order.push('watcher'));
+  const io = new Promise((resolve) => void setImmediate(() => resolve(order.push('I/O'))));
+  await store.update((tx) => void tx.create('SERVICE', { spec: { name: 'web' } }), 'ann');
+  order.push('user');
+  await io;
+  assert.deepEqual(order, ['user', 'watcher', 'I/O']);
+});

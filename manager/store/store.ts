@@ -155,6 +155,10 @@ export class Store {
     for (const watcher of this.#watchers) watcher.overflow();
   }
 
+  #wakeWatchers(): void {
+    for (const watcher of this.#watchers) watcher.wake();
+  }
+
   #applyOne(data: Uint8Array): void {
     const { id, actions, actor, formatVersion: found } = decodeFrozen('Transaction', data);
     if (found > formatVersion) throw new Error(newerFormatMessage('the Raft log', found));
@@ -165,6 +169,9 @@ export class Store {
       if (pending !== undefined) pending.outcome = { version: view.version };
       const attributed = actor === '' ? events : events.map((event) => ({ ...event, actor }));
       for (const watcher of this.#watchers) watcher.push(attributed);
+      // A user who waits gets the response first. The watchers still wake before any timer or I/O.
+      if (pending !== undefined && actor !== '') queueMicrotask(() => process.nextTick(() => this.#wakeWatchers()));
+      else this.#wakeWatchers();
     } catch (error) {
       // Anything else is a bug: this member must not go on with a state that others may not share.
       if (!(error instanceof AppError)) throw error;

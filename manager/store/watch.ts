@@ -30,11 +30,15 @@ export class Watcher implements AsyncIterable<Batch>, AsyncIterator<Batch, undef
     this.#onClose = onClose;
   }
 
-  /** For the store. */
+  /** For the store, which calls `wake` afterwards. */
   push(events: readonly ChangeEvent[]): void {
     if (this.#overflow) return;
     if (this.#waiting.length + events.length > waitingEventsMax) this.overflow();
     else for (const event of events) this.#waiting.push(event);
+  }
+
+  /** For the store. */
+  wake(): void {
     this.#wake?.();
   }
 
