@@ -1,10 +1,11 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { dynamicPackages, lazyBuiltins, parsedProtos } from '../../deploy/bundle-plugins.ts';
 import { freeAddress } from '../../manager/raft/testing/address.ts';
 import { createKey } from '../../proto/base/cipher.ts';
 import {
@@ -63,9 +64,9 @@ async function bundleMember(folder: string): Promise<string> {
     bundle: true,
     format: 'esm',
     platform: 'node',
+    plugins: [lazyBuiltins, dynamicPackages, parsedProtos],
     banner: { js: banner },
   });
-  cpSync(join(project, 'proto/tallship'), join(folder, 'tallship'), { recursive: true });
   return program;
 }
 
