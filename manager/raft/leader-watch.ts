@@ -1,4 +1,4 @@
-import { noNode, type RaftCore } from './core/index.ts';
+import { noNode, type Message, type RaftCore } from './core/index.ts';
 
 /**
  * A leader whose process dies closes its connections at once: no need to wait for an election timeout. Followers then
@@ -26,8 +26,11 @@ export class LeaderWatch {
   }
 
   /** A message came from a member. */
-  noteHeard(raftId: number): void {
-    if (raftId === this.#suspect) this.#suspect = noNode;
+  noteHeard({ type, from, index }: Message): void {
+    if (from === this.#suspect) this.#suspect = noNode;
+    // A follower that the last commits did not need lacks entries. It cannot win, so the rest of its turn would be wasted.
+    const isAhead = type === 'preVote' && index < this.#core.lastIndex;
+    if (isAhead && this.#suspect !== noNode && this.#core.role === 'follower') this.#core.campaign();
   }
 
   tick(): void {

@@ -16,6 +16,7 @@ import {
 import { LeaderWatch } from './leader-watch.ts';
 import { Membership } from './membership.ts';
 import type { RaftMetrics } from './metrics.ts';
+import { Outbox } from './outbox.ts';
 import type { MemberDisk, MemberTransport, TransportHooks } from './ports.ts';
 import { notLeaderError, Proposals, type Proposed } from './proposals.ts';
 import { Reads } from './reads.ts';
@@ -57,6 +58,7 @@ export class Member implements RaftNode {
   readonly #replica: Replica;
   readonly #writer: Writer;
   readonly #transport: MemberTransport;
+  readonly #outbox: Outbox;
   readonly #snapshotter: Snapshotter;
   readonly #proposals: Proposals;
   readonly #reads: Reads;
@@ -97,6 +99,7 @@ export class Member implements RaftNode {
     this.#leaderWatch = new LeaderWatch(this.#core, tuning.electionTicks);
     this.#membership = this.#createMembership();
     this.#transport = options.connect(this.#createHooks());
+    this.#outbox = this.#createOutbox();
     this.service = this.#transport.service;
     this.#endTicks = clock.every(tuning.tickMs, () => this.#orFail(() => this.#tick()));
     this.#schedule();
@@ -146,6 +149,17 @@ export class Member implements RaftNode {
       syncSeconds: this.#options.metrics.syncSeconds,
       onDone: (messages) => this.#finishWrites(messages),
       onFailure: (error) => this.#fail('failed to write the log', error),
+    });
+  }
+
+  #createOutbox(): Outbox {
+    return new Outbox({
+      isSpare: (message) => this.#core.isSpare(message),
+      send: (message) => {
+        this.#liveness.noteSent(message);
+        this.#transport.send(message);
+      },
+      flush: () => this.#transport.flush(),
     });
   }
 
@@ -259,19 +273,14 @@ export class Member implements RaftNode {
 
   #handleReady({ messages, readStates }: Ready): void {
     const isForOthers = ({ to }: Message): boolean => to !== appendThread && to !== applyThread;
-    for (const message of messages) if (isForOthers(message)) this.#send(message);
+    for (const message of messages) if (isForOthers(message)) this.#outbox.send(message);
     // Send first, so that followers write in parallel with this member.
-    this.#transport.flush();
+    this.#outbox.flush();
     for (const message of messages) {
       if (message.to === appendThread) this.#writer.push(message);
       else if (message.to === applyThread) this.#apply(message);
     }
     this.#reads.confirm(readStates);
-  }
-
-  #send(message: Message): void {
-    this.#liveness.noteSent(message);
-    this.#transport.send(message);
   }
 
   #apply({ entries, responses }: Message): void {
@@ -296,7 +305,7 @@ export class Member implements RaftNode {
   #acknowledgeWrites(messages: readonly Message[]): void {
     for (const { responses } of messages) this.#deliver(responses);
     // Flush now, because the commit waits for these responses.
-    this.#transport.flush();
+    this.#outbox.flush();
     this.#turn();
   }
 
@@ -314,7 +323,7 @@ export class Member implements RaftNode {
   #deliver(responses: readonly Message[]): void {
     for (const response of responses) {
       if (response.to === this.#core.id) this.#core.stepStorageResponse(response);
-      else this.#send(response);
+      else this.#outbox.send(response);
     }
   }
 
@@ -324,7 +333,7 @@ export class Member implements RaftNode {
     const result = this.#orFail(() => this.#core.step(message)) ?? 'ignored';
     this.#refusal = undefined;
     this.#liveness.noteReceived(message);
-    this.#leaderWatch.noteHeard(message.from);
+    this.#orFail(() => this.#leaderWatch.noteHeard(message));
     this.#transport.noteHeard(message.from);
     return result;
   }
@@ -543,6 +552,7 @@ export class Member implements RaftNode {
   async #end(reason: AppError): Promise<void> {
     this.#ended ??= reason;
     this.#endTicks();
+    this.#outbox.stop();
     for (const part of [this.#proposals, this.#reads, this.#membership, this.#waits]) part.rejectAll(this.#ended);
     this.#ending ??= this.#close();
     await this.#ending;

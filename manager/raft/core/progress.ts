@@ -22,6 +22,10 @@ export class Progress {
   recentActive: boolean;
   /** A probe, or a message that filled `inflights`, is out: wait for any answer before the next append. */
   flowPaused = false;
+  /** The last commit did not wait for this member. */
+  spareForCommits = false;
+  /** The last read was confirmed without this member. */
+  spareForReads = false;
   readonly inflights: Inflights;
   /** Highest commit index told to the follower; it may never have arrived. */
   #sentCommit = 0;

@@ -188,6 +188,13 @@ export class RawNode implements RaftCore {
     noteSnapshotResult(this.#raft, node, result === 'finished');
   }
 
+  isSpare({ type, to }: Message): boolean {
+    const progress = this.#raft.tracker.get(to);
+    // A member that catches up or takes over needs every round trip.
+    if (progress?.state !== 'replicate' || progress.learner || to === this.#raft.leadTransferee) return false;
+    return type === 'append' ? progress.spareForCommits : type === 'heartbeat' && progress.spareForReads;
+  }
+
   hasReady(): boolean {
     const raft = this.#raft;
     const { log } = raft;

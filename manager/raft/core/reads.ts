@@ -64,6 +64,7 @@ function acknowledge(raft: RaftState, context: Uint8Array, node: number): void {
   const acks = raft.reads.acknowledge(context, node);
   if (acks === undefined) return;
   if (raft.tracker.resultOf((voter) => (acks.has(voter.id) ? true : undefined)) !== 'won') return;
+  for (const progress of raft.tracker.members) progress.spareForReads = !acks.has(progress.id);
   for (const read of raft.reads.releaseUpTo(context)) {
     answerRead(raft, read.request, read.index);
     extendLease(raft, read.askedAt);

@@ -101,5 +101,6 @@ export function advanceCommit(raft: RaftState): boolean {
   const index = raft.tracker.quorumIndex();
   if (index <= raft.log.committed || !raft.log.matches(index, raft.term)) return false;
   raft.log.commitTo(index);
+  for (const progress of raft.tracker.members) progress.spareForCommits = progress.match < index;
   return true;
 }

@@ -328,6 +328,12 @@ export type RaftCore = {
    */
   applyConfChange(change: ConfChange): ConfState;
 
+  /**
+   * Whether the last quorum for this kind of message, an append or a read's heartbeat, formed without its receiver. Delaying
+   * the message then probably delays no commit or read.
+   */
+  isSpare(message: Message): boolean;
+
   hasReady(): boolean;
   /** Takes the effects out of the core. Each must be carried out. */
   ready(): Ready;

@@ -28,7 +28,6 @@ const batchBytesMax = 1024 * 1024;
 const queueBytesMax = 64 * 1024 * 1024;
 /** The connect timeout grows with each attempt, up to this multiple of `silenceMs`, to allow for a busy host. */
 const silenceFactorMax = 5;
-const lateMs = 20;
 const reconnectBackoff = { firstMs: 20, maxMs: 1000 };
 
 /** Sends messages to one member over a long-lived stream, independently of other members. */
@@ -49,9 +48,6 @@ export class Link {
   /** Cuts the retry delay short. */
   #retryNow: () => void = () => undefined;
   #session: AbortController | undefined;
-  /** A commit update that is deferred until `#lateTimer` fires. */
-  #late: Message | undefined;
-  #lateTimer: NodeJS.Timeout | undefined;
   #lastHeardMs = 0;
   #failures = 0;
 
@@ -64,32 +60,7 @@ export class Link {
     return this.#options.peer;
   }
 
-  /**
-   * An empty append carries only the commit index, as the next append will. Delaying it briefly halves the messages under
-   * steady load.
-   */
   send(message: Message): void {
-    if (message.type !== 'append') this.#sendLate();
-    else if (message.entries.length === 0) {
-      this.#late = message;
-      this.#lateTimer ??= setTimeout(() => {
-        this.#lateTimer = undefined;
-        this.#sendLate();
-        this.flush();
-      }, lateMs);
-      return;
-    }
-    this.#late = undefined;
-    this.#put(message);
-  }
-
-  #sendLate(): void {
-    const late = this.#late;
-    this.#late = undefined;
-    if (late !== undefined) this.#put(late);
-  }
-
-  #put(message: Message): void {
     const bytes = encodeMessage(message);
     if (this.#queueBytes > queueBytesMax) this.#drop();
     this.#queue.push(bytes);
@@ -134,7 +105,6 @@ export class Link {
   }
 
   stop(): void {
-    clearTimeout(this.#lateTimer);
     this.#stopped.abort();
     this.#session?.abort();
     this.#onWork();
