@@ -52,7 +52,9 @@ export class LogCache extends MemoryStorage {
   }
 
   override append(entries: readonly Entry[]): void {
-    const replaces = (entries[0]?.index ?? Infinity) <= this.lastIndex();
+    // Every new commit index arrives here without entries.
+    if (entries[0] === undefined) return;
+    const replaces = entries[0].index <= this.lastIndex();
     super.append(inOwnBuffer(entries));
     if (replaces) this.#count();
     else this.#bytes += sizeOf(entries);

@@ -3,9 +3,8 @@ import { AppError } from '../../proto/rpc/index.ts';
 import { ByteWriter } from './bytes.ts';
 import type { RaftCore, ReadState } from './core/index.ts';
 
-interface Read {
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
+/** Shared by the callers of one tick that wait for the same request. */
+interface Read extends PromiseWithResolvers<void> {
   /** In ticks. */
   readonly since: number;
 }
@@ -42,9 +41,12 @@ export class Reads {
 
   async add(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
-    this.#waiting.push({ resolve, reject, since: this.#now });
-    return signal === undefined ? promise : untilAborted(promise, signal);
+    let read = this.#waiting.at(-1);
+    if (read?.since !== this.#now) {
+      read = { ...Promise.withResolvers<void>(), since: this.#now };
+      this.#waiting.push(read);
+    }
+    await (signal === undefined ? read.promise : untilAborted(read.promise, signal));
   }
 
   /** Sends a request for the waiting reads, unless one is in flight. */
