@@ -31,3 +31,24 @@ it('stores no registry login, and removes those that an earlier version stored',
   assert.deepEqual(names.toSorted(), ['t1.task', 't2.task']);
   for (const name of names) assert.doesNotMatch(await readFile(join(directory, name), 'latin1'), /login/);
 });
+
+it('writes only the latest of the states that wait, and never across a removal', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'ts-tasks-'));
+  t.after(() => rm(directory, { recursive: true }));
+  const store = new TaskStore(directory, createLog({ component: 'test', level: 'silent' }));
+  const save = (message: string) => store.save(decode('Task', encode('Task', { id: 't1', status: { message } })));
+  const stored = async () => (await store.load()).map(({ status }) => status.message);
+  const [first] = [save('accepted'), save('preparing')];
+  await first;
+  assert.deepEqual(await stored(), ['preparing']);
+
+  const begun = save('starting');
+  await Promise.resolve();
+  await Promise.all([begun, save('started')]);
+  assert.deepEqual(await stored(), ['started']);
+
+  await Promise.all([save('finished'), store.remove('t1'), save('assigned again')]);
+  assert.deepEqual(await stored(), ['assigned again']);
+  await Promise.all([save('finished'), store.remove('t1')]);
+  assert.deepEqual(await stored(), []);
+});

@@ -22,6 +22,8 @@ export class TaskStore {
   readonly #log: Log;
   /** Keyed by task ID. */
   readonly #lock = new KeyedLock();
+  /** By task ID: the write that has not begun yet. */
+  readonly #waiting = new Map<string, { task: Task; readonly written: Promise<void> }>();
 
   constructor(directory: string, log: Log) {
     this.#directory = directory;
@@ -54,12 +56,28 @@ export class TaskStore {
     }
   }
 
+  /** Resolves when this state of the task, or a later one, is on disk. */
   save(task: Task): Promise<void> {
+    const write = this.#waiting.get(task.id) ?? {
+      task,
+      written: this.#lock.run(task.id, (): Promise<void> => {
+        if (this.#waiting.get(task.id) === write) this.#waiting.delete(task.id);
+        return this.#write(write.task);
+      }),
+    };
+    write.task = task;
+    this.#waiting.set(task.id, write);
+    return write.written;
+  }
+
+  #write(task: Task): Promise<void> {
     const spec = { ...task.spec, container: { ...task.spec.container, registryAuth: '' } };
-    return this.#lock.run(task.id, () => writeFileAtomic(this.#path(task.id), encode('Task', { ...task, spec })));
+    return writeFileAtomic(this.#path(task.id), encode('Task', { ...task, spec }));
   }
 
   remove(taskId: string): Promise<void> {
+    // A later save must come after the removal.
+    this.#waiting.delete(taskId);
     return this.#lock.run(taskId, async () => {
       await this.pendingHooks(taskId).set(false);
       await rm(this.#path(taskId), { force: true });
