@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { systemClock } from '../../proto/base/index.ts';
 import { lineBytesMax, readLines } from './lines.ts';
+import { LiveLog } from './live-log.ts';
 import { compressSegment, deleteSegment, reserveNumber, segmentName } from './segments.ts';
 import type { LineBatch } from './types.ts';
 
@@ -70,4 +71,17 @@ test('reports files that were rotated away unsent, once', async () => {
 test('continues by time after an agent that recorded no positions', async () => {
   const directory = writeLog(['stdout F sent'], ['stdout F unsent']);
   assert.deepEqual(textOf(await read(directory, { ...beginning, atMs: 1000 })), ['unsent']);
+});
+
+test('a live log has output from its first byte, even in a rotated file, and none if it ends empty', async () => {
+  const { signal } = new AbortController();
+  const retention = { bytesMax: Infinity, filesMax: 1, compress: false };
+  const open = (directory: string): Promise<LiveLog> =>
+    LiveLog.open({ directory, controlPath: '', retention, clock: systemClock, onError: assert.ifError });
+  const logs = await Promise.all([writeLog([]), writeLog([]), writeLog(['stdout F a'], [])].map(open));
+  const answers = logs.map((log) => log.hasOutput(signal));
+  writeFileSync(join(logs[1]?.directory ?? '', 'current.log'), 'x');
+  await answers[1];
+  for (const log of logs) await log.end();
+  assert.deepEqual(await Promise.all(answers), [false, true, true]);
 });

@@ -1,4 +1,4 @@
-import { existsSync, watch } from 'node:fs';
+import { existsSync, statSync, watch } from 'node:fs';
 import type { FSWatcher } from 'node:fs';
 import { rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -78,6 +78,17 @@ export class LiveLog {
     if (this.version !== seen || this.ended) return;
     const { promise } = this.#waiting;
     await (signal === undefined ? promise : untilAborted(promise, signal).catch(() => undefined));
+  }
+
+  /** Waits for the first output. False if the container exits without any. Throws when the signal aborts. */
+  async hasOutput(signal: AbortSignal): Promise<boolean> {
+    for (;;) {
+      signal.throwIfAborted();
+      // A rotation in progress hides the file, but ends with a new number and version.
+      if (this.number > 1 || statSync(join(this.directory, currentName), { throwIfNoEntry: false })?.size) return true;
+      if (this.ended) return false;
+      await this.changed(this.version, signal);
+    }
   }
 
   #notify(): void {

@@ -100,7 +100,11 @@ class Logs implements ContainerLogs {
   source({ id, driver, directory }: LogTarget): LogSource | undefined {
     if (driver === 'none') return undefined;
     const live = this.#running.get(id)?.live;
-    return { directory, lines: (after, signal) => readLines(directory, live, after, signal, this.#options.clock) };
+    return {
+      directory,
+      hasOutput: async (signal) => live?.hasOutput(signal) ?? true,
+      lines: (after, signal) => readLines(directory, live, after, signal, this.#options.clock),
+    };
   }
 
   async close(): Promise<void> {

@@ -26,6 +26,8 @@ export interface LineBatch {
 /** A container's log as whole lines, which can be resumed from the end of any batch. */
 export interface LogSource {
   readonly directory: string;
+  /** Resolves when there may be something to read, or with false if the container stops without any output. Throws when the signal aborts. */
+  hasOutput?(signal: AbortSignal): Promise<boolean>;
   /** Ends when the container has stopped. Throws when the signal aborts. */
   lines(after: LogCursor, signal: AbortSignal): AsyncIterable<LineBatch>;
 }

@@ -54,6 +54,11 @@ export class LogLink {
     });
   }
 
+  /** Connects ahead of the first batch. */
+  open(): void {
+    if (this.#client === undefined) this.#reconciler.markDirty();
+  }
+
   /** Resolves with the end of the task's log on this manager. Rejects only when the signal aborts. */
   async append(batch: LogBatchInput, signal: AbortSignal): Promise<LogCursor> {
     signal.throwIfAborted();
@@ -90,7 +95,8 @@ export class LogLink {
     this.isLegacy = false;
     for (const queued of sent) this.#queue.delete(queued);
     cursors.forEach((cursor, index) => sent[index]?.resolve(cursor));
-    if (bytes < backlogBytes) await sleep(this.#ports.clock, pauseMs, signal);
+    // Requests for a cursor are followed by the lines that wait for it.
+    if (bytes > 0 && bytes < backlogBytes) await sleep(this.#ports.clock, pauseMs, signal);
     if (this.#queue.size > 0) this.#reconciler.markDirty();
   }
 }

@@ -173,6 +173,9 @@ export class LogShipper {
 
 /** False when the manager's log does not end where expected, as after it lost power. The next transfer starts from its cursor. */
 async function send({ owner, source }: TaskLog, link: LogLink, signal: AbortSignal): Promise<boolean> {
+  link.open();
+  // Finding a task's cursor costs each manager three lookups, which need not compete with the start of containers.
+  if ((await source.hasOutput?.(signal)) === false) return true;
   let start = await link.append(owner, signal);
   for await (const batch of source.lines(start, signal)) {
     start = await link.append({ ...owner, ...batch, start }, signal);
