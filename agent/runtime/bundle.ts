@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { chmod, chown, mkdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -35,19 +35,17 @@ export function etcDirectory(bundle: string): string {
  * Writes /etc/hostname, /etc/hosts and /etc/resolv.conf, and returns their mounts. They have their own tmpfs, because a container
  * can write to them and could otherwise fill the host's /run.
  */
-export async function writeEtcFiles(
+export function writeEtcFiles(
   bundle: string,
   { hostname, readOnly }: { readonly hostname: string; readonly readOnly: boolean },
   sandbox: Sandbox,
-): Promise<OciMount[]> {
+): OciMount[] {
   const directory = etcDirectory(bundle);
-  await mkdir(directory, { recursive: true });
+  mkdirSync(directory, { recursive: true });
   mount('tmpfs', directory, 'tmpfs', mountFlags.noSuid | mountFlags.noDevices | mountFlags.noExec, 'mode=0755,size=1m');
   const files = { hostname: `${hostname}\n`, hosts: sandbox.hosts, 'resolv.conf': sandbox.resolvConf };
-  await Promise.all(
-    Object.entries(files).map(([name, text]) => writeFile(join(directory, name), text, { mode: 0o644 })),
-  );
-  await writeFile(join(directory, pristineResolvConf), sandbox.resolvConf);
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text, { mode: 0o644 });
+  writeFileSync(join(directory, pristineResolvConf), sandbox.resolvConf);
   return Object.keys(files).map((name) => ({
     destination: `/etc/${name}`,
     type: 'bind',

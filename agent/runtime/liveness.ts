@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { processEnd } from '../host/index.ts';
@@ -28,7 +29,7 @@ export async function monitorEnd(
 
 async function findMonitor(directory: string, id: string): Promise<number | undefined> {
   try {
-    const pid = (await readFile(join(directory, 'conmon.pid'), 'utf8')).trim();
+    const pid = readFileSync(join(directory, 'conmon.pid'), 'utf8').trim();
     return (await readFile(`/proc/${pid}/cmdline`, 'utf8')).includes(id) ? Number(pid) : undefined;
   } catch {
     return undefined;

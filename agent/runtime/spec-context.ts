@@ -33,11 +33,7 @@ export async function gatherSpecContext(
   replaceKernelSymlinks(prepared.rootPath);
   const bundle = context.paths.bundle(entry.id);
   const name = hostnameOf(context, entry);
-  const own = await writeEtcFiles(
-    bundle,
-    { hostname: name, readOnly: config.readonlyRootfs === true },
-    prepared.sandbox,
-  );
+  const own = writeEtcFiles(bundle, { hostname: name, readOnly: config.readonlyRootfs === true }, prepared.sandbox);
   const secrets = secretMounts(join(bundle, 'files'), config.files);
   const shared = sharedMemoryMounts(context, entry);
   const mounts = await adaptReadOnlyMounts(context, prepared.mounts);

@@ -1,4 +1,5 @@
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { bandwidthOf, hasBandwidthLimit } from '../../proto/model/bandwidth.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
@@ -107,8 +108,8 @@ async function setUpRun(
   entry: ContainerEntry,
 ): Promise<{ sandbox: Sandbox; spec: OciSpec; appArmorProfile: string }> {
   const bundle = context.paths.bundle(entry.id);
-  await mkdir(bundle, { recursive: true, mode: 0o710 });
-  await writeFile(inUseMarker(context, entry.id), '');
+  mkdirSync(bundle, { recursive: true, mode: 0o710 });
+  writeFileSync(inUseMarker(context, entry.id), '');
   const [root, sandbox] = await Promise.all([
     context.images.prepareRoot(entry.id, entry.container.imageId),
     context.network.setUp(sandboxRequest(context, entry)),
@@ -118,7 +119,7 @@ async function setUpRun(
   const environment = await gatherSpecContext(context, entry, { rootPath: root.path, sandbox, mounts });
   const { config } = entry.container;
   const spec = context.seccompCache.withFilter(addCdiDevices(buildSpec(config, environment), config.cdiDevices ?? []));
-  await writeFile(join(bundle, 'config.json'), specText(spec));
+  writeFileSync(join(bundle, 'config.json'), specText(spec));
   return { sandbox, spec, appArmorProfile: environment.appArmorProfile };
 }
 
