@@ -1,4 +1,5 @@
 import {
+  KernelError,
   Netlink,
   addAddress,
   changeLink,
@@ -6,6 +7,7 @@ import {
   createLink,
   limitEgressRate,
   mainTable,
+  omitLinkLocalAddress,
   removeLink,
   removeNeighbour,
   replaceRoute,
@@ -14,6 +16,8 @@ import type { LinkKind, PortChange } from '../host/index.ts';
 import type { ContainerRoute } from './container-state.ts';
 import { readLink, withNamespace } from './kernel.ts';
 import type { Endpoint } from './types.ts';
+
+const loopbackIndex = 1;
 
 /** The interface in the container. */
 interface InterfaceConfig {
@@ -34,13 +38,20 @@ export interface VethConfig extends InterfaceConfig {
 export async function attachVeth(netlink: Netlink, config: VethConfig): Promise<void> {
   const { port, device, mac, mtu, portOptions } = config;
   const { index: masterIndex } = await readLink(netlink, config.bridge);
-  await netlink.applyAll([removeLink(port)], ['ENODEV']);
-  await withNamespace(config.namespace, (namespace) => {
+  await withNamespace(config.namespace, async (namespace) => {
     const kind = { kind: 'veth', peer: { name: device, mac, mtu, namespace } } as const;
-    return netlink.applyAll([createLink({ name: port, kind, mtu, masterIndex, up: true })]);
+    const requests = [
+      createLink({ name: port, kind, mtu, masterIndex, up: true }),
+      // A port has no use for an address, and each would bring routes, notifications and duplicate address detection.
+      omitLinkLocalAddress(port),
+      ...(portOptions === undefined ? [] : [changePort(port, portOptions)]),
+    ];
+    const create = (): Promise<void> => netlink.applyAll(requests, ['EAFNOSUPPORT']);
+    await create().catch((error: unknown) => {
+      if (!(error instanceof KernelError && error.errno === 'EEXIST')) throw error;
+      return netlink.applyAll([removeLink(port)], ['ENODEV']).then(create);
+    });
   });
-  if (portOptions === undefined) return;
-  await netlink.applyAll([changePort((await readLink(netlink, port)).index, portOptions, port)]);
 }
 
 interface MacvlanConfig extends InterfaceConfig {
@@ -61,7 +72,7 @@ export async function configureDevice(
   { device, ipv4, ipv6 }: Pick<Endpoint, 'device' | 'ipv4' | 'ipv6'>,
 ): Promise<void> {
   using netlink = Netlink.open(path);
-  const { index } = await readLink(netlink, device);
+  const index = device === 'lo' ? loopbackIndex : (await readLink(netlink, device)).index;
   const addresses = [ipv4, ipv6].filter((address) => address !== '');
   await netlink.applyAll([
     ...addresses.map((address) => addAddress({ index, address })),

@@ -11,7 +11,14 @@ import { readLinks } from './kernel.ts';
 import { overlayBridge, overlayMtu } from './overlay-plan.ts';
 import { configureDevice, limitDevice, attachMacvlan, attachVeth, setRoutes } from './attach.ts';
 import { rateOf } from './rate.ts';
-import { isIccEnabled, isOverlay, type EndpointRecord, type NetworkRecord, type SandboxRecord } from './records.ts';
+import {
+  isBridge,
+  isIccEnabled,
+  isOverlay,
+  type EndpointRecord,
+  type NetworkRecord,
+  type SandboxRecord,
+} from './records.ts';
 import { bridgeCallsIptables } from './sysctl.ts';
 
 export async function attachEndpoint(context: Context, sandbox: SandboxRecord, record: EndpointRecord): Promise<void> {
@@ -72,11 +79,10 @@ function portOptionsOf(network: NetworkRecord): PortChange {
 
 /** Reconfigures all ports after a change of bridge-nf-call-iptables. */
 export async function configureBridgePorts({ model, hostNetlink }: BaseContext): Promise<void> {
-  const indexes = new Map((await readLinks(hostNetlink)).map(({ name, index }) => [name, index]));
   const endpoints = [...model.sandboxes.values()].flatMap((sandbox) => sandbox.endpoints);
   const changes = endpoints.flatMap(({ endpoint, port }) => {
-    const [network, index] = [model.networks.get(endpoint.networkId), indexes.get(port)];
-    return network === undefined || index === undefined ? [] : [changePort(index, portOptionsOf(network), port)];
+    const network = model.networks.get(endpoint.networkId);
+    return network === undefined || !isBridge(network) ? [] : [changePort(port, portOptionsOf(network))];
   });
   await hostNetlink.applyAll(changes, ['ENODEV']);
 }

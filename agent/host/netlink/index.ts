@@ -2,7 +2,16 @@
 export { askInline, Netlink } from './socket.ts';
 export { NetlinkNotifications, multicastGroup } from './notifications.ts';
 export type { KernelRequest, NetlinkProtocol } from './socket.ts';
-export { changeLink, changePort, createLink, getLink, linkDump, parseLink, removeLink } from './link.ts';
+export {
+  changeLink,
+  changePort,
+  createLink,
+  getLink,
+  linkDump,
+  omitLinkLocalAddress,
+  parseLink,
+  removeLink,
+} from './link.ts';
 export type { Link, LinkChange, LinkKind, NewLink, PortChange, VethPeer, VxlanKind } from './link.ts';
 export { limitEgressRate } from './queue.ts';
 export { addFilterHooks, addRedirect, filterDump, removeFilterHooks, removeFilters } from './redirect.ts';

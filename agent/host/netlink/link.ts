@@ -4,7 +4,9 @@ import {
   addressBytes,
   decodeAttributes,
   encodeAttributes,
+  familyNumber,
   macBytes,
+  pickAttributes,
   readAddress,
   readMac,
   readText,
@@ -71,9 +73,13 @@ export interface Link {
 const macvlanModes = { private: 1, vepa: 2, bridge: 4, passthru: 8 } as const;
 const linkMessage = { create: 16, remove: 17, get: 18, set: 19 };
 const attribute = { mac: 1, name: 3, mtu: 4, link: 5, master: 10, info: 18, namespace: 28 };
+/** The kernel sends about forty. */
+const knownAttributes: ReadonlySet<number> = new Set(Object.values(attribute));
 const infoAttribute = { kind: 1, data: 2, slaveKind: 4, slaveData: 5 };
 const vxlanAttribute = { id: 1, local: 4, learning: 7, port: 15, proxy: 11, local6: 17 };
 const upFlag = 1;
+/** IFLA_NUM_TX_QUEUES and IFLA_NUM_RX_QUEUES. By default a veth gets one per CPU, and then waits for RCU to disable all but the first. */
+const singleQueue: readonly Attribute[] = [31, 32].map((type) => ({ type, value: u32(1) }));
 
 /** struct ifinfomsg, whose last field says which flags are given. */
 function header({ index = 0, up }: { readonly index?: number; readonly up?: boolean | undefined }): Buffer {
@@ -90,6 +96,7 @@ export function createLink(link: NewLink): KernelRequest {
   if (data.length > 0) info.push({ type: infoAttribute.data, value: data });
   const attributes: Attribute[] = [
     ...commonAttributes(link),
+    ...(link.kind.kind === 'veth' ? singleQueue : []),
     ...('parentIndex' in link.kind ? [{ type: attribute.link, value: u32(link.kind.parentIndex) }] : []),
     { type: attribute.info, value: info },
   ];
@@ -118,7 +125,12 @@ function kindData(kind: LinkKind): Attribute[] {
     case 'ifb':
       return [];
     case 'veth':
-      return [{ type: 1, value: Buffer.concat([header({}), encodeAttributes(commonAttributes(kind.peer))]) }];
+      return [
+        {
+          type: 1,
+          value: Buffer.concat([header({}), encodeAttributes([...commonAttributes(kind.peer), ...singleQueue])]),
+        },
+      ];
     case 'macvlan':
       return [{ type: 1, value: u32(macvlanModes[kind.mode]) }];
     case 'vlan':
@@ -166,7 +178,7 @@ export interface PortChange {
   readonly hairpin?: boolean;
 }
 
-export function changePort(index: number, change: PortChange, label = String(index)): KernelRequest {
+export function changePort(name: string, change: PortChange): KernelRequest {
   const portAttribute = { hairpin: 4, isolated: 33 };
   const flag = (type: number, value: boolean | undefined): Attribute[] =>
     value === undefined ? [] : [{ type, value: u8(value ? 1 : 0) }];
@@ -178,10 +190,26 @@ export function changePort(index: number, change: PortChange, label = String(ind
     },
   ];
   return {
-    action: `change bridge port ${label}`,
+    action: `change bridge port ${name}`,
     type: linkMessage.create,
     flags: 0,
-    body: Buffer.concat([header({ index }), encodeAttributes([{ type: attribute.info, value: info }])]),
+    body: Buffer.concat([
+      header({}),
+      encodeAttributes([...commonAttributes({ name }), { type: attribute.info, value: info }]),
+    ]),
+  };
+}
+
+/** Keeps the kernel from giving a link a link-local address when it gets a carrier. Fails with EAFNOSUPPORT without IPv6. */
+export function omitLinkLocalAddress(name: string): KernelRequest {
+  const [familySettings, generationMode, none] = [26, 8, 1];
+  const ipv6 = { type: familyNumber.ipv6, value: [{ type: generationMode, value: u8(none) }] };
+  const attributes = [...commonAttributes({ name }), { type: familySettings, value: [ipv6] }];
+  return {
+    action: `change link ${name}`,
+    type: linkMessage.set,
+    flags: 0,
+    body: Buffer.concat([header({}), encodeAttributes(attributes)]),
   };
 }
 
@@ -205,7 +233,7 @@ export function getLink(name: string): KernelRequest {
 export const linkDump = { type: linkMessage.get, body: header({}) };
 
 export function parseLink({ body }: Message): Link {
-  const attributes = decodeAttributes(body.subarray(16));
+  const attributes = pickAttributes(body.subarray(16), knownAttributes);
   const info = decodeAttributes(attributes.get(attribute.info));
   const kind = readText(info.get(infoAttribute.kind));
   return {

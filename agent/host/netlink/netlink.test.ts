@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { formatAddress } from '../../../proto/model/cidr.ts';
 import { KernelError } from '../libc.ts';
 import { createNamespace, deleteNamespace } from '../namespace.ts';
 import {
@@ -25,6 +26,7 @@ import {
   parseNeighbour,
   parseRoute,
   parseRule,
+  readAddress,
   removeForwarding,
   removeLink,
   removeNeighbour,
@@ -71,6 +73,14 @@ test('creates a veth pair with one end in a bridge and the other in a second nam
   using inside = Netlink.open(inner);
   const device = await linkOf(inside, 'eth0');
   assert.deepEqual([device.mac, device.mtu, device.index], ['02:00:00:00:00:07', 1400, port.peerIndex]);
+});
+
+test('IPv6 addresses are read in the form in which the model prints them', () => {
+  for (let groups = 0; groups < 256; groups++) {
+    const bytes = Buffer.alloc(16);
+    for (let group = 0; group < 8; group++) if ((groups >> group) & 1) bytes.writeUInt16BE(0xffff, 2 * group);
+    assert.equal(readAddress(bytes), formatAddress({ family: 6, value: BigInt(`0x${bytes.toString('hex')}`) }));
+  }
 });
 
 test('IPv4 and IPv6 addresses and routes round-trip', async () => {

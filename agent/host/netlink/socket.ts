@@ -132,7 +132,7 @@ export class Netlink implements Disposable {
       );
       const errors: KernelError[] = [];
       for (;;) {
-        for (const answer of await this.#receive()) {
+        for (const answer of await this.#receiveReply()) {
           if (answer.type !== messageType.error || answer.sequence < first) continue;
           const error = errorOf(answer, requests[answer.sequence - first - 1]?.action ?? 'change netfilter rules');
           if (error !== undefined) errors.push(error);
@@ -182,7 +182,7 @@ export class Netlink implements Disposable {
       const flags = request.flags | requestFlag.request;
       await this.#send(encodeMessage({ type: request.type, flags, sequence }, request.body));
       for (;;) {
-        const answer = (await this.#receive()).find((message) => message.sequence === sequence);
+        const answer = (await this.#receiveReply()).find((message) => message.sequence === sequence);
         if (answer === undefined) continue;
         const error = answer.type === messageType.error ? errorOf(answer, request.action) : undefined;
         if (error !== undefined) throw error;
@@ -222,7 +222,7 @@ export class Netlink implements Disposable {
     const results: (KernelError | undefined)[] = requests.map(() => undefined);
     let open = requests.length;
     while (open > 0) {
-      for (const answer of await this.#receive()) {
+      for (const answer of await this.#receiveReply()) {
         const request = requests[answer.sequence - first];
         if (request === undefined || answer.type !== messageType.error) continue;
         results[answer.sequence - first] = errorOf(answer, request.action);
@@ -239,6 +239,14 @@ export class Netlink implements Disposable {
         else reject(new AppError('unavailable', 'cannot send a netlink message', error));
       });
     });
+  }
+
+  /** The kernel queues its replies before `send` returns, so no other thread has to wait for them. Only a dump is made as it is read. */
+  #receiveReply(): Message[] | Promise<Message[]> {
+    const buffer = spareBuffers.pop() ?? Buffer.allocUnsafeSlow(datagramBytesMax);
+    const bytes = receive(this.#socket, buffer, buffer.length, doNotWait);
+    spareBuffers.push(buffer);
+    return bytes < 0 ? this.#receive() : decodeMessages(Buffer.from(buffer.subarray(0, bytes)));
   }
 
   /** A signal may interrupt the wait, and another thread's errno cannot be read. A non-blocking call here finds the cause. */

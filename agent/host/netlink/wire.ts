@@ -70,20 +70,34 @@ function encodeAttribute({ type, value }: Attribute): Buffer {
 
 /** Attributes by type. As in the kernel, the last duplicate wins. A truncated tail is ignored. */
 export function decodeAttributes(bytes: Buffer | undefined): Attributes {
-  return new Map(attributesIn(bytes));
+  return pickAttributes(bytes, undefined);
+}
+
+/** Like `decodeAttributes`, but skips the types that are not wanted. */
+export function pickAttributes(bytes: Buffer | undefined, wanted: ReadonlySet<number> | undefined): Attributes {
+  const attributes = new Map<number, Buffer>();
+  forEachAttribute(bytes, wanted, (type, value) => attributes.set(type, value));
+  return attributes;
 }
 
 /** The values alone, for lists whose members all have one type. */
 export function decodeList(bytes: Buffer | undefined): Buffer[] {
-  return Array.from(attributesIn(bytes), ([, value]) => value);
+  const values: Buffer[] = [];
+  forEachAttribute(bytes, undefined, (_, value) => values.push(value));
+  return values;
 }
 
-function* attributesIn(bytes: Buffer | undefined): Generator<readonly [number, Buffer]> {
+function forEachAttribute(
+  bytes: Buffer | undefined,
+  wanted: ReadonlySet<number> | undefined,
+  visit: (type: number, value: Buffer) => void,
+): void {
   let offset = 0;
   while (bytes !== undefined && offset + attributeHeaderBytes <= bytes.length) {
     const length = bytes.readUInt16LE(offset);
     if (length < attributeHeaderBytes || offset + length > bytes.length) return;
-    yield [bytes.readUInt16LE(offset + 2) & typeMask, bytes.subarray(offset + attributeHeaderBytes, offset + length)];
+    const type = bytes.readUInt16LE(offset + 2) & typeMask;
+    if (wanted?.has(type) ?? true) visit(type, bytes.subarray(offset + attributeHeaderBytes, offset + length));
     offset += aligned(length);
   }
 }
@@ -130,7 +144,8 @@ export function addressBytes(address: string): Buffer {
 export function readAddress(bytes: Buffer | undefined): string {
   if (bytes === undefined || bytes.length === 0) return '';
   if (bytes.length === 4) return bytes.join('.');
-  return Address6.fromByteArray([...bytes]).correctForm();
+  // Several times as fast as Address6. The URL standard prints an address by the same rules.
+  return new URL(`http://[${bytes.toString('hex').replace(/....(?!$)/g, '$&:')}]`).hostname.slice(1, -1);
 }
 
 export const familyNumber = { inet: 1, ipv4: 2, netdev: 5, bridge: 7, ipv6: 10, any: 0 } as const;
