@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
-import { appendFile, mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { appendFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { writeFileAtomic } from '../host/index.ts';
+import { replaceFileSync, writeFileAtomic } from '../host/index.ts';
 
 export interface RecordStoreOptions {
   readonly directory: string;
@@ -70,10 +70,8 @@ export class RecordStore<T> {
 
   async #writeNow(path: string, text: string): Promise<void> {
     if (this.#options.durable) return writeFileAtomic(path, text);
-    await mkdir(this.#options.directory, { recursive: true });
-    const temporary = `${path}.tmp`;
-    await writeFile(temporary, text, { mode: 0o600 });
-    await rename(temporary, path);
+    mkdirSync(this.#options.directory, { recursive: true });
+    replaceFileSync(path, text);
   }
 
   #pathOf(id: string): string {

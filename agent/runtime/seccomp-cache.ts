@@ -28,6 +28,7 @@ export class SeccompCache {
 
   /** Caches the filter that crun compiled for a new container. */
   async remember(id: string, spec: OciSpec): Promise<void> {
+    if (spec.annotations?.[compiledFilter] !== undefined) return;
     const key = profileDigest(spec);
     if (spec.linux.seccomp === undefined || this.#filters.has(key) || this.#filters.size >= entriesMax) return;
     const filter = await readFile(join(this.#runtimeState, id, 'seccomp.bpf')).catch(() => undefined);

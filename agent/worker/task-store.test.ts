@@ -43,7 +43,7 @@ it('writes only the latest of the states that wait, and never across a removal',
   assert.deepEqual(await stored(), ['preparing']);
 
   const begun = save('starting');
-  await Promise.resolve();
+  for (let turn = 0; turn < 2; turn++) await new Promise(setImmediate);
   await Promise.all([begun, save('started')]);
   assert.deepEqual(await stored(), ['started']);
 

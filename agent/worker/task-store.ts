@@ -60,7 +60,9 @@ export class TaskStore {
   save(task: Task): Promise<void> {
     const write = this.#waiting.get(task.id) ?? {
       task,
-      written: this.#lock.run(task.id, (): Promise<void> => {
+      written: this.#lock.run(task.id, async (): Promise<void> => {
+        // A task passes several states within one turn.
+        await new Promise(setImmediate);
         if (this.#waiting.get(task.id) === write) this.#waiting.delete(task.id);
         return this.#write(write.task);
       }),
