@@ -172,7 +172,7 @@ const tolerated: readonly string[] = ['EEXIST', 'ENOENT', 'ESRCH', 'ENODEV', 'EA
 /** Applies the steps in order, in batches, and returns the errors. One bad entry does not stop the steps after it. */
 export async function applySteps(sockets: NetlinkSockets, steps: readonly Step[]): Promise<KernelError[]> {
   const errors: KernelError[] = [];
-  let indexes = indexesOf(await readLinks(sockets.netlink));
+  let indexes = indexesOf(await linksFor(sockets.netlink, steps));
   let batch: KernelRequest[] = [];
   const flush = async (): Promise<void> => {
     const results = await sockets.netlink.apply(batch);
@@ -190,6 +190,20 @@ export async function applySteps(sockets: NetlinkSockets, steps: readonly Step[]
   }
   if (batch.length > 0) await flush();
   return errors;
+}
+
+/** Most steps are entries of a single interface, among a port for each container. */
+async function linksFor(netlink: Netlink, steps: readonly Step[]): Promise<Link[]> {
+  const [device, ...others] = new Set(
+    steps.map((step) =>
+      'neighbour' in step ? step.neighbour.device : 'tunnel' in step ? step.tunnel.device : undefined,
+    ),
+  );
+  if (device === undefined || others.length > 0) return readLinks(netlink);
+  return readLink(netlink, device).then(
+    (link) => [link],
+    () => readLinks(netlink),
+  );
 }
 
 const indexesOf = (links: readonly Link[]): Map<string, number> =>
