@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Duplex, PassThrough, Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { Engine } from '../engine.ts';
@@ -37,6 +38,26 @@ test('the first requests are sent before the greeting, and fail if none comes', 
   up.on('data', (chunk) => (sent += String(chunk)).includes('early') && down.end('Permission denied\n'));
   await assert.rejects(manager.promise, { code: 'unavailable' });
   assert.equal(await opening, undefined);
+});
+
+test("a manager gets gRPC's preface once, before the client has sent it", async (t) => {
+  const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
+  const echo = await (await linkTo(t, async () => new PassThrough())).manager();
+  assert.equal(String(await once(echo, 'data')), preface);
+  echo.write(preface.slice(0, 5));
+  echo.end(`${preface.slice(5)}call`);
+  assert.equal(await text(echo), 'call');
+});
+
+test("a manager's stream ends with the manager's socket, and the socket with the stream", async (t) => {
+  const [lost, left] = [new PassThrough(), new PassThrough()];
+  const sockets = [lost, left];
+  const link = await linkTo(t, async () => sockets.shift() ?? assert.fail());
+  const stream = (await link.manager()).resume();
+  lost.destroy();
+  await new Promise((resolve) => stream.once('close', resolve));
+  (await link.manager()).destroy();
+  await new Promise((resolve) => left.once('close', resolve));
 });
 
 test("the host's reason for refusing a stream reaches the caller", async (t) => {

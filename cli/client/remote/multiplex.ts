@@ -2,7 +2,7 @@ import { createWriteStream, mkdtempSync, rmSync } from 'node:fs';
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Duplex, PassThrough, type Readable, type Writable } from 'node:stream';
+import { Duplex, PassThrough, Transform, type Readable, type Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { joinStreams } from '../../../proto/base/join-streams.ts';
 import { AppError, errorCodes, toAppError, type ErrorCode } from '../../../proto/rpc/error.ts';
@@ -38,7 +38,7 @@ export async function serveMultiplexed(transport: Duplex, link: Link): Promise<v
     if (typeof open !== 'function') throw new AppError('unsupported', `unknown stream ${path}; upgrade the host`);
     const socket = await open();
     if (!stream.closed) stream.respond();
-    joinStreams(stream, socket);
+    joinStreams(stream, path === '/manager' ? withPrefaceSent(socket) : socket);
   };
   session.on('stream', (stream, headers) => {
     stream.on('error', () => undefined);
@@ -50,6 +50,25 @@ export async function serveMultiplexed(transport: Duplex, link: Link): Promise<v
   });
   transport.once('end', () => session.destroy());
   await new Promise((resolve) => session.on('error', () => undefined).once('close', resolve));
+}
+
+/**
+ * gRPC makes no call before it has the server's settings, and a manager sends those only after the client's preface. The preface is a
+ * constant (RFC 9113, section 3.4), so the host sends it and drops the client's, which saves a round trip.
+ */
+function withPrefaceSent(manager: Duplex): Duplex {
+  const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
+  let unseen = preface.length;
+  const rest = new Transform({
+    transform(chunk: Buffer, _encoding, done) {
+      const skipped = Math.min(unseen, chunk.length);
+      unseen -= skipped;
+      done(null, chunk.subarray(skipped));
+    },
+  });
+  manager.write(preface);
+  rest.pipe(manager);
+  return Duplex.from({ readable: manager, writable: rest });
 }
 
 /** The client's end. Undefined when `input` ends before the greeting. The requests of `onOpening` do not wait for that. */
