@@ -30,12 +30,16 @@ const connect = systemCall('int connect(int, void *, int)');
 const accept = systemCall('int accept(int, void *, void *)');
 const read = systemCall('long read(int, void *, size_t)');
 const write = systemCall('long write(int, void *, size_t)');
+const send = systemCall('long send(int, void *, size_t, int)');
 
 const [ipv4, stream, socketLevel] = [2, 1, 1];
 const option = { reuseAddress: 2, receiveTimeout: 20, sendTimeout: 21 };
 const enabled = Buffer.from(Int32Array.of(1).buffer);
 const tenSeconds = Buffer.from(BigInt64Array.of(10n, 0n).buffer);
 const byte = Buffer.alloc(1);
+/** The size of iperf3's writes. */
+const block = Buffer.alloc(128 << 10);
+const [tcpLevel, noDelay, doNotWait] = [6, 1, 0x40];
 
 function socketAddress(address: string, port: number): Buffer {
   return Buffer.concat([Buffer.of(ipv4, 0, port >> 8, port & 0xff, ...address.split('.').map(Number))], 16);
@@ -50,6 +54,20 @@ function openSocket(): number {
 
 function exchange(client: number, server: number): void {
   assert.equal(write(client, byte, 1) + read(server, byte, 1) + write(server, byte, 1) + read(client, byte, 1), 4);
+}
+
+/** A new connection's buffers may take only a part of the block. */
+function transferBlock(client: number, server: number): void {
+  for (let unsent = block.length; unsent > 0;) {
+    let unread = send(client, block, unsent, doNotWait);
+    unsent -= unread;
+    while (unread > 0) unread -= read(server, block, block.length) || assert.fail('the stream has ended');
+  }
+}
+
+function streamGbits(client: number, server: number): number {
+  setOption(client, tcpLevel, noDelay, enabled, enabled.length);
+  return (block.length * 8) / medianUs(100, () => transferBlock(client, server)) / 1000;
 }
 
 function medianUs(count: number, work: () => void): number {
@@ -70,8 +88,8 @@ interface Route {
   readonly port: number;
 }
 
-/** Medians of a one-byte request on an open connection, and of connecting, one request and closing. */
-export function measureLatency(route: Route): { requestUs: number; connectionUs: number } {
+/** Medians of a one-byte request on an open connection, of connecting, one request and closing, and of a stream's rate. */
+export function measureLatency(route: Route): { requestUs: number; connectionUs: number; gbits: number } {
   const listener = inNamespace(route.serverNamespace, openSocket);
   const [local, target] = [socketAddress('0.0.0.0', route.listenPort), socketAddress(route.address, route.port)];
   const withConnection = <T>(work: (client: number, server: number) => T): T => {
@@ -90,6 +108,7 @@ export function measureLatency(route: Route): { requestUs: number; connectionUs:
     return inNamespace(route.clientNamespace, () => ({
       requestUs: withConnection((client, server) => medianUs(500, () => exchange(client, server))),
       connectionUs: medianUs(100, () => withConnection(exchange)),
+      gbits: withConnection(streamGbits),
     }));
   } finally {
     closeSync(listener);

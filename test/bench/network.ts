@@ -32,9 +32,15 @@ function compareLatency(sides: readonly Side[], rounds: number, results: Results
   using _pinned = pinClient();
   for (const [system, { name, client, server, address, port }] of turns(sides, rounds)) {
     const namespaces = { clientNamespace: client.namespace, serverNamespace: server.namespace };
-    const { requestUs, connectionUs } = measureLatency({ ...namespaces, listenPort: trafficPort, address, port });
+    const { requestUs, connectionUs, gbits } = measureLatency({
+      ...namespaces,
+      listenPort: trafficPort,
+      address,
+      port,
+    });
     results.add(system, `${name}: request, us`, requestUs);
     results.add(system, `${name}: new connection, us`, connectionUs);
+    results.add(system, `${name}: one stream on one CPU, Gbit/s`, gbits);
   }
 }
 
@@ -58,7 +64,7 @@ async function compare(systems: readonly System[], rounds: number, hasMesh: bool
   }
   compareLatency(sides, rounds, results);
   for (const [system, path] of turns(sides, rounds))
-    results.add(system, `${path.name}: Gbit/s`, await measureThroughput(path));
+    results.add(system, `${path.name}: iperf3, Gbit/s`, await measureThroughput(path));
   for (const { system, service } of sides)
     results.add(system, 'a killed task stops resolving, ms', await service.timeLostName());
   results.print();
