@@ -15,7 +15,7 @@ export function inShape<T>(schema: z.ZodType<T>, value: unknown, path: readonly 
  * Python's writes `CPURealtimePeriod` and `detachKeys`.
  */
 export function inKnownCase(schema: z.core.$ZodType, value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value;
+  if (typeof value !== 'object' || value === null || schema._zod.def.type === 'unknown') return value;
   if (schema instanceof z.ZodPipe) return inKnownCase(schema.in, value);
   if (schema instanceof z.ZodOptional || schema instanceof z.ZodNullable) return inKnownCase(schema.unwrap(), value);
   if (schema instanceof z.ZodUnion) {

@@ -5,9 +5,12 @@ export const minimumApiVersion = '1.24';
 
 /** `1.9` is older than `1.10`: versions are pairs of numbers. */
 export function atLeast(version: string, than: string): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  const [wantedMajor = 0, wantedMinor = 0] = than.split('.').map(Number);
-  return major > wantedMajor || (major === wantedMajor && minor >= wantedMinor);
+  const ahead = Number.parseInt(version, 10) - Number.parseInt(than, 10);
+  return ahead > 0 || (ahead === 0 && minorOf(version) >= minorOf(than));
+}
+
+function minorOf(version: string): number {
+  return Number(version.slice(version.indexOf('.') + 1));
 }
 
 /** Takes `/v1.41` off a path; without it the newest version is meant. Throws Docker's texts for versions that are not spoken. */

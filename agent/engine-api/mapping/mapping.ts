@@ -73,11 +73,12 @@ export function fields<T extends object>(table: Table<T>, computed?: Computed<T>
       const value = build(mapped, ({ field }) => field.read(json, context));
       return computed === undefined ? value : { ...value, ...computed.read(json, context, value) };
     },
-    write: (value, context) =>
-      overlay(
-        ...mapped.map(({ name, field }) => field.write(value?.[name], context)),
-        value && computed?.write(value, context),
-      ),
+    write(value, context) {
+      const json = {};
+      for (const { name, field } of mapped) addTo(json, field.write(value?.[name], context));
+      addTo(json, value && computed?.write(value, context));
+      return json;
+    },
     merge: (stored, shown, written) =>
       build(all, ({ name, field }) =>
         merge<unknown>(typeof field === 'string' ? {} : field, stored[name], shown[name], written[name]),
@@ -90,7 +91,7 @@ export function key<T>(path: string, mapping: Mapping<T>, fallback?: unknown): F
   const names = path.split('.');
   const inside = (context: Context, depth = names.length): Context => ({
     ...context,
-    path: [...(context.path ?? []), ...names.slice(0, depth)],
+    path: (context.path ?? []).concat(depth === names.length ? names : names.slice(0, depth)),
   });
   return {
     ...mapping,
@@ -112,9 +113,16 @@ export function key<T>(path: string, mapping: Mapping<T>, fallback?: unknown): F
     },
     write(value, context) {
       const json = (value === undefined ? undefined : mapping.write(value, inside(context))) ?? fallback;
-      return json === undefined ? {} : (names.reduceRight<unknown>((inner, name) => ({ [name]: inner }), json) as Json);
+      return json === undefined ? {} : (names.reduceRight(nest, json) as Json);
     },
   };
+}
+
+/** Quicker than a literal with a computed key. */
+function nest(inner: unknown, name: string): Json {
+  const outer: Record<string, unknown> = {};
+  outer[name] = inner;
+  return outer;
 }
 
 /** Like `key`, but an empty value counts as absent when it is shown, as with Go's `omitempty`. */
@@ -135,7 +143,8 @@ export function unless<T>(isDefault: (json: unknown, value: T) => boolean, mappi
 export function since<T>(version: string, field: Field<T>): Field<T> {
   return {
     ...field,
-    write: (value, context) => (atLeast(context.version ?? version, version) ? field.write(value, context) : {}),
+    write: (value, context) =>
+      context.version === undefined || atLeast(context.version, version) ? field.write(value, context) : {},
   };
 }
 
@@ -204,14 +213,21 @@ export function unordered<T>(mapping: Mapping<T[]>): Mapping<T[]> {
 
 /** Deep merge of JSON objects; later values win. */
 export function overlay(...parts: readonly (Json | undefined)[]): Json {
-  const result = new Map<string, unknown>();
-  for (const part of parts) {
-    for (const name in part) {
-      const [below, value] = [result.get(name), part[name]];
-      result.set(name, isObject(below) && isObject(value) ? overlay(below, value) : value);
-    }
+  const result = {};
+  for (const part of parts) addTo(result, part);
+  return result;
+}
+
+function addTo(result: Record<string, unknown>, part: Json | undefined): void {
+  for (const name in part) {
+    const below = Object.hasOwn(result, name) ? result[name] : undefined;
+    const above = part[name];
+    const value = isObject(below) && isObject(above) ? overlay(below, above) : above;
+    // A user's key must stay a key.
+    if (name === '__proto__')
+      Object.defineProperty(result, name, { value, enumerable: true, writable: true, configurable: true });
+    else result[name] = value;
   }
-  return Object.fromEntries(result);
 }
 
 function isObject(value: unknown): value is Json {
