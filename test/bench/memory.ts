@@ -1,7 +1,7 @@
-import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { countOption, Results } from './comparison.ts';
 import { Replicas } from './docker-client.ts';
+import { processesOf, total } from './process-usage.ts';
 import { boxImage, withBothSystems, withSystem, type System } from './two-systems.ts';
 
 /**
@@ -15,44 +15,6 @@ export const options: readonly string[] = ['seconds', 'starts'];
 const layout = { hostCount: 2, managerCount: 1, privatePrograms: true };
 const hosts = { worker: 'h2', manager: 'h1' };
 const onWorker = { Placement: { Constraints: ['node.role==worker'] } };
-/** The host's init and the containers' own processes. Everything else counts. */
-const excluded = new Set(['tini', 'sh', 'sleep']);
-
-interface Usage {
-  readonly name: string;
-  readonly pssMiB: number;
-  readonly anonymousMiB: number;
-  readonly descriptors: number;
-}
-
-function usageOf(directory: string): Usage[] {
-  try {
-    const text = readFileSync(`${directory}/smaps_rollup`, 'utf8');
-    const field = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(text)?.[1]) / 1024;
-    const name = readFileSync(`${directory}/comm`, 'utf8').trim();
-    return [
-      {
-        name,
-        pssMiB: field('Pss'),
-        anonymousMiB: field('Pss_Anon'),
-        descriptors: readdirSync(`${directory}/fd`).length,
-      },
-    ];
-  } catch (error) {
-    // The process has exited.
-    if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
-    throw error;
-  }
-}
-
-function processesOf(system: System, host: string): Usage[] {
-  const proc = `${system.root(host)}/proc`;
-  const pids = readdirSync(proc).filter((name) => /^\d+$/.test(name));
-  return pids.flatMap((pid) => usageOf(`${proc}/${pid}`)).filter(({ name }) => !excluded.has(name));
-}
-
-const total = (processes: readonly Usage[], field: Exclude<keyof Usage, 'name'>): number =>
-  processes.reduce((sum, usage) => sum + usage[field], 0);
 
 async function sample(
   systems: readonly System[],
