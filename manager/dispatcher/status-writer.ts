@@ -1,12 +1,11 @@
 import { Reconciler, sleep, type Clock, type Log } from '../../proto/base/index.ts';
+import { Pace } from '../../proto/base/pace.ts';
 import type { TaskReport } from '../../proto/gen/tallship/v1/TaskReport.ts';
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
 import type { Store } from '../store/index.ts';
 import { acceptReport } from './report.ts';
 
 const retryDelayMs = 200;
-/** Each write wakes every manager and every node of the task's networks. After `burst` writes in a row, they are spaced out. */
-const pace = { spacingMs: 100, burst: 10 };
 
 interface Report {
   readonly nodeId: string;
@@ -20,8 +19,8 @@ export class StatusWriter {
   readonly #clock: Clock;
   readonly #reports = new Map<string, Report>();
   readonly #reconciler: Reconciler;
-  /** When the pace allowed the last write. */
-  #turnMs = -Infinity;
+  /** Each write wakes every manager and every node of the task's networks. */
+  readonly #pace = new Pace(100);
 
   constructor({ store, clock, log }: { readonly store: Store; readonly clock: Clock; readonly log: Log }) {
     this.#store = store;
@@ -49,9 +48,8 @@ export class StatusWriter {
   async #write(signal: AbortSignal): Promise<void> {
     if (this.#reports.size === 0) return;
     const nowMs = this.#clock.now();
-    // The date may have been set back.
-    this.#turnMs = Math.max(Math.min(this.#turnMs, nowMs), nowMs - pace.burst * pace.spacingMs) + pace.spacingMs;
-    if (this.#turnMs > nowMs) await sleep(this.#clock, this.#turnMs - nowMs, signal);
+    const dueMs = this.#pace.next(nowMs);
+    if (dueMs > nowMs) await sleep(this.#clock, dueMs - nowMs, signal);
     const batch = [...this.#reports];
     await this.#store.updateMany(batch, (tx, [, { nodeId, taskId, status }]) => {
       const accepted = acceptReport(tx.get('TASK', taskId), nodeId, status, this.#clock.now());

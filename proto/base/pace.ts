@@ -1,16 +1,21 @@
-const periodMs = 50;
 const burstMax = 10;
 
 /**
- * Batches work that costs about the same for one change as for many. It is done at once, unless changes keep coming: then every 50 ms.
+ * Batches work that costs about the same for one change as for many. It is done at once, unless changes keep coming: then once a period.
  */
 export class Pace {
+  readonly #periodMs: number;
   #credit = burstMax;
   #lastMs = -Infinity;
   #dueMs = -Infinity;
 
+  constructor(periodMs = 50) {
+    this.#periodMs = periodMs;
+  }
+
   /** When to handle a change that has just arrived. */
   next(nowMs: number): number {
+    const periodMs = this.#periodMs;
     // A time that is further ahead was set before the date was stepped back.
     if (this.#dueMs > nowMs && this.#dueMs <= nowMs + periodMs) return this.#dueMs;
     const credit = Math.min(burstMax, this.#credit + Math.max(0, nowMs - this.#lastMs) / periodMs);
