@@ -410,7 +410,7 @@ export const mutations: readonly Mutation[] = [
     name: 'corruption found by a message only closes its stream',
     world: 'raft',
     only: ['rotAtWork', 'isolate', 'slowLines', 'snapshot'],
-    seed: 8,
+    seed: 146,
     file: 'manager/raft/member.ts',
     find: "this.#orFail(() => this.#core.step(message)) ?? 'ignored';",
     replace: 'this.#core.step(message);',
