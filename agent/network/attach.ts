@@ -89,9 +89,8 @@ export async function setRoutes(path: string, routes: readonly ContainerRoute[])
   }
 }
 
-/** Deletes a container's neighbour entries for addresses that have a new MAC address. */
-export async function flushNeighbours(path: string, device: string, addresses: readonly string[]): Promise<void> {
-  using netlink = Netlink.open(path);
+/** Deletes the neighbour entries for addresses that have a new MAC address. */
+export async function flushNeighbours(netlink: Netlink, device: string, addresses: readonly string[]): Promise<void> {
   const { index } = await readLink(netlink, device);
   await netlink.applyAll(
     addresses.map((address) => removeNeighbour({ index, address })),

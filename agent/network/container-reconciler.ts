@@ -1,5 +1,5 @@
 import { Reconciler } from '../../proto/base/index.ts';
-import { multicastGroup, parseLink, type Message } from '../host/index.ts';
+import { Netlink, multicastGroup, parseLink, type Message } from '../host/index.ts';
 import { flushNeighbours } from './attach.ts';
 import { Balancer, type BalancerOptions } from './balancer.ts';
 import { setContainerTimeouts } from './conntrack-timeouts.ts';
@@ -112,9 +112,12 @@ export class ContainerReconciler {
     for (const { endpoint } of endpoints) {
       const addresses = [...(moved.get(endpoint.networkId)?.difference(new Set(addressesOf(endpoint))) ?? [])];
       if (addresses.length === 0 || signal.aborted) continue;
-      await flushNeighbours(this.#sandbox.path, endpoint.device, addresses).catch((error: unknown) =>
-        report('failed to flush stale neighbour entries in a container', { error }),
-      );
+      try {
+        using netlink = Netlink.open(this.#sandbox.path);
+        await flushNeighbours(netlink, endpoint.device, addresses);
+      } catch (error) {
+        report('failed to flush stale neighbour entries in a container', { error });
+      }
     }
     if (!signal.aborted) await this.#balancer?.apply(services);
   }

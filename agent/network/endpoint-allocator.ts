@@ -48,7 +48,7 @@ export class EndpointAllocator {
       networkName: network.name,
       endpointId: attachment.endpointId ?? randomBytes(32).toString('hex'),
       device,
-      mac: attachment.mac ?? keptMac ?? randomMac(),
+      mac: attachment.mac ?? keptMac ?? newMac(network, ipv4),
       ipv4,
       ipv6,
       gatewayIpv4: gatewayOf(network, 'ipv4'),
@@ -139,7 +139,8 @@ function gatewayOf(network: NetworkRecord, family: Family): string {
   return network.subnets.find(({ cidr }) => familyOf(cidr) === family)?.gateway ?? '';
 }
 
-/** Locally administered, and random, so that a reused IP address gets a new MAC address. */
-function randomMac(): string {
-  return ['02', '42', ...(randomBytes(4).toString('hex').match(/../g) ?? [])].join(':');
+/** Locally administered. On a bridge it follows from the IPv4 address, so that a reused address leaves the peers' ARP caches right. */
+function newMac({ driver }: NetworkRecord, ipv4: string): string {
+  const bytes = driver === 'bridge' && ipv4 !== '' ? withoutPrefixLength(ipv4).split('.').map(Number) : randomBytes(4);
+  return [0x02, 0x42, ...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join(':');
 }

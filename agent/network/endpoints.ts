@@ -9,9 +9,10 @@ import { containerNetworkDrift, missingRoutes, readInside } from './container-st
 import type { NamespaceReconciler } from './namespace-reconciler.ts';
 import { readLinks } from './kernel.ts';
 import { overlayBridge, overlayMtu } from './overlay-plan.ts';
-import { configureDevice, limitDevice, attachMacvlan, attachVeth, setRoutes } from './attach.ts';
+import { configureDevice, limitDevice, attachMacvlan, attachVeth, flushNeighbours, setRoutes } from './attach.ts';
 import { rateOf } from './rate.ts';
 import {
+  addressesOf,
   isBridge,
   isIccEnabled,
   isOverlay,
@@ -40,6 +41,8 @@ export async function attachEndpoint(context: Context, sandbox: SandboxRecord, r
       const veth = { ...config, port, bridge, portOptions, mtu: endpointMtu(context, network) };
       await (request.bandwidth ? attachShaped(netlink, veth, request.bandwidth) : attachVeth(netlink, veth));
       if (rate !== undefined) await limitDevice(netlink, port, rate);
+      // The host may have cached another container's MAC address, and would send it the published ports' packets for half a minute.
+      if (isBridge(network)) await flushNeighbours(netlink, bridge, addressesOf(endpoint));
     });
   }
   await configureDevice(path, endpoint);

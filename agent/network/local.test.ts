@@ -208,6 +208,24 @@ test('a container gets the addresses of its last run if they are free', async ()
   await host.call('removeNetwork', 'kept');
 });
 
+test('a container that takes over an address is reachable at once', async () => {
+  const subnets = [{ cidr: '10.88.7.0/24' }, { cidr: 'fd88:7::/64' }];
+  await host.call('createNetwork', { name: 'reused', ipv6: true, subnets });
+  const peer = await host.call('setUp', request('peer', [on('reused')]));
+  const fixed = { ipv4: '10.88.7.9', ipv6: 'fd88:7::9' };
+  for (const [name, chosen] of Object.entries({ old: {}, new: {}, own: { mac: '02:00:00:00:00:09' } })) {
+    const { namespacePath } = await host.call('setUp', request(name, [on('reused', { ...fixed, ...chosen })]));
+    await lab.serve(namespacePath, 80, name);
+    for (const client of name === 'own' ? [host.namespace] : [host.namespace, peer.namespacePath])
+      for (const address of Object.values(fixed)) assert.equal((await ask(client, address, 80)).split(' ')[0], name);
+    // The server keeps the namespace, and so the interface, alive.
+    await host.call('disconnect', `${name}-id`, 'reused');
+    await host.call('tearDown', `${name}-id`);
+  }
+  await host.call('tearDown', 'peer-id');
+  await host.call('removeNetwork', 'reused');
+});
+
 test('macvlan containers are neighbours of the host on its own wire', async () => {
   const subnets = [{ cidr: '10.77.1.0/24', range: '10.77.1.128/25' }];
   await host.call('createNetwork', { name: 'wire', driver: 'macvlan', subnets, options: { parent: 'eth0' } });

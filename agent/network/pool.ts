@@ -4,8 +4,8 @@ import { parseSubnet } from './ip.ts';
 /** PURE. Chooses addresses for endpoints, and subnets for networks. */
 
 /**
- * The first free address after `lastGiven`, wrapping around once. A released address is reused as late as possible, because neighbour
- * caches still hold its old MAC address.
+ * The first free address after `lastGiven`, wrapping around once. A released address is reused as late as possible, because peers
+ * may still send to its last owner.
  */
 export function nextAddress(
   subnet: Cidr,
