@@ -14,7 +14,7 @@ const caughtUp = decode('WatchEvent', encode('WatchEvent', { action: 'CAUGHT_UP'
 
 function tell(cache: EventLog, events: readonly WatchEvent[]): string[] {
   return events
-    .flatMap((event) => cache.take(event, 5))
+    .flatMap((event) => cache.take(event))
     .map(({ type, action, attributes }) => `${type} ${action} ${JSON.stringify(attributes)}`);
 }
 
@@ -32,6 +32,15 @@ describe('events of the cluster', () => {
     );
   });
 
+  it('report a removal once, when and by whom it was requested', () => {
+    const cache = new EventLog();
+    tell(cache, [service('CREATED', 'a', 1), caughtUp]);
+    const object = { service: { id: 'a', version: 2, removing: true, spec: { name: 's-a' } } };
+    const marked = decode('WatchEvent', encode('WatchEvent', { action: 'UPDATED', object, actor: 'ci' }));
+    assert.deepEqual(tell(cache, [marked]), ['service remove {"name":"s-a","tallship.actor":"ci"}']);
+    assert.deepEqual(tell(cache, [marked, service('REMOVED', 'a', 3)]), []);
+  });
+
   it('say why the autoscaler acted', () => {
     const cache = new EventLog();
     tell(cache, [service('CREATED', 'a', 1), caughtUp]);
@@ -40,7 +49,7 @@ describe('events of the cluster', () => {
       return decode('WatchEvent', encode('WatchEvent', { action: 'UPDATED', object, actor }));
     });
     assert.deepEqual(
-      updates.flatMap((update) => cache.take(update, 5)).map(({ attributes }) => attributes['tallship.reason']),
+      updates.flatMap((update) => cache.take(update)).map(({ attributes }) => attributes['tallship.reason']),
       ['cpu was 90%', undefined],
     );
   });

@@ -11,7 +11,6 @@ export interface SwarmEvent {
   readonly action: 'create' | 'update' | 'remove';
   readonly id: string;
   readonly attributes: Readonly<Record<string, string>>;
-  readonly timeMs: number;
 }
 
 /** An object's event attributes. Docker reports changed ones with the suffixes `.old` and `.new`. */
@@ -31,59 +30,46 @@ export class EventLog {
   /** The objects that the current watch has listed; undefined once it has caught up. */
   #shown: Set<string> | undefined = new Set();
   #isFirst = true;
-  /** Who marked an object for removal, by id. The cluster completes the removal later. */
-  readonly #removers = new Map<string, string>();
 
   /** A new watch begins. */
   restart(): void {
     this.#shown = new Set();
   }
 
-  take(change: WatchEvent, nowMs: number): SwarmEvent[] {
-    const object = change.object && unwrap(change.object)?.object;
-    if (object !== undefined && 'removing' in object && object.removing && change.actor !== '') {
-      this.#removers.set(object.id, change.actor);
-    }
+  take(change: WatchEvent): SwarmEvent[] {
     const reason = change.actor === autoscalerActor ? change.object?.service?.autoscale?.message : undefined;
-    return this.#eventsOf(change, nowMs).map((event) => {
-      const remover = event.action === 'remove' ? this.#removers.get(event.id) : undefined;
-      if (remover !== undefined) this.#removers.delete(event.id);
-      const cause = { ...actorAttribute(remover ?? change.actor), ...(reason && { 'tallship.reason': reason }) };
-      return { ...event, attributes: { ...event.attributes, ...cause } };
-    });
+    const cause = { ...actorAttribute(change.actor), ...(reason && { 'tallship.reason': reason }) };
+    return this.#eventsOf(change).map((event) => ({ ...event, attributes: { ...event.attributes, ...cause } }));
   }
 
-  #eventsOf({ action, object }: WatchEvent, nowMs: number): SwarmEvent[] {
-    if (action === 'CAUGHT_UP') return this.#catchUp(nowMs);
+  #eventsOf({ action, object }: WatchEvent): SwarmEvent[] {
+    if (action === 'CAUGHT_UP') return this.#catchUp();
     const content = object === undefined ? undefined : unwrap(object);
     if (content === undefined) return [];
-    const { id, updatedAtMs } = content.object;
+    const { id } = content.object;
     const before = this.#known.get(id);
     const now = describe(content);
     if (now === undefined) return [];
-    if (action === 'REMOVED') return this.#forget(id, nowMs);
+    // An object leaves the lists when it is marked for removal, although the cluster deletes it later.
+    if (action === 'REMOVED' || ('removing' in content.object && content.object.removing)) return this.#forget(id);
     this.#shown?.add(id);
     this.#known.set(id, now);
     if (before?.version === now.version || (this.#isFirst && this.#shown !== undefined)) return [];
     const attributes = { name: now.name, ...(before === undefined ? {} : changes(before.facts, now.facts)) };
-    return [
-      { type: now.type, action: before === undefined ? 'create' : 'update', id, attributes, timeMs: updatedAtMs },
-    ];
+    return [{ type: now.type, action: before === undefined ? 'create' : 'update', id, attributes }];
   }
 
-  #catchUp(nowMs: number): SwarmEvent[] {
+  #catchUp(): SwarmEvent[] {
     const shown = this.#shown ?? new Set();
     this.#shown = undefined;
     this.#isFirst = false;
-    return [...this.#known.keys()].filter((id) => !shown.has(id)).flatMap((id) => this.#forget(id, nowMs));
+    return [...this.#known.keys()].filter((id) => !shown.has(id)).flatMap((id) => this.#forget(id));
   }
 
-  #forget(id: string, timeMs: number): SwarmEvent[] {
+  #forget(id: string): SwarmEvent[] {
     const before = this.#known.get(id);
     this.#known.delete(id);
-    return before === undefined
-      ? []
-      : [{ type: before.type, action: 'remove', id, attributes: { name: before.name }, timeMs }];
+    return before === undefined ? [] : [{ type: before.type, action: 'remove', id, attributes: { name: before.name } }];
   }
 }
 

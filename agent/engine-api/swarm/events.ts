@@ -5,7 +5,7 @@ import { EventLog, watchedKinds } from './event-log.ts';
 const rewatchMs = 2000;
 
 /** Adds the cluster's events to this host's while it is a manager. */
-export function publishEvents(cluster: Cluster, { context: { events, clock }, signal }: OwnApi): void {
+export function publishEvents(cluster: Cluster, { context: { events }, signal }: OwnApi): void {
   let eventLog = new EventLog();
   let nodeId = '';
   cluster.keepWatching(rewatchMs, signal, async (member) => {
@@ -15,8 +15,9 @@ export function publishEvents(cluster: Cluster, { context: { events, clock }, si
     nodeId = member.nodeId;
     eventLog.restart();
     for await (const change of cluster.control.watch({ kinds: watchedKinds, paced: true }, { signal })) {
-      for (const { type, action, id, attributes, timeMs } of eventLog.take(change, clock.now()))
-        events.emit(type, action, id, attributes, { timeMs, scope: 'swarm' });
+      // With the time of its arrival. With the leader's, a client that resumes from its last event's time could miss a delayed one.
+      for (const { type, action, id, attributes } of eventLog.take(change))
+        events.emit(type, action, id, attributes, { scope: 'swarm' });
     }
   });
 }
