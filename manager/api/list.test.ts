@@ -107,3 +107,17 @@ it("the manager applies Docker's filters", async () => {
     assert.equal(objects.map(({ task }) => task?.id).join(''), expected);
   }
 });
+
+it("does not count a global service's task on a node that is down", async () => {
+  await store.update((tx) => {
+    tx.create('SERVICE', { id: 'g', spec: { name: 'everywhere', mode: 'GLOBAL' } });
+    for (const state of ['READY', 'DOWN'] as const) {
+      tx.create('NODE', { id: state, status: { state } });
+      const task = { serviceId: 'g', nodeId: state, desiredState: 'RUNNING', status: { state: 'RUNNING' } } as const;
+      tx.create('TASK', { ...task, id: `on-${state}` });
+    }
+  });
+  const { objects } = await list({ kind: 'SERVICE', taskCounts: true });
+  const counts = objects.find(({ service }) => service?.id === 'g')?.service?.taskCounts;
+  assert.deepEqual([counts?.running, counts?.desired], [1, 1]);
+});

@@ -73,7 +73,7 @@ class Sent {
   }
 
   #changedCounts(view: View): Record<string, TaskCounts> {
-    const [before, stamps] = [this.#counted, [view.stamp('SERVICE'), view.stamp('TASK')]];
+    const [before, stamps] = [this.#counted, [view.stamp('SERVICE'), view.stamp('TASK'), view.stamp('NODE')]];
     if (stamps.every((stamp, at) => stamp === before?.stamps[at])) return {};
     const counts = new Map(view.list('SERVICE').map((service) => [service.id, view.taskCounts(service)]));
     this.#counted = { stamps, counts };

@@ -9,7 +9,7 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import { attachmentPrefix } from '../../proto/model/attachable.ts';
-import { taskCountsOf } from '../../proto/model/task-counts.ts';
+import { countersOf, taskCountsOf } from '../../proto/model/task-counts.ts';
 import { joinKey, slotKey } from './keys.ts';
 import { emptyTable, type Table } from './table.ts';
 
@@ -106,7 +106,13 @@ export class View {
   }
 
   taskCounts(service: Service): TaskCounts {
-    return taskCountsOf(service, (counter) => this.tables.TASK.counters.get(joinKey(service.id, counter)) ?? 0);
+    if (service.spec.mode !== 'GLOBAL')
+      return taskCountsOf(service, (counter) => this.tables.TASK.counters.get(joinKey(service.id, counter)) ?? 0);
+    // A global service's task keeps its states while its node is down.
+    const counters = this.tasksOfService(service.id)
+      .filter(({ nodeId }) => this.get('NODE', nodeId)?.status.state !== 'DOWN')
+      .flatMap(countersOf);
+    return taskCountsOf(service, (counter) => counters.filter((name) => name === counter).length);
   }
 
   globalServices(): Service[] {
