@@ -92,8 +92,11 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
     isReadOnly ? loadStack(control, project.name) : undefined,
     deployed,
     earlyLines,
-    // A lookup that outlived an error would add a warning about the closed connection.
-  ]).finally(() => earlyLines);
+  ]).catch(async (error: unknown) => {
+    // A lookup that outlived the error would add a warning about the closed connection.
+    await earlyLines;
+    throw error;
+  });
   const fileLines = await (earlyLines ?? addContent());
   const current = await adaptToCluster(context.io, control, project, { ...specs, services: all }, earlyStack);
   const stored = current.services;
