@@ -32,6 +32,7 @@ test('an invalid command line exits with 2 and a hint', async () => {
   assert.equal(unknown.code, 2);
   assert.match(unknown.err, /unknown command 'servce'\n\(Did you mean service\?\)/);
   assert.match((await runTsctl('service scale')).err, /^usage: tsctl service scale .*<service=count\.\.\.>/m);
+  assert.match((await runTsctl('node ls --context prod')).err, /^--context goes before the command/m);
   const slip = await runTsctl('up -d');
   assert.equal(slip.code, 2);
   assert.match(slip.err, /tsctl compose up --help/);

@@ -96,7 +96,10 @@ function redirectOutput(command: Command, io: Io): void {
     writeErr: (text) => io.stderr.write(text),
     outputError: (text, write) => {
       const usage = command.createHelp().commandUsage(command);
-      write(`${text.replace(/^error: /, 'tsctl: ')}usage: ${usage}; see --help\n`);
+      const [, global] = /unknown option '(--context|--host|-H)['=]/.exec(text) ?? [];
+      const hint =
+        global === undefined ? '' : `${global} goes before the command, as in: tsctl ${global} VALUE COMMAND\n`;
+      write(`${text.replace(/^error: /, 'tsctl: ')}${hint}usage: ${usage}; see --help\n`);
     },
   });
   for (const child of command.commands) redirectOutput(child, io);

@@ -114,6 +114,17 @@ test('=false turns a setting off, and does not trigger an action', async () => {
   await refuses('service update --rollback --replicas 2 box', /cannot be combined with --replicas/);
 });
 
+test('--publish-rm with the published port names the container port', async () => {
+  await tsctl('service create -d -p 8080:80 box:1');
+  assert.match((await attempt('service update -d --publish-rm 8080 box')).err, /as in --publish-rm 80\/tcp$/m);
+});
+
+test('secret rm names the older versions that it leaves', async () => {
+  for (const name of ['key', 'key@1', 'keyring']) manager.put('SECRET', { id: `id-${name}`, spec: { name } });
+  const { out, err } = await attempt('secret rm key');
+  assert.deepEqual([out, err], ['key\n', 'Older versions remain: key@1\n']);
+});
+
 test("list items are added and removed in Docker's forms", async () => {
   await tsctl(
     'service create -d -p 1:80 -p 2:80 -p 3:53/udp --host db:10.0.0.9 --generic-resource gpu=1 --generic-resource ssd=1 box:1',

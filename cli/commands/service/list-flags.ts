@@ -137,7 +137,11 @@ function removePort(ports: PublishedPort[], value: string): void {
         port.targetPort === targetPort && port.protocol === protocol && [0, port.publishedPort].includes(publishedPort),
     );
   }
-  if (ports.length === before) throw new AppError('notFound', `--publish-rm: port ${value} is not published`);
+  if (ports.length < before) return;
+  const meant = ports.find(({ publishedPort }) => String(publishedPort) === value);
+  const hint =
+    meant && `; name the container's port, as in --publish-rm ${meant.targetPort}/${meant.protocol.toLowerCase()}`;
+  throw new AppError('notFound', `--publish-rm: container port ${value} is not published${hint ?? ''}`);
 }
 
 function addGenericResource({ task: { reservations } }: ServiceSpec, value: string): void {

@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import { fieldOfKind } from '../../../proto/model/index.ts';
 import { note, print } from '../../base/io.ts';
+import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
 import { forEachArgument } from './for-each.ts';
 import { describeRemovedData } from './removed-data.ts';
@@ -16,9 +17,20 @@ export function removeObjectCommand(context: Context, kind: 'NODE' | 'SERVICE' |
         // A script's `service rm web` must not remove a project's service because of the directory that it runs in.
         const object = await control.getExact(kind, reference);
         const data = 'specVersion' in object ? await describeRemovedData(control, [object]) : [];
+        const name = 'description' in object ? object.description.hostname : object.spec.name;
+        const older = kind === 'SECRET' || kind === 'CONFIG' ? await olderVersions(control, kind, name) : [];
         await control.remove(kind, object.id, force);
         for (const line of data) note(context.io, line);
-        print(context.io, 'description' in object ? object.description.hostname : object.spec.name);
+        if (older.length > 0) note(context.io, `Older versions remain: ${older.join(', ')}`);
+        print(context.io, name);
       });
     });
+}
+
+/** The names under which rotations have left earlier contents. */
+async function olderVersions(control: Control, kind: 'SECRET' | 'CONFIG', name: string): Promise<string[]> {
+  const prefix = `${name}@`;
+  const found = await control.list(kind, { filter: { namePrefixes: [prefix] } });
+  // The filter ignores case, and older managers ignore the filter.
+  return found.map(({ spec }) => spec.name).filter((other) => other.startsWith(prefix));
 }
