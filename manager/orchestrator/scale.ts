@@ -15,8 +15,9 @@ export function scaleService(tx: Transaction, service: Service, replicas: number
     previousSpec !== undefined &&
     ['UPDATE_NONE', 'UPDATE_COMPLETED'].includes(update.state) &&
     hasWorked(tx.view, service, tx.nowMs);
+  const isCompleted = update.state.endsWith('_COMPLETED');
   tx.patch('SERVICE', id, {
-    ...(isProven && { update: { ...update, succeeded: true } }),
+    update: { ...update, ...(isProven && { succeeded: true }), ...(isCompleted && { scaledSince: true }) },
     spec,
     scaledVersion: version + 1,
     ...(previousSpec && { previousSpec: withReplicas(previousSpec, spec) }),

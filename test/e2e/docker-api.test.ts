@@ -45,6 +45,22 @@ describe(
       assert.deepEqual((await listServices(cluster))[0]?.spec, { ...original?.spec, replicas: 2 });
     });
 
+    it('shows no completed update after scaling, which would keep the Docker CLI from waiting', async () => {
+      const state = () => docker(['service', 'inspect', '-f', '{{with .UpdateStatus}}{{.State}}{{end}}', 'api_web']);
+      await docker([
+        'service',
+        'update',
+        '-d',
+        '--update-parallelism=0',
+        '--update-monitor=100ms',
+        '--force',
+        'api_web',
+      ]);
+      await eventually('the update has completed', async () => (await state()) === 'completed');
+      await docker(['service', 'scale', '-d', 'api_web=3']);
+      assert.equal(await state(), '');
+    });
+
     it('renders a templated config, and reports an ingress address that reaches the task', async () => {
       await withFile('t', '{{ .Node.Hostname }} {{ env "A" }}', (path) =>
         docker(['config', 'create', '--template-driver=golang', 'page', path]),

@@ -56,9 +56,9 @@ export function withPrefix(address: string, network: Network | undefined): strin
   return `${address}/${subnet?.cidr.split('/')[1] ?? (isIpv6 ? '128' : '32')}`;
 }
 
-/** The state's word; empty where no update of the present spec has begun: an older one's end says nothing to those who wait. */
+/** Empty if the service has changed since its last update, because Docker's CLI stops waiting when it reads `completed`. */
 export function updateStateOf({ update, specVersion }: Service): string {
-  return update.specVersion === specVersion ? updateStates[update.state] : '';
+  return update.specVersion === specVersion && update.scaledSince !== true ? updateStates[update.state] : '';
 }
 
 function showUpdate(service: Service): object {

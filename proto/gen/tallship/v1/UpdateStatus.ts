@@ -22,6 +22,10 @@ export interface UpdateStatusInput {
    * Why the service rolled itself back. It outlasts `message`, and is absent in a rollback that a user asked for.
    */
   'failure'?: (string);
+  /**
+   * The service was scaled after this update or rollback had completed.
+   */
+  'scaledSince'?: (boolean);
   'canary'?: (_tallship_v1_CanaryStatusInput);
 }
 
@@ -42,5 +46,9 @@ export interface UpdateStatus {
    * Why the service rolled itself back. It outlasts `message`, and is absent in a rollback that a user asked for.
    */
   'failure'?: (string);
+  /**
+   * The service was scaled after this update or rollback had completed.
+   */
+  'scaledSince'?: (boolean);
   'canary'?: (_tallship_v1_CanaryStatus);
 }
