@@ -10,8 +10,8 @@ export const ingressFeed = 'ingress';
 export const ingressDrained = 'ingress-drained';
 
 export function encodeFeedPage(page: FeedPageInput): Buffer {
-  // Copied, because the result is a view of a 16 KiB chunk however small it is.
-  return Buffer.from(zstdCompressSync(encode('FeedPage', page)));
+  // A page is kept for long. zlib's result, and a copy from Buffer's pool, would each keep a whole slab alive however small they are.
+  return Buffer.from(new Uint8Array(zstdCompressSync(encode('FeedPage', page))).buffer);
 }
 
 /** Turns `readyIds` into whole endpoints, given those that are `known` before this page. */
