@@ -61,8 +61,6 @@ export class TaskStore {
     const write = this.#waiting.get(task.id) ?? {
       task,
       written: this.#lock.run(task.id, async (): Promise<void> => {
-        // A task passes several states within one turn.
-        await new Promise(setImmediate);
         if (this.#waiting.get(task.id) === write) this.#waiting.delete(task.id);
         return this.#write(write.task);
       }),
