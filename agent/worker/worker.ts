@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { backoffMs } from '../../proto/base/index.ts';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
 import type { Task } from '../../proto/model/index.ts';
 import { needsLease } from '../../proto/model/outage.ts';
@@ -47,6 +48,7 @@ export class Worker {
   readonly #runners = new Map<string, TaskRunner>();
   readonly #dependencies = new TaskDependencies();
   #unsubscribe: () => void = () => undefined;
+  #isStopped = false;
 
   constructor(options: WorkerOptions) {
     this.#options = options;
@@ -92,6 +94,7 @@ export class Worker {
 
   /** Leaves containers running for the next agent to adopt. */
   async stop(): Promise<void> {
+    this.#isStopped = true;
     this.#unsubscribe();
     this.oneOffs.close();
     for (const runner of this.#runners.values()) runner.leave();
@@ -193,7 +196,7 @@ export class Worker {
     });
   }
 
-  async #remove(taskId: string): Promise<void> {
+  async #remove(taskId: string, failures = 0): Promise<void> {
     const runner = this.#runners.get(taskId);
     if (runner === undefined) return;
     try {
@@ -203,8 +206,10 @@ export class Worker {
       this.#runners.delete(taskId);
       await this.#store.remove(taskId);
     } catch (error) {
-      // The next complete list of assignments removes it again.
       this.#options.log.warn({ err: error, task: taskId }, 'cannot delete the container of a removed task');
+      // The container keeps its volumes in use, and the leader does not repeat the removal.
+      const delayMs = backoffMs({ firstMs: 1000, maxMs: 600_000 }, failures);
+      this.#options.clock.after(delayMs, () => void (this.#isStopped || this.#remove(taskId, failures + 1)));
     }
   }
 

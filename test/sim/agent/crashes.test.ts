@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { SimulatedCluster } from '../control-plane/cluster.ts';
 import { crashEverywhere, runScenario } from './crashes.ts';
 import { scenarios } from './scenarios.ts';
+import { Scene } from './scene.ts';
 
 const seed = 1;
 
@@ -27,4 +29,20 @@ describe('an agent that is killed or loses power before or after any of its effe
       assert.deepEqual(missing, []);
     }
   });
+});
+
+it("an agent tries again when it cannot delete a removed task's container", async () => {
+  const cluster = await SimulatedCluster.start({ seed, nodes: 1 });
+  const scene = new Scene(cluster);
+  await scene.deploy({ task: { container: { image: 'app' } } });
+  await scene.until('the start', () => scene.running() !== undefined);
+  let attempts = 0;
+  for (const host of cluster.agents) {
+    host.onEffect = (phase, effect) => {
+      if (phase === 'before' && effect.startsWith('remove ') && ++attempts === 1) throw new Error('EBUSY');
+    };
+  }
+  await scene.remove();
+  assert.ok(attempts >= 2);
+  await cluster.abdicate();
 });
