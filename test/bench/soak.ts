@@ -1,3 +1,5 @@
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
 import { hostNames } from '../../deploy/lab/index.ts';
 import { tolerateStalls, type Cluster } from '../e2e/cluster.ts';
 import { countOption } from './comparison.ts';
@@ -13,6 +15,7 @@ export const options: readonly string[] = ['minutes'];
 const layout = { name: 'soak', hostCount: 5, managerCount: 3 };
 const roundSeconds = 45;
 const periodCount = 6;
+const logDirectory = join(import.meta.dirname, '../../dist/soak-logs');
 
 interface Round {
   /** The sixth of the run in which the round began. */
@@ -64,5 +67,12 @@ async function soak(system: System, minutes: number): Promise<void> {
 
 export async function run(_: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
   const minutes = countOption(given, 'minutes', 60);
-  await withSystem('Tallship', layout, (system) => soak(system, minutes));
+  await withSystem('Tallship', layout, (system) =>
+    soak(system, minutes).catch(async (error: unknown) => {
+      for (const host of hostNames(system.lab.spec))
+        cpSync(`${system.root(host)}/run/agent.log`, join(logDirectory, `${host}.log`));
+      console.error(`The agents' logs are in ${logDirectory}.`);
+      throw error;
+    }),
+  );
 }
