@@ -2,7 +2,13 @@
 ask() { redis-cli -h "$sentinel" -p 26379 sentinel "$@"; }
 field() { grep -x -A 1 "$1" | grep -vx -e "$1" -e -- | xargs; }
 primary() { ask get-master-addr-by-name main | head -n 1; }
-service_at() { for name in primary replica; do [ "$(address-of $name)" != "$1" ] || echo $name; done; }
+# A replica that connects before the primary's node has learned of it is known by its task's address.
+service_at() {
+  [ -n "$1" ] || return 0
+  for name in primary replica tasks.replica; do
+    [ "$(address-of $name)" != "$1" ] || { echo ${name#tasks.}; return; }
+  done
+}
 
 sentinel=sentinel1
 case $1 in
