@@ -181,7 +181,8 @@ describe('the autoscaler', { concurrency: true }, () => {
     await shop.pass(90_000);
     await shop.cluster.abdicate();
     shop.cluster.lead();
-    const ledAtMs = shop.cluster.clock.now();
+    // Stored times are whole milliseconds.
+    const ledAtMs = Math.floor(shop.cluster.clock.now());
     await shop.until(() => shop.service.spec.replicas < 4);
     assert.ok((shop.service.autoscale?.lastChangeAtMs ?? 0) - ledAtMs >= 120_000);
   });
