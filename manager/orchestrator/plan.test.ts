@@ -191,6 +191,27 @@ describe('planService', () => {
     assert.deepEqual(kept.map((task) => task.nodeId).toSorted(), ['a', 'b']);
   });
 
+  it('starts no update when scaling up reuses a slot whose removed task is of an older spec', async () => {
+    const update = { state: 'UPDATE_COMPLETED', specVersion: 2 } as const;
+    const service = { specVersion: 2, update, spec: { name: 'web', replicas: 2, task: { forceUpdate: 1 } } };
+    for (const state of ['RUNNING', 'SHUTDOWN'] as const) {
+      const tasks = [
+        running(1, 'a', { specVersion: 2, spec: { forceUpdate: 1 } }),
+        running(2, 'b', { desiredState: 'REMOVE', status: { state } }),
+      ];
+      const store = await build({ service, tasks, nodes: readyNodes });
+      await carryOut(store, planNow(store));
+      const added = store
+        .view()
+        .tasksOfService('s')
+        .filter((task) => task.slot === 2 && task.desiredState !== 'REMOVE');
+      assert.deepEqual(
+        [store.view().get('SERVICE', 's')?.update.state, added.map((task) => task.specVersion)],
+        ['UPDATE_COMPLETED', [2]],
+      );
+    }
+  });
+
   it('replaces the tasks of a dead node at once, and a crashed one after its delay', async () => {
     const crashed: TaskInput = { slot: 2, nodeId: 'b', status: { state: 'FAILED', atMs: nowMs - 1000 } };
     const nodes = [{ id: 'a', status: { state: 'DOWN' as const } }, ...readyNodes.slice(1)];

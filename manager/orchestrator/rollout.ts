@@ -136,9 +136,10 @@ export function currentTask(slot: Slot, isDirty: IsDirty): Task | undefined {
   return slot.runners.find((task) => !isDirty(task)) ?? slot.runners[0];
 }
 
-export function needsUpdate(slot: Slot, isDirty: IsDirty): boolean {
+/** A task that was scaled away may still be stopping when its slot is filled again. Its spec no longer matters. */
+function needsUpdate(slot: Slot, isDirty: IsDirty): boolean {
   const basis = currentTask(slot, isDirty) ?? slot.tasks[0];
-  return basis !== undefined && isDirty(basis);
+  return basis !== undefined && basis.desiredState !== 'REMOVE' && isDirty(basis);
 }
 
 /** A successor has exited by itself, and the old task still runs. */
