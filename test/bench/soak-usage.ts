@@ -5,12 +5,15 @@ import type { System } from './two-systems.ts';
 /** What a host holds, by the name of its row. */
 export type HostUsage = Readonly<Record<string, number>>;
 
-/** Prints `ROW=COUNT` lines. Overlay networks have namespaces of their own, which only the agent's descriptors or a mount may hold. */
+/**
+ * Prints `ROW=COUNT` lines. Overlay networks have namespaces of their own, which only the agent's descriptors or a mount may hold.
+ * A namespace is entered through the first path found, so processes come last: one may have exited by then.
+ */
 const script = `
   count() { echo "$1=$(wc -l)"; }
   size() { row=$1; shift; echo "$row, MiB=$(du -scxk "$@" 2>/dev/null | awk 'END { print $1 / 1024 }')"; }
-  spaces=$(stat -Lc '%i %n' /proc/[0-9]*/ns/net $(findmnt -rnt nsfs -o TARGET) \\
-    $(find /proc/[0-9]*/fd -lname 'net:*' 2>/dev/null) 2>/dev/null | sort -un | cut -d' ' -f2)
+  spaces=$(stat -Lc '%i %n' /proc/1/ns/net $(findmnt -rnt nsfs -o TARGET) \\
+    $(find /proc/[0-9]*/fd -lname 'net:*' 2>/dev/null) /proc/[0-9]*/ns/net 2>/dev/null | sort -un | cut -d' ' -f2)
   everywhere() { for space in $spaces; do nsenter --net=$space sh -c "$1" 2>/dev/null; done; }
   echo "$spaces" | count 'network namespaces'
   everywhere 'ip -o link' | count links
