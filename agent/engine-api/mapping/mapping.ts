@@ -9,7 +9,7 @@ import { atLeast } from '../version.ts';
 export type Json = Readonly<Record<string, unknown>>;
 
 export interface Context {
-  /** The Docker keys that lead to the current value. */
+  /** The Docker keys that lead to the current value. `write` tracks them only to look up `exactNs`. */
   readonly path?: readonly string[];
   /** When set, `write` leaves out the keys that a client of this API version does not know. */
   readonly version?: string;
@@ -112,7 +112,9 @@ export function key<T>(path: string, mapping: Mapping<T>, fallback?: unknown): F
       return mapping.read(value, inside(context));
     },
     write(value, context) {
-      const json = (value === undefined ? undefined : mapping.write(value, inside(context))) ?? fallback;
+      const json =
+        (value === undefined ? undefined : mapping.write(value, context.exactNs ? inside(context) : context)) ??
+        fallback;
       return json === undefined ? {} : (names.reduceRight(nest, json) as Json);
     },
   };

@@ -6,6 +6,7 @@ import { deployedReplicas, isScaling } from '../../../proto/model/kept-scale.ts'
 import { optionsOf } from '../../../proto/model/service-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
+import { isEmpty } from '../defined.ts';
 import { key, merge, overlay, type Context, type Json } from '../mapping/mapping.ts';
 import { serviceSpec } from '../mapping/service.ts';
 import { plain } from '../mapping/values.ts';
@@ -69,7 +70,7 @@ function keepAutoscaled(spec: ServiceSpec, stored: ServiceSpec, body: Json): Ser
 export function showServiceSpec(spec: ServiceSpec, context: Context, insertDefaults = false): Json {
   const shown = serviceSpec.write(insertDefaults ? withDefaults(spec) : spec, {
     ...context,
-    exactNs: spec.exactDurationsNs,
+    ...(!isEmpty(spec.exactDurationsNs) && { exactNs: spec.exactDurationsNs }),
   });
   if (spec.engineJson === '') return shown;
   const legacy = withLegacyJson(shown, spec);
