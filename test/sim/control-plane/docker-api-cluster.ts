@@ -4,12 +4,16 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import type { TestContext } from 'node:test';
+import type { ApiContext } from '../../../agent/engine-api/context.ts';
+import { networkRoutes } from '../../../agent/engine-api/networks.ts';
 import { Router } from '../../../agent/engine-api/router.ts';
 import { makeServer } from '../../../agent/engine-api/server.ts';
 import { Cluster } from '../../../agent/engine-api/swarm/cluster.ts';
+import { clusterNetworks } from '../../../agent/engine-api/swarm/networks.ts';
 import { nodeRoutes } from '../../../agent/engine-api/swarm/node-routes.ts';
 import { serviceRoutes } from '../../../agent/engine-api/swarm/service-routes.ts';
 import { taskRoutes } from '../../../agent/engine-api/swarm/task-routes.ts';
+import type { NetworkInfo } from '../../../agent/network/index.ts';
 import { createControl, forwardToLeader, LeaderClient } from '../../../manager/api/index.ts';
 import type { Leadership, RaftStatus } from '../../../manager/raft/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
@@ -33,6 +37,8 @@ export class TwoManagers {
   /** Whether `m2` predates `Sync`. */
   isSecondOld = false;
   openStreams = 0;
+  /** The networks that exist on the host of `m1`. */
+  hostNetworks: NetworkInfo[] = [];
   /** The transport of each watch that `m2` has served. */
   readonly forwardedWatches: string[] = [];
   readonly #t: TestContext;
@@ -78,7 +84,11 @@ export class TwoManagers {
       managers: [],
     } as const;
     const cluster = new Cluster({ member: () => member, managerSocket: this.#socket, clock });
-    const routes = [nodeRoutes, serviceRoutes, taskRoutes].flatMap((routesOf) => routesOf(cluster));
+    const host = { networks: { listNetworks: () => this.hostNetworks } } as unknown as ApiContext;
+    const routes = [
+      ...[nodeRoutes, serviceRoutes, taskRoutes].flatMap((routesOf) => routesOf(cluster)),
+      ...networkRoutes(host, clusterNetworks(cluster)),
+    ];
     const server = makeServer(new Router(routes), { warn: () => undefined }, '0');
     await once(server.listen(0, '127.0.0.1'), 'listening');
     this.#t.after(() => {

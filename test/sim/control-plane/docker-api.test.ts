@@ -119,6 +119,21 @@ it('does not answer from its copy without a quorum, and answers again with one',
   }
 });
 
+it('lists only the networks that exist on the node when there is no quorum', async (t) => {
+  const managers = await start(t);
+  await managers.store.update((tx) => void tx.create('NETWORK', { spec: { name: 'elsewhere' } }));
+  const common = { labels: {}, options: {}, subnets: [], containers: [], createdAtMs: 1 };
+  managers.hostNetworks = [
+    { ...common, id: 'own', name: 'own', driver: 'bridge', scope: 'local' },
+    { ...common, id: 'net', name: 'back', driver: 'overlay', scope: 'cluster' },
+  ] as never;
+  const api = await managers.openApi();
+  const names = async (): Promise<unknown> => (await api.call('/networks')).match(/(?<="Name":")\w+/g)?.toSorted();
+  assert.deepEqual(await names(), ['back', 'elsewhere', 'ingress', 'own']);
+  managers.confirm = () => Promise.reject(new NotLeaderError('none'));
+  assert.deepEqual(await names(), ['back', 'own']);
+});
+
 it("follows elections, and shows the present leader's view of the managers", async (t) => {
   const managers = await start(t);
   const { cluster } = await managers.openApi();
