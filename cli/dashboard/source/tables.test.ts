@@ -76,6 +76,12 @@ test("a backup follows a volume's only copy to another node, but does not count 
   assert.match(verdicts([{ status: 'unavailable' }], { runs: [saved] }), /^Unavailable/);
 });
 
+test('what a restore has replaced is left over, unless a service uses it', () => {
+  const source = 'db-before-restore-20260102-100000';
+  assert.match(verdicts([{ source, services: [] }], { runs: [saved] }), /^Left over: A restore replaced it/);
+  assert.match(verdicts([{ source, services: ['db'] }], { runs: [saved] }), /^Unprotected/);
+});
+
 test('a domain is as healthy as the worse of its route and its certificate', () => {
   const health = (status: RouteStatusInput): string =>
     describeDomain(decode('RouteStatus', encode('RouteStatus', status))).health;

@@ -18,6 +18,11 @@ const states: Readonly<Record<string, Pick<Volume, 'verdict' | 'reasons'>>> = {
   unpinned: { verdict: unknown('Not managed'), reasons: ['It is on a network file system, or disposable'] },
 };
 
+const replaced = {
+  verdict: unknown('Left over'),
+  reasons: ['A restore replaced it; delete it when you are satisfied'],
+};
+
 /** Rates each copy by what would be left of it if its host were lost. `overview` is undefined if the managers have no backups. */
 export function describeVolumes(
   copies: readonly VolumeCopy[],
@@ -107,16 +112,15 @@ function describeVolume(
     // A copy repeats a deletion within seconds.
     return hasBackup ? ok(hasCopy ? 'Copied, backed up' : 'Backed up') : degraded('No backup');
   };
+  const reasons = [backup.problem, ...ofCopies, isBeside ? 'The backups are on the same host' : ''].filter(Boolean);
+  const isReplaced = services.length === 0 && /-before-restore-\d{8}-\d{6}$/.test(source);
   return {
     name: source,
     host: hostname,
     services,
     standbys: standbys.map(({ shown }) => shown),
     backup: backup.shown,
-    ...(states[status] ?? {
-      verdict: verdict(),
-      reasons: [backup.problem, ...ofCopies, isBeside ? 'The backups are on the same host' : ''].filter(Boolean),
-    }),
+    ...(states[status] ?? (isReplaced ? replaced : { verdict: verdict(), reasons })),
   };
 }
 
