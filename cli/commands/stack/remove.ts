@@ -72,13 +72,14 @@ export function removeCommand(context: Context): Command {
 
 async function removeStack(context: Context, stack: string, flags: RemoveFlags): Promise<void> {
   const control = await context.control();
+  // First, so that the services of a volume that a deploy has just created are among those below.
+  const volumes = flags.volumes ? await findStackVolumes(context, flags, stack) : [];
   const { services, networks, secrets, configs } = await loadStack(control, stack);
   // These include services from an earlier, interrupted removal, and the jobs of `stack run`.
   const lists = await Promise.all(
     [stackLabel, oneOffLabel].map((label) => control.list('SERVICE', { labels: [`${label}=${stack}`] })),
   );
   const serviceIds = idsOf(lists.flat());
-  const volumes = flags.volumes ? await findStackVolumes(context, flags, stack) : [];
   if ([serviceIds, networks, secrets, configs, volumes].every(({ length }) => length === 0))
     // No similar stack is suggested for removal.
     throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);

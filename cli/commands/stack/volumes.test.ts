@@ -36,6 +36,27 @@ test('stack rm --volumes leaves the volumes that a failover or a restore has set
   assert.match(err, /not deleting volume shop_db-diverged on h1: .*`tsctl --node h1 volume rm shop_db-diverged`/);
 });
 
+test('stack rm --volumes removes the service of a volume that a deploy creates at the same time', async (t) => {
+  const labels = { [stackLabel]: 'shop' };
+  const engine = await FakeEngine.start({ 'GET /volumes': { Volumes: [{ Name: 'shop_db', Labels: labels }] } });
+  let isDeployed = false;
+  const manager: FakeManager = await FakeManager.start({
+    onTunnel: (stream) => serveTunnel(stream, { n1: engine }),
+    methods: {
+      async ListVolumes() {
+        if (isDeployed) return { copies: [] };
+        isDeployed = true;
+        manager.put('SERVICE', { id: 's', spec: { name: 'shop_db', labels } });
+        return { copies: [{ source: 'shop_db', nodeId: 'n1', hostname: 'h1' }] };
+      },
+    },
+  });
+  t.after(() => Promise.all([manager.stop(), engine.stop()]));
+  manager.put('NODE', { id: 'n1', description: { hostname: 'h1' }, status: { state: 'READY' } });
+  const { out } = await runTsctl('stack rm --volumes shop', { env: manager.env, cwd: manager.directory });
+  assert.match(out, /^removed service shop_db\n/);
+});
+
 test('stack rm --volumes names standbys and nodes that are down before it asks', async (t) => {
   const engine = await FakeEngine.start({
     'GET /volumes': { Volumes: [{ Name: 'shop_db', Labels: { [stackLabel]: 'shop' } }] },
