@@ -20,8 +20,8 @@ export interface ItemReference {
 
 /** These only read the repository, and take no lock in it. */
 export type ReadAction =
-  /** Lists the runs whose ID starts with `prefix`. */
-  | { readonly type: 'runs'; readonly prefix: string }
+  /** Lists the runs whose ID starts with `prefix`, apart from the known ones. */
+  | { readonly type: 'runs'; readonly prefix: string; readonly knownIds: readonly string[] }
   | { readonly type: 'state'; readonly snapshotId: string }
   | { readonly type: 'content'; readonly snapshotId: string; readonly digests: readonly string[] }
   | ({ readonly type: 'download' } & ItemReference)

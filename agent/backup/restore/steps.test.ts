@@ -9,13 +9,14 @@ import { systemClock } from '../../../proto/base/index.ts';
 import type { RepositoryKeys } from '../../../proto/model/backups.ts';
 import { keptLabel } from '../../../proto/model/replication-steps.ts';
 import type { ItemAction, ItemReference, RestoreReply } from '../../../proto/model/restore.ts';
+import { decode } from '../../../proto/rpc/index.ts';
 import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts';
 import { ContentStore } from '../../content/store.ts';
 import type { Container } from '../../runtime/index.ts';
 import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
 import { directoryDriver } from '../../volume/directory-driver.ts';
 import { openVolumeStore, type VolumeStore } from '../../volume/index.ts';
-import { saveTree } from '../repository.ts';
+import { saveManifest, saveTree } from '../repository.ts';
 import { withRestic } from '../restic.ts';
 import type { RecordFiles } from '../sync-records.ts';
 import { RestoreSteps } from './steps.ts';
@@ -139,6 +140,21 @@ if (inOwnMounts(import.meta.filename))
     after(() => {
       for (const path of mounts) execFileSync('umount', [path]);
       fs.rmSync(root, { recursive: true });
+    });
+
+    it('lists the runs with a prefix that the leader does not know yet', async () => {
+      const own = { ...repositoryAt(directory()), stateKey: 'state' };
+      await withRestic({ repository: own, runDirectory: join(root, 'run'), signal }, async (restic) => {
+        await restic.init();
+        const blank = decode('BackupRun', Buffer.alloc(0));
+        for (const id of ['a1', 'a2', 'b1']) await saveManifest(restic, { ...blank, id, clusterId: 'c' });
+      });
+      const step = { type: 'runs', prefix: 'a', knownIds: ['a1'], repository: own, isLinked: false } as const;
+      const { runs = [] } = await new Host(directory()).run(step);
+      assert.deepEqual(
+        runs.map(({ id }) => id),
+        ['a2'],
+      );
     });
 
     for (const [name, create] of Object.entries(places)) {

@@ -73,7 +73,9 @@ export class RestoreSteps {
             if (toAppError(error).code !== 'notFound') throw error;
           });
           if (id === undefined) return {};
-          const snapshots = (await listSnapshots(restic)).filter(({ runId }) => runId.startsWith(step.prefix));
+          const snapshots = (await listSnapshots(restic)).filter(
+            ({ runId }) => runId.startsWith(step.prefix) && !step.knownIds.includes(runId),
+          );
           return { runs: await listRuns(restic, snapshots) };
         }
         if (step.type === 'load') await loadDump(restic, step, { runtime, signal });

@@ -1,14 +1,15 @@
 /** Finds the backup that a request means, in the cluster's own repository or in the one that it names. */
+import assert from 'node:assert/strict';
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import { problemOfTarget } from '../../../proto/model/backup-target.ts';
 import { backupConfigId, isRestorable, isSaved, newestFirst } from '../../../proto/model/backups.ts';
 import type { BackupItem, BackupRun, Repository } from '../../../proto/model/backups.ts';
 import { versionOf } from '../../../proto/model/format.ts';
 import type { Node } from '../../../proto/model/index.ts';
-import { AppError } from '../../../proto/rpc/index.ts';
+import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { readyNodes } from '../repository.ts';
-import { candidatesOf, describeScope, explainPassedOver, itemsIn } from './choose.ts';
+import { candidatesOf, describeScope, explainPassedOver, itemsIn, type Candidates } from './choose.ts';
 import { savedServices } from './objects.ts';
 import { RepositoryReader, SavedState, type ReaderPorts } from './repository.ts';
 import { isUp } from './state.ts';
@@ -22,8 +23,8 @@ export interface Found {
   readonly repository: Repository;
   readonly run: BackupRun;
   readonly state: SavedState;
-  /** Lists every run in the repository. */
-  readonly allRuns: () => Promise<readonly BackupRun[]>;
+  /** Lists every run in the repository. One that cannot be read must not prevent this restore, so that is only a warning. */
+  readonly allRuns: () => Promise<{ readonly runs: readonly BackupRun[]; readonly warning?: string }>;
   readonly warnings: readonly string[];
 }
 
@@ -52,13 +53,19 @@ export async function findBackup(options: CatalogOptions): Promise<Found> {
   const nodeId = readerOf(view);
   const { repository, runs } = await open(options, nodeId);
   const reader = new RepositoryReader(options, repository, signal);
-  const isListed = request.repository === undefined || request.backup === '';
-  const allRuns = async (): Promise<readonly BackupRun[]> =>
-    isListed ? runs : reader.runs(nodeId, '').catch(() => runs);
+  const withOthers = async (): ReturnType<Found['allRuns']> => {
+    try {
+      return { runs: [...runs, ...(await reader.runs(nodeId, '', runs))] };
+    } catch (error) {
+      signal.throwIfAborted();
+      return { runs, warning: `the repository's other backups cannot be listed: ${toAppError(error).message}` };
+    }
+  };
   // A new cluster may have backed up its empty self before anyone restored it.
   const foreign = runs.filter(({ clusterId }) => clusterId !== view.cluster()?.id);
   const eligible = request.repository !== undefined && foreign.length > 0 ? foreign : runs;
-  const candidates = candidatesOf(eligible, request);
+  const candidates =
+    request.repository === undefined ? await ownCandidates(runs, request, withOthers) : candidatesOf(eligible, request);
   for (const run of candidates.runs) {
     const state = request.source === '' ? await reader.state(nodeId, run) : new SavedState();
     const isEmpty = savedServices(state, request.stack).length === 0 && !itemsIn(run, request).some(isSaved);
@@ -70,10 +77,29 @@ export async function findBackup(options: CatalogOptions): Promise<Found> {
     const [other] = newestFirst(eligible).filter(({ clusterId }) => clusterId !== run.clusterId);
     if (other !== undefined && request.repository !== undefined)
       warnings.push(`the repository also has backups of another cluster, such as ${other.id}`);
-    return { repository, run, state, allRuns, warnings };
+    const isListed = request.repository === undefined ? runs.includes(run) : request.backup === '';
+    return { repository, run, state, allRuns: isListed ? async () => ({ runs }) : withOthers, warnings };
   }
   const place = request.backup === '' ? 'no backup has' : `backup ${request.backup} does not have`;
   throw new AppError('notFound', `${place} any service or data of ${describeScope(request)}`);
+}
+
+/** A cluster does not list the backups of others in its repository. They are chosen only by ID, and named if none of its own fits. */
+async function ownCandidates(
+  own: readonly BackupRun[],
+  request: StartRestoreRequest,
+  withOthers: Found['allRuns'],
+): Promise<Candidates> {
+  try {
+    return candidatesOf(own, request);
+  } catch (error) {
+    if (toAppError(error).code !== 'notFound') throw error;
+    const candidates = candidatesOf((await withOthers()).runs, request);
+    if (request.backup !== '') return candidates;
+    const { id, clusterId, startedAtMs } = candidates.runs[0] ?? assert.fail('there is always a candidate');
+    const other = `cluster ${clusterId} made one at ${new Date(startedAtMs).toISOString()}`;
+    throw new AppError('notFound', `this cluster lists no such backup, but ${other}; restore it with --backup ${id}`);
+  }
 }
 
 async function open(

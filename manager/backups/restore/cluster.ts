@@ -65,12 +65,19 @@ export function clusterChanges(
       `the ${target.type} notification target ${target.name} is not restored; add it with \`tsctl cluster notify\``,
     );
   const [config] = state.list('backupConfig');
-  if (config === undefined || view.get('BACKUP_CONFIG', backupConfigId)?.target !== undefined) return changes;
-  // The original may still be running and writing to the repository.
-  const paused = 'the cluster was restored from a backup';
-  const { verification: _v, ...kept } = config;
-  builds.push((tx) => tx.put('BACKUP_CONFIG', { ...kept, ...repository, paused }));
-  for (const run of runs.filter(isRestorable)) builds.push((tx) => tx.put('BACKUP_RUN', run));
-  warnings.push('backups stay paused until you run `tsctl backup configure --resume`');
+  const present = view.get('BACKUP_CONFIG', backupConfigId);
+  if (config === undefined || (present?.target !== undefined && present.repositoryId !== config.repositoryId))
+    return changes;
+  if (present?.target === undefined) {
+    // The original may still be running and writing to the repository.
+    const paused = 'the cluster was restored from a backup';
+    const { verification: _v, ...kept } = config;
+    builds.push((tx) => tx.put('BACKUP_CONFIG', { ...kept, ...repository, paused }));
+    warnings.push('backups stay paused until you run `tsctl backup configure --resume`');
+  }
+  // Other clusters that share the repository may have volumes of the same names.
+  const listed = new Set(state.list('backupRun').map(({ id }) => id));
+  for (const run of runs.filter(isRestorable))
+    if (run.clusterId === saved.id || listed.has(run.id)) builds.push((tx) => tx.put('BACKUP_RUN', run));
   return changes;
 }

@@ -50,8 +50,8 @@ export class RepositoryReader {
     return (await steps.pair(call, serve, this.#signal))[0];
   }
 
-  async runs(nodeId: string, prefix: string): Promise<readonly BackupRun[]> {
-    const { runs } = await this.run(nodeId, { type: 'runs', prefix });
+  async runs(nodeId: string, prefix: string, known: readonly BackupRun[] = []): Promise<readonly BackupRun[]> {
+    const { runs } = await this.run(nodeId, { type: 'runs', prefix, knownIds: known.map(({ id }) => id) });
     if (runs !== undefined) return runs;
     throw new AppError('notFound', `there is no repository at ${describeTarget(this.#repository.target)}`);
   }

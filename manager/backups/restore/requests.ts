@@ -45,6 +45,7 @@ export class RestoreRequests {
     const { restore, builds } = request.undo === '' ? await this.#draft(request, signal) : this.#draftUndo(request);
     requireFree(restore, store.view());
     if (request.dryRun) return restore.status;
+    signal.throwIfAborted();
     for (const build of builds) await store.update(build, actor);
     await store.update((tx) => record(tx, restore), actor);
     return this.get(request.id);
@@ -85,7 +86,7 @@ export class RestoreRequests {
     });
     const digests = objects.services.flatMap(({ task }) => contentOf(task.container));
     const needsAll = request.cluster || contentItemsOf([run], digests).missing.length > 0;
-    const runs = needsAll ? await allRuns() : [];
+    const { runs, warning = [] } = needsAll ? await allRuns() : { runs: [] };
     const content = contentItemsOf([run, ...runs], digests);
     const lacking = objects.services
       .filter(({ task }) => contentOf(task.container).some((digest) => content.missing.includes(digest)))
@@ -120,7 +121,7 @@ export class RestoreRequests {
       items: [...items],
       created: namesOf(objects),
       stacks: deploymentsOf(objects, '', '').map(({ stack }) => stack),
-      warnings: [...found.warnings, ...warnings, ...lacking, ...advice, ...(cluster?.warnings ?? [])],
+      warnings: [...found.warnings, ...warnings, ...lacking, ...advice, ...(cluster?.warnings ?? [])].concat(warning),
     };
     return { restore: complete(request.id, { repository, work, status }, view), builds };
   }

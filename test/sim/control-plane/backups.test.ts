@@ -132,6 +132,12 @@ describe('backup configure', () => {
     await cluster.run();
     const own = await cluster.run();
     assert.deepEqual([...cluster.manifests.keys()], [theirs.id, own.id]);
+    // As after a restore of their cluster.
+    await cluster.data.sim.store.update((tx) => tx.put('BACKUP_RUN', theirs));
+    const next = await cluster.run();
+    assert.deepEqual(new Set(cluster.runs().map(({ id }) => id)), new Set([theirs.id, next.id]));
+    await ok(cluster, `rm --force ${theirs.id}`);
+    assert.deepEqual([...cluster.manifests.keys()], [next.id]);
   });
 });
 

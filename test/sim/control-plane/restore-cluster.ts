@@ -115,9 +115,9 @@ export class RestoreCluster {
     return this.bucket.runs.at(-1) ?? assert.fail();
   }
 
-  begin(request: StartRestoreRequestInput): Promise<RestoreStatus> {
+  begin(request: StartRestoreRequestInput, signal: AbortSignal = new AbortController().signal): Promise<RestoreStatus> {
     const whole = decode('StartRestoreRequest', encode('StartRestoreRequest', { id: newId(), ...request }));
-    return this.requests.start(whole, 'test', new AbortController().signal);
+    return this.requests.start(whole, 'test', signal);
   }
 
   async restore(request: StartRestoreRequestInput, durationMs = 8000): Promise<RestoreStatus> {
@@ -169,7 +169,8 @@ export class RestoreCluster {
     if ('repository' in step && step.repository.password !== deriveKey(repository.recoveryKey, 'restic'))
       throw new AppError('failedPrecondition', 'the recovery key does not open the repository');
     if (step.type === 'runs' || step.type === 'state') assert.ok(step.repository.stateKey, 'only managers unseal');
-    if (step.type === 'runs') return { runs: this.bucket.runs.filter(({ id }) => id.startsWith(step.prefix)) };
+    if (step.type === 'runs')
+      return { runs: this.bucket.runs.filter(({ id }) => id.startsWith(step.prefix) && !step.knownIds.includes(id)) };
     if (step.type === 'state') return { state: this.bucket.states.get(step.snapshotId) ?? '' };
     if (!('item' in step)) return {};
     const { data, from, origin } = step.item;

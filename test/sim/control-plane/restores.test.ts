@@ -4,6 +4,7 @@ import { moveVolume } from '../../../manager/api/volumes.ts';
 import { watchBackups } from '../../../manager/backups/index.ts';
 import { isRestoring } from '../../../manager/backups/restore/index.ts';
 import { adoptCopy, markRestored } from '../../../manager/volumes/index.ts';
+import { backupConfigId } from '../../../proto/model/backups.ts';
 import type { RestoreStep } from '../../../proto/model/restore.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
@@ -315,6 +316,45 @@ test('a cluster can be restored without an item that fails, and its stack later'
   cluster.onStep = () => undefined;
   await cluster.restore({ stack: 'shop' });
   assert.deepEqual(seen(cluster), ['node1: new', 'node2: new']);
+});
+
+test('a restored cluster lists all backups of the original, and none of other clusters', async (t) => {
+  const old = await start(t);
+  const [first, last] = [old.bucket.runs[0] ?? assert.fail(), await old.backUp()];
+  old.bucket.runs.push({ ...last, id: 'staging', clusterId: 'staging' });
+  const cluster = await RestoreCluster.start(t, old.bucket);
+  const { store } = cluster.data.sim;
+  const request = { cluster: true, repository, backup: last.id };
+
+  const interrupt = new AbortController();
+  cluster.onStep = (step) => {
+    if (step.type !== 'runs' || step.prefix !== '') return;
+    interrupt.abort();
+    throw new AppError('cancelled', 'the call was cancelled');
+  };
+  await assert.rejects(cluster.begin(request, interrupt.signal), { name: 'AbortError' });
+  assert.equal(store.view().count('RESTORE'), 0);
+  const { warnings } = await cluster.begin({ ...request, dryRun: true });
+  assert.match(warnings.join(), /other backups cannot be listed: the call was cancelled/);
+
+  cluster.onStep = () => undefined;
+  assert.equal((await cluster.restore(request)).error, '');
+  const listed = store.view().list('BACKUP_RUN');
+  assert.deepEqual(new Set(listed.map(({ id }) => id)), new Set([first.id, last.id]));
+});
+
+test("a new cluster with the old one's repository names a backup that fits, and restores it by ID", async (t) => {
+  const old = await start(t);
+  const { id } = await old.backUp();
+  const cluster = await RestoreCluster.start(t, old.bucket);
+  const { store } = cluster.data.sim;
+  await store.update((tx) => tx.put('BACKUP_CONFIG', { id: backupConfigId, ...repository }));
+  for (const scope of [{ cluster: true }, { stack: 'shop' }, { source: 'shop_data' }])
+    await assert.rejects(cluster.begin(scope), new RegExp(`cluster old made one at .* --backup ${id}$`));
+  await assert.rejects(cluster.begin({ source: 'shop_date' }), /no backup has volume shop_date/);
+  assert.equal((await cluster.restore({ cluster: true, backup: id })).error, '');
+  assert.deepEqual(seen(cluster), ['node1: new', 'node2: new']);
+  assert.deepEqual([store.view().list('BACKUP_CONFIG')[0]?.paused, store.view().count('BACKUP_RUN')], ['', 2]);
 });
 
 test("a lost node's copy never takes the place of another replica's", async (t) => {
