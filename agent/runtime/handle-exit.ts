@@ -18,7 +18,8 @@ const unknownExitCode = 255;
  */
 export async function handleExit(context: Context, entry: ContainerEntry): Promise<number | undefined> {
   const { shutdownExit } = entry.internal;
-  const exitCode = shutdownExit?.exitCode ?? (await readExitCode(context.paths.exits, entry.id)) ?? unknownExitCode;
+  const recorded = shutdownExit?.exitCode ?? (await readExitCode(context.paths.exits, entry.id));
+  const exitCode = recorded ?? unknownExitCode;
   // conmon can see the exit before the notification, and on cgroup v1 gets none when the whole host is out of memory.
   const oomKilled = existsSync(join(context.paths.bundle(entry.id), 'oom')) || (await oomKills(context, entry)) > 0;
   entry.healthChecks?.abort();
@@ -43,6 +44,9 @@ export async function handleExit(context: Context, entry: ContainerEntry): Promi
   entry.change({ ...over, status: delayMs === undefined ? 'exited' : 'restarting' }, { pidTicks: '' });
   if (shutdownExit !== undefined)
     entry.change({ ...shutdownExit, error: 'stopped by a host shutdown' }, { shutdownExit: undefined });
+  // Only for tasks: Docker's clients expect a plain container to have just the code.
+  else if (recorded === undefined && entry.container.config.taskId)
+    entry.change({ error: 'no exit code was recorded: the host went down, or conmon was killed' });
   await saveState(context, entry);
   const execDuration = String(Math.max(0, Math.floor(ranMs / 1000)));
   context.events.emit(entry.container, 'die', { execDuration, exitCode: String(exitCode) });

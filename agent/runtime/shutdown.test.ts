@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -55,5 +55,28 @@ if (inOwnMounts(import.meta.filename)) {
       await runtime.stop(name, { signal: 'KILL' });
       assert.deepEqual(await runtime.wait(name), { exitCode: 137, error: '' });
     }
+  });
+
+  test("after a power failure, a task's container says why it has no exit code", async (t) => {
+    const host = makeTestHost();
+    let runtime = await host.open();
+    t.after(() => host.destroy(runtime));
+    for (const taskId of ['task', '']) {
+      const { id } = await runtime.create({ name: taskId || 'plain', image: 'busybox', command, taskId });
+      await runtime.start(id);
+    }
+    const running = runtime.list();
+    await runtime.close();
+    for (const { id, pid } of running) {
+      const exitFile = join(host.directory, 'run/exits', id);
+      process.kill(pid, 'SIGKILL');
+      while (!existsSync(exitFile)) await sleep(10);
+      rmSync(exitFile);
+    }
+    runtime = await host.open();
+
+    const error = 'no exit code was recorded: the host went down, or conmon was killed';
+    assert.deepEqual(await runtime.wait('task'), { exitCode: 255, error });
+    assert.deepEqual(await runtime.wait('plain'), { exitCode: 255, error: '' });
   });
 }
