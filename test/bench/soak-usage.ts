@@ -5,6 +5,8 @@ import type { System } from './two-systems.ts';
 /** What a host holds, by the name of its row. */
 export type HostUsage = Readonly<Record<string, number>>;
 
+const daemons = ['tsagent', 'tsmanager', 'nats-server'];
+
 /**
  * Prints `ROW=COUNT` lines. Overlay networks have namespaces of their own, which only the agent's descriptors or a mount may hold.
  * A namespace is entered through the first path found, so processes come last: one may have exited by then.
@@ -32,8 +34,13 @@ const script = `
 export async function usageOf(system: System, host: string): Promise<HostUsage> {
   const processes = processesOf(system, host);
   const lines = (await exec(system.lab, host, ['sh', '-c', script], { timeoutMs: 120_000 })).trim().split('\n');
+  const byRow = Map.groupBy(processes, ({ name }) => (daemons.includes(name) ? name : 'others'));
+  const memory = [...daemons, 'others'].map((name) => [
+    `anonymous memory of ${name}, MiB`,
+    total(byRow.get(name) ?? [], 'anonymousMiB'),
+  ]);
   return {
-    'anonymous memory, MiB': total(processes, 'anonymousMiB'),
+    ...Object.fromEntries(memory),
     descriptors: total(processes, 'descriptors'),
     ...Object.fromEntries(lines.map((line) => line.split('=')).map(([row = '', count]) => [row, Number(count)])),
   };
