@@ -221,7 +221,7 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
 
     await button('Scale map_server').click();
     await page.getByRole('spinbutton').fill('1');
-    await says('goes from 2 to 1 replica');
+    await says(/goes from 2 to 1 replica[^]*outside its mounts are lost/);
     await tsctl(cluster, ['service', 'scale', '--detach', 'map_server=3']);
     await button('Scale').click();
     await says('out of date');

@@ -34,7 +34,10 @@ export function scaleStep(service: Service, replicas: number): Step {
   const change = `${replicas > before ? 'Starts' : 'Stops'} ${counted(Math.abs(replicas - before), 'task')}`;
   return {
     args: ['service', 'scale', '--detach', `${name}=${replicas}`],
-    effects: [`${change}: ${name} goes from ${before} to ${counted(replicas, 'replica')}.`],
+    effects: [
+      `${change}: ${name} goes from ${before} to ${counted(replicas, 'replica')}.`,
+      ...(replicas < before ? ['Files that a stopped task wrote outside its mounts are lost.'] : []),
+    ],
     warnings: [
       ...(replicas === 0 ? [`${name} will be down until it is scaled up again. Its named volumes are kept.`] : []),
       ...(note === undefined ? [] : [note]),
