@@ -46,7 +46,7 @@ export async function handleExit(context: Context, entry: ContainerEntry): Promi
     entry.change({ ...shutdownExit, error: 'stopped by a host shutdown' }, { shutdownExit: undefined });
   // Only for tasks: Docker's clients expect a plain container to have just the code.
   else if (recorded === undefined && entry.container.config.taskId)
-    entry.change({ error: 'no exit code was recorded: the host went down, or conmon was killed' });
+    entry.change({ error: "its host went down, or the container's monitor process was killed" });
   await saveState(context, entry);
   const execDuration = String(Math.max(0, Math.floor(ranMs / 1000)));
   context.events.emit(entry.container, 'die', { execDuration, exitCode: String(exitCode) });

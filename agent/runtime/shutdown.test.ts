@@ -75,7 +75,7 @@ if (inOwnMounts(import.meta.filename)) {
     }
     runtime = await host.open();
 
-    const error = 'no exit code was recorded: the host went down, or conmon was killed';
+    const error = "its host went down, or the container's monitor process was killed";
     assert.deepEqual(await runtime.wait('task'), { exitCode: 255, error });
     assert.deepEqual(await runtime.wait('plain'), { exitCode: 255, error: '' });
   });
