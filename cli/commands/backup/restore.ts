@@ -127,7 +127,11 @@ async function start(
   if (!flags.force && isTerminal(io.stdin) && !(await askYesNo(io, 'Continue?')))
     throw new AppError('cancelled', 'nothing was restored');
   // A backup that has finished since the question must not take the place of the one that was shown.
-  return call(context, (api, options) => api.startRestore({ ...request, backup: plan.backupId }, options));
+  const starting = call(context, (api, options) => api.startRestore({ ...request, backup: plan.backupId }, options));
+  return starting.catch((error: unknown) => {
+    if (io.signal.aborted) note(io, 'Interrupted. `tsctl backup restore --wait` tells whether the restore had begun.');
+    throw error;
+  });
 }
 
 function loadCommandsOf({ load = [] }: RestoreFlags): Record<string, string> {

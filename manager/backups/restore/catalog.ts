@@ -98,7 +98,10 @@ async function ownCandidates(
     if (request.backup !== '') return candidates;
     const { id, clusterId, startedAtMs } = candidates.runs[0] ?? assert.fail('there is always a candidate');
     const other = `cluster ${clusterId} made one at ${new Date(startedAtMs).toISOString()}`;
-    throw new AppError('notFound', `this cluster lists no such backup, but ${other}; restore it with --backup ${id}`);
+    throw new AppError(
+      'notFound',
+      `none of the listed backups fits, but ${other}; repeat the command with --backup ${id}`,
+    );
   }
 }
 

@@ -103,7 +103,7 @@ function lacking(runs: readonly BackupRun[], choice: Choice): AppError {
   const detail =
     (unsaved && (unsaved.skipped || `backing it up failed with: ${unsaved.error}`)) ??
     (outer && `it is part of ${outer.source}; restore that, perhaps with --as`) ??
-    (isStack ? `to restore the stack, use --stack ${source}` : 'see `tsctl backup ls`');
+    (isStack ? `to restore the stack, use --stack ${source}` : 'see `tsctl backup ls latest`');
   const place = backup === '' ? 'no backup has' : `backup ${backup} does not have`;
   return new AppError('notFound', `${place} ${describeSource(source)}: ${detail}`);
 }
