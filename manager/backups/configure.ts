@@ -3,7 +3,13 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import type { ConfigureBackupsRequest } from '../../proto/gen/tallship/v1/ConfigureBackupsRequest.ts';
 import type { ConfigureBackupsResponse } from '../../proto/gen/tallship/v1/ConfigureBackupsResponse.ts';
-import { backupConfigId, describeTarget, type BackupConfig, type BackupTarget } from '../../proto/model/backups.ts';
+import {
+  backupConfigId,
+  describeTarget,
+  describeUnlisted,
+  type BackupConfig,
+  type BackupTarget,
+} from '../../proto/model/backups.ts';
 import type { Repository } from '../../proto/model/backups.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { currentNodes } from '../volumes/inventory.ts';
@@ -32,7 +38,7 @@ export async function configureTarget(
     await client.on(id, { action: 'check' }).catch((error: unknown) => errors.push(toAppError(error).message));
   if (errors.length > 0)
     throw new AppError('failedPrecondition', `not every node can use the repository: ${errors.toSorted().join('; ')}`);
-  const runs = await client.list();
+  const listing = await client.list();
   signal.throwIfAborted();
   await store.update((tx) => {
     const { verification, ...config } = tx.get('BACKUP_CONFIG', backupConfigId) ?? before;
@@ -40,12 +46,13 @@ export async function configureTarget(
     tx.put('BACKUP_CONFIG', { ...config, ...kept, ...repository, repositoryId });
     applySettings(tx, { ...request, isPaused: request.isPaused ?? false });
   }, actor);
-  await client.sync(runs);
+  await client.sync(listing);
   const warnings = currentNodes(store.view())
     .filter(({ id }) => !ready.some((node) => node.id === id))
     .map(({ description }) => `node ${description.hostname} is not ready, so its access was not checked`);
   if (before.target !== undefined && repositoryId !== before.repositoryId)
     warnings.push(`the backups at ${describeTarget(before.target)} are no longer listed; keep their recovery key`);
+  if (listing.unlistedRuns > 0) warnings.push(describeUnlisted(listing.unlistedRuns));
   return {
     recoveryKey: before.target === undefined && request.recoveryKey === undefined ? repository.recoveryKey : '',
     isCreated,

@@ -113,12 +113,12 @@ export class BackupLeader implements Running {
       const errors = [...((await client.onAny({ action: 'verify', readPercent })).errors ?? [])];
       const listed = errors.length === 0 ? await client.list() : undefined;
       const stored = store.view().list('BACKUP_RUN').filter(isRestorable);
-      const lost = stored.filter(({ id }) => listed?.every((run) => run.id !== id));
+      const lost = stored.filter(({ id }) => listed?.runs.every((run) => run.id !== id));
       errors.push(...lost.map(({ id }) => `backup ${id} has disappeared from the repository`));
       if (listed !== undefined) await client.sync(listed);
       const verification = {
         finishedAtMs: Math.floor(clock.now()),
-        runs: (listed ?? stored).length,
+        runs: listed === undefined ? stored.length : listed.runs.length + listed.unlistedRuns,
         readPercent,
         errors,
       };

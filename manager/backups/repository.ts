@@ -2,7 +2,7 @@
 import { sleep, type Clock } from '../../proto/base/index.ts';
 import { keysFor } from '../../proto/rpc/backup-keys.ts';
 import type { BackupReply, BackupStep, RepositoryAction } from '../../proto/model/backup-steps.ts';
-import { isRestorable, type BackupRun, type Repository } from '../../proto/model/backups.ts';
+import { backupConfigId, isRestorable, type BackupRun, type Repository } from '../../proto/model/backups.ts';
 import type { Node } from '../../proto/model/index.ts';
 import type { Steps } from '../../proto/model/steps.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
@@ -13,6 +13,13 @@ export interface BackupPorts {
   readonly store: Store;
   readonly clock: Clock;
   readonly steps: Steps<BackupStep, BackupReply>;
+}
+
+interface Listing {
+  /** The runs that the repository holds: this cluster's, and the known ones of others. */
+  readonly runs: readonly BackupRun[];
+  /** How many more it holds. */
+  readonly unlistedRuns: number;
 }
 
 const hourMs = 3_600_000;
@@ -99,18 +106,21 @@ export class RepositoryClient {
     throw errors[0] ?? new AppError('unavailable', 'no manager is ready');
   }
 
-  /** The runs that the repository holds: this cluster's, and the known ones of others. */
-  async list(): Promise<BackupRun[]> {
+  async list(): Promise<Listing> {
     const known = this.#ports.store.view().list('BACKUP_RUN').filter(isRestorable);
     const knownManifestIds = known.map(({ manifestId }) => manifestId);
     const { manifestIds = [], runs = [] } = await this.onAny({ action: 'list', knownManifestIds });
-    return [...runs, ...known.filter(({ manifestId }) => manifestIds.includes(manifestId))];
+    const listed = [...runs, ...known.filter(({ manifestId }) => manifestIds.includes(manifestId))];
+    return { runs: listed, unlistedRuns: manifestIds.length - listed.length };
   }
 
   /** Brings the stored runs into line with the repository. */
-  async sync(listed?: readonly BackupRun[]): Promise<void> {
+  async sync(listing?: Listing): Promise<void> {
     const { store } = this.#ports;
-    const present = new Map((listed ?? (await this.list())).map((run) => [run.id, run]));
+    const { runs, unlistedRuns } = listing ?? (await this.list());
+    if (store.view().get('BACKUP_CONFIG', backupConfigId)?.unlistedRuns !== unlistedRuns)
+      await store.update((tx) => tx.patch('BACKUP_CONFIG', backupConfigId, { unlistedRuns }));
+    const present = new Map(runs.map((run) => [run.id, run]));
     const stored = store
       .view()
       .list('BACKUP_RUN')

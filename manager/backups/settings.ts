@@ -71,5 +71,6 @@ export function overviewOf(view: View): BackupOverview {
     nextRunAtMs: paused === '' ? (config?.nextRunAtMs ?? 0) : 0,
     ...(verification && { verification }),
     runs: newestFirst(view.list('BACKUP_RUN')),
+    unlistedRuns: config?.unlistedRuns ?? 0,
   };
 }

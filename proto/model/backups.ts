@@ -102,3 +102,8 @@ export function backupProblem(
   const [damage] = config.verification?.errors ?? [];
   return damage === undefined ? undefined : `the backups failed verification: ${damage}`;
 }
+
+export function describeUnlisted(count: number): string {
+  const backups = count === 1 ? '1 backup of another cluster' : `${count} backups of other clusters`;
+  return `the repository also has ${backups}, not listed here; \`tsctl backup restore --cluster --dry-run\` finds the newest, or with --time an older one`;
+}

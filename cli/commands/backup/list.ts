@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import {
+  describeUnlisted,
   isFinished,
   isSaved,
   statusOf,
@@ -79,7 +80,10 @@ export function listCommand(context: Context): Command {
     .description('List backups, newest first, or the items of one')
     .argument('[backup]', 'its ID, or latest');
   return withListFlags(command).action(async (reference: string | undefined, flags: ListFlags) => {
-    const { runs, repository, paused } = await callBackups(context, (api, options) => api.getBackups({}, options));
+    const { runs, repository, paused, unlistedRuns } = await callBackups(context, (api, options) =>
+      api.getBackups({}, options),
+    );
+    if (unlistedRuns > 0) note(context.io, `warning: ${describeUnlisted(unlistedRuns)}`);
     if (reference === undefined) await printList(context.io, runListing, runs, flags);
     else await printList(context.io, itemListing, findRun(runs, reference).items, flags);
     if (repository === '') note(context.io, 'Backups are not configured. See `tsctl backup configure --help`.');

@@ -79,5 +79,9 @@ export function clusterChanges(
   const listed = new Set(state.list('backupRun').map(({ id }) => id));
   for (const run of runs.filter(isRestorable))
     if (run.clusterId === saved.id || listed.has(run.id)) builds.push((tx) => tx.put('BACKUP_RUN', run));
+  builds.push((tx) => {
+    const unlistedRuns = runs.filter(({ id }) => tx.get('BACKUP_RUN', id) === undefined).length;
+    tx.patch('BACKUP_CONFIG', backupConfigId, { unlistedRuns });
+  });
   return changes;
 }

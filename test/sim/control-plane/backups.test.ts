@@ -128,7 +128,13 @@ describe('backup configure', () => {
     await fails(cluster, 'configure /mnt/usb', /another key; give that with --key-file/);
     await fails(cluster, 'configure /mnt/usb --key-file -', /does not open/, theirKey.replaceAll('a', 'b'));
     await fails(cluster, 'configure /mnt/usb --key-file -', /48 hexadecimal digits/, 'my passphrase');
-    await ok(cluster, `configure /mnt/usb ${onlyLast}`, { env: { TALLSHIP_RECOVERY_KEY: theirKey } });
+    const env = { TALLSHIP_RECOVERY_KEY: theirKey };
+    for (const line of [`configure /mnt/usb ${onlyLast}`, 'ls']) {
+      const { code, err } = await cluster.tsctl(line, { env });
+      assert.equal(code, 0, err);
+      assert.match(err, /warning: the repository also has 1 backup of another cluster/);
+    }
+    assert.match(await ok(cluster, 'verify'), /No errors in 1 backup;/);
     await cluster.run();
     const own = await cluster.run();
     assert.deepEqual([...cluster.manifests.keys()], [theirs.id, own.id]);
@@ -136,6 +142,7 @@ describe('backup configure', () => {
     await cluster.data.sim.store.update((tx) => tx.put('BACKUP_RUN', theirs));
     const next = await cluster.run();
     assert.deepEqual(new Set(cluster.runs().map(({ id }) => id)), new Set([theirs.id, next.id]));
+    assert.equal((await cluster.tsctl('ls')).err, '');
     await ok(cluster, `rm --force ${theirs.id}`);
     assert.deepEqual([...cluster.manifests.keys()], [next.id]);
   });

@@ -341,6 +341,16 @@ test('a restored cluster lists all backups of the original, and none of other cl
   assert.equal((await cluster.restore(request)).error, '');
   const listed = store.view().list('BACKUP_RUN');
   assert.deepEqual(new Set(listed.map(({ id }) => id)), new Set([first.id, last.id]));
+  assert.equal(store.view().list('BACKUP_CONFIG')[0]?.unlistedRuns, 1);
+});
+
+test('an interrupt after the question says how to learn whether the restore had begun', async (t) => {
+  const cluster = await start(t);
+  const interrupt = new AbortController();
+  let plans = 0;
+  cluster.onStep = ({ type }) => type === 'state' && ++plans === 2 && interrupt.abort();
+  const { err } = await cluster.tsctl('--stack shop', { signal: interrupt.signal });
+  assert.match(err, /^Interrupted. `tsctl backup restore --wait` tells/m);
 });
 
 test("a new cluster with the old one's repository names a backup that fits, and restores it by ID", async (t) => {

@@ -41,6 +41,10 @@ export interface BackupConfigInput {
   'nextRunAtMs'?: (number | string | Long);
   'prunedAtMs'?: (number | string | Long);
   'verification'?: (_tallship_v1_BackupVerificationInput);
+  /**
+   * How many runs of other clusters the repository had when it was last listed, apart from those that are stored here.
+   */
+  'unlistedRuns'?: (number);
 }
 
 /**
@@ -78,4 +82,8 @@ export interface BackupConfig {
   'nextRunAtMs': (number);
   'prunedAtMs': (number);
   'verification'?: (_tallship_v1_BackupVerification);
+  /**
+   * How many runs of other clusters the repository had when it was last listed, apart from those that are stored here.
+   */
+  'unlistedRuns': (number);
 }

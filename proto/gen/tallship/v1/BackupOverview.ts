@@ -27,6 +27,10 @@ export interface BackupOverviewInput {
    * Newest first.
    */
   'runs'?: (_tallship_v1_BackupRunInput)[];
+  /**
+   * See BackupConfig.
+   */
+  'unlistedRuns'?: (number);
 }
 
 /**
@@ -50,4 +54,8 @@ export interface BackupOverview {
    * Newest first.
    */
   'runs': (_tallship_v1_BackupRun)[];
+  /**
+   * See BackupConfig.
+   */
+  'unlistedRuns': (number);
 }
