@@ -81,6 +81,9 @@ END
   });
 
   test('a login that was killed or does not answer is replaced', async () => {
+    // A login of an earlier test could expire between the listing and the signal.
+    await endSshMasters(cluster);
+    await succeeds('tsctl node ls');
     for (const signal of ['KILL', 'STOP']) {
       const masters = (await succeeds(listSshMasters)).replaceAll('\n', ' ');
       assert.match(masters, /\d/);
