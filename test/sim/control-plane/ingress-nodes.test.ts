@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { afterEach, beforeEach, it } from 'node:test';
+import { afterEach, beforeEach, describe, it } from 'node:test';
 import { Metadata } from '@grpc/grpc-js';
 import { ConfigReplica } from '../../../agent/ingress/config-replica.ts';
 import { startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
@@ -113,114 +113,116 @@ const constrain = (...constraints: string[]): Promise<void> =>
   change((tx) => tx.put('INGRESS_SETTINGS', { id: ingressSettingsId, spec: { constraints } }));
 const serversOn = (host: Host): string[] => host.config.servers.map(({ address, port }) => `${address}:${port}`);
 
-beforeEach(async () => {
-  store = createMemoryStore();
-  hosts = { a: new Host('a'), b: new Host('b'), old: new Host('old') };
-  await store.update((tx) => {
-    for (const [at, id] of Object.keys(hosts).entries()) tx.create('NODE', { id, network: { number: at + 1 } });
-    tx.create('NETWORK', { id: 'front', spec: { name: 'front', driver: 'overlay' } });
+describe('ingress nodes', () => {
+  beforeEach(async () => {
+    store = createMemoryStore();
+    hosts = { a: new Host('a'), b: new Host('b'), old: new Host('old') };
+    await store.update((tx) => {
+      for (const [at, id] of Object.keys(hosts).entries()) tx.create('NODE', { id, network: { number: at + 1 } });
+      tx.create('NETWORK', { id: 'front', spec: { name: 'front', driver: 'overlay' } });
+    });
+    await lead();
+    await putService('web', 'shop.example.org');
+    await addTask('first', 'web', '10.9.0.5');
   });
-  await lead();
-  await putService('web', 'shop.example.org');
-  await addTask('first', 'web', '10.9.0.5');
-});
-afterEach(() => dispatcher.stop());
+  afterEach(() => dispatcher.stop());
 
-it('sends routes only while a service has a domain, and never to an older agent', async () => {
-  assert.deepEqual(hosts.b.config.services[0]?.routes, [{ host: 'shop.example.org', path: '' }]);
-  assert.deepEqual(serversOn(hosts.b), ['10.9.0.5:8000']);
-  await putService('web');
-  assert.deepEqual([hosts.b.replica.desired, dispatcher.ingress.nodes()], ['none', []]);
-  await putService('web', 'other.example.org');
-  assert.deepEqual(serversOn(hosts.b), ['10.9.0.5:8000']);
-  assert.deepEqual(hosts.old.updates, []);
-});
-
-it('sends a private key only to ingress nodes, and only if a route needs it', async () => {
-  await constrain('node.hostname == a');
-  hosts.b.updates = [];
-  await change((tx) => {
-    for (const id of ['shop.example.org', 'unused.example.org'])
-      tx.create('CERTIFICATE', { id: `acme/${id}`, names: [id], key: id });
+  it('sends routes only while a service has a domain, and never to an older agent', async () => {
+    assert.deepEqual(hosts.b.config.services[0]?.routes, [{ host: 'shop.example.org', path: '' }]);
+    assert.deepEqual(serversOn(hosts.b), ['10.9.0.5:8000']);
+    await putService('web');
+    assert.deepEqual([hosts.b.replica.desired, dispatcher.ingress.nodes()], ['none', []]);
+    await putService('web', 'other.example.org');
+    assert.deepEqual(serversOn(hosts.b), ['10.9.0.5:8000']);
+    assert.deepEqual(hosts.old.updates, []);
   });
-  assert.deepEqual(
-    hosts.a.config.certificates.map(({ key, hosts: names }) => [key, names]),
-    [['shop.example.org', ['shop.example.org']]],
-  );
-  assert.deepEqual([hosts.b.replica.desired, hosts.b.updates], ['none', []]);
-  await constrain();
-  assert.deepEqual(hosts.b.config, hosts.a.config);
-});
 
-it('keeps a drained node serving', async () => {
-  await change((tx) => tx.patch('NODE', 'b', { spec: { role: 'WORKER', labels: {}, availability: 'DRAIN' } }));
-  assert.deepEqual(serversOn(hosts.b), ['10.9.0.5:8000']);
-});
+  it('sends a private key only to ingress nodes, and only if a route needs it', async () => {
+    await constrain('node.hostname == a');
+    hosts.b.updates = [];
+    await change((tx) => {
+      for (const id of ['shop.example.org', 'unused.example.org'])
+        tx.create('CERTIFICATE', { id: `acme/${id}`, names: [id], key: id });
+    });
+    assert.deepEqual(
+      hosts.a.config.certificates.map(({ key, hosts: names }) => [key, names]),
+      [['shop.example.org', ['shop.example.org']]],
+    );
+    assert.deepEqual([hosts.b.replica.desired, hosts.b.updates], ['none', []]);
+    await constrain();
+    assert.deepEqual(hosts.b.config, hosts.a.config);
+  });
 
-it('sends only what changed, and nothing after an election', async () => {
-  hosts.b.updates = [];
-  await addTask('second', 'web', '10.9.0.6');
-  const pages = hosts.b.updates.flatMap((update) => update.pages.map((page) => decodeFeedPage(page)));
-  assert.deepEqual(
-    pages.flatMap((page) => [...page.ingressServices, ...page.ingressServers].map(({ id }) => id)),
-    ['second'],
-  );
-  await dispatcher.stop();
-  await lead();
-  assert.deepEqual(
-    hosts.b.updates.flatMap((update) => update.pages),
-    [],
-  );
-  assert.deepEqual(serversOn(hosts.b), ['10.9.0.5:8000', '10.9.0.6:8000']);
-  assert.deepEqual(
-    dispatcher.ingress.nodes().map(({ nodeId, current }) => `${nodeId} ${current}`),
-    ['a true', 'b true'],
-  );
-});
+  it('keeps a drained node serving', async () => {
+    await change((tx) => tx.patch('NODE', 'b', { spec: { role: 'WORKER', labels: {}, availability: 'DRAIN' } }));
+    assert.deepEqual(serversOn(hosts.b), ['10.9.0.5:8000']);
+  });
 
-it('removes the servers of a node that is down', async () => {
-  await addTask('second', 'web', '10.9.0.6', 'old');
-  await change((tx) => tx.patch('NODE', 'old', { status: { state: 'DOWN', message: '', address: '' } }));
-  assert.deepEqual(serversOn(hosts.b), ['10.9.0.5:8000']);
-});
+  it('sends only what changed, and nothing after an election', async () => {
+    hosts.b.updates = [];
+    await addTask('second', 'web', '10.9.0.6');
+    const pages = hosts.b.updates.flatMap((update) => update.pages.map((page) => decodeFeedPage(page)));
+    assert.deepEqual(
+      pages.flatMap((page) => [...page.ingressServices, ...page.ingressServers].map(({ id }) => id)),
+      ['second'],
+    );
+    await dispatcher.stop();
+    await lead();
+    assert.deepEqual(
+      hosts.b.updates.flatMap((update) => update.pages),
+      [],
+    );
+    assert.deepEqual(serversOn(hosts.b), ['10.9.0.5:8000', '10.9.0.6:8000']);
+    assert.deepEqual(
+      dispatcher.ingress.nodes().map(({ nodeId, current }) => `${nodeId} ${current}`),
+      ['a true', 'b true'],
+    );
+  });
 
-it('stops a task only after every proxy routes to its successor and has drained it', async () => {
-  hosts.b.withheld.add(ingressDrained);
-  await addTask('second', 'web', '10.9.0.6');
-  await stopTask('first');
-  await settle(5000);
-  assert.deepEqual([serversOn(hosts.b), [...hosts.a.stopped]], [['10.9.0.6:8000'], []]);
-  await hosts.b.catchUp();
-  assert.deepEqual([...hosts.a.stopped], ['first']);
-});
+  it('removes the servers of a node that is down', async () => {
+    await addTask('second', 'web', '10.9.0.6', 'old');
+    await change((tx) => tx.patch('NODE', 'old', { status: { state: 'DOWN', message: '', address: '' } }));
+    assert.deepEqual(serversOn(hosts.b), ['10.9.0.5:8000']);
+  });
 
-it('lets a stuck proxy delay only tasks with a domain, and those for 15 seconds', async () => {
-  hosts.b.withheld.add(ingressDrained);
-  await putService('db');
-  await addTask('plain', 'db', '10.9.0.7');
-  for (const id of ['first', 'plain']) await stopTask(id);
-  assert.deepEqual([...hosts.a.stopped], ['plain']);
-  await settle(15_000);
-  assert.deepEqual([...hosts.a.stopped], ['plain', 'first']);
-});
+  it('stops a task only after every proxy routes to its successor and has drained it', async () => {
+    hosts.b.withheld.add(ingressDrained);
+    await addTask('second', 'web', '10.9.0.6');
+    await stopTask('first');
+    await settle(5000);
+    assert.deepEqual([serversOn(hosts.b), [...hosts.a.stopped]], [['10.9.0.6:8000'], []]);
+    await hosts.b.catchUp();
+    assert.deepEqual([...hosts.a.stopped], ['first']);
+  });
 
-it('tells when every connected ingress node answers a challenge', async () => {
-  const challenges = [{ token: 'token', response: 'answer' }];
-  let isApplied = false;
-  hosts.b.withheld.add(ingressFeed);
-  await store.update((tx) => void tx.create('ISSUANCE', { id: 'shop.example.org', challenges }));
-  void dispatcher.ingress.applied(store.view().version, new AbortController().signal).then(() => (isApplied = true));
-  await settle(2000);
-  assert.deepEqual([hosts.b.config.challenges, isApplied], [challenges, false]);
-  await hosts.b.catchUp();
-  assert.ok(isApplied);
-  await change((tx) => tx.remove('ISSUANCE', 'shop.example.org'));
-  assert.deepEqual(hosts.b.config.challenges, []);
-});
+  it('lets a stuck proxy delay only tasks with a domain, and those for 15 seconds', async () => {
+    hosts.b.withheld.add(ingressDrained);
+    await putService('db');
+    await addTask('plain', 'db', '10.9.0.7');
+    for (const id of ['first', 'plain']) await stopTask(id);
+    assert.deepEqual([...hosts.a.stopped], ['plain']);
+    await settle(15_000);
+    assert.deepEqual([...hosts.a.stopped], ['plain', 'first']);
+  });
 
-it("knows each proxy's status", async () => {
-  const status = { serving: false, error: 'port 80 is in use', refused: {} };
-  hosts.b.send({ proxy: status });
-  await settle();
-  assert.deepEqual(dispatcher.ingress.nodes()[1], { nodeId: 'b', connected: true, current: true, status });
+  it('tells when every connected ingress node answers a challenge', async () => {
+    const challenges = [{ token: 'token', response: 'answer' }];
+    let isApplied = false;
+    hosts.b.withheld.add(ingressFeed);
+    await store.update((tx) => void tx.create('ISSUANCE', { id: 'shop.example.org', challenges }));
+    void dispatcher.ingress.applied(store.view().version, new AbortController().signal).then(() => (isApplied = true));
+    await settle(2000);
+    assert.deepEqual([hosts.b.config.challenges, isApplied], [challenges, false]);
+    await hosts.b.catchUp();
+    assert.ok(isApplied);
+    await change((tx) => tx.remove('ISSUANCE', 'shop.example.org'));
+    assert.deepEqual(hosts.b.config.challenges, []);
+  });
+
+  it("knows each proxy's status", async () => {
+    const status = { serving: false, error: 'port 80 is in use', refused: {} };
+    hosts.b.send({ proxy: status });
+    await settle();
+    assert.deepEqual(dispatcher.ingress.nodes()[1], { nodeId: 'b', connected: true, current: true, status });
+  });
 });
