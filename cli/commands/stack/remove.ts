@@ -10,7 +10,7 @@ import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { loadStack } from './changes.ts';
 import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
-import { confirmDeletion, deleteVolumes, findStackVolumes } from './volumes.ts';
+import { deleteVolumes, mayDelete, stackVolumeFinder } from './volumes.ts';
 import { removeStackNetworks } from '../network/stack-networks.ts';
 import { forEachArgument } from '../shared/for-each.ts';
 import { describeRemovedData } from '../shared/removed-data.ts';
@@ -72,20 +72,24 @@ export function removeCommand(context: Context): Command {
 
 async function removeStack(context: Context, stack: string, flags: RemoveFlags): Promise<void> {
   const control = await context.control();
-  // First, so that the services of a volume that a deploy has just created are among those below.
-  const volumes = flags.volumes ? await findStackVolumes(context, flags, stack) : [];
-  const { services, networks, secrets, configs } = await loadStack(control, stack);
   // These include services from an earlier, interrupted removal, and the jobs of `stack run`.
   const lists = await Promise.all(
     [stackLabel, oneOffLabel].map((label) => control.list('SERVICE', { labels: [`${label}=${stack}`] })),
   );
-  const serviceIds = idsOf(lists.flat());
+  const own = lists.flat();
+  const serviceIds = idsOf(own);
+  // After the services, because a deploy that runs at the same time creates these before them.
+  const { services: current, networks, secrets, configs } = await loadStack(control, stack);
+  const services = current.filter(({ id }) => serviceIds.includes(id));
+  const findVolumes = flags.volumes ? await stackVolumeFinder(context, flags, stack, own) : undefined;
+  const volumes = (await findVolumes?.()) ?? [];
   if ([serviceIds, networks, secrets, configs, volumes].every(({ length }) => length === 0))
     // No similar stack is suggested for removal.
     throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);
   const deleted = volumes.map(({ source }) => source);
   for (const line of await describeRemovedData(control, services, deleted)) note(context.io, line);
-  await confirmDeletion(context, volumes, flags.force === true);
+  const force = flags.force === true;
+  if (!(await mayDelete(context, volumes, force))) throw new AppError('cancelled', 'nothing was removed');
   await removeObjects(control, 'SERVICE', serviceIds);
   for (const { spec } of services) print(context.io, `removed service ${spec.name}`);
   if (flags.detach) return;
@@ -94,6 +98,10 @@ async function removeStack(context: Context, stack: string, flags: RemoveFlags):
   await removeObjects(control, 'SECRET', idsOf(secrets));
   await removeObjects(control, 'CONFIG', idsOf(configs));
   await deleteVolumes(context, volumes);
+  // A task that was still starting has created its volumes since the first search.
+  const late = (await findVolumes?.()) ?? [];
+  if (!(await mayDelete(context, late, force))) throw new AppError('cancelled', 'these volumes were kept');
+  await deleteVolumes(context, late);
 }
 
 function idsOf(objects: readonly { readonly id: string }[]): string[] {

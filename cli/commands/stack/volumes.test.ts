@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { keptLabel } from '../../../proto/model/replication-steps.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { FakeEngine } from '../../testing/fake-engine.ts';
 import { FakeManager } from '../../testing/fake-manager.ts';
-import { runTsctl } from '../../testing/run-tsctl.ts';
+import { runTsctl, type TsctlOptions } from '../../testing/run-tsctl.ts';
 import { serveTunnel } from '../../testing/serve-tunnel.ts';
 
 test('stack rm --volumes leaves the volumes that a failover or a restore has set aside', async (t) => {
@@ -36,25 +36,49 @@ test('stack rm --volumes leaves the volumes that a failover or a restore has set
   assert.match(err, /not deleting volume shop_db-diverged on h1: .*`tsctl --node h1 volume rm shop_db-diverged`/);
 });
 
-test('stack rm --volumes removes the service of a volume that a deploy creates at the same time', async (t) => {
+/** A stack whose task creates its volume only after the command's first search. Returns the outcome and the volumes that remain. */
+async function removeWhileStarting(t: TestContext, options: TsctlOptions, onSearch?: (manager: FakeManager) => void) {
   const labels = { [stackLabel]: 'shop' };
-  const engine = await FakeEngine.start({ 'GET /volumes': { Volumes: [{ Name: 'shop_db', Labels: labels }] } });
-  let isDeployed = false;
+  const volumes = new Set(['shop_db']);
+  const engine = await FakeEngine.start({
+    'GET /volumes': { Volumes: [{ Name: 'shop_db', Labels: labels }] },
+    'DELETE /volumes/shop_db': () => ({ ok: volumes.delete('shop_db') }),
+  });
+  let searches = 0;
   const manager: FakeManager = await FakeManager.start({
     onTunnel: (stream) => serveTunnel(stream, { n1: engine }),
     methods: {
-      async ListVolumes() {
-        if (isDeployed) return { copies: [] };
-        isDeployed = true;
-        manager.put('SERVICE', { id: 's', spec: { name: 'shop_db', labels } });
-        return { copies: [{ source: 'shop_db', nodeId: 'n1', hostname: 'h1' }] };
+      async ListVolumes({ serviceIds }) {
+        if (serviceIds.length > 0 || ++searches === 1) return { copies: [] };
+        onSearch?.(manager);
+        return { copies: [...volumes].map((source) => ({ source, nodeId: 'n1', hostname: 'h1' })) };
       },
     },
   });
   t.after(() => Promise.all([manager.stop(), engine.stop()]));
   manager.put('NODE', { id: 'n1', description: { hostname: 'h1' }, status: { state: 'READY' } });
-  const { out } = await runTsctl('stack rm --volumes shop', { env: manager.env, cwd: manager.directory });
-  assert.match(out, /^removed service shop_db\n/);
+  manager.put('SERVICE', { id: 's', spec: { name: 'shop_db', labels } });
+  const outcome = await runTsctl('stack rm --volumes shop', { ...options, env: manager.env, cwd: manager.directory });
+  return { ...outcome, left: [...volumes] };
+}
+
+test('stack rm --volumes deletes a volume that a starting task creates meanwhile', async (t) => {
+  const { code, out, left } = await removeWhileStarting(t, {});
+  assert.deepEqual([code, out, left], [0, 'removed service shop_db\nremoved volume shop_db on h1\n', []]);
+});
+
+test('stack rm --volumes asks before it deletes a volume that has appeared meanwhile', async (t) => {
+  const { err, left } = await removeWhileStarting(t, { interactive: true, stdin: 'n\n' });
+  assert.match(err, /deleting volume shop_db on h1\n.*Continue\?[^]*these volumes were kept/);
+  assert.deepEqual(left, ['shop_db']);
+});
+
+test('stack rm --volumes leaves the volume of a deploy that follows it', async (t) => {
+  const task = { container: { mounts: [{ type: 'VOLUME', source: 'shop_db' } as const] } };
+  const spec = { name: 'shop_db', labels: { [stackLabel]: 'shop' }, task };
+  const { err, left } = await removeWhileStarting(t, {}, (manager) => manager.put('SERVICE', { id: 'new', spec }));
+  assert.match(err, /not deleting volume shop_db on h1: service shop_db uses it/);
+  assert.deepEqual(left, ['shop_db']);
 });
 
 test('stack rm --volumes names standbys and nodes that are down before it asks', async (t) => {

@@ -4,7 +4,6 @@ import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isBindSource, type Service } from '../../../proto/model/index.ts';
 import { command } from '../../../proto/model/recovery-advice.ts';
 import { keptLabel } from '../../../proto/model/replication-steps.ts';
-import { oneOffLabel } from '../../../proto/model/service-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { ifFound } from '../../base/if-found.ts';
@@ -22,13 +21,17 @@ import type { StackFlags } from './select.ts';
 /** Agents remove the containers of ended tasks, and report removed volumes, a little later. */
 const retry = { attemptsMax: 60, delayMs: 250 };
 
-/** The copies of the volumes that a stack has created. Says which ones are kept, and why. */
-export async function findStackVolumes(context: Context, flags: StackFlags, stack: string): Promise<VolumeCopy[]> {
+/**
+ * Returns a function that finds the copies of the volumes that a stack has created, and says which ones are kept and why. Each call
+ * leaves out the copies that an earlier one has seen. `own` are the services to be removed; any other service keeps its volumes.
+ */
+export async function stackVolumeFinder(
+  context: Context,
+  flags: StackFlags,
+  stack: string,
+  own: readonly Service[],
+): Promise<() => Promise<VolumeCopy[]>> {
   const control = await context.control();
-  const isOwn = ({ spec }: Service): boolean => spec.labels[stackLabel] === stack || spec.labels[oneOffLabel] === stack;
-  const { own = [], others = [] } = Object.groupBy(await control.list('SERVICE'), (one) =>
-    isOwn(one) ? 'own' : 'others',
-  );
   const project = await localProject(context, flags, stack, own.length === 0);
   const mounts = own.flatMap(({ spec }) => spec.task.container.mounts).filter(({ type }) => type === 'VOLUME');
   const { created = [], foreign = [] } = Object.groupBy(mounts, ({ volumeLabels }) =>
@@ -36,27 +39,37 @@ export async function findStackVolumes(context: Context, flags: StackFlags, stac
   );
   const external = new Set([...foreign.map(({ source }) => source), ...(project?.externalVolumes ?? [])]);
   const names = new Set([...own, ...(project?.services ?? [])].map(({ spec }) => spec.name));
-  const copies = (await callOrRefuse(control, 'listVolumes', {})).copies.filter(({ source }) => !isBindSource(source));
-  const labels = await labelsOf(context, copies);
-  const belongs = ({ source, nodeId, anonymousTarget, services }: VolumeCopy): boolean => {
-    if (anonymousTarget) return services.some((name) => names.has(name));
-    const creator = labels.get(nodeId)?.get(source)?.[stackLabel];
-    if (creator !== undefined) return creator === stack;
-    // A restored volume has no label, and those on a node that is down cannot be read.
-    return created.some((mount) => mount.source === source) || (!labels.has(nodeId) && source.startsWith(`${stack}_`));
-  };
-  return copies.filter(belongs).filter(({ source, nodeId, hostname, services }) => {
-    const user = others.find(
-      ({ spec }) => services.includes(spec.name) || spec.task.container.mounts.some((mount) => mount.source === source),
+  const seen = new Set<string>();
+  return async () => {
+    const copies = (await callOrRefuse(control, 'listVolumes', {})).copies.filter(
+      (copy) => !isBindSource(copy.source) && !seen.has(keyOf(copy)),
     );
-    const origin = labels.get(nodeId)?.get(source)?.[keptLabel];
-    const kept =
-      origin &&
-      `it was set aside from ${origin}; delete it with ${command('--node', hostname, 'volume', 'rm', source)}`;
-    const reason = external.has(source) ? 'it is external' : user ? `service ${user.spec.name} uses it` : kept;
-    if (reason !== undefined) note(context.io, `not deleting volume ${source} on ${hostname}: ${reason}`);
-    return reason === undefined;
-  });
+    for (const copy of copies) seen.add(keyOf(copy));
+    const others = (await control.list('SERVICE')).filter(({ id }) => !own.some((one) => one.id === id));
+    const labels = await labelsOf(context, copies);
+    const belongs = ({ source, nodeId, anonymousTarget, services }: VolumeCopy): boolean => {
+      if (anonymousTarget) return services.some((name) => names.has(name));
+      const creator = labels.get(nodeId)?.get(source)?.[stackLabel];
+      if (creator !== undefined) return creator === stack;
+      // A restored volume has no label, and those on a node that is down cannot be read.
+      return (
+        created.some((mount) => mount.source === source) || (!labels.has(nodeId) && source.startsWith(`${stack}_`))
+      );
+    };
+    return copies.filter(belongs).filter(({ source, nodeId, hostname, services }) => {
+      const user = others.find(
+        ({ spec }) =>
+          services.includes(spec.name) || spec.task.container.mounts.some((mount) => mount.source === source),
+      );
+      const origin = labels.get(nodeId)?.get(source)?.[keptLabel];
+      const kept =
+        origin &&
+        `it was set aside from ${origin}; delete it with ${command('--node', hostname, 'volume', 'rm', source)}`;
+      const reason = external.has(source) ? 'it is external' : user ? `service ${user.spec.name} uses it` : kept;
+      if (reason !== undefined) note(context.io, `not deleting volume ${source} on ${hostname}: ${reason}`);
+      return reason === undefined;
+    });
+  };
 }
 
 /** Once the services are gone, only the stack's own files tell that a volume which it created has since become external. */
@@ -94,15 +107,13 @@ async function labelsOf(context: Context, copies: readonly VolumeCopy[]): Promis
 }
 
 /** Lists the copies, and on a terminal asks unless `force` is set. */
-export async function confirmDeletion(context: Context, copies: readonly VolumeCopy[], force: boolean): Promise<void> {
-  if (copies.length === 0) return;
+export async function mayDelete(context: Context, copies: readonly VolumeCopy[], force: boolean): Promise<boolean> {
+  if (copies.length === 0) return true;
   const { io } = context;
   const nodes = await (await context.control()).list('NODE');
   const reachable = new Set(nodes.filter(({ status }) => status.state !== 'DOWN').map(({ id }) => id));
   for (const copy of copies) note(io, describeDeletion(copy, reachable.has(copy.nodeId)));
-  if (force || !isTerminal(io.stdin)) return;
-  if (!(await askYesNo(io, 'Their data cannot be recovered. Continue?')))
-    throw new AppError('cancelled', 'nothing was removed');
+  return force || !isTerminal(io.stdin) || askYesNo(io, 'Their data cannot be recovered. Continue?');
 }
 
 function describeDeletion({ source, hostname, isDatabase, protection }: VolumeCopy, isReachable: boolean): string {
