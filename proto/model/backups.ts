@@ -105,5 +105,5 @@ export function backupProblem(
 
 export function describeUnlisted(count: number): string {
   const backups = count === 1 ? '1 backup of another cluster' : `${count} backups of other clusters`;
-  return `the repository also has ${backups}, not listed here; \`tsctl backup restore --cluster --dry-run\` finds the newest, or with --time an older one`;
+  return `the repository also has ${backups}, not listed here; \`tsctl backup restore --cluster --dry-run\` names the newest, or with --time an older one`;
 }

@@ -195,6 +195,7 @@ async function waitUntilRunning(
 ): Promise<void> {
   const { io } = context;
   const control = await context.control();
+  const failures: string[] = [];
   for (const stack of stacks) {
     note(io, `Starting stack ${stack}.`);
     const failure = await control.call(async (api, options) => {
@@ -202,8 +203,12 @@ async function waitUntilRunning(
         if (state !== 'DEPLOYMENT_RUNNING') return error?.message;
       throw new AppError('unavailable', 'the leader has changed');
     });
-    if (failure !== undefined)
-      throw new AppError('failedPrecondition', `the data is restored, but stack ${stack} did not start: ${failure}`);
+    if (failure !== undefined) failures.push(`stack ${stack} did not start: ${failure}`);
+    else note(io, `Stack ${stack} is running.`);
+  }
+  if (failures.length > 0) {
+    const advice = 'correct the cause and run `tsctl stack deploy`; another restore would replace the data again';
+    throw new AppError('failedPrecondition', `the data is restored, but ${failures.join('; ')}; ${advice}`);
   }
   // A replicated volume is restored outside the pool, and its conversion restarts the services.
   await waitForPreparation(context, ({ source }) => items.some(({ data }) => data.source === source));

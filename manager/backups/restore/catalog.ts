@@ -1,5 +1,4 @@
 /** Finds the backup that a request means, in the cluster's own repository or in the one that it names. */
-import assert from 'node:assert/strict';
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import { problemOfTarget } from '../../../proto/model/backup-target.ts';
 import { backupConfigId, isRestorable, isSaved, newestFirst } from '../../../proto/model/backups.ts';
@@ -9,7 +8,7 @@ import type { Node } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { readyNodes } from '../repository.ts';
-import { candidatesOf, describeScope, explainPassedOver, itemsIn, type Candidates } from './choose.ts';
+import { candidatesOf, describeScope, explainPassedOver, itemsIn } from './choose.ts';
 import { savedServices } from './objects.ts';
 import { RepositoryReader, SavedState, type ReaderPorts } from './repository.ts';
 import { isUp } from './state.ts';
@@ -61,48 +60,83 @@ export async function findBackup(options: CatalogOptions): Promise<Found> {
       return { runs, warning: `the repository's other backups cannot be listed: ${toAppError(error).message}` };
     }
   };
+  const choose = (among: readonly BackupRun[]): Promise<Chosen> =>
+    chooseRun(among, request, (run) => reader.state(nodeId, run));
+  if (request.repository === undefined) {
+    const hasOthers = (view.get('BACKUP_CONFIG', backupConfigId)?.unlistedRuns ?? 0) > 0;
+    const chooseOther = async (): Promise<Chosen | undefined> => {
+      const others = (await withOthers()).runs.slice(runs.length);
+      return others.length === 0 ? undefined : choose(others);
+    };
+    const hasOwn = runs.some(({ id }) => id.startsWith(request.backup));
+    const chosen = await chooseOwn(choose(runs), chooseOther, options, { hasOwn, hasOthers });
+    return { ...chosen, repository, allRuns: runs.includes(chosen.run) ? async () => ({ runs }) : withOthers };
+  }
   // A new cluster may have backed up its empty self before anyone restored it.
   const foreign = runs.filter(({ clusterId }) => clusterId !== view.cluster()?.id);
-  const eligible = request.repository !== undefined && foreign.length > 0 ? foreign : runs;
-  const candidates =
-    request.repository === undefined ? await ownCandidates(runs, request, withOthers) : candidatesOf(eligible, request);
+  const eligible = foreign.length > 0 ? foreign : runs;
+  const { run, state, warnings } = await choose(eligible);
+  const others = newestFirst(eligible)
+    .filter(({ clusterId }) => clusterId !== run.clusterId)
+    .slice(0, 1)
+    .map(({ id }) => `the repository also has backups of another cluster, such as ${id}`);
+  const allRuns = request.backup === '' ? async () => ({ runs }) : withOthers;
+  return { repository, run, state, allRuns, warnings: [...warnings, ...others] };
+}
+
+type Chosen = Pick<Found, 'run' | 'state' | 'warnings'>;
+
+/** The newest run that fits the request and has something to restore. */
+async function chooseRun(
+  runs: readonly BackupRun[],
+  request: StartRestoreRequest,
+  stateOf: (run: BackupRun) => Promise<SavedState>,
+): Promise<Chosen> {
+  const candidates = candidatesOf(runs, request);
   for (const run of candidates.runs) {
-    const state = request.source === '' ? await reader.state(nodeId, run) : new SavedState();
+    const state = request.source === '' ? await stateOf(run) : new SavedState();
     const isEmpty = savedServices(state, request.stack).length === 0 && !itemsIn(run, request).some(isSaved);
     if (isEmpty) continue;
     const warnings = candidates.incomplete
       .filter(({ startedAtMs }) => startedAtMs > run.startedAtMs)
       .slice(0, 1)
       .map((newer) => explainPassedOver(newer, request));
-    const [other] = newestFirst(eligible).filter(({ clusterId }) => clusterId !== run.clusterId);
-    if (other !== undefined && request.repository !== undefined)
-      warnings.push(`the repository also has backups of another cluster, such as ${other.id}`);
-    const isListed = request.repository === undefined ? runs.includes(run) : request.backup === '';
-    return { repository, run, state, allRuns: isListed ? async () => ({ runs }) : withOthers, warnings };
+    return { run, state, warnings };
   }
   const place = request.backup === '' ? 'no backup has' : `backup ${request.backup} does not have`;
   throw new AppError('notFound', `${place} any service or data of ${describeScope(request)}`);
 }
 
-/** A cluster does not list the backups of others in its repository. They are chosen only by ID, and named if none of its own fits. */
-async function ownCandidates(
-  own: readonly BackupRun[],
-  request: StartRestoreRequest,
-  withOthers: Found['allRuns'],
-): Promise<Candidates> {
+/**
+ * A cluster does not list the backups of others in its repository, and uses one only if it is given by ID. One that fits is always named:
+ * after a disaster it has the data, and the new cluster's own backups are empty.
+ */
+async function chooseOwn(
+  own: Promise<Chosen>,
+  chooseOther: () => Promise<Chosen | undefined>,
+  { request, signal }: CatalogOptions,
+  { hasOwn, hasOthers }: { readonly hasOwn: boolean; readonly hasOthers: boolean },
+): Promise<Chosen> {
+  const describe = ({ id, clusterId, startedAtMs }: BackupRun): string =>
+    `cluster ${clusterId} made one at ${new Date(startedAtMs).toISOString()}; repeat the command with --backup ${id}`;
+  let chosen: Chosen;
   try {
-    return candidatesOf(own, request);
+    chosen = await own;
   } catch (error) {
     if (toAppError(error).code !== 'notFound') throw error;
-    const candidates = candidatesOf((await withOthers()).runs, request);
-    if (request.backup !== '') return candidates;
-    const { id, clusterId, startedAtMs } = candidates.runs[0] ?? assert.fail('there is always a candidate');
-    const other = `cluster ${clusterId} made one at ${new Date(startedAtMs).toISOString()}`;
-    throw new AppError(
-      'notFound',
-      `none of the listed backups fits, but ${other}; repeat the command with --backup ${id}`,
-    );
+    const other = await chooseOther().catch((otherError: unknown) => {
+      // If the request can mean a listed backup, that error is the more useful one.
+      throw hasOwn && toAppError(otherError).code === 'notFound' ? error : otherError;
+    });
+    if (other === undefined) throw error;
+    if (request.backup !== '') return other;
+    throw new AppError('notFound', `none of the listed backups fits, but ${describe(other.run)}`);
   }
+  if (!hasOthers || request.backup !== '') return chosen;
+  // A backup of another cluster that is unfit or unreadable must not prevent this restore.
+  const other = await chooseOther().catch(() => signal.throwIfAborted());
+  if (!other) return chosen;
+  return { ...chosen, warnings: [...chosen.warnings, `an unlisted backup fits too: ${describe(other.run)} to use it`] };
 }
 
 async function open(

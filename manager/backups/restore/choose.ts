@@ -25,13 +25,15 @@ export function itemsIn({ items }: BackupRun, { source, stack }: Scope): BackupI
   });
 }
 
+export const leftOut = 'is left out with --skip';
+
 /** Makes the named items count as failed, so that their services are not created either. */
 export function skipping(run: BackupRun, names: readonly string[]): BackupRun {
   const isNamed = ({ sources, services, stacks }: BackupItem, name: string): boolean =>
     [...sources.map(({ source }) => source), ...services, ...stacks].includes(name);
   const unknown = names.find((name) => !run.items.some((item) => isNamed(item, name)));
   if (unknown !== undefined) throw new AppError('notFound', `--skip: backup ${run.id} has no data of ${unknown}`);
-  const skipped = { snapshotId: '', error: 'it is left out with --skip' };
+  const skipped = { snapshotId: '', error: leftOut };
   return {
     ...run,
     items: run.items.map((item) => (names.some((name) => isNamed(item, name)) ? { ...item, ...skipped } : item)),

@@ -12,7 +12,7 @@ import type { View } from '../../store/index.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import { Users } from '../../volumes/users.ts';
 import { copyOn, Volumes } from '../../volumes/volumes.ts';
-import { itemsIn, type Scope } from './choose.ts';
+import { itemsIn, leftOut, type Scope } from './choose.ts';
 import { currentHolder, requireUsable, Successors } from './hosts.ts';
 import { hasStack, isSingleRun, objectsOf, savedServices, stackOf, withoutExisting, type Objects } from './objects.ts';
 import { asPlainCopy, Rehearsal } from './rehearsal.ts';
@@ -72,7 +72,9 @@ class Planner {
     const { view, run, state, name, source, stack } = this.#input;
     const all = itemsIn(run, this.#input);
     for (const { name: item, error, skipped } of all.filter((one) => !isSaved(one)))
-      this.#warnings.push(`the backup does not have ${item}: ${error || skipped}`);
+      this.#warnings.push(
+        error === leftOut ? `${item} ${leftOut}` : `the backup does not have ${item}: ${error || skipped}`,
+      );
     const objects = this.#objects(all.filter(({ error }) => error !== ''));
     const own = this.#wanted(all.filter(isSaved));
     if (name !== '') this.#requireSeparate(own, objects);
@@ -110,7 +112,8 @@ class Planner {
     const services = missing.filter((service) => {
       const { spec } = service;
       const lost = failed.find((item) => item.services.includes(spec.name) || item.stacks.includes(stackOf(spec)));
-      const reason = lost ? `the backup lacks ${lost.name}` : isSingleRun(service) && 'the job would run again';
+      const lack = lost && (lost.error === leftOut ? `${lost.name} ${leftOut}` : `the backup lacks ${lost.name}`);
+      const reason = lack ?? (isSingleRun(service) && 'the job would run again');
       if (reason) this.#warnings.push(`service ${spec.name} is not created, because ${reason}`);
       return !reason;
     });

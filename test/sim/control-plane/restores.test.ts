@@ -311,7 +311,9 @@ test('a cluster can be restored without an item that fails, and its stack later'
   assert.equal((await cluster.restore(whole)).error, 'shop_data: damaged; to restore the rest, add --skip shop_data');
   await assert.rejects(cluster.begin({ ...whole, skip: ['shop_date'] }), /has no data of shop_date/);
   assert.match((await cluster.tsctl('--stack shop --skip shop_data')).err, /--skip needs --cluster/);
-  const { error, created } = await cluster.restore({ ...whole, skip: ['shop_data'] });
+  const { error, created, warnings } = await cluster.restore({ ...whole, skip: ['shop_data'] });
+  assert.match(warnings.join(), /shop_web is not created, because shop_data is left out with --skip/);
+  assert.doesNotMatch(warnings.join(), /lacks|does not have/);
   assert.deepEqual([error, created], ['', ['service blog']]);
   cluster.onStep = () => undefined;
   await cluster.restore({ stack: 'shop' });
@@ -365,6 +367,50 @@ test("a new cluster with the old one's repository names a backup that fits, and 
   assert.equal((await cluster.restore({ cluster: true, backup: id })).error, '');
   assert.deepEqual(seen(cluster), ['node1: new', 'node2: new']);
   assert.deepEqual([store.view().list('BACKUP_CONFIG')[0]?.paused, store.view().count('BACKUP_RUN')], ['', 2]);
+});
+
+test("a new cluster's own empty backups do not hide the old cluster's", async (t) => {
+  const old = await start(t);
+  const { id } = await old.backUp();
+  const cluster = await RestoreCluster.start(t, old.bucket);
+  const scopes = [{ cluster: true }, { stack: 'shop' }, { source: 'shop_data' }];
+  const blank = await cluster.backUp();
+  for (const scope of scopes) await assert.rejects(cluster.begin(scope), new RegExp(`--backup ${id}$`));
+  await assert.rejects(cluster.begin({ stack: 'shop', backup: blank.id }), /does not have any service or data/);
+
+  await cluster.data.setDisk(1, 'shop_data', 'STORAGE_USED');
+  await cluster.data.deploy('shop_db', ['shop_data'], { labels });
+  const empty = await cluster.backUp();
+  await cluster.data.sim.store.update((tx) => tx.patch('BACKUP_CONFIG', backupConfigId, { unlistedRuns: 2 }));
+  for (const scope of scopes) {
+    const { backupId, warnings } = await cluster.begin({ ...scope, dryRun: true });
+    assert.equal(backupId, empty.id);
+    assert.match(warnings.join(), new RegExp(`an unlisted backup fits too: .* --backup ${id} to use it`));
+  }
+
+  cluster.onStep = ({ type }) => assert.notEqual(type, 'runs');
+  assert.equal((await cluster.begin({ source: 'shop_data', dryRun: true })).backupId, empty.id);
+  cluster.onStep = () => undefined;
+  assert.equal((await cluster.restore({ source: 'shop_data', backup: id })).error, '');
+  assert.deepEqual(cluster.seenBy('shop_db', 'shop_data'), ['node1: new']);
+});
+
+test('a stack that does not start after a restore hides neither the other stacks nor the next step', async (t) => {
+  const old = await start(t);
+  for (const stack of ['alpha', 'zeta'])
+    await old.data.sim.create({
+      name: `${stack}_app`,
+      labels: { [stackLabel]: stack },
+      replicas: 1,
+      task: { container: { image: 'unpullable' } },
+    });
+  await old.backUp();
+  const cluster = await RestoreCluster.start(t, old.bucket);
+  await cluster.data.sim.store.update((tx) => tx.put('BACKUP_CONFIG', { id: backupConfigId, ...repository }));
+  const { code, err } = await cluster.tsctl(`--cluster --backup ${old.bucket.runs.at(-1)?.id}`);
+  assert.equal(code, 1, err);
+  assert.match(err, /^Stack shop is running\.$/m);
+  assert.match(err, /stack alpha did not start: .*stack zeta did not start: .*another restore would replace the data/);
 });
 
 test("a lost node's copy never takes the place of another replica's", async (t) => {
