@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode, encode } from '../rpc/index.ts';
 import { listChanges, planLines } from './stack-changes.ts';
-import { planStack } from './stack-plan.ts';
+import { planStack, specDifferences } from './stack-plan.ts';
 
 test('the text plan shortens image digests, and the plan for scripts keeps them', () => {
   const specOf = (image: string) =>
@@ -33,4 +33,17 @@ test('a label without a value differs from no label', () => {
   const stored = { ...others, services: [{ id: 'web', version: 1, spec: specOf({}) }] };
   const [, line] = planLines(planStack({ ...others, services: [specOf({ flag: '' })] }, stored), false);
   assert.equal(line?.trim(), 'labels.flag: (none) -> (empty)');
+});
+
+test('a plan gives a reason when only the origin of project files has changed', () => {
+  const deployedOn = (nodeId: string, digest = 'sha256:0123') => {
+    const mounts = [{ source: '/srv/app/uploads', target: '/uploads', project: { key: 's/uploads', digest, nodeId } }];
+    return decode('ServiceSpec', encode('ServiceSpec', { name: 's_a', task: { container: { mounts } } }));
+  };
+  assert.deepEqual(specDifferences(deployedOn('old'), deployedOn('')), [
+    'origin of the files at /uploads: s/uploads on node old -> s/uploads outside the cluster',
+  ]);
+  assert.deepEqual(specDifferences(deployedOn('old'), deployedOn('new', 'sha256:4567')), [
+    'files at /uploads: 0123 -> 4567',
+  ]);
 });

@@ -119,7 +119,18 @@ function stepsOf<Spec extends { readonly name: string }>(
 }
 
 export function specDifferences(before: ServiceSpec, after: ServiceSpec): string[] {
-  return differencesOf(readable(before), readable(after), '');
+  const lines = differencesOf(readable(before), readable(after), '');
+  return lines.length > 0 ? lines : differencesOf(originsOf(before), originsOf(after), '');
+}
+
+/** Where project files come from. That changes alone when another node deploys the same files, as after a restore on new hosts. */
+function originsOf({ task }: ServiceSpec): unknown {
+  const origins = task.container.mounts.flatMap(({ target, project }): [string, string][] => {
+    if (project === undefined) return [];
+    const place = project.nodeId === '' ? 'outside the cluster' : `on node ${project.nodeId}`;
+    return [[`origin of the files at ${target}`, `${project.key} ${place}${project.seedOnly ? ', sent once' : ''}`]];
+  });
+  return Object.fromEntries(origins);
 }
 
 /**
