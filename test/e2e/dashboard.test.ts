@@ -223,7 +223,7 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
     await page.getByRole('spinbutton').fill('1');
     await says(/goes from 2 to 1 replica[^]*outside its mounts are lost/);
     await tsctl(cluster, ['service', 'scale', '--detach', 'map_server=3']);
-    await button('Scale').click();
+    await page.getByRole('spinbutton').press('Enter');
     await says('out of date');
     assert.equal((await server())?.replicas, 3);
     await button('Review again').click();

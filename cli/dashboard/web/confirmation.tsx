@@ -62,6 +62,7 @@ export function Confirmation({ intent, actor, context, onClose }: ConfirmationPr
             value={replicas}
             disabled={outcome !== undefined}
             onInput={({ currentTarget }) => setReplicas(currentTarget.value)}
+            onKeyDown={({ key, repeat }) => key === 'Enter' && !repeat && void confirm()}
           />
           <small>was {intent.replicas}</small>
         </label>
