@@ -9,12 +9,11 @@ import { listServices, listTasks, waitLimitMs } from '../e2e/cluster.ts';
 import { parseTranscript, type Directive } from '../transcripts/format.ts';
 import {
   describeHosts,
-  docker,
+  engines,
   projectsDirectory,
   runScript,
   skip,
   startHosts,
-  tallship,
   type Engine,
 } from './compose-parity/engines.ts';
 
@@ -26,15 +25,15 @@ const cluster = describeHosts();
 const longest = ['everyday-commands', 'redis-sentinel', 'postgres-migration'];
 const projects = new Set([...longest, ...readdirSync(projectsDirectory)]);
 
-/** Runs a step and returns what it printed. Throws unless that is what the transcript expects. */
-async function observe(engine: Engine, project: string, step: Directive): Promise<string> {
+/** Runs a step, and throws unless it prints what the transcript expects. */
+async function observe(engine: Engine, project: string, step: Directive): Promise<void> {
   assert.match(step.command, /^(run|wait)$/);
   const expected = step.expected.join('\n');
   const deadline = performance.now() + waitLimitMs;
   for (;;) {
     const { code, stdout, stderr, timedOut } = await runScript(cluster, engine, project, step.input);
     const observed = `${stdout}${code === 0 ? '' : `exit status ${code}`}`.trimEnd();
-    if (observed === expected) return observed;
+    if (observed === expected) return;
     if (step.command === 'run' || performance.now() > deadline) {
       const state = await runScript(cluster, engine, project, `set +e; ${engine.diagnose}`);
       const message = [
@@ -50,25 +49,22 @@ async function observe(engine: Engine, project: string, step: Directive): Promis
   }
 }
 
-async function play(engine: Engine, project: string): Promise<string[]> {
+async function play(engine: Engine, project: string): Promise<void> {
   const steps = parseTranscript(readFileSync(join(projectsDirectory, project, 'transcript'), 'utf8'));
-  const observations: string[] = [];
-  for (const step of steps) observations.push(await observe(engine, project, step));
-  return observations;
+  for (const step of steps) await observe(engine, project, step);
 }
 
 describe('Compose projects', { skip }, () => {
   before(() => startHosts(cluster));
   after(() => (process.env['TALLSHIP_TEST_KEEP'] === undefined ? down(cluster.lab) : undefined));
 
-  describe('a client observes the same under docker-compose and Tallship', { concurrency: 6 }, () => {
+  const names = engines.map(({ name }) => name).join(' and ');
+  describe(`a client observes what the transcript says under ${names}`, { concurrency: 6 }, () => {
     for (const project of projects) {
       it(project, async () => {
         // Docker's failure comes first, because it means that the transcript is wrong.
-        const [reference, own] = await Promise.allSettled([play(docker, project), play(tallship, project)]);
-        if (reference.status === 'rejected') throw reference.reason;
-        if (own.status === 'rejected') throw own.reason;
-        assert.deepEqual(own.value, reference.value);
+        for (const result of await Promise.allSettled(engines.map((engine) => play(engine, project))))
+          if (result.status === 'rejected') throw result.reason;
       });
     }
   });

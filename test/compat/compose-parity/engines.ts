@@ -23,7 +23,7 @@ export interface Engine {
   readonly diagnose: string;
 }
 
-export const docker: Engine = {
+const docker: Engine = {
   name: 'docker-compose',
   host: 'h4',
   socket: dockerSocket,
@@ -32,7 +32,7 @@ export const docker: Engine = {
   diagnose: 'compose ps --all; compose logs --tail 8',
 };
 
-export const tallship: Engine = {
+const tallship: Engine = {
   name: 'Tallship',
   host: 'h1',
   socket: '/run/tallship/agent.sock',
@@ -40,6 +40,9 @@ export const tallship: Engine = {
   deploy: 'tsctl stack deploy',
   diagnose: 'tsctl stack ps --no-trunc; tsctl stack logs --tail 8',
 };
+
+/** Docker checks only the transcripts, so it has to run when they change: `npm run test:parity`. */
+export const engines: readonly Engine[] = process.env['TALLSHIP_TEST_DOCKER'] ? [docker, tallship] : [tallship];
 
 export const projectsDirectory = join(import.meta.dirname, 'projects');
 
@@ -80,14 +83,15 @@ export function describeHosts(): Cluster {
 export async function startHosts(cluster: Cluster): Promise<void> {
   await lab.down(cluster.lab);
   await lab.up(cluster.lab, 'agent');
-  await lab.powerOn(cluster.lab, docker.host, 'bare');
+  const hasDocker = engines.includes(docker);
+  if (hasDocker) await lab.powerOn(cluster.lab, docker.host, 'bare');
   // The router has no DNS server. Its refusals must not be rate-limited, or each lookup of an unknown name takes seconds.
   await lab.exec(cluster.lab, lab.routerName, ['sysctl', '-w', 'net.ipv4.icmp_ratelimit=0']);
   await Promise.all([
     lab.formCluster(cluster.lab).then(() => tolerateStalls(cluster)),
-    startDocker(cluster.lab, docker.host, dockerDirectories()),
+    hasDocker && startDocker(cluster.lab, docker.host, dockerDirectories()),
     ...images().map((image) => pushImage(cluster.lab, image)),
-    ...[docker, tallship].map(({ host }) => lab.exec(cluster.lab, host, ['cp', '-r', projectsDirectory, checkout])),
+    ...engines.map(({ host }) => lab.exec(cluster.lab, host, ['cp', '-r', projectsDirectory, checkout])),
   ]);
 }
 
