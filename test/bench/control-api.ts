@@ -72,7 +72,7 @@ async function measure(
 }
 
 export function run(_: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
-  const rounds = countOption(given, 'rounds', 5);
+  const rounds = countOption(given, 'rounds', 21);
   return withBothSystems({ name: 'api', hostCount: 3, managerCount: 3 }, async (systems) => {
     const [warmUp, results] = [new Results(systems), new Results(systems)];
     const compare = async (operationsOf: typeof readOperations): Promise<void> => {
