@@ -3,8 +3,23 @@ import koffi from 'koffi';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
 
+const library = koffi.load('libc.so.6');
+const threadErrno = new Int32Array(koffi.view(library.func('int *__errno_location()')(), 4));
+let savedErrno = 0;
+
 /** The C library, for the calls that Node lacks. Only this directory may use it. */
-export const libc = koffi.load('libc.so.6');
+export const libc = {
+  func(declaration: string): ReturnType<typeof library.func> {
+    const call = library.func(declaration);
+    // Any allocation can start a garbage collection, whose system calls overwrite errno, so nothing may come before it is saved.
+    const saving = (...args: unknown[]): unknown => {
+      const result: unknown = call(...args);
+      savedErrno = threadErrno[0] ?? 0;
+      return result;
+    };
+    return Object.assign(saving, { async: call.async, info: call.info });
+  },
+};
 
 /** O_CLOEXEC, which has the same value in the flags of every call. */
 export const closeOnExec = 0o2000000;
@@ -16,9 +31,9 @@ export function returnFreeMemory(): void {
   trim(0);
 }
 
-/** Read it synchronously, right after the call. */
+/** Of the last synchronous call through `libc`. */
 export function lastErrno(): number {
-  return koffi.errno();
+  return savedErrno;
 }
 
 const codesOfErrno: Readonly<Record<string, ErrorCode>> = {
