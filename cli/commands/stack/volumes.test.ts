@@ -81,6 +81,28 @@ test('stack rm --volumes leaves the volume of a deploy that follows it', async (
   assert.deepEqual(left, ['shop_db']);
 });
 
+test('stack rm --volumes leaves a volume that the user restores under its name meanwhile', async (t) => {
+  const labels = { [stackLabel]: 'shop' };
+  let [searches, deletions] = [0, 0];
+  const engine = await FakeEngine.start({
+    'GET /volumes': { Volumes: [{ Name: 'shop_db', Labels: {} }] },
+    'DELETE /volumes/shop_db': () => ({ deletions: ++deletions }),
+  });
+  const copy = { source: 'shop_db', nodeId: 'n1', hostname: 'h1' };
+  const manager = await FakeManager.start({
+    onTunnel: (stream) => serveTunnel(stream, { n1: engine }),
+    methods: {
+      ListVolumes: async ({ serviceIds }) => ({ copies: serviceIds.length === 0 && ++searches === 2 ? [copy] : [] }),
+    },
+  });
+  t.after(() => Promise.all([manager.stop(), engine.stop()]));
+  manager.put('NODE', { id: 'n1', description: { hostname: 'h1' }, status: { state: 'READY' } });
+  const mounts = [{ type: 'VOLUME', source: 'shop_db', volumeLabels: labels } as const];
+  manager.put('SERVICE', { id: 's', spec: { name: 'shop_db', labels, task: { container: { mounts } } } });
+  const { code, err } = await runTsctl('stack rm --volumes shop', { env: manager.env, cwd: manager.directory });
+  assert.deepEqual([code, deletions, searches], [0, 0, 2], err);
+});
+
 test('stack rm --volumes names standbys and nodes that are down before it asks', async (t) => {
   const engine = await FakeEngine.start({
     'GET /volumes': { Volumes: [{ Name: 'shop_db', Labels: { [stackLabel]: 'shop' } }] },

@@ -40,7 +40,9 @@ export async function stackVolumeFinder(
   const external = new Set([...foreign.map(({ source }) => source), ...(project?.externalVolumes ?? [])]);
   const names = new Set([...own, ...(project?.services ?? [])].map(({ spec }) => spec.name));
   const seen = new Set<string>();
+  let searches = 0;
   return async () => {
+    const isRepeated = ++searches > 1;
     const copies = (await callOrRefuse(control, 'listVolumes', {})).copies.filter(
       (copy) => !isBindSource(copy.source) && !seen.has(keyOf(copy)),
     );
@@ -50,7 +52,8 @@ export async function stackVolumeFinder(
     const belongs = ({ source, nodeId, anonymousTarget, services }: VolumeCopy): boolean => {
       if (anonymousTarget) return services.some((name) => names.has(name));
       const creator = labels.get(nodeId)?.get(source)?.[stackLabel];
-      if (creator !== undefined) return creator === stack;
+      // A task labels what it creates. A new volume without the label is the user's, even under an old name.
+      if (creator !== undefined || isRepeated) return creator === stack;
       // A restored volume has no label, and those on a node that is down cannot be read.
       return (
         created.some((mount) => mount.source === source) || (!labels.has(nodeId) && source.startsWith(`${stack}_`))
