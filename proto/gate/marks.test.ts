@@ -8,7 +8,7 @@ import { formatVersion } from '../model/format.ts';
 import { skipUnless } from '../testing/requirements.ts';
 
 /** The commit that released each format version, from version 1 on. */
-const releases = ['c87447e', 'dd273dc'];
+const releases = ['c87447e', 'dd273dc', '105f4fcf'];
 const project = resolve(import.meta.dirname, '../..');
 const directory = 'proto/tallship/v1';
 

@@ -137,7 +137,7 @@ export async function expectRaisedVersion(): Promise<void> {
   await eventually('the cluster version is raised', async () => (await shell('h1', info)) === `${formatVersion}`);
   await shell('h1', '$new cluster snapshot new.snapshot');
   assert.equal((await readBackup('new.snapshot')).version, formatVersion);
-  await assert.rejects(shell('h1', '$old node promote h4'), /has format version 3, but h4 .* upgrade it first/);
+  await assert.rejects(shell('h1', '$old node promote h4'), /has format version 4, but h4 .* upgrade it first/);
 }
 
 export async function expectData(): Promise<void> {
