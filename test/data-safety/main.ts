@@ -1,8 +1,6 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { buildRelease, currentPrograms } from '../e2e/bundles.ts';
+import { currentPrograms, releasePrograms } from '../e2e/bundles.ts';
 import { Tally } from '../sim/tally.ts';
 import { generateSequence } from './commands.ts';
 import { LabPlayer } from './lab-player.ts';
@@ -43,7 +41,6 @@ function integer(name: 'sequences' | 'seed' | 'labs', min: number): number {
 const [sequences, firstSeed, labs] = [integer('sequences', 1), integer('seed', 0), integer('labs', 1)];
 if (values.release !== undefined && values.programs !== undefined)
   throw new Error('give --release or --programs, not both');
-const work = await mkdtemp(join(tmpdir(), 'tallship-release-'));
 const target =
   process.argv
     .slice(2)
@@ -91,15 +88,11 @@ async function playRange(programs: string, index: number): Promise<void> {
   for (let seed = boundary(index); seed < end;) seed = isInterrupted ? end : await playOnLab(programs, seed, end);
 }
 
-try {
-  const programs = resolve(
-    values.programs ?? (await (values.release === undefined ? currentPrograms() : buildRelease(values.release, work))),
-  );
-  const results = await Promise.allSettled(Array.from({ length: labs }, (_, index) => playRange(programs, index)));
-  for (const result of results) if (result.status === 'rejected') console.error(result.reason);
-} finally {
-  await rm(work, { recursive: true });
-}
+const programs = resolve(
+  values.programs ?? (await (values.release === undefined ? currentPrograms() : releasePrograms(values.release))),
+);
+const results = await Promise.allSettled(Array.from({ length: labs }, (_, index) => playRange(programs, index)));
+for (const result of results) if (result.status === 'rejected') console.error(result.reason);
 console.log(`\ncommands:\n${tally.toString()}`);
 console.log(
   `${totals.passed} of ${sequences} sequences passed, ${totals.failed} failed; ${totals.rows} rows acknowledged`,

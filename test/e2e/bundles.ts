@@ -3,14 +3,9 @@ import { run } from '../../deploy/lab/run.ts';
 
 const project = resolve(import.meta.dirname, '../..');
 
-/**
- * Bundles a commit in an empty directory, and returns the directory of its programs. It uses this checkout's modules, so `package.json`
- * keeps those that only a release needs: `elkjs` for `dd273dc`.
- */
-export async function buildRelease(commit: string, directory: string): Promise<string> {
-  const build = 'git -C "$1" archive "$2" | tar -x; ln -s "$1/node_modules" .; node_modules/.bin/node deploy/bundle.ts';
-  await run('env', ['-C', directory, 'sh', '-ec', build, 'sh', project, commit]);
-  return join(directory, 'dist/tallship/bin');
+/** The directory of a release's programs. All tests on the machine share the directory, so treat it as read-only. */
+export async function releasePrograms(commit: string): Promise<string> {
+  return (await run('bash', [join(project, 'test/build-release'), commit])).trim();
 }
 
 /** The programs of the working tree, which are bundled now unless `test/run` has done so. */

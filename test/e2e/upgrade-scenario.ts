@@ -11,7 +11,7 @@ import { formatVersion, versionOf } from '../../proto/model/format.ts';
 import type { StoredObject } from '../../proto/model/index.ts';
 import { readSnapshot } from '../../proto/rpc/snapshot.ts';
 import { skipUnless } from '../../proto/testing/requirements.ts';
-import { buildRelease, currentPrograms } from './bundles.ts';
+import { currentPrograms, releasePrograms } from './bundles.ts';
 import { eventually, listNodes, managers, onHost, openOwnCluster, type Cluster } from './cluster.ts';
 import { registryLogin, secretData } from './find-secrets.ts';
 
@@ -48,12 +48,13 @@ const compose = {
 
 export let cluster: Cluster;
 let work: string;
+let released: string;
 let current: string;
 let containersBefore: string[];
 
 /** Runs a script on a host, where `$old` and `$new` are the two versions of tsctl. */
 export async function shell(host: string, script: string): Promise<string> {
-  const env = ['env', '-C', work, `old=${work}/dist/tallship/bin/tsctl`, `new=${current}/tsctl`];
+  const env = ['env', '-C', work, `old=${released}/tsctl`, `new=${current}/tsctl`];
   return (await onHost(cluster, host, [...env, 'sh', '-ec', script], { timeoutMs: 240_000 })).trim();
 }
 
@@ -166,12 +167,12 @@ export async function restore(file: string): Promise<void> {
 
 async function start(release: string): Promise<void> {
   work = await mkdtemp(join(tmpdir(), 'tallship-upgrade-'));
-  await buildRelease(release, work);
+  released = await releasePrograms(release);
   current = await currentPrograms();
   cluster = await openOwnCluster('upgrade', {
     hostCount: 4,
     managerCount: 3,
-    programs: `${installed}:${work}/dist/tallship/bin`,
+    programs: `${installed}:${released}`,
   });
   await pushImage(cluster.lab, { name: 'box:1', programs: [], command: ['sleep', '3600'] });
   await writeCompose('compose.yaml', compose);
