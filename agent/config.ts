@@ -79,7 +79,7 @@ export const schema = z.strictObject({
       keep: z.number().int().min(0).default(12).describe('Snapshots to keep; 0 takes none.'),
     })
     .default({ intervalHours: 6, keep: 12 })
-    .describe('Scheduled backups of the cluster state on a manager.'),
+    .describe('Scheduled cluster snapshots on a manager.'),
   layers: z
     .strictObject({
       allowDevices: z.boolean().default(true).describe('Allow device nodes.'),

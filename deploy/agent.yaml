@@ -70,7 +70,7 @@
 #stateDirectory: /var/lib/tallship
 #runDirectory: /run/tallship
 
-# Scheduled backups of the cluster state on a manager.
+# Scheduled cluster snapshots on a manager.
 #snapshots: { intervalHours: 6, keep: 12 }
 
 # A directory on btrfs for replicated volumes. By default they are in the state directory.

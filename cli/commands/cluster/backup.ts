@@ -13,7 +13,7 @@ import { fetchUnlockKey, unlockInstructions } from './lock.ts';
 
 export function snapshotCommand(context: Context): Command {
   return withKeyFlags(new Command('snapshot'), 'encrypt')
-    .description('Back up the cluster state, including keys and secrets, to a file')
+    .description('Save a cluster snapshot: the state, keys and secrets, without volume data')
     .argument('<file>', 'output file')
     .action(async (file: string, flags: KeyFlags) => {
       refuseOverwritingKey(context.io, flags, file);
@@ -90,7 +90,7 @@ export function recoverCommand(context: Context): Command {
 
 export function restoreCommand(context: Context): Command {
   return withKeyFlags(new Command('restore'), 'decrypt')
-    .description('Restore a cluster from a snapshot with this host as its first manager')
+    .description('Restore a cluster snapshot with this host as the first manager')
     .argument('<file>', 'written by `tsctl cluster snapshot`')
     .option('--advertise-addr <address>', 'address to advertise to other nodes')
     .action(async (file: string, { advertiseAddr = '', ...flags }: KeyFlags & { advertiseAddr?: string }) => {

@@ -35,7 +35,7 @@ export function unlockKeyCommand(context: Context): Command {
 
 export function rotateDataKeyCommand(context: Context): Command {
   return new Command('rotate-data-key')
-    .description("Re-encrypt the managers' Raft logs and snapshots with new keys")
+    .description("Re-encrypt the managers' Raft files and cluster snapshots with new keys")
     .action(async () => {
       await (await context.managerEngine()).json('POST', '/tallship/rotate-keys');
       print(context.io, 'Data key rotated. Any other managers follow in the background.');
@@ -51,6 +51,6 @@ export function unlockInstructions(key: string): string {
   return [
     'To unlock a manager after a reboot, run `tsctl cluster unlock` on it and enter this key:',
     `    ${key}`,
-    'Store it outside the cluster. Without it, neither the managers nor their scheduled snapshots can be opened.',
+    'Store it outside the cluster. Without it, neither the managers nor their scheduled cluster snapshots can be opened.',
   ].join('\n\n');
 }

@@ -65,7 +65,7 @@ const settings: readonly Flag<SwarmSpec>[] = [
     'FenceLease',
   ),
   setting('--cert-expiry <duration>', 'lifetime of node certificates', 'CAConfig', 'NodeCertExpiry'),
-  setting('--snapshot-interval <count>', 'Raft log entries between snapshots', 'Raft', 'SnapshotInterval'),
+  setting('--snapshot-interval <count>', 'log entries between Raft snapshots', 'Raft', 'SnapshotInterval'),
   setting('--max-snapshots <count>', 'old Raft snapshots to keep', 'Raft', 'KeepOldSnapshots', 0),
   {
     flags: '--mesh-subnet <cidr>',

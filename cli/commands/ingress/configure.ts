@@ -26,7 +26,7 @@ interface ConfigureFlags {
 export function configureCommand(context: Context): Command {
   const { io } = context;
   return new Command('configure')
-    .description("Change or show the ingress settings; an empty value ('') restores a default")
+    .description("Change or show the ingress proxy's settings; an empty value ('') restores a default")
     .addOption(repeated('--constraint <expression>', 'serve domains only on the nodes that meet all of these'))
     .addOption(repeated('--trusted-proxy <subnet>', "the load balancers that may state a client's address"))
     .option('--proxy-protocol', 'trusted proxies send the PROXY protocol; =false turns it off')
