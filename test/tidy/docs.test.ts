@@ -5,9 +5,14 @@ import { test } from 'node:test';
 
 const root = resolve(import.meta.dirname, '../..');
 const pages = globSync('deploy/docs/**/*.md', { cwd: root });
-/** Rules, formats and limits belong in `reference/`, which has no budget. */
-const guideWordsMax = 20_000;
+/** Rules, formats and limits belong in `reference/`. */
+const guideWordsMax = 16_000;
+/** To make room, drop repetition or move internals to a README beside their code. Do not compress sentences. */
+const manualWordsMax = 52_000;
 const read = (path: string): string => readFileSync(join(root, path), 'utf8').replaceAll(/^```.*?^```/gms, '');
+
+const countWords = (paths: readonly string[]): number =>
+  paths.flatMap((path) => readFileSync(join(root, path), 'utf8').match(/\S+/g) ?? []).length;
 
 function anchorsOf(page: string): string[] {
   const headings = read(page).match(/(?<=^#+ ).*/gm) ?? [];
@@ -32,8 +37,9 @@ function isBroken(page: string, link: string): boolean {
 
 const linksOf = (page: string): string[] => read(page).match(/(?<=\]\()[^):\s]+(?=\))/g) ?? [];
 
-test('every link in the manual leads to a file and a heading', () => {
-  const broken = ['README.md', ...pages].flatMap((page) =>
+test('every link in the manual and the READMEs leads to a file and a heading', () => {
+  const readmes = globSync('{agent,cli,manager,proto,test}/**/README.md', { cwd: root });
+  const broken = ['README.md', ...readmes, ...pages].flatMap((page) =>
     linksOf(page)
       .filter((link) => isBroken(page, link))
       .map((link) => `${page}: ${link}`),
@@ -64,6 +70,11 @@ test('the manual links only to its own files, because packages contain no source
 
 test('the guides stay within their word budget', () => {
   const guides = pages.filter((page) => dirname(page) === 'deploy/docs');
-  const words = guides.flatMap((page) => readFileSync(join(root, page), 'utf8').match(/\S+/g) ?? []).length;
+  const words = countWords(guides);
   assert.ok(words <= guideWordsMax, `the guides have ${words} words; cut them to ${guideWordsMax}`);
+});
+
+test('the manual, without the command reference, stays within its word budget', () => {
+  const words = countWords(pages.filter((page) => page !== 'deploy/docs/reference/cli.md'));
+  assert.ok(words <= manualWordsMax, `the manual has ${words} words; cut it to ${manualWordsMax}`);
 });
