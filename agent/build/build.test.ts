@@ -197,7 +197,7 @@ test('sets mount ownership and discards writes to stage and context mounts', asy
     'RUN echo tool > /tool',
     'FROM base',
     `RUN --mount=type=cache,target=/c,uid=5,gid=6,mode=0700,sharing=private ${show} /c && touch /c/x`,
-    'RUN --mount=type=cache,id=/c,target=/d,sharing=private,readonly ls /d && ! touch /d/y 2>/dev/null',
+    'RUN --mount=type=cache,id=/c,target=/d,uid=5,gid=6,mode=700,sharing=private,readonly ls /d && ! touch /d/y 2>/dev/null',
     `RUN --mount=type=secret,id=key,uid=7,mode=0440,target=/k ${show} /k`,
     'RUN --mount=from=tools,target=/t,readonly=false echo spoilt > /t/tool',
     'RUN --mount=from=tools,source=tool,target=/t cat /t',
@@ -305,6 +305,17 @@ test('a layer that --no-cache replaced is still counted and pruned', async () =>
   assert.equal(layerCount(), count - 1);
   await build(dockerfile, { target: 'big' });
   assert.deepEqual(cachedSteps(), [2]);
+});
+
+test('cache mounts with another owner, mode, seed or namespace do not share a directory', async () => {
+  const step = (options: string): string =>
+    `RUN --mount=type=cache,target=/own${options} echo $(busybox stat -c '%u:%g %a' /own) $(ls /own) && touch /own/used`;
+  const seed = ['FROM base AS seed', 'RUN busybox mkdir -m 750 /s && touch /s/seeded && busybox chown 9 /s'];
+  const variants = ['', ',uid=5', ',gid=6', ',mode=0777', ',from=seed,source=/s', ',uid=5,mode=755', ''];
+  await build([...seed, 'FROM base', ...variants.map(step)].join('\n'));
+  assert.equal(output(), '0:0 755\n5:0 755\n0:6 755\n0:0 777\n9:0 750 seeded\n5:0 755 used\n0:0 755 used\n');
+  await build(`FROM base\n${step(',rw')}`, { buildArgs: { BUILDKIT_CACHE_MOUNT_NS: 'other' } });
+  assert.equal(output(), '0:0 755\n');
 });
 
 test('a cache mount is measured again only after a build has used it', async () => {

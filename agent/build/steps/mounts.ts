@@ -52,7 +52,7 @@ export async function planMount(context: MountContext, request: string, index: n
     case 'bind':
       return await bindMount(context, options, text);
     case 'cache':
-      return cacheMount(context, options, text);
+      return await cacheMount(context, options, text);
     case 'tmpfs':
       return tmpfsMount(context, options, text);
     case 'secret':
@@ -118,25 +118,39 @@ async function openRoot(
   return { path: (await make(id)).path, close: () => images.removeRoot(id) };
 }
 
-/** A directory that persists across builds. Its content is not part of the cache key. */
-function cacheMount(context: MountContext, options: MountOptions, text: string): PlannedMount {
-  const { session } = context;
+/**
+ * A directory that persists across builds. Its content is not part of the cache key. As in BuildKit, mounts share a directory
+ * only if they have the same ID and the same initial state: owner, mode and `from`.
+ */
+async function cacheMount(context: MountContext, options: MountOptions, text: string): Promise<PlannedMount> {
+  const { session, sources, stage } = context;
   const target = targetOf(context, options);
   const sharing = options.get('sharing')?.toLowerCase() ?? 'shared';
   if (!['shared', 'private', 'locked'].includes(sharing)) throw new Error(`unsupported sharing value "${sharing}"`);
-  const id = options.get('id') ?? target;
-  const directory = join(session.cacheMounts, keyOf(id).slice(0, 32));
+  const namespace = session.request.buildArgs?.['BUILDKIT_CACHE_MOUNT_NS'];
+  const id = (namespace ? `${namespace}/` : '') + (options.get('id') ?? target);
+  const from = options.get('from');
+  const image = from === undefined ? undefined : await imageFrom(session, sources, stage, from);
+  const seed = image === undefined ? [] : [image, join('/', options.get('source') ?? '')];
+  const access = setsAccess(options)
+    ? [numberOf(options, 'uid'), numberOf(options, 'gid'), modeOf(options, 0o755)]
+    : [];
+  const directory = join(session.cacheMounts, keyOf(id, ...seed, ...access).slice(0, 32));
   const open = async (idMap: IdMap | undefined): Promise<OpenMount> => {
     // File owners differ in a user namespace, so such steps get a separate cache.
     const first = idMap === undefined ? directory : `${directory}-mapped`;
     const own = sharing === 'private' ? acquirePrivateCache(session, first) : { directory: first };
     session.cache.useDirectory(own.directory, `cached mount ${target} with id ${JSON.stringify(id)}`);
     await session.locks.run(`make ${own.directory}`, async () => {
-      if (!existsSync(own.directory)) await makeCacheDirectory(context, options, own.directory, idMap);
+      if (!existsSync(own.directory)) await makeCacheDirectory(session, options, own.directory, { image, idMap });
     });
     return { ...own, mount: { type: 'bind', source: own.directory, target, readOnly: flagOf(options, 'ro') } };
   };
   return { input: text, open, ...(sharing === 'locked' ? { lock: `mount ${directory}` } : {}) };
+}
+
+function setsAccess(options: MountOptions): boolean {
+  return ['uid', 'gid', 'mode'].some((name) => options.has(name));
 }
 
 /** A private cache serves one step at a time. A concurrent step gets the next free one. */
@@ -155,20 +169,18 @@ function acquirePrivateCache(
 
 /** Renamed into place last, so an existing directory is always fully seeded from `from`. */
 async function makeCacheDirectory(
-  { session, sources, stage }: MountContext,
+  session: Session,
   options: MountOptions,
   directory: string,
-  idMap: IdMap | undefined,
+  { image, idMap }: Pick<WantedRoot, 'image' | 'idMap'>,
 ): Promise<void> {
   const fresh = scratchDirectory(session);
-  const from = options.get('from');
-  if (from !== undefined) {
-    const image = await imageFrom(session, sources, stage, from);
+  if (image !== undefined) {
     const source = options.get('source') ?? '/';
     const { path } = await openRoot(session, { image, source, readOnly: true, idMap });
     await runOrThrow('cp', ['-a', `${realPathInside(path, source)}/.`, fresh]);
   }
-  applyOwnerAndMode(fresh, options, 0o755, idMap);
+  if (image === undefined || setsAccess(options)) applyOwnerAndMode(fresh, options, 0o755, idMap);
   mkdirSync(dirname(directory), { recursive: true });
   renameSync(fresh, directory);
 }
