@@ -6,7 +6,7 @@ import type { RootDriver } from './drivers/driver.ts';
 import { importImage } from './archive/import.ts';
 import { receiveArchive } from './archive/incoming.ts';
 import { loadImages } from './archive/load.ts';
-import { saveImages } from './archive/save.ts';
+import { saveImages, wantedImages } from './archive/save.ts';
 import { sendArchive } from './archive/stream.ts';
 import { blobTransfers } from './blob-transfer.ts';
 import { commitContainer, containerChanges, requireRoot } from './commit.ts';
@@ -193,7 +193,16 @@ function transfers(
   store: StoreContext,
 ): Pick<
   ImageStore,
-  'pull' | 'push' | 'checkLogin' | 'search' | 'listVersions' | 'describeRemote' | 'save' | 'load' | 'import'
+  | 'pull'
+  | 'push'
+  | 'checkLogin'
+  | 'search'
+  | 'listVersions'
+  | 'describeRemote'
+  | 'save'
+  | 'imagesToSave'
+  | 'load'
+  | 'import'
 > {
   return {
     pull: (reference, options = {}) => collectingOnFailure(store, () => pullImage(store, reference, options)),
@@ -202,6 +211,7 @@ function transfers(
     search: (term, options = {}) => searchRepositories(store, term, options),
     listVersions: (reference, options = {}) => listVersions(store, reference, options),
     describeRemote: (reference, options = {}) => describeRemote(store, reference, options),
+    imagesToSave: (references) => [...wantedImages(store, references).keys()],
     save: (references, output) => saveImages(store, references, output),
     load: (input, { platform } = {}) => collectingOnFailure(store, () => loadImages(store, input, platform)),
     import: (input, options = {}) => collectingOnFailure(store, () => importImage(store, input, options)),

@@ -345,6 +345,8 @@ export interface ImageStore {
   listVersions(repository: string, options?: TransferOptions): Promise<readonly string[]>;
   /** Describes a remote image without pulling it. */
   describeRemote(reference: string, options?: DescribeOptions): Promise<RemoteImage>;
+  /** The images that `save` would write: a name without a tag stands for all of its tags. Throws `notFound`. */
+  imagesToSave(references: readonly string[]): readonly Image[];
   /** Writes one archive that both `docker load` and OCI tools read, ends the stream, and resolves to the manifests' digests. */
   save(references: readonly string[], output: NodeJS.WritableStream): Promise<readonly string[]>;
   /** Loads a Docker or OCI archive, plain or compressed, and returns the names or IDs of its images. */

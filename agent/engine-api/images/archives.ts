@@ -35,7 +35,7 @@ export async function load(context: ApiContext, exchange: Exchange): Promise<voi
 }
 
 export async function save(context: ApiContext, exchange: Exchange, names: readonly string[]): Promise<void> {
-  for (const name of names) context.images.inspect(name);
+  const images = context.images.imagesToSave(names);
   await exchange.pipeFrom((archive) => context.images.save(names, archive), 'application/x-tar');
-  for (const name of names) emitImage(context, 'save', context.images.inspect(name));
+  for (const image of images) emitImage(context, 'save', image);
 }

@@ -40,7 +40,7 @@ export async function saveImages(
 }
 
 /** A name without tag stands for all tags of that repository, as in Docker. */
-function wantedImages(store: StoreContext, references: readonly string[]): Map<Image, string[]> {
+export function wantedImages(store: StoreContext, references: readonly string[]): Map<Image, string[]> {
   const wanted = new Map<Image, string[]>();
   const want = (image: Image, tags: readonly string[]): void => {
     wanted.set(image, [...new Set([...(wanted.get(image) ?? []), ...tags])]);
