@@ -97,11 +97,14 @@ export class Execs {
     const streams = await runExec(this.#context, session);
     streams.stdin.end();
     try {
-      const output = collectOutput(streams, maxBytes);
+      const chunks: Buffer[] = [];
+      const output = collectOutput(streams, maxBytes, chunks);
       if (await settlesWithin(this.#context.clock, Promise.all([output, session.ended]), timeoutMs))
         return { exitCode: await session.ended, output: (await output) || session.snapshot.error };
       if (session.snapshot.pid > 0) signalProcess(session.snapshot.pid, 'SIGKILL');
-      return { exitCode: -1, output: `exceeded timeout (${timeoutMs / 1000}s)` };
+      // The output may never end, because a child of the killed process can keep the pipe open.
+      const printed = chunks.length === 0 ? '' : `: ${Buffer.concat(chunks).toString()}`;
+      return { exitCode: -1, output: `exceeded timeout (${timeoutMs / 1000}s)${printed}` };
     } finally {
       streams.close();
     }
