@@ -1,6 +1,6 @@
 import { join, normalize } from 'node:path';
 import { discardVolumes, commitVolumes, nameVolumes, inheritedVolumes } from './anonymous-volumes.ts';
-import { commandOf, writeSecretFiles } from './bundle.ts';
+import { writeSecretFiles } from './bundle.ts';
 import { parseSize } from '../../proto/base/size.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Image, RootOptions } from '../image/types.ts';
@@ -29,7 +29,9 @@ export async function createContainer(context: Context, request: ContainerConfig
   const merged = withUserNamespace(completed, context.userNamespace);
   const limits = possibleLimits(merged.limits ?? {}, context.facts);
   const config = { taskId: '', ...merged, limits, log: context.logs.settle(merged.log ?? {}) };
-  const [path = '', ...args] = commandOf({ ...config, init: false }, undefined);
+  // An empty word is accepted until the start: such a container serves to copy files out of an image that has no command.
+  const [path, ...args] = [...(config.entrypoint ?? []), ...(config.command ?? [])];
+  if (path === undefined) throw new AppError('invalid', 'no command specified');
   const id = newContainerId();
   const name = request.name === '' ? makeName((taken) => context.containers.isClaimed(taken)) : request.name;
   const entry = new ContainerEntry({
