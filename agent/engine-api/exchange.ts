@@ -64,6 +64,11 @@ export class Exchange {
     return this.#responder.hasBegun();
   }
 
+  /** Whether the client is `tsctl`, which sends this Host header. */
+  get isOwnClient(): boolean {
+    return this.headers.host === 'tallship';
+  }
+
   /** A part of the path, such as `id`. */
   parameter(name: string): string {
     return this.parameters[name] ?? '';

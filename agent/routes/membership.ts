@@ -136,13 +136,9 @@ async function join(exchange: Exchange, parts: MembershipParts): Promise<void> {
   exchange.send(200);
 }
 
-/** `tsctl` sends this Host header. Other clients get Docker's error messages and status codes, which they may parse. */
-function isOwnClient({ headers }: Exchange): boolean {
-  return headers.host === 'tallship';
-}
-
+/** Clients other than `tsctl` get Docker's error messages and status codes, which they may parse. */
 function refuseMember(exchange: Exchange, { member }: Membership): void {
-  if (member === undefined || isOwnClient(exchange)) return;
+  if (member === undefined || exchange.isOwnClient) return;
   throw new AppError(
     'unavailable',
     'This node is already part of a swarm. Use "docker swarm leave" to leave this swarm and join another one.',
@@ -150,7 +146,7 @@ function refuseMember(exchange: Exchange, { member }: Membership): void {
 }
 
 function refuseLeaving(exchange: Exchange, { member, refusal }: Membership): void {
-  if (isOwnClient(exchange) || refusal !== undefined) return;
+  if (exchange.isOwnClient || refusal !== undefined) return;
   if (member === undefined) throw new AppError('unavailable', 'This node is not part of a swarm');
   if (member.role !== 'manager' || exchange.flag('force')) return;
   const risk =

@@ -12,14 +12,29 @@ import type { ContainerEntry } from './container-entry.ts';
 export interface FileView extends AsyncDisposable {
   /** The container's `/`. Use it only with `openInside`, because the tree may contain hostile symlinks. */
   readonly root: string;
+  /** Directories that stay open until the view is disposed. */
+  readonly held: Disposable[];
+  /** The held directory of each subpath mount that has been visited. */
+  readonly subpaths: Map<MountPoint, Descriptor>;
 }
 
 /** A running container's view includes its mounts. A stopped container's layer is mounted until the view is disposed. */
 export async function viewFiles(context: Context, entry: ContainerEntry): Promise<FileView> {
-  if (entry.container.pid > 0)
-    return { root: `/proc/${entry.container.pid}/root`, [Symbol.asyncDispose]: async () => {} };
-  const { path, leave } = await context.images.visitRoot(entry.id);
-  return { root: path, [Symbol.asyncDispose]: leave };
+  const { pid } = entry.container;
+  const { path, leave } =
+    pid > 0 ? { path: `/proc/${pid}/root`, leave: undefined } : await context.images.visitRoot(entry.id);
+  const held: Disposable[] = [];
+  const dispose = async (): Promise<void> => {
+    for (const directory of held.splice(0)) directory[Symbol.dispose]();
+    await leave?.();
+  };
+  return { root: path, held, subpaths: new Map(), [Symbol.asyncDispose]: dispose };
+}
+
+/** Opens a directory without following symlinks out of `root`. Undefined if the path is missing or not a directory. */
+export function openDirectory(root: string, path: string): Descriptor | undefined {
+  const descriptor = findInside(root, path, openFlags.directory);
+  return descriptor === undefined ? undefined : new Descriptor(descriptor);
 }
 
 export interface ResolvedPath {
@@ -40,6 +55,14 @@ export function resolveContainerPath(entry: ContainerEntry, view: FileView, requ
   if (deepest === undefined) return usual;
   const { source, destination } = deepest;
   const rest = inside.slice(destination.length);
+  const mount = entry.container.config.mounts?.[entry.container.mounts.indexOf(deepest)];
+  if ((mount?.type === 'volume' || mount?.type === 'image') && mount.subpath !== undefined) {
+    const directory = view.subpaths.get(deepest) ?? openDirectory(source, mount.subpath);
+    if (directory === undefined) return { root: source, path: join('/', mount.subpath, rest), inside };
+    if (!view.subpaths.has(deepest)) view.held.push(directory);
+    view.subpaths.set(deepest, directory);
+    return { root: directory.path, path: rest || '/', inside };
+  }
   if (statSync(source).isDirectory()) return { root: source, path: rest || '/', inside };
   return { root: dirname(source), path: join('/', basename(source), rest), inside };
 }

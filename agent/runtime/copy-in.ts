@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { AppError } from '../../proto/rpc/error.ts';
 import {
   followPath,
@@ -7,6 +8,7 @@ import {
   resolveContainerPath,
   shownPath,
   viewFiles,
+  type ResolvedPath,
 } from './container-files.ts';
 import type { Context } from './context.ts';
 import type { CopyInOptions } from './port.ts';
@@ -32,17 +34,23 @@ export async function copyIn(
   checkWritable(entry, directory);
   const { user = '' } = entry.container.config;
   const owner = options.copyUidGid === true && user !== '' ? userIn(view.root, user) : undefined;
-  const unpacker = new Unpacker(resolved.root, target, {
+  const resolveWritable = (parent: string): ResolvedPath => {
+    checkWritable(entry, parent);
+    return resolveContainerPath(entry, view, parent);
+  };
+  const unpacker = new Unpacker(resolveWritable, directory, {
     noOverwriteDirNonDir: options.noOverwriteDirNonDir === true,
     owner,
     idMap: idMapOf(entry.container.config),
   });
   const reader = context.readArchive(unpacker);
   try {
-    for await (const chunk of archive) reader.write(chunk);
+    for await (const chunk of archive.iterator({ destroyOnReturn: false })) reader.write(chunk);
     reader.finish();
     unpacker.finish();
   } catch (error) {
+    // Read the rest of the upload, or the client would see a broken pipe instead of the error.
+    await finished(archive.resume()).catch(() => undefined);
     if (error instanceof AppError) throw error;
     throw new AppError('invalid', `the archive ${error instanceof Error ? error.message : 'is corrupt'}`, error);
   } finally {

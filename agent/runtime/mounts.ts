@@ -1,9 +1,10 @@
 import { chownSync, existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { normalize } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { Descriptor, findInside, hostOwner, openFlags, openInside, runOrThrow } from '../host/index.ts';
+import { Descriptor, hostOwner, openFlags, openInside, runOrThrow } from '../host/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { BindMount, ContainerConfig, ImageMount, MountSpec, TmpfsMount, VolumeMount } from './config.ts';
+import { openDirectory } from './container-files.ts';
 import type { MountPoint } from './container.ts';
 import type { Context } from './context.ts';
 import { holdMount } from './held-mounts.ts';
@@ -28,8 +29,7 @@ export async function resolveMounts(
     else {
       const point = await volumePoint(context, mount, mount.source || (names.shift() ?? ''));
       points.push(point);
-      if (mount.noCopy !== true) await copyUp(context, id, point, rootPath);
-      await chownToContainerRoot(context, id, point, idMapOf(config));
+      await populateVolume(context, id, { ...mount, source: point.name }, rootPath, idMapOf(config));
     }
   }
   return points;
@@ -119,35 +119,33 @@ function blankPoint(mount: MountSpec): Omit<MountPoint, 'source'> {
   };
 }
 
-/** Populates an empty volume with the image's files at its target, preserving owners and modes. */
-async function copyUp(context: Context, id: string, point: MountPoint, rootPath: string): Promise<void> {
-  const source = findInside(rootPath, point.destination, openFlags.directory);
-  if (source === undefined) return;
-  // The descriptor names the directory that was checked, whatever symlinks the image has.
-  using directory = new Descriptor(source);
-  const target = await context.volumes.mount(point.name, id);
-  try {
-    if (readdirSync(target).length === 0) await runOrThrow('cp', ['-a', '.', target], { cwd: directory.path });
-  } finally {
-    await context.volumes.release(id);
-  }
-}
-
-/** In a user namespace, a new volume must belong to the container's root. */
-async function chownToContainerRoot(
-  context: Context,
+/**
+ * Fills an empty volume, or its empty subpath, with the image's files at the target, preserving owners and modes. In a user
+ * namespace, a directory that stays empty is given to the container's root.
+ */
+async function populateVolume(
+  { volumes }: Context,
   id: string,
-  point: MountPoint,
+  { source: name, target, subpath = '/', noCopy = false }: VolumeMount,
+  rootPath: string,
   idMap: IdMap | undefined,
 ): Promise<void> {
-  if (idMap === undefined) return;
-  const path = await context.volumes.mount(point.name, id);
-  const owner = statSync(path);
-  if (owner.uid === 0 && readdirSync(path).length === 0) {
+  using source = noCopy ? undefined : openDirectory(rootPath, normalize(target));
+  if (source === undefined && idMap === undefined) return;
+  const volume = await volumes.mount(name, id);
+  try {
+    // A subpath may be a file, or not exist until the container starts.
+    using directory = openDirectory(volume, subpath);
+    if (directory === undefined || readdirSync(directory.path).length > 0) return;
+    const { path } = directory;
+    if (source !== undefined) await runOrThrow('cp', ['-a', '.', path], { cwd: source.path });
+    const owner = statSync(path);
+    if (idMap === undefined || owner.uid !== 0 || readdirSync(path).length > 0) return;
     const { uid, gid } = hostOwner(owner, idMap);
     chownSync(path, uid, gid);
+  } finally {
+    await volumes.release(id);
   }
-  await context.volumes.release(id);
 }
 
 /** Mounts the container's volumes on the host, and returns the user's mounts for the OCI spec. */

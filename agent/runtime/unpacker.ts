@@ -14,14 +14,14 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs';
-import { dirname, join, normalize } from 'node:path';
+import { basename, dirname, join, normalize } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { Descriptor, hostOwner, makeNode, setAttribute, writeFully } from '../host/index.ts';
 import type { IdMap, Owner } from '../host/index.ts';
 import type { TarEntry } from '../image/tar/entry.ts';
 import type { TarSink } from '../image/tar/reader.ts';
 import { holdName, makeDirectories } from './container-files.ts';
-import type { HeldName } from './container-files.ts';
+import type { HeldName, ResolvedPath } from './container-files.ts';
 
 export interface UnpackOptions {
   /** Refuses to replace a directory with a non-directory, or the reverse. */
@@ -37,7 +37,7 @@ export interface UnpackOptions {
  * through its open parent, so that a concurrent symlink swap cannot redirect it.
  */
 export class Unpacker implements TarSink {
-  readonly #root: string;
+  readonly #resolve: (directory: string) => ResolvedPath;
   readonly #target: string;
   readonly #options: UnpackOptions;
   /** Set last, because writing into a directory changes its mtime. */
@@ -45,8 +45,9 @@ export class Unpacker implements TarSink {
   #file = -1;
   #entry: TarEntry | undefined;
 
-  constructor(root: string, target: string, options: UnpackOptions) {
-    this.#root = root;
+  /** `resolve` locates a directory of the container, which may be in another mount than `target`. */
+  constructor(resolve: (directory: string) => ResolvedPath, target: string, options: UnpackOptions) {
+    this.#resolve = resolve;
     this.#target = target;
     this.#options = options;
   }
@@ -55,8 +56,9 @@ export class Unpacker implements TarSink {
     this.#entry = entry;
     const path = this.#pathOf(entry.path);
     if (path === this.#target) return;
-    makeDirectories(this.#root, dirname(path));
-    using held = holdName(this.#root, path);
+    const parent = this.#resolve(dirname(path));
+    makeDirectories(parent.root, parent.path);
+    using held = this.#hold(path);
     this.#make(entry, held);
   }
 
@@ -80,9 +82,14 @@ export class Unpacker implements TarSink {
   /** After the last entry. */
   finish(): void {
     for (const [path, mtime] of this.#directoryTimes) {
-      using held = holdName(this.#root, path);
+      using held = this.#hold(path);
       lutimesSync(held.path, mtime, mtime);
     }
+  }
+
+  #hold(path: string): HeldName {
+    const parent = this.#resolve(dirname(path));
+    return holdName(parent.root, join(parent.path, basename(path)));
   }
 
   #ownerOf(entry: TarEntry): Owner {
@@ -141,7 +148,7 @@ export class Unpacker implements TarSink {
   }
 
   #link(entry: TarEntry, held: HeldName): void {
-    using source = holdName(this.#root, this.#pathOf(entry.linkPath));
+    using source = this.#hold(this.#pathOf(entry.linkPath));
     linkSync(source.path, held.path);
   }
 

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { plainArchive } from '../../image/index.ts';
@@ -16,7 +17,9 @@ export function archiveRoutes(context: ApiContext): Routes {
     },
     'GET /containers/{id}/archive': async (_, exchange) => {
       const [id, path] = [exchange.parameter('id'), pathOf(exchange)];
-      const { stat, archive } = await runtime.copyOut(id, path);
+      // tsctl renames the first component of each entry, so it needs `./bin` where Docker's clients need `/bin`.
+      const source = exchange.isOwnClient && join('/', path) === '/' ? '/.' : path;
+      const { stat, archive } = await runtime.copyOut(id, source);
       events.emitContainer(runtime.get(id), 'archive-path', { path });
       await exchange.pipe(archive, 'application/x-tar', statHeader(stat));
     },

@@ -59,7 +59,7 @@ export async function copyFiles(
   if (from === '-' && containers.length > 1)
     throw new AppError('invalid', 'standard input can be copied to only one replica; choose it with --index');
   for (const { engine, id: container } of containers) {
-    if (source !== undefined) return copyOut(context, engine, { ...source, container }, to);
+    if (source !== undefined) return copyOut(context, engine, { ...source, container }, to, flags);
     await copyIn(context, engine, from, { ...remote, container }, flags);
   }
 }
@@ -81,6 +81,8 @@ interface PathStat {
   readonly name: string;
   /** Go's mode bits: the highest one marks directories. */
   readonly mode: number;
+  /** The absolute path that a symbolic link leads to; empty for other files. */
+  readonly linkTarget: string;
 }
 
 const goDirectoryBit = 2 ** 31;
@@ -95,8 +97,17 @@ function parseStat(header: string | string[] | undefined): PathStat {
 }
 
 /** Like `cp -r`: copies into an existing directory, or else under the new name. A source that ends with `/.` means its contents. */
-async function copyOut({ io }: Context, engine: Engine, { container, path }: ContainerPath, to: string): Promise<void> {
-  const archive = await engine.stream('GET', `/containers/${container}/archive`, { query: { path } });
+async function copyOut(
+  { io }: Context,
+  engine: Engine,
+  { container, path }: ContainerPath,
+  to: string,
+  { followLink = false }: CopyFlags,
+): Promise<void> {
+  const linkTarget = followLink ? (await statInContainer(engine, { container, path }))?.linkTarget : '';
+  const archive = await engine.stream('GET', `/containers/${container}/archive`, {
+    query: { path: linkTarget || path },
+  });
   if (to === '-') {
     await pipeline(archive, io.stdout, { end: false });
     return;
@@ -109,7 +120,8 @@ async function copyOut({ io }: Context, engine: Engine, { container, path }: Con
   if (isDirectory(stat) && existsSync(target) && !intoDirectory) {
     throw new AppError('invalid', `cannot overwrite file ${to} with a directory`);
   }
-  if (intoDirectory && !path.endsWith('/.')) await unpackFiles(archive, target);
+  if (intoDirectory && !path.endsWith('/.'))
+    await unpackFiles(archive, target, linkTarget ? basename(path) : undefined);
   else await unpackFiles(archive, dirname(target), basename(target));
 }
 
@@ -131,7 +143,7 @@ async function copyIn(
   }
   const source = resolve(io.cwd, from);
   if (!existsSync(source)) throw new AppError('notFound', `no such file or directory: ${from}`);
-  const isContents = from.endsWith('/.');
+  const isContents = basename(from) === '.';
   const target = await statInContainer(engine, to);
   const pack = { directory: dirname(source), names: [basename(source)], followLinks };
   if (target !== undefined && isDirectory(target)) {
