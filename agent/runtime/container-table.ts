@@ -1,3 +1,4 @@
+import { label } from '../../proto/model/labels/table.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { ContainerEntry } from './container-entry.ts';
 
@@ -61,7 +62,7 @@ export class ContainerTable {
   #byComposeName(name: string): ContainerEntry | undefined {
     const named = this.all()
       // A standalone container can inherit the label from an image that was committed from a task.
-      .filter(({ container: { config } }) => config.taskId && config.labels?.['tallship.container-name'] === name)
+      .filter(({ container: { config } }) => config.taskId && config.labels?.[label.containerName.key] === name)
       .toSorted((a, b) => b.container.createdAt.localeCompare(a.container.createdAt));
     return named.find(({ container }) => container.status === 'running') ?? named[0];
   }

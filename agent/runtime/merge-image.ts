@@ -1,3 +1,5 @@
+import { pickLabels } from '../../proto/model/labels/check.ts';
+import { label } from '../../proto/model/labels/table.ts';
 import type { ContainerDefaults, HealthcheckConfig } from '../image/types.ts';
 import type { ContainerConfig, HealthCheck, MountSpec } from './config.ts';
 
@@ -19,7 +21,8 @@ export function mergeImage(config: ContainerConfig, image: ContainerDefaults): C
     command,
     declaredVolumes: [...new Set([...(config.declaredVolumes ?? []), ...Object.keys(image.Volumes ?? {})])],
     env: mergeEnv(image.Env ?? [], config.env ?? []),
-    labels: { ...image.Labels, ...config.labels },
+    // An image that was committed from a task has that task's name.
+    labels: { ...pickLabels(image.Labels ?? {}, (key) => key !== label.containerName.key), ...config.labels },
     mounts: [...(config.mounts ?? []), ...imageVolumes(config.mounts ?? [], image.Volumes ?? {})],
     network: {
       ...(config.network ?? { mode: 'networks' }),

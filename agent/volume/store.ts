@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { problemsOfVolumeAccess } from '../../proto/model/data-access.ts';
+import { checkLabel, errorsOf } from '../../proto/model/labels/check.ts';
+import { label } from '../../proto/model/labels/table.ts';
 import { obstacleToCopies, volumeOptionsOf } from '../../proto/model/replication-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { fsyncPath, makeDiskFile } from '../host/index.ts';
@@ -82,7 +83,7 @@ class LocalVolumes implements VolumeStore {
       );
     }
     checkOptions(request.driverOptions);
-    const [problem] = problemsOfVolumeAccess(request.labels);
+    const [problem] = errorsOf(checkLabel(label.access, request.labels));
     if (problem !== undefined) throw new AppError('invalid', problem);
     const name = request.name === '' ? randomBytes(32).toString('hex') : request.name;
     checkName(name);

@@ -4,6 +4,7 @@ import { hasBandwidthLimit, problemsOfLimitedNetwork } from '../../proto/model/b
 import { isEqual, isJob, optionsOf, problemsOfService, type Network, type Service } from '../../proto/model/index.ts';
 import { autoscaleLabel, clampReplicas } from '../../proto/model/autoscale.ts';
 import { isScaling, manualScaleProblem, withReplicas } from '../../proto/model/kept-scale.ts';
+import { label } from '../../proto/model/labels/table.ts';
 import { problemsOfAutoscale } from '../../proto/model/validate-autoscale.ts';
 import { dockerHub, registryOf } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/index.ts';
@@ -11,7 +12,7 @@ import { declareReplicas, problemsOfSchedule, rollbackTarget, scaleService } fro
 import { clusterVersion, type Transaction } from '../store/index.ts';
 import { followProjectData, keepProjectData } from '../volumes/index.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
-import { problemsOfReloadLabel, reloadTasks } from './reload-tasks.ts';
+import { reloadTasks } from './reload-tasks.ts';
 import type { References } from './references.ts';
 
 /** Drivers whose containers cannot be reached from the outside by ports of the host. */
@@ -20,7 +21,7 @@ const unpublishable = ['macvlan', 'host', 'none'];
 /** The spec as it is stored: names of networks, secrets and configs have become ids. Throws `invalid` if validation fails. */
 function prepare(spec: ServiceSpec, references: References): ServiceSpec {
   const user = `service ${spec.name}`;
-  refuse([...problemsOfService(spec), ...problemsOfReloadLabel(spec), ...missingReferences(spec, references, user)]);
+  refuse([...problemsOfService(spec), ...missingReferences(spec, references, user)]);
   const found = spec.task.networks.map((change) => references.resolve('NETWORK', change.network, user));
   refuse(problemsOfNetworks(spec, found));
   const networks = spec.task.networks.map((change, at) => ({ ...change, network: found[at]?.id ?? change.network }));
@@ -88,7 +89,8 @@ function withinAutoscale(tx: Transaction, spec: ServiceSpec, before?: ServiceSpe
   refuse(problems.filter((one) => !known.includes(one)).map((one) => `service ${spec.name}: ${one}`));
   const policy = optionsOf(spec).autoscale;
   if (policy === undefined || problems.length > 0) return spec;
-  if (clusterVersion(tx.view) >= 3) return { ...spec, replicas: clampReplicas(spec.replicas, policy) };
+  if (clusterVersion(tx.view) >= label.autoscale.since)
+    return { ...spec, replicas: clampReplicas(spec.replicas, policy) };
   if (before?.labels[autoscaleLabel] !== undefined) return spec;
   throw new AppError('failedPrecondition', `the label ${autoscaleLabel} needs all managers to be upgraded`);
 }

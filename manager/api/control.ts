@@ -19,6 +19,7 @@ import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
 import { deploymentsOf, submitDeployment } from './deployments.ts';
 import { intercept } from './intercept.ts';
+import { withRelocatedLabels } from './labels.ts';
 import { ListPages } from './list-pages.ts';
 import { checkChanges, checkDeploy } from './plan-deploy.ts';
 import { present } from './present.ts';
@@ -95,7 +96,7 @@ function objectMethods({ store, raft, openTunnel, leasedRead = () => raft.linear
     async Change({ changes }, context) {
       if (changes.length > changesMax)
         throw new AppError('invalid', `too many changes in one request: ${changes.length} (limit ${changesMax})`);
-      const requests = changes.map(parseChange);
+      const requests = changes.map((change) => parseChange(withRelocatedLabels(store.view(), change)));
       const warnings = await checkChanges({ store, raft, openTunnel }, requests);
       let changed: Changed[] = [];
       await store.update((tx) => {

@@ -15,6 +15,7 @@ import { planChanges } from './change.ts';
 import { requireUpgraded } from './feature-gate.ts';
 import { checkHosts, definesVolume } from './host-conflicts.ts';
 import { checkIngressHosts } from './ingress-hosts.ts';
+import { checkChangedLabels } from './labels.ts';
 import { lostPolicyWarnings, policyWarnings } from './network-policy.ts';
 import { parseChange, type AnyObjectChange } from './object-change.ts';
 import { rehearse, rehearseChanges } from './rehearse.ts';
@@ -48,7 +49,9 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
     extra: stored.filter((name) => !known.has(name)),
     ...(stored.length === 0 && { emptyStack: stack }),
   });
+  const labels = checkChangedLabels(before, transactions.flat());
   const problems = [
+    ...labels.errors,
     ...allocationProblems(before, after),
     ...capacityProblems(before, after),
     ...findDuplicateRoutes(before, writtenServices(before, after)),
@@ -66,6 +69,7 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
   const storedOf = (name: string): ServiceSpec | undefined => before.byName('SERVICE', name)?.spec;
   return [
     ...new Set([...hosts.warnings, ...ingress.warnings]),
+    ...labels.warnings,
     ...left.warnings,
     ...lostPolicyWarnings(before, desired.services),
     ...policyWarnings(after, desired.services, desired.inactiveServices),
@@ -92,8 +96,14 @@ export async function checkChanges(options: CheckOptions, changes: readonly AnyO
   const written = changes.flatMap((change) => specAfter(before, change) ?? []);
   // Removing a service by its name is no rename.
   const left = leftBehind(before, written, { pruned: written.length === 0 ? [] : removed });
-  refuseAll(left.errors.map(invalid));
-  const warnings = [...left.warnings, ...lostPolicyWarnings(before, written), ...policyWarnings(before, written)];
+  const labels = checkChangedLabels(before, changes);
+  refuseAll([...labels.errors, ...left.errors].map(invalid));
+  const warnings = [
+    ...labels.warnings,
+    ...left.warnings,
+    ...lostPolicyWarnings(before, written),
+    ...policyWarnings(before, written),
+  ];
   if (!changes.some((change) => mayClaim(before, change))) return warnings;
   const after = rehearse(before, [(tx) => planChanges(tx, changes, options.raft.status())]);
   const specs = writtenServices(before, after).flatMap(({ spec, removing }) => (removing ? [] : spec));

@@ -3,11 +3,9 @@ import type { FileReference } from '../../proto/gen/tallship/v1/FileReference.ts
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isOlderThan } from '../../proto/model/format.ts';
 import { isEqual, isFinal, isJob, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
+import { label, readLabel } from '../../proto/model/labels/table.ts';
 import type { Transaction } from '../store/index.ts';
 import { baseName, dataKinds, filesField, versionNumber, type Data } from './data-versions.ts';
-
-/** A service label: the signal that reloads its secrets and configs, or `none` to always replace its tasks. */
-const reloadLabel = 'tallship.reload-signal';
 
 type Replacement = readonly [before: Data, after: Data];
 
@@ -16,11 +14,6 @@ export function problemsOfSignal(signal: string): string[] {
   const [known] = Object.entries(constants.signals).find(([key, value]) => key === name || `${value}` === signal) ?? [];
   if (signal === 'none' || (known !== undefined && known !== 'SIGKILL' && known !== 'SIGSTOP')) return [];
   return [`invalid reload signal ${JSON.stringify(signal)}: use one that a process can handle, such as HUP, or none`];
-}
-
-export function problemsOfReloadLabel({ name, labels }: ServiceSpec): string[] {
-  const problems = problemsOfSignal(labels[reloadLabel] ?? 'none');
-  return problems.map((problem) => `service ${name}, label ${reloadLabel}: ${problem}`);
 }
 
 /**
@@ -39,7 +32,7 @@ export function reloadTasks(tx: Transaction, service: Service, spec: ServiceSpec
     // A completed task with an outdated spec would run again.
     if (isFinal(task.status.state) && task.status.state !== 'COMPLETE') continue;
     const replacements = replacementsOf(tx, task, spec);
-    const signal = spec.labels[reloadLabel] ?? requested ?? signalOfVersions(replacements);
+    const signal = readLabel(spec.labels, label.reloadSignal) ?? requested ?? signalOfVersions(replacements);
     if (replacements.length === 0 || signal === 'none' || outdated.some(({ id }) => id === task.nodeId)) continue;
     const next = { ...task.spec, container: { ...task.spec.container, secrets, configs } };
     if (!isUpToDate({ ...task, spec: next }, { ...service, spec, specVersion })) continue;

@@ -3,6 +3,7 @@ import type { ComposeIdentity } from '../../proto/gen/tallship/v1/ComposeIdentit
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
 import { isGlobal, optionsOf, type Endpoint, type Service, type Task } from '../../proto/model/index.ts';
+import { label } from '../../proto/model/labels/table.ts';
 import type { View } from '../store/index.ts';
 import { Feed } from './feed.ts';
 import { isServing, isStarting } from './readiness.ts';
@@ -201,7 +202,7 @@ function composeIdentityOf({ spec, options }: Service, networkId: string): Compo
   const global = isGlobal(spec.mode);
   const isSingle = (global || spec.replicas <= 1) && !options.oneOff;
   return {
-    containerName: isSingle ? (labels['tallship.container-name'] ?? numberedNameOf(spec.name, labels, 1)) : '',
+    containerName: isSingle ? (labels[label.containerName.key] ?? numberedNameOf(spec.name, labels, 1)) : '',
     global,
     staticIpv4: attachment?.ipv4 ?? '',
     staticIpv6: attachment?.ipv6 ?? '',

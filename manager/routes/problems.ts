@@ -1,24 +1,22 @@
 /** Pure. Why a service cannot have its domains, or the ports that domains need. */
 import type { IngressSpec } from '../../proto/gen/tallship/v1/IngressSpec.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { domainLabel, domainPortLabel, isDomainLabel, parseDomainLabels } from '../../proto/model/domain-labels.ts';
+import { domainLabel, domainPortLabel } from '../../proto/model/domain-labels.ts';
 import { formatRoute } from '../../proto/model/domain-name.ts';
 import { isJob, lackingPlacement, optionsOf, type Node, type Service } from '../../proto/model/index.ts';
 import { ingressPortsOf, isIngressNode } from '../../proto/model/ingress-settings.ts';
+import { label } from '../../proto/model/labels/table.ts';
 import { activeRoutes, declaredPorts, ownerOf, portOfSpec } from '../../proto/model/routes.ts';
 import { problemsOfCanary } from '../../proto/model/validate-canary.ts';
 
 /** What is wrong whatever other services do. `drivers` are those of the service's networks. */
 export function problemsOfDomain(spec: ServiceSpec, drivers: readonly string[]): string[] {
-  // An earlier `tsctl stack run` copies the service's labels.
-  if (optionsOf(spec).oneOff) return [];
-  const { options, problems } = parseDomainLabels(spec.labels);
-  const misplaced = Object.keys(spec.task.container.labels)
-    .filter(isDomainLabel)
-    .map((key) => `${key} has no effect as a container label; use deploy.labels or --label`);
-  if (options === undefined || problems.length > 0) return [...problems, ...misplaced];
+  const { domain } = optionsOf(spec);
+  if (domain === undefined) return [];
+  if (domain.stripPrefix && domain.routes.every(({ path }) => path === ''))
+    return [`label ${label.stripPrefix.key} needs a domain with a path, such as example.org/api`];
   if (isJob(spec.mode)) return [`a job cannot have the label ${domainLabel}, because it does not keep running`];
-  return [...misplaced, ...problemsOfNetwork(spec, drivers), ...problemsOfPort(spec), ...problemsOfCanary(spec)];
+  return [...problemsOfNetwork(spec, drivers), ...problemsOfPort(spec), ...problemsOfCanary(spec)];
 }
 
 function problemsOfNetwork({ task }: ServiceSpec, drivers: readonly string[]): string[] {

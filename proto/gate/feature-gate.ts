@@ -1,11 +1,10 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
-import { domainLabel } from '../model/domain-labels.ts';
 import { parseEncryptedOption } from '../model/encryption.ts';
 import { isOlderThan, versionOf } from '../model/format.ts';
+import { findLabel, type Holder } from '../model/labels/table.ts';
+import type { Labels } from '../model/labels/types.ts';
 import type { Node, Task } from '../model/objects.ts';
 import { isFenced } from '../model/outage.ts';
-import { allowFromLabel, allowToLabel } from '../model/policy-labels.ts';
-import { pickVolumeLabels } from '../model/replication-options.ts';
 import type { ServiceName } from '../rpc/protocol.ts';
 import { featuresOf, markOf, type Feature } from './marks.ts';
 
@@ -41,15 +40,24 @@ export function featuresOfChange({ object, ...change }: ChangeInput): Feature[] 
   const features = featuresOf('Change', { ...change, object: Object.fromEntries(specs) });
   const isCreated = change.action !== 'UPDATE' && change.action !== 'DELETE';
   // Labels and driver options have no mark.
-  const mounts = change.action === 'DELETE' ? [] : (object?.service?.spec?.task?.container?.mounts ?? []);
-  const labels = mounts.flatMap(({ volumeLabels }) => Object.keys(pickVolumeLabels(volumeLabels ?? {})));
-  if (change.action !== 'DELETE')
-    labels.push(
-      ...[domainLabel, allowFromLabel, allowToLabel].filter((key) => key in (object?.service?.spec?.labels ?? {})),
-    );
-  features.push(...labels.map((name) => ({ name, version: 3 })));
+  const spec = change.action === 'DELETE' ? undefined : object?.service?.spec;
+  const container = spec?.task?.container;
+  for (const { volumeLabels } of container?.mounts ?? [])
+    features.push(...featuresOfLabels('volume', volumeLabels ?? {}));
+  features.push(...featuresOfLabels('service', { ...container?.labels, ...spec?.labels }));
   const isEncrypted = isCreated && parseEncryptedOption(object?.network?.spec?.driverOptions) === true;
   return isEncrypted ? [{ name: 'encrypted networks', version: 2 }, ...features] : features;
+}
+
+export function featuresOfLabels(holder: Holder, labels: Labels): Feature[] {
+  return Object.entries(labels).flatMap(([key, text]) => {
+    const known = findLabel(holder, key);
+    const value = known?.wasExact ? known.type.parse(text.trim(), () => undefined, labels) : undefined;
+    const plain = typeof value === 'boolean' ? String(value) : text.trim().toLowerCase();
+    if (value !== undefined && text !== plain)
+      return { name: `${key} spelt ${JSON.stringify(text)}, not "${plain}"`, version: 4 };
+    return known?.gate === undefined ? [] : { name: key, version: known.since };
+  });
 }
 
 /**
@@ -63,8 +71,8 @@ export function upgradeRefusal(
 ): string | undefined {
   const features = featuresOfChange(change);
   const newest = (some: readonly Feature[]): number => Math.max(...new Set(some.map(({ version }) => version)));
-  // Other nodes serve the domain of an older worker's task.
-  const [onManagers, onWorkers] = [newest(features), newest(features.filter(({ name }) => name !== domainLabel))];
+  const onManagers = newest(features);
+  const onWorkers = newest(features.filter(({ name }) => findLabel('service', name)?.gate !== 'managers'));
   const outdated = nodes.filter((node) =>
     isManager(node) ? isOlderThan(node, onManagers) : isOlderThan(node, onWorkers) && isAffected(node),
   );

@@ -1,4 +1,5 @@
 import type { AttachmentResults } from '../gen/tallship/v1/AttachmentResults.ts';
+import { label, readLabel } from './labels/table.ts';
 import type { Endpoint, Network, Node, Service } from './objects.ts';
 import { optionsOf } from './service-options.ts';
 import { stackLabel } from './stack.ts';
@@ -10,13 +11,13 @@ export type Attached = Omit<AttachmentResults, 'sequence'>;
 const dockerStackLabel = 'com.docker.stack.image';
 
 /** `false` closes a project's network to standalone containers. The spec cannot tell `attachable: false` from an absent key. */
-export const attachableLabel = 'tallship.attachable';
+export const attachableLabel = label.attachable.key;
 
 /** Marks an overlay that extends the hosts' bridge networks of the same name: their containers join it too. */
-export const extendsBridgeLabel = 'tallship.extends-bridge';
+export const extendsBridgeLabel = label.extendsBridge.key;
 
 export function extendsBridge({ labels }: { readonly labels: Readonly<Record<string, string>> }): boolean {
-  return labels[extendsBridgeLabel] === 'true';
+  return readLabel(labels, label.extendsBridge) === true;
 }
 
 /** Why standalone containers may not join the network, if so. As in Compose, they may join the networks of a project. */
@@ -29,7 +30,7 @@ export function attachRefusal({ spec }: Network, users: readonly Service[]): str
   const isOfProject =
     users.some((service) => optionsOf(service).compose) ||
     (isInStack && users.every((service) => !(dockerStackLabel in service.spec.labels)));
-  if (isOfProject && labels[attachableLabel] !== 'false') return undefined;
+  if (isOfProject && readLabel(labels, label.attachable)) return undefined;
   const advice = isInStack
     ? 'set `attachable: true` on it in the Compose file and deploy again'
     : 'remove it, and create it again with --attachable';

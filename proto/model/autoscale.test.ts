@@ -3,11 +3,14 @@ import { test } from 'node:test';
 import type { ServiceSpecInput } from '../gen/tallship/v1/ServiceSpec.ts';
 import { decode, encode } from '../rpc/index.ts';
 import { autoscaleLabel, fullUsageOf, parseAutoscale } from './autoscale.ts';
+import { checkLabels, errorsOf } from './labels/check.ts';
 import { problemsOfAutoscale } from './validate-autoscale.ts';
 
 const specOf = (input: ServiceSpecInput) => decode('ServiceSpec', encode('ServiceSpec', input));
-const problemsOf = (text: string, input: ServiceSpecInput = {}): string =>
-  problemsOfAutoscale(specOf({ ...input, labels: { [autoscaleLabel]: text, ...input.labels } })).join('\n');
+function problemsOf(text: string, input: ServiceSpecInput = {}): string {
+  const spec = specOf({ ...input, labels: { [autoscaleLabel]: text, ...input.labels } });
+  return [...errorsOf(checkLabels('service', spec.labels)), ...problemsOfAutoscale(spec)].join('\n');
+}
 
 test('the label sets the range, the targets and the window', () => {
   const none = { cpuPercent: 0, memoryPercent: 0, requestsPerSecond: 0, windowMs: 300_000 };
@@ -58,10 +61,9 @@ test('a service that could not follow the label is refused', () => {
     problemsOf('max=4,cpu=150', { task: { limits: { nanoCpus: 1e9 }, reservations: { nanoCpus: 5e8 } } }),
     '',
   );
-  assert.match(problemsOf(cpu, { labels: { 'talship.autoscale': cpu } }), /unknown label talship\.autoscale/);
-  assert.match(problemsOf(cpu, { labels: { 'tallship.autoscaling': cpu } }), /unknown label tallship\.autoscaling/);
+  assert.match(problemsOf(cpu, { labels: { 'talship.autoscale': cpu } }), /unknown label "talship\.autoscale/);
+  assert.match(problemsOf(cpu, { labels: { 'tallship.autoscaling': cpu } }), /unknown label "tallship\.autoscaling/);
   assert.match(problemsOf(cpu, { labels: { 'tallship.autoscale.min': '2' } }), /unknown label/);
-  assert.match(problemsOf(cpu, { task: { container: { labels: { [autoscaleLabel]: cpu } } } }), /container label/);
   assert.equal(problemsOf(cpu, { mode: 'REPLICATED_JOB', labels: { 'tallship.one-off': 'shop' } }), '');
 });
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { backupLabelsOf } from './backup-labels.ts';
+import { checkLabels, errorsOf } from './labels/check.ts';
 
 test('a dump is a JSON array of arguments, or a shell command whose pipeline fails as a whole', () => {
   const commandOf = (text: string): readonly string[] => backupLabelsOf({ 'tallship.backup.dump': text }).dump ?? [];
@@ -13,14 +14,14 @@ test('a dump is a JSON array of arguments, or a shell command whose pipeline fai
 
 test('bad labels are named', () => {
   for (const [name, value, problem] of [
-    ['', 'no', /must be "true" or "false"/],
-    ['.dump', 'pg_dump', /must be set together/],
+    ['', 'never', /must be "true" or "false"/],
+    ['.dump', 'pg_dump', /needs the label tallship.backup.restore/],
     ['.restore', '["psql", 1]', /JSON array/],
-    ['.freeze-timeout', '11m', /at most 10m/],
-    ['.dump-timeout', 'soon', /at most 48h/],
+    ['.freeze-timeout', '11m', /to 10m/],
+    ['.dump-timeout', 'soon', /to 48h/],
     ['.dumb', 'x', /unknown label/],
   ] as const)
-    assert.match(backupLabelsOf({ [`tallship.backup${name}`]: value }).problems.join(), problem);
-  const { problems, freezeTimeoutMs } = backupLabelsOf({ 'tallship.backup.freeze-timeout': '1m' });
-  assert.deepEqual([problems, freezeTimeoutMs], [[], 60_000]);
+    assert.match(errorsOf(checkLabels('service', { [`tallship.backup${name}`]: value })).join(), problem);
+  const labels = { 'tallship.backup.freeze-timeout': '1m' };
+  assert.deepEqual([checkLabels('service', labels), backupLabelsOf(labels).freezeTimeoutMs], [[], 60_000]);
 });

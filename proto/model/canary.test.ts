@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { canaryLabel, parseCanary, problemsOfCanaryLabels, serverWeights } from './canary.ts';
+import { canaryLabel, parseCanary, serverWeights } from './canary.ts';
+import { checkLabels, errorsOf } from './labels/check.ts';
 
 const durationLabel = `${canaryLabel}.duration`;
 
@@ -15,10 +16,19 @@ test('a canary lasts five minutes unless a label says otherwise', () => {
 
 test('invalid canary labels are named with what is allowed', () => {
   for (const share of ['10', '0%', '51%', '0.1', '2.5%', 'true', ''])
-    assert.match(problemsOfCanaryLabels({ [canaryLabel]: share }).join(), /must be a share from "1%" to "50%"/);
+    assert.match(
+      errorsOf(checkLabels('service', { [canaryLabel]: share })).join(),
+      /must be a share from "1%" to "50%"/,
+    );
   for (const duration of ['5', '9s', '25h', 'soon'])
-    assert.match(problemsOfCanaryLabels({ [canaryLabel]: '5%', [durationLabel]: duration }).join(), /"10s" to "24h"/);
-  assert.match(problemsOfCanaryLabels({ [durationLabel]: '1m' }).join(), /needs the label tallship.domain.canary/);
+    assert.match(
+      errorsOf(checkLabels('service', { [canaryLabel]: '5%', [durationLabel]: duration })).join(),
+      /10s to 24h/,
+    );
+  assert.match(
+    errorsOf(checkLabels('service', { [durationLabel]: '1m' })).join(),
+    /needs the label tallship.domain.canary/,
+  );
 });
 
 test('canaries get their share of the weight with any number of replicas', () => {

@@ -1,44 +1,20 @@
 /** A canary release: its labels, and how the requests are divided. The orchestrator runs and judges it. */
-import { nanosecondsPerMs, parseDuration } from '../base/duration.ts';
 import type { CanaryPolicy } from '../gen/tallship/v1/CanaryPolicy.ts';
 import type { CanaryStatus } from '../gen/tallship/v1/CanaryStatus.ts';
 import type { RequestCounts } from '../gen/tallship/v1/RequestCounts.ts';
 import type { Task } from '../gen/tallship/v1/Task.ts';
+import { label, readLabel } from './labels/table.ts';
+import type { Labels } from './labels/types.ts';
 
-type Labels = Readonly<Record<string, string>>;
+export const canaryLabel = label.canary.key;
 
-export const canaryLabel = 'tallship.domain.canary';
-const durationLabel = `${canaryLabel}.duration`;
-export const canaryLabels = [canaryLabel, durationLabel];
-
-const percentMax = 50;
-/** Nodes report every 5 seconds, so a shorter canary would end before it was measured. */
-const durationMs = { min: 10_000, default: 300_000, max: 24 * 3600_000 };
 /** HAProxy's limit. */
 const weightMax = 256;
 
 /** Undefined without a valid share. */
 export function parseCanary(labels: Labels): CanaryPolicy | undefined {
-  const percent = Number(/^(\d{1,2}) ?%$/.exec(labels[canaryLabel]?.trim() ?? '')?.[1]);
-  if (!(percent >= 1 && percent <= percentMax)) return undefined;
-  return { percent, durationMs: durationOf(labels) ?? durationMs.default };
-}
-
-function durationOf(labels: Labels): number | undefined {
-  const ms = Math.round((parseDuration(labels[durationLabel]?.trim() ?? '') ?? NaN) / nanosecondsPerMs);
-  return ms >= durationMs.min && ms <= durationMs.max ? ms : undefined;
-}
-
-export function problemsOfCanaryLabels(labels: Labels): string[] {
-  const { [canaryLabel]: share, [durationLabel]: duration } = labels;
-  const problems: string[] = [];
-  if (share !== undefined && parseCanary(labels) === undefined)
-    problems.push(`label ${canaryLabel} must be a share from "1%" to "${percentMax}%", not ${JSON.stringify(share)}`);
-  if (duration === undefined) return problems;
-  if (share === undefined) problems.push(`label ${durationLabel} needs the label ${canaryLabel}`);
-  else if (durationOf(labels) === undefined)
-    problems.push(`label ${durationLabel} must be a duration from "10s" to "24h", not ${JSON.stringify(duration)}`);
-  return problems;
+  const percent = readLabel(labels, label.canary);
+  return percent === undefined ? undefined : { percent, durationMs: readLabel(labels, label.canaryDuration) };
 }
 
 const outcomes = {

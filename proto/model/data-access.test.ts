@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ServiceSpecInput } from '../gen/tallship/v1/ServiceSpec.ts';
-import { decode, encode } from '../rpc/index.ts';
-import { accessOfMount, areRivals, problemsOfAccess, writersOf, type Writer } from './data-access.ts';
+import { accessOfMount, areRivals, writersOf, type Writer } from './data-access.ts';
 import { serverOf } from './database-servers.ts';
+import { checkLabels, errorsOf } from './labels/check.ts';
 
 test('a server is recognized by its image or its command, and its tools are not', () => {
   const cases: [image: string, argv: string[], found: string | undefined][] = [
@@ -76,12 +75,11 @@ test('the label of a service names mounts by source or target', () => {
   assert.equal(accessOfMount({}, ['uploads']), undefined);
 });
 
-test('a misspelled or misplaced label is refused', () => {
-  const problems = (spec: ServiceSpecInput): string =>
-    problemsOfAccess(decode('ServiceSpec', encode('ServiceSpec', spec))).join();
-  const labels = { 'tallship.access': 'single' };
-  assert.match(problems({ labels }), /invalid tallship.access "single"; use single-writer or shared/);
-  assert.match(problems({ task: { container: { mounts: [{ volumeLabels: labels }] } } }), /"single" on a volume/);
-  assert.match(problems({ task: { container: { labels } } }), /no effect as a container label/);
-  assert.equal(problems({ labels: { 'tallship.access': '/data=shared' } }), '');
+test('a misspelled value is refused', () => {
+  for (const holder of ['service', 'volume'] as const)
+    assert.match(
+      errorsOf(checkLabels(holder, { 'tallship.access': 'single' })).join(),
+      /"single-writer" or "shared".*not "single"/,
+    );
+  assert.deepEqual(checkLabels('service', { 'tallship.access': '/data=shared' }), []);
 });

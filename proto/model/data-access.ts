@@ -1,56 +1,28 @@
 /** The label that overrides database detection, and the rule for which writers exclude each other. */
-import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from './content.ts';
 import { normalizeSource } from './data-source.ts';
 import { isDatabasePath, programOf, serverOf, type Process } from './database-servers.ts';
+import { label, readLabel } from './labels/table.ts';
+import type { Labels } from './labels/types.ts';
 
-/** On a volume: an `Access`. On a service: one for all its mounts, or a comma-separated list of `<source or target>=<access>`. */
-export const accessLabel = 'tallship.access';
+export const accessLabel = label.access.key;
 
 export type Access = 'single-writer' | 'shared';
 
-type Labels = Readonly<Record<string, string>>;
-
 export function parseAccess(value: string | undefined): Access | undefined {
-  return value === 'single-writer' || value === 'shared' ? value : undefined;
+  return accessOf({ [accessLabel]: value ?? '' });
 }
 
 /** For the labels of a volume. */
 export function accessOf(labels: Labels): Access | undefined {
-  return parseAccess(labels[accessLabel]);
+  return readLabel(labels, label.access);
 }
 
 /** What the labels of a service declare for a mount, which goes by any of `names`. */
 export function accessOfMount(labels: Labels, names: readonly string[]): Access | undefined {
-  const entries = entriesOf(labels);
+  const entries = readLabel(labels, label.mountAccess) ?? [];
   const own = names.map(normalizeSource);
-  return (entries.find(({ name }) => own.includes(name)) ?? entries.find(({ name }) => name === ''))?.access;
-}
-
-function entriesOf(labels: Labels): { name: string; access: Access | undefined }[] {
-  return (labels[accessLabel]?.split(',') ?? []).map((entry) => {
-    const at = entry.lastIndexOf('=');
-    const name = normalizeSource(entry.slice(0, Math.max(at, 0)).trim());
-    return { name, access: parseAccess(entry.slice(at + 1).trim()) };
-  });
-}
-
-export function problemsOfVolumeAccess(labels: Labels): string[] {
-  const value = labels[accessLabel];
-  if (value === undefined || parseAccess(value) !== undefined) return [];
-  return [`invalid ${accessLabel} "${value}" on a volume; use single-writer or shared`];
-}
-
-export function problemsOfAccess({ labels, task: { container } }: ServiceSpec): string[] {
-  if (accessLabel in container.labels) {
-    return [`${accessLabel} has no effect as a container label; put it on the volume, or use deploy.labels`];
-  }
-  if (entriesOf(labels).some(({ access }) => access === undefined)) {
-    return [
-      `invalid ${accessLabel} "${labels[accessLabel]}"; use single-writer or shared, or a list such as /data=shared`,
-    ];
-  }
-  return container.mounts.flatMap(({ volumeLabels }) => problemsOfVolumeAccess(volumeLabels));
+  return (entries.find(({ name }) => own.includes(name)) ?? entries.find(({ name }) => name === ''))?.value;
 }
 
 export interface WritableMount {
@@ -114,8 +86,8 @@ function excludes(declared: Writer, other: Writer): boolean {
 
 /** How to tell the cluster that several writers are intended. */
 export function sharingAdvice({ source, target }: WritableMount): string {
-  const label = source.startsWith('/')
+  const setting = source.startsWith('/')
     ? `the service ${accessLabel}=${target}=shared`
     : `the volume ${accessLabel}=shared`;
-  return `if several writers are safe, label ${label}`;
+  return `if several writers are safe, label ${setting}`;
 }

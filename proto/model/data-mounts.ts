@@ -3,8 +3,9 @@ import type { Mount } from '../gen/tallship/v1/Mount.ts';
 import { accessOf, accessOfMount, type WritableMount } from './data-access.ts';
 import { isBindSource, normalizeSource } from './data-source.ts';
 import { isDockerSocket } from './docker-socket.ts';
+import { label, readLabel } from './labels/table.ts';
 import type { Service, Task } from './objects.ts';
-import { disposableLabel, optionsOf } from './service-options.ts';
+import { optionsOf } from './service-options.ts';
 
 export * from './data-source.ts';
 
@@ -41,7 +42,7 @@ export function isHostPath(path: string): boolean {
 
 /** For the labels of a volume. */
 export function isDisposable(labels: Readonly<Record<string, string>>): boolean {
-  return labels[disposableLabel] === 'true';
+  return readLabel(labels, label.disposable);
 }
 
 /** The mounts that tie a task to a node, one per source. */

@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseDomainLabels } from './domain-labels.ts';
+import { domainOptionsOf } from './domain-labels.ts';
 import { formatRoute } from './domain-name.ts';
 import { hostLabel } from './host-ties.ts';
+import { checkLabels, errorsOf } from './labels/check.ts';
 import { matchRoute } from './routes.ts';
 
+const parseDomainLabels = (labels: Record<string, string>) => ({
+  options: domainOptionsOf(labels),
+  problems: errorsOf(checkLabels('service', labels)),
+});
 const parse = (domain: string, more: Record<string, string> = {}) =>
   parseDomainLabels({ 'tallship.domain': domain, ...more });
 
@@ -65,14 +70,14 @@ test('misspelt keys and invalid options are refused, and other labels are left a
   }))
     assert.deepEqual(parseDomainLabels({ [key]: 'x' }).problems, [`unknown label "${key}"; did you mean ${meant}?`]);
   assert.deepEqual(
-    parseDomainLabels({ 'tallship.backup': '', [hostLabel]: 'node2', domain: '', 'my.domain': '' }).problems,
+    parseDomainLabels({ 'tallship.backup': 'true', [hostLabel]: 'node2', domain: '', 'my.domain': '' }).problems,
     [],
   );
   assert.match(parseDomainLabels({ 'tallship.domain: a.org': '' }).problems.join(), /write KEY=VALUE/);
   assert.match(parseDomainLabels({ 'tallship.domain.port': '80' }).problems.join(), /needs the label tallship.domain/);
   const strays = { 'tallship.domain.sticky': 'true', 'tallship.domain.port': '80' };
-  assert.match(parseDomainLabels(strays).problems.join(), /^labels tallship.domain.port, tallship.domain.sticky need/);
-  for (const [suffix, value] of Object.entries({ port: '8080:80', https: 'maybe', sticky: '', 'strip-prefix': 'true' }))
+  assert.match(parseDomainLabels(strays).problems.join(), /domain.sticky needs .*domain.port needs/);
+  for (const [suffix, value] of Object.entries({ port: '8080:80', https: 'maybe', sticky: '' }))
     assert.match(parse('a.org', { [`tallship.domain.${suffix}`]: value }).problems.join(), new RegExp(`\\.${suffix} `));
 });
 

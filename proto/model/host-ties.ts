@@ -4,12 +4,13 @@ import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { isBindSource, isHostPath, isNetworkFileSystem, normalizeSource } from './data-mounts.ts';
 import { isDockerSocket } from './docker-socket.ts';
+import { label } from './labels/table.ts';
 import type { Node } from './objects.ts';
 import { isGlobal } from './service-mode.ts';
 import { optionsOf } from './service-options.ts';
 
 /** The hostname or ID of the node that stands for Compose's single host. `stack deploy` sets it, unless the file does. */
-export const hostLabel = 'tallship.host';
+export const hostLabel = label.host.key;
 
 /** A node reports each of its CDI devices as a capability with this prefix. */
 export const cdiCapabilityPrefix = 'cdi:';

@@ -27,7 +27,6 @@ test('a deploy warns only when it reduces a count that no deploy has set', () =>
 });
 
 test('the label is refused with another value, or on a global service', () => {
-  assert.match(problemsOfKeptScale({ ...web(1, 'yes'), mode: 'REPLICATED' }).join(), /must be "true" or "false"/);
   assert.match(problemsOfKeptScale({ ...web(0, 'true'), mode: 'GLOBAL' }).join(), /needs a replicated mode/);
   assert.deepEqual(problemsOfKeptScale({ ...web(1, 'true'), mode: 'REPLICATED' }), []);
 });

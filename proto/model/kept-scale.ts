@@ -4,20 +4,19 @@ import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { autoscaleLabel, clampReplicas, parseAutoscale } from './autoscale.ts';
 import { mountsOf } from './data-mounts.ts';
 import { isEqual } from './equal.ts';
+import { label, readLabel } from './labels/table.ts';
 import type { Service } from './objects.ts';
 
-export const keepScaleLabel = 'tallship.keep-scale';
+export const keepScaleLabel = label.keepScale.key;
 
 type Scale = Pick<ServiceSpec, 'name' | 'labels' | 'replicas'>;
 
 export function keepsScale({ labels }: Scale): boolean {
-  return labels[keepScaleLabel] === 'true' || parseAutoscale(labels).policy !== undefined;
+  return readLabel(labels, label.keepScale) || parseAutoscale(labels).policy !== undefined;
 }
 
 export function problemsOfKeptScale({ labels, mode }: Pick<ServiceSpec, 'labels' | 'mode'>): string[] {
-  const value = labels[keepScaleLabel];
-  if (value === undefined || value === 'false') return [];
-  if (value !== 'true') return [`label ${keepScaleLabel} must be "true" or "false", not ${JSON.stringify(value)}`];
+  if (!readLabel(labels, label.keepScale)) return [];
   return mode === 'GLOBAL' || mode === 'GLOBAL_JOB' ? [`label ${keepScaleLabel} needs a replicated mode`] : [];
 }
 

@@ -1,14 +1,15 @@
 import type { ClusterSpec } from '../gen/tallship/v1/ClusterSpec.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+import { label, readLabel } from './labels/table.ts';
 import type { Task } from './objects.ts';
 import { isGlobal } from './service-mode.ts';
-import { optionsOf, outagePolicies, outagePolicyLabel, type WithOptions } from './service-options.ts';
+import { optionsOf, outagePolicyLabel, type WithOptions } from './service-options.ts';
 import { isFinal } from './task-state.ts';
 
 export { outagePolicyLabel };
 
 /** A task label: the longest lease that any leader has granted to the task. */
-export const leaseLabel = 'tallship.lease-ms';
+export const leaseLabel = label.lease.key;
 
 /** How much faster than a node's clock the leader's may run, as every lease assumes. */
 export const clockRateMax = 1.01;
@@ -24,7 +25,7 @@ export function needsLease(task: Task): boolean {
 
 /** 0 for a task that was never granted a lease. */
 export function leaseMsOf({ labels }: Task): number {
-  return Number(labels[leaseLabel]) || 0;
+  return readLabel(labels, label.lease) ?? 0;
 }
 
 /** Such a task must stay in the store until its agent reports its end or its lease expires. */
@@ -60,12 +61,6 @@ export function problemsOfOutageTimings(spec: ClusterSpec): string[] {
 }
 
 export function problemsOfOutagePolicy(spec: ServiceSpec): string[] {
-  const value = spec.labels[outagePolicyLabel] ?? 'replace';
-  if (!outagePolicies.has(value)) return [`invalid ${outagePolicyLabel} "${value}"; use replace, wait or fence`];
-  if (leaseLabel in spec.labels) return [`label ${leaseLabel} is reserved; use \`tsctl cluster update --fence-lease\``];
-  if (outagePolicyLabel in spec.task.container.labels) {
-    return [`${outagePolicyLabel} has no effect as a container label; use deploy.labels or --outage-policy`];
-  }
   if (!isFenced(spec)) return [];
   if (isGlobal(spec.mode)) return ['outage policy fence does not apply to global services, whose tasks never move'];
   return [spec.update, spec.rollback].some((policy) => policy?.order === 'START_FIRST')

@@ -1,19 +1,18 @@
 /** Why a service's network policy is refused or not in force, and what in it is probably a mistake. */
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { closestWord } from '../base/closest-word.ts';
+import { checkServiceLabels } from './labels/check.ts';
 import type { Node, Task } from './objects.ts';
-import { allowFromLabel, allowToLabel, formatRule, isPolicyLabel, parsePolicyLabels } from './policy-labels.ts';
+import { allowFromLabel, allowToLabel, formatRule, isPolicyLabel, networkPolicyOf } from './policy-labels.ts';
 import { coversPort, policyCapability, policyMissingPrefix, type NetworkPolicy, type PolicyRule } from './policy.ts';
 import { optionsOf, stackOfLabels } from './service-options.ts';
 import { isOnNode } from './task-status.ts';
 
 /** `drivers` are those of the service's networks. */
 export function problemsOfNetworkPolicy({ labels, task }: ServiceSpec, drivers: readonly string[]): string[] {
-  const { policy, problems } = parsePolicyLabels(labels, stackOfLabels(labels));
-  const misplaced = Object.keys(task.container.labels)
-    .filter(isPolicyLabel)
-    .map((key) => `${key} has no effect as a container label; use deploy.labels or --label`);
-  return [...problems, ...misplaced, ...(policy === undefined ? [] : problemsOfPolicyNetworks(task, drivers))];
+  const findings = checkServiceLabels(labels, task.container.labels).filter(({ key }) => isPolicyLabel(key));
+  const ofNetworks = networkPolicyOf(labels) === undefined ? [] : problemsOfPolicyNetworks(task, drivers);
+  return [...findings.map(({ message }) => message), ...ofNetworks];
 }
 
 export function problemsOfPolicyNetworks({ container }: ServiceSpec['task'], drivers: readonly string[]): string[] {

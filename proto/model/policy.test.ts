@@ -1,10 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatRules, isPolicyLabel, parsePolicyLabels } from './policy-labels.ts';
+import { checkLabels, errorsOf } from './labels/check.ts';
+import { formatRules, isPolicyLabel, networkPolicyOf } from './policy-labels.ts';
 import { judgeConnection, nameRules, type PolicyConnection, type PolicyParty } from './policy.ts';
+import { stackLabel } from './stack.ts';
 
 const from = 'tallship.allow-from';
 const to = 'tallship.allow-to';
+
+function parsePolicyLabels(own: Record<string, string>, stack: string | undefined) {
+  const labels = { ...own, ...(stack !== undefined && { [stackLabel]: stack }) };
+  return { policy: networkPolicyOf(labels), problems: errorsOf(checkLabels('service', labels)) };
+}
 
 function rulesOf(text: string, stack: string | undefined) {
   const { policy, problems } = parsePolicyLabels({ [from]: text }, stack);

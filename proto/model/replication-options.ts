@@ -1,22 +1,22 @@
 /** The only place where the labels for a volume's replication and backup are read. */
-import { nanosecondsPerMs, parseDuration } from '../base/duration.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
-import { accessLabel } from './data-access.ts';
 import { isDisposable } from './data-mounts.ts';
-import { disposableLabel } from './service-options.ts';
+import { checkLabels, errorsOf, pickLabels } from './labels/check.ts';
+import { label, readLabel } from './labels/table.ts';
+import type { Labels } from './labels/types.ts';
 
 /** The total number, including the one in use. */
-export const copiesLabel = 'tallship.copies';
-export const intervalLabel = 'tallship.copies.interval';
-export const failoverLabel = 'tallship.failover';
-export const maxAgeLabel = 'tallship.failover.max-age';
-export const backupLabel = 'tallship.backup';
+export const copiesLabel = label.copies.key;
+export const intervalLabel = label.interval.key;
+export const failoverLabel = label.failover.key;
+export const maxAgeLabel = label.maxAge.key;
+export const backupLabel = label.backup.key;
 
 /** The cluster stores these by volume name, so they can change after the volume was created. */
 export const settingLabels: readonly string[] = [copiesLabel, intervalLabel, failoverLabel, maxAgeLabel, backupLabel];
 
-export type Labels = Readonly<Record<string, string>>;
+export type { Labels };
 
 export interface ReplicationOptions {
   /** 1 means no replication. */
@@ -28,45 +28,22 @@ export interface ReplicationOptions {
   readonly backup: boolean;
 }
 
-export const defaultReplicationOptions: ReplicationOptions = {
-  copies: 1,
-  intervalMs: 30_000,
-  failover: 'manual',
-  maxAgeMs: 300_000,
-  backup: true,
-};
-
-/** The owner sends every snapshot to each standby in turn. */
-const copiesMax = 9;
-const durationMs = { min: 1000, max: 7 * 86_400_000 };
-
-function parseCopies(text = ''): number | undefined {
-  return /^[1-9]\d*$/.test(text) && Number(text) <= copiesMax ? Number(text) : undefined;
-}
-
-function parseMs(text = ''): number | undefined {
-  const ms = Math.round((parseDuration(text) ?? 0) / nanosecondsPerMs);
-  return ms >= durationMs.min && ms <= durationMs.max ? ms : undefined;
-}
-
-/** An invalid value counts as absent: it is refused on input, but an earlier release may have stored one. */
 export function volumeOptionsOf(labels: Labels): ReplicationOptions {
-  const defaults = defaultReplicationOptions;
   return {
-    copies: parseCopies(labels[copiesLabel]) ?? defaults.copies,
-    intervalMs: parseMs(labels[intervalLabel]) ?? defaults.intervalMs,
-    failover: labels[failoverLabel] === 'auto' ? 'auto' : 'manual',
-    maxAgeMs: parseMs(labels[maxAgeLabel]) ?? defaults.maxAgeMs,
-    backup: labels[backupLabel] !== 'false',
+    copies: readLabel(labels, label.copies),
+    intervalMs: readLabel(labels, label.interval),
+    failover: readLabel(labels, label.failover),
+    maxAgeMs: readLabel(labels, label.maxAge),
+    backup: readLabel(labels, label.backup),
   };
 }
 
 export function pickVolumeLabels(labels: Labels): Record<string, string> {
-  return Object.fromEntries(Object.entries(labels).filter(([key]) => settingLabels.includes(key)));
+  return pickLabels(labels, (key) => settingLabels.includes(key));
 }
 
 export function withoutSettings(labels: Labels): Record<string, string> {
-  return Object.fromEntries(Object.entries(labels).filter(([key]) => !settingLabels.includes(key)));
+  return pickLabels(labels, (key) => !settingLabels.includes(key));
 }
 
 /** The cluster applies these labels to a volume that is in use, so they are no reason to replace a task. */
@@ -78,34 +55,6 @@ export function withoutVolumeSettings(spec: TaskSpec): TaskSpec {
   return { ...spec, container: { ...spec.container, mounts } };
 }
 
-const duration = {
-  accepts: (text: string): boolean => parseMs(text) !== undefined,
-  advice: 'a duration from 1s to 168h, such as 30s or 5m',
-};
-const valueRules = new Map([
-  [
-    copiesLabel,
-    {
-      accepts: (text: string) => parseCopies(text) !== undefined,
-      advice: `the total number of copies, from 1 to ${copiesMax}`,
-    },
-  ],
-  [intervalLabel, duration],
-  [failoverLabel, { accepts: (text: string) => ['manual', 'auto'].includes(text), advice: 'manual or auto' }],
-  [maxAgeLabel, duration],
-  [backupLabel, { accepts: (text: string) => ['true', 'false'].includes(text), advice: 'true or false' }],
-]);
-const knownLabels = [...settingLabels, accessLabel, disposableLabel];
-
-function problemsOfLabel([key, value]: [string, string]): string[] {
-  const rule = valueRules.get(key);
-  if (rule?.accepts(value) === false) return [`invalid ${key} ${JSON.stringify(value)}; use ${rule.advice}`];
-  // A misspelled label would leave the data unprotected without a sign.
-  const isOurs = /^\s*tal+ship[._-]/i.test(key);
-  if (!isOurs || knownLabels.includes(key)) return [];
-  return [`unknown volume label ${JSON.stringify(key)}; the labels are ${knownLabels.join(', ')}`];
-}
-
 export interface VolumeDefinition {
   readonly driver?: string;
   readonly options?: Labels;
@@ -113,7 +62,8 @@ export interface VolumeDefinition {
 
 /** What is wrong with a volume's labels, apart from the services that mount it. */
 export function problemsOfVolumeLabels(labels: Labels, definition: VolumeDefinition = {}): string[] {
-  const problems = Object.entries(labels).flatMap(problemsOfLabel);
+  const problems = errorsOf(checkLabels('volume', labels));
+  if (label.keptFrom.key in labels) problems.push(`label ${label.keptFrom.key} is reserved for Tallship`);
   if (problems.length > 0) return problems;
   const { copies, failover, intervalMs, maxAgeMs } = volumeOptionsOf(labels);
   const obstacle = copies > 1 ? obstacleToCopies(labels, definition) : undefined;
@@ -134,16 +84,12 @@ export function obstacleToCopies(labels: Labels, { driver = '', options = {} }: 
   return options['size'] ? 'a volume with a size, which is a file system of its own' : undefined;
 }
 
-export function problemsOfMountLabels({ labels, task: { container } }: ServiceSpec): string[] {
-  const misplaced = [copiesLabel, intervalLabel, failoverLabel, maxAgeLabel]
-    .filter((key) => key in labels || key in container.labels)
-    .map((key) => `${key} has no effect on a service or container; put it on the volume`);
-  const ofMounts = container.mounts.flatMap(({ source, target, volumeLabels, volumeDriver, volumeOptions }) => {
-    const problems = problemsOfVolumeLabels(volumeLabels, { driver: volumeDriver, options: volumeOptions });
+export function problemsOfMountLabels({ task: { container } }: ServiceSpec): string[] {
+  return container.mounts.flatMap(({ source, target, volumeLabels, volumeDriver, volumeOptions }) => {
     const [setting] = Object.keys(pickVolumeLabels(volumeLabels));
     if (source === '' && setting !== undefined)
       return [`${setting} needs a named volume, but the one at ${target} is anonymous`];
+    const problems = problemsOfVolumeLabels(volumeLabels, { driver: volumeDriver, options: volumeOptions });
     return problems.map((problem) => `volume ${source || target}: ${problem}`);
   });
-  return [...misplaced, ...ofMounts];
 }

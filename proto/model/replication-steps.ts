@@ -2,12 +2,13 @@
  * What the leader asks of agents to replicate volumes. Every step can be repeated, and a crash at any point loses nothing. A step
  * that fails throws a sentence for the user; what the leader must decide on, it learns from `inspect`.
  */
+import { label } from './labels/table.ts';
 import type { StepProtocol } from './steps.ts';
 
 export const replicationProtocol: StepProtocol<ReplicationStep, ReplicationReply> = { address: 'replication.v1' };
 
 /** On a volume that holds what was replaced or has diverged: the name that it had. No prune deletes such a volume. */
-export const keptLabel = 'tallship.kept-from';
+export const keptLabel = label.keptFrom.key;
 
 /** A node remembers the highest generation that it has seen of each volume, and refuses a step with a lower one. */
 export interface VolumeGeneration {

@@ -1,31 +1,21 @@
 /** The only place where the labels that set a service's options are read. The store keeps the result in services and tasks. */
-import type { OutagePolicy } from '../gen/tallship/v1/OutagePolicy.ts';
 import type { ServiceOptions } from '../gen/tallship/v1/ServiceOptions.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
-import { parseAutoscale } from './autoscale.ts';
-import { normalizeSource } from './data-source.ts';
-import { domainLabel, parseDomainLabels } from './domain-labels.ts';
+import { domainOptionsOf } from './domain-labels.ts';
+import { label, readLabel } from './labels/table.ts';
 import type { Task } from './objects.ts';
-import { allowFromLabel, allowToLabel, parsePolicyLabels } from './policy-labels.ts';
-import { stackLabel } from './stack.ts';
+import { networkPolicyOf } from './policy-labels.ts';
 
-export const outagePolicyLabel = 'tallship.outage-policy';
-/** When a job runs: as in crontab(5), optionally with seconds first, and with a prefix such as `CRON_TZ=Europe/Berlin`. */
-export const scheduleLabel = 'tallship.schedule';
-/** On a volume: `true`. On a service: `true`, or a comma-separated list of mount sources or targets. */
-export const disposableLabel = 'tallship.disposable';
-/** `compose`, which `tsctl stack deploy` sets, or `swarm`, the default elsewhere. */
-export const behaviorLabel = 'tallship.behavior';
+export { stackOfLabels } from './labels/table.ts';
+
+export const outagePolicyLabel = label.outagePolicy.key;
+export const scheduleLabel = label.schedule.key;
+export const disposableLabel = label.disposable.key;
+export const behaviorLabel = label.behavior.key;
 /** The stack for which `stack run` made a job. The job is no part of that stack's plans or revisions. */
-export const oneOffLabel = 'tallship.one-off';
+export const oneOffLabel = label.oneOff.key;
 /** The service that such a job was made from. */
-export const oneOffServiceLabel = `${oneOffLabel}.service`;
-
-export const outagePolicies: ReadonlyMap<string, OutagePolicy> = new Map([
-  ['replace', 'OUTAGE_REPLACE'],
-  ['wait', 'OUTAGE_WAIT'],
-  ['fence', 'OUTAGE_FENCE'],
-]);
+export const oneOffServiceLabel = label.oneOffService.key;
 
 export const defaultOptions: ServiceOptions = {
   outagePolicy: 'OUTAGE_REPLACE',
@@ -46,23 +36,23 @@ export function optionsOf(object: WithOptions): ServiceOptions {
 
 /** Undefined if no option is set. The API refuses invalid values; a release that ignored a label may have stored one. */
 export function parseOptions(labels: Task['labels']): ServiceOptions | undefined {
-  const { [outagePolicyLabel]: policy, [scheduleLabel]: cron, [disposableLabel]: disposable } = labels;
-  const compose = labels[behaviorLabel] === 'compose';
+  const { [outagePolicyLabel]: policy, [disposableLabel]: disposable } = labels;
+  const cron = readLabel(labels, label.schedule);
+  const compose = readLabel(labels, label.behavior) === 'compose';
   const oneOff = oneOffLabel in labels;
-  const domain = domainLabel in labels && !oneOff ? parseDomainLabels(labels).options : undefined;
-  const hasRules = allowFromLabel in labels || allowToLabel in labels;
-  const networkPolicy = hasRules ? parsePolicyLabels(labels, stackOfLabels(labels)).policy : undefined;
-  const autoscale = oneOff ? undefined : parseAutoscale(labels).policy;
+  const domain = oneOff ? undefined : domainOptionsOf(labels);
+  const networkPolicy = networkPolicyOf(labels);
+  const autoscale = oneOff ? undefined : readLabel(labels, label.autoscale);
   if ((autoscale ?? networkPolicy ?? policy ?? cron ?? disposable ?? domain) === undefined && !compose && !oneOff)
     return undefined;
   const oneOffService = oneOff ? labels[oneOffServiceLabel] : undefined;
   const [, timezone = 'UTC', pattern = cron] = /^CRON_TZ=(\S+)\s+(.+)$/.exec(cron ?? '') ?? [];
-  const mounts = disposable === 'true' ? [] : (disposable?.split(',') ?? []);
+  const mounts = readLabel(labels, label.disposableMounts);
   return {
-    outagePolicy: outagePolicies.get(policy ?? '') ?? 'OUTAGE_REPLACE',
+    outagePolicy: readLabel(labels, label.outagePolicy),
     ...(pattern !== undefined && { schedule: { pattern, timezone } }),
-    disposable: disposable === 'true',
-    disposableMounts: mounts.map((item) => normalizeSource(item.trim())),
+    disposable: mounts === true,
+    disposableMounts: typeof mounts === 'boolean' ? [] : mounts,
     compose,
     oneOff,
     ...(domain && { domain }),
@@ -70,16 +60,4 @@ export function parseOptions(labels: Task['labels']): ServiceOptions | undefined
     ...(networkPolicy && { policy: networkPolicy }),
     ...(oneOffService !== undefined && { oneOffService }),
   };
-}
-
-/** The stack of a service or a one-off job. */
-export function stackOfLabels(labels: Task['labels']): string | undefined {
-  return labels[stackLabel] ?? labels[oneOffLabel];
-}
-
-export function problemsOfBehavior({ labels }: Pick<ServiceSpec, 'labels'>): string[] {
-  const value = labels[behaviorLabel] ?? 'swarm';
-  return value === 'compose' || value === 'swarm'
-    ? []
-    : [`label ${behaviorLabel} must be "compose" or "swarm", not ${JSON.stringify(value)}`];
 }

@@ -2,11 +2,12 @@ import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
 import { extendsBridge, isStandalone } from './attachable.ts';
 import { isEqual } from './index.ts';
+import { label } from './labels/table.ts';
 import type { Endpoint, Network, Service } from './objects.ts';
 import { stackLabel } from './stack.ts';
 
 /** Marks a network that passed from the stack that created it to another user, whose file may give it other options. */
-export const inheritedLabel = 'tallship.inherited';
+export const inheritedLabel = label.inherited.key;
 
 /** Whether a network that someone else has created since the stack's plan was made serves as the one that the stack would create. */
 export function canShare(existing: Network | undefined, stack: string, wanted: NetworkSpec): boolean {

@@ -5,7 +5,9 @@ import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
 import { formatBitRate } from './bandwidth.ts';
 import { deployedReplicas } from './kept-scale.ts';
-import { behaviorLabel } from './service-options.ts';
+import { isServiceLabel, pickLabels } from './labels/check.ts';
+import { isJob } from './service-mode.ts';
+import { behaviorLabel, scheduleLabel } from './service-options.ts';
 import { imageLabel } from './stack.ts';
 import { withoutVolumeSettings } from './replication-options.ts';
 
@@ -73,10 +75,18 @@ function keepData(wanted: DataSpec, stored: DataSpec): DataSpec {
 function preserveDeployedFields(wanted: ServiceSpec, stored: ServiceSpec): ServiceSpec {
   const before = stored.task;
   const forceUpdate = Math.max(wanted.task.forceUpdate, before.forceUpdate);
-  const task = { ...keepExactImage(wanted.task, before), forceUpdate };
+  const { container, ...rest } = keepExactImage(wanted.task, before);
+  // Earlier releases left some of the service's labels on the container, and removing them there would restart the tasks.
+  const old = before.container.labels;
+  const left = pickLabels(old, (key) => isServiceLabel(key) && old[key] === wanted.labels[key]);
+  const task = { ...rest, container: { ...container, labels: { ...container.labels, ...left } }, forceUpdate };
   const spec = { ...wanted, replicas: deployedReplicas(wanted, stored), task };
-  // A service from an earlier release switches to Compose's behavior with its next change. The label alone would rerun a job.
-  const { [behaviorLabel]: _behavior, ...labels } = spec.labels;
+  // Any change reruns a job that has no schedule, so such a job gets those labels only with its next real change.
+  const wouldRerun = isJob(spec.mode) && !(scheduleLabel in spec.labels);
+  const isDeferred = (key: string): boolean => wouldRerun && key in left;
+  const labels = { ...pickLabels(spec.labels, (key) => !isDeferred(key)), ...pickLabels(stored.labels, isDeferred) };
+  // Likewise, a service from an earlier release switches to Compose's behavior with its next change.
+  if (!(behaviorLabel in stored.labels)) delete labels[behaviorLabel];
   return isEqual({ ...spec, labels }, stored) ? stored : spec;
 }
 

@@ -1,25 +1,14 @@
 import type { AutoscalePolicy } from '../gen/tallship/v1/AutoscalePolicy.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
-import { autoscaleLabel, fullUsageOf, isAutoscaleLabel, parseAutoscale, tolerance } from './autoscale.ts';
+import { autoscaleLabel, fullUsageOf, tolerance } from './autoscale.ts';
 import { domainLabel } from './domain-labels.ts';
 import { isJob } from './service-mode.ts';
 import { optionsOf } from './service-options.ts';
 
 /** What the spec alone shows. Whether a service has pinned data depends on the nodes too. */
 export function problemsOfAutoscale(spec: ServiceSpec): string[] {
-  // `stack run` copies the service's labels.
-  if (optionsOf(spec).oneOff) return [];
-  const { policy, problems } = parseAutoscale(spec.labels);
-  return [
-    ...problems,
-    ...Object.keys(spec.labels)
-      .filter((key) => isAutoscaleLabel(key) && key !== autoscaleLabel)
-      .map((key) => `unknown label ${key}; write ${autoscaleLabel}: "min=2,max=10,cpu=60"`),
-    ...Object.keys(spec.task.container.labels)
-      .filter(isAutoscaleLabel)
-      .map((key) => `${key} has no effect as a container label; use deploy.labels or --label`),
-    ...(policy === undefined ? [] : obstaclesOf(spec, policy)).map((one) => `label ${autoscaleLabel}: ${one}`),
-  ];
+  const policy = optionsOf(spec).autoscale;
+  return (policy === undefined ? [] : obstaclesOf(spec, policy)).map((one) => `label ${autoscaleLabel}: ${one}`);
 }
 
 function obstaclesOf(spec: ServiceSpec, policy: AutoscalePolicy): string[] {

@@ -5,14 +5,9 @@ import { hasBandwidthLimit, problemsOfBandwidth } from './bandwidth.ts';
 import { parseConstraint } from './constraint.ts';
 import { parseAddress } from './cidr.ts';
 import { problemsOfGenericResources } from './generic-resources.ts';
-import { problemsOfAccess } from './data-access.ts';
 import { problemsOfOutagePolicy } from './outage.ts';
-import { problemsOfMountLabels } from './replication-options.ts';
 import { isGlobal } from './service-mode.ts';
 import { problemsOfContainer } from './validate-container.ts';
-import { problemsOfKeptScale } from './kept-scale.ts';
-import { problemsOfBehavior } from './service-options.ts';
-import { backupLabelsOf } from './backup-labels.ts';
 import { problemsOfLabels, problemsOfName, repeated } from './validate-name.ts';
 import { problemsOfPorts } from './validate-ports.ts';
 
@@ -26,9 +21,6 @@ export function problemsOfService(spec: ServiceSpec): string[] {
   return [
     ...problemsOfName('service', spec.name),
     ...problemsOfLabels(spec.labels),
-    ...backupLabelsOf(spec.labels).problems,
-    ...problemsOfKeptScale(spec),
-    ...problemsOfBehavior(spec),
     ...problemsOfContainer(spec.task.container),
     ...problemsOfPorts(spec),
     ...(spec.replicas > replicasMax ? [`${spec.replicas} replicas exceed the limit of ${replicasMax}`] : []),
@@ -41,8 +33,6 @@ export function problemsOfService(spec: ServiceSpec): string[] {
     ...problemsOfAddresses(spec),
     ...problemsOfSharing(spec),
     ...problemsOfOutagePolicy(spec),
-    ...problemsOfAccess(spec),
-    ...problemsOfMountLabels(spec),
     ...problemsOfPolicy('update', spec.update),
     ...(spec.rollback === undefined ? [] : problemsOfPolicy('rollback', spec.rollback)),
   ];

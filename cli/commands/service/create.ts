@@ -1,6 +1,7 @@
 import { Command, Option } from 'commander';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, serviceModes, type Service } from '../../../proto/model/index.ts';
+import { relocateLabels } from '../../../proto/model/labels/check.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { objectOfKind } from '../../client/object-of-kind.ts';
@@ -99,6 +100,9 @@ export function createCommand(context: Context): Command {
     spec.task.container.args = args;
     applyFlags(spec, flagsOn('create'), self);
     spec.task.container.image = image;
+    // The defaults below depend on the service's labels. The leader refuses a conflict.
+    const moved = relocateLabels(spec.labels, spec.task.container.labels);
+    if (moved.conflicts.length === 0) [spec.labels, spec.task.container.labels] = [moved.service, moved.container];
     await pinTask(context, spec.task, flags);
     const unordered = (['update', 'rollback'] as const).filter(
       (name) => self.getOptionValue(`${name}Order`) === undefined,

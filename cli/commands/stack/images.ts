@@ -2,6 +2,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
 import { imageContentOf } from '../../../proto/model/content.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { label } from '../../../proto/model/labels/table.ts';
 import { registryOf } from '../../../proto/model/registry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { buildOrder, type ServiceBuild } from '../../compose/build-order.ts';
@@ -26,7 +27,7 @@ export interface ImageFlags extends PinFlags, ResolveFlags {
 }
 
 /** Marks an image from `compose build --build-arg`. The value is its name, because derived images inherit the label. */
-export const buildArgsLabel = 'tallship.built-with-args';
+export const buildArgsLabel = label.builtWithArgs.key;
 
 export interface ImageRequest {
   readonly project: Project;

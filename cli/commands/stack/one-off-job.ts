@@ -1,6 +1,7 @@
 import { newId } from '../../../proto/base/id.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { compareTaskStates, isFinal, type Service, type Task } from '../../../proto/model/index.ts';
+import { label } from '../../../proto/model/labels/table.ts';
 import { keepalivePeriodMs, keepaliveTunnelPrefix } from '../../../proto/model/one-off.ts';
 import { oneOffLabel } from '../../../proto/model/service-options.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
@@ -16,7 +17,7 @@ import type { Context } from '../../context.ts';
 import { attachContainer, exitCodeOf, notStarted, startFailureCode } from '../container/run.ts';
 
 /** Tells a client's own job from that of another client, after a lost response. */
-const requestLabel = 'tallship.request-id';
+const requestLabel = label.requestId.key;
 
 /** How long the job may wait for a node, or for its data to be free. */
 const blockedMsMax = 20_000;

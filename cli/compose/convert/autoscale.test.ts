@@ -20,7 +20,7 @@ test('mistakes are reported with the file', () => {
     ['deploy: {labels: {tallship.autoscale: max=4,cpu=60,min=2}}', /YAML reads cpu=60 as a label; put quotes/],
     ['deploy: {labels: [tallship.autoscale=max=4,cpu=60,min=2]}', /put quotes/],
     [`labels: {${label}}, deploy: {labels: {tallship.autoscale: "max=5,cpu=60"}}`, /has another value/],
-    [`environment: {${label}}`, /scales nothing here/],
+    [`environment: {${label}}`, /has no effect here/],
   ] as const)
     assert.match(JSON.stringify(load(keys)), expected);
 });

@@ -2,6 +2,7 @@ import { decodeText } from '../../../proto/base/text.ts';
 import type { ContainerSpecInput } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { HealthCheckInput } from '../../../proto/gen/tallship/v1/HealthCheck.ts';
 import type { Ulimit } from '../../../proto/gen/tallship/v1/Ulimit.ts';
+import { label } from '../../../proto/model/labels/table.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import type { Fields } from '../fields.ts';
 import { resolvePath } from '../paths.ts';
@@ -61,7 +62,7 @@ function labelsOf(service: Fields, key: string, conversion: Conversion): Record<
   const isRenamed = serviceName(key, conversion) !== `${conversion.stack}_${key}`;
   return {
     ...service.pairs('labels'),
-    ...(containerName ? { 'tallship.container-name': containerName } : {}),
+    ...(containerName ? { [label.containerName.key]: containerName } : {}),
     ...(isRenamed ? { 'com.docker.compose.service': key } : {}),
     [stackLabel]: conversion.stack,
   };

@@ -5,20 +5,18 @@ import { Fields } from '../fields.ts';
 import type { Conversion, ProjectService } from '../project.ts';
 import type { SourcePosition, Table } from '../tree.ts';
 import { convertAttachments } from './attachments.ts';
-import { convertAutoscale } from './autoscale.ts';
 import { convertBuild } from './build.ts';
 import { convertCommands } from './commands.ts';
 import { convertContainer } from './container.ts';
 import { convertDeployment } from './deploy.ts';
 import { convertDevices } from './devices.ts';
-import { convertDomain } from './domain.ts';
 import { convertReferences, type DataDefinitions } from './files.ts';
 import { convertImage } from './image.ts';
+import { convertLabels } from './labels.ts';
 import { convertMounts, type Volumes } from './mounts.ts';
 import { serviceName } from './names.ts';
 import type { NetworkDefinitions } from './networks.ts';
 import { convertExposed, convertPorts } from './ports.ts';
-import { convertPolicy } from './policy.ts';
 import { convertRelations, type ServiceNames } from './relations.ts';
 
 /** The top-level sections of the file, by the names that services use. */
@@ -60,12 +58,7 @@ export function convertService(
     configs: convertReferences(fields, 'config', sections.configs, conversion),
   };
   const { attachments, canPublish } = convertAttachments(fields, { key, ...relations }, sections.networks, conversion);
-  const routed = convertDomain(
-    fields,
-    { service: deployment.labels, container: container.labels ?? {} },
-    conversion.warn,
-  );
-  const labels = convertPolicy(fields, convertAutoscale(fields, routed, conversion.warn), conversion);
+  const labels = convertLabels(fields, deployment.labels, container.labels ?? {}, conversion);
   const spec = {
     name: serviceName(key, conversion),
     labels: { [behaviorLabel]: 'compose', ...labels.service, [stackLabel]: conversion.stack },

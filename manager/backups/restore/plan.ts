@@ -2,7 +2,7 @@
 import type { DumpMount } from '../../../proto/gen/tallship/v1/DumpMount.ts';
 import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { parseCommand } from '../../../proto/model/backup-labels.ts';
+import { parseCommand } from '../../../proto/model/labels/types.ts';
 import { isSaved, type BackupItem, type BackupRun, type BackupSource } from '../../../proto/model/backups.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import { describeSource, isBindSource, mountsOf, normalizeSource, type Node } from '../../../proto/model/index.ts';

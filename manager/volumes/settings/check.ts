@@ -2,6 +2,7 @@
 import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
 import { versionOf } from '../../../proto/model/format.ts';
 import { isGlobal, mountsOf, optionsOf, type VolumeUser } from '../../../proto/model/index.ts';
+import { checkLabels } from '../../../proto/model/labels/check.ts';
 import {
   copiesLabel,
   failoverLabel,
@@ -41,7 +42,7 @@ export function checkSettings(name: string, context: CheckContext): Findings {
   const labels = context.labelsOf(name);
   const { copies, failover } = volumeOptionsOf(labels);
   const errors = problemsOfVolumeLabels(labels);
-  const warnings: string[] = [];
+  const warnings = checkLabels('volume', labels).flatMap(({ message, isWarning }) => (isWarning ? message : []));
   if (errors.length === 0 && copies > 1) {
     const uses = context.users.flatMap((user) =>
       namedMountsOf(user, context.view).flatMap(([source, mount]) => (source === name ? { user, mount } : [])),

@@ -1,4 +1,5 @@
 /** The two ways in which a user changes a volume's labels: through the mounts of services, and with `volume update`. */
+import { featuresOfLabels } from '../../../proto/gate/feature-gate.ts';
 import type { UpdateVolumeRequest } from '../../../proto/gen/tallship/v1/UpdateVolumeRequest.ts';
 import { isEqual, type Service, type VolumeUser } from '../../../proto/model/index.ts';
 import { problemsOfVolumeLabels, settingLabels, type Labels } from '../../../proto/model/replication-options.ts';
@@ -107,6 +108,8 @@ export function updateVolumeLabels(tx: Transaction, { name, addLabels, removeLab
       `cannot change the label ${JSON.stringify(fixed)}; only these can change: ${settingLabels.join(', ')}`,
     );
   if (clusterVersion(view) < 3) throw new AppError('failedPrecondition', tooOld);
+  const newer = featuresOfLabels('volume', addLabels).find(({ version }) => version > clusterVersion(view));
+  if (newer !== undefined) throw new AppError('failedPrecondition', `${newer.name}, needs all managers to be upgraded`);
   const before = storedSettings(view, name);
   const kept = Object.entries(before.labels).filter(([key]) => !removeLabels.includes(key));
   const labels = { ...Object.fromEntries(kept), ...addLabels };

@@ -85,9 +85,9 @@ describe('domains', { concurrency: 4 }, () => {
       [`ports: ['8080:80'], ${labelled}`]: /^0 .*is the published port 8080; the container's is 80/s,
       'deploy: { labels: { tallship.domain: c.test, d.test } }': /^0 .*YAML reads d.test as a label/s,
       'labels: [tallship.domain=c.test, d.test/api]': /^0 .*YAML reads d.test\/api as a label/s,
-      'environment: [tallship.domain=c.test]': /^0 .*web.environment: tallship.domain routes nothing here/s,
-      'annotations: { tallship.domain: c.test }': /^0 .*web.annotations: tallship.domain routes nothing here/s,
-      'build: { labels: { tallship.domain: c.test } }': /web.build.labels: tallship.domain routes nothing here/,
+      'environment: [tallship.domain=c.test]': /^0 .*web.environment: tallship.domain has no effect here/s,
+      'annotations: { tallship.domain: c.test }': /^0 .*web.annotations: tallship.domain has no effect here/s,
+      'build: { labels: { tallship.domain: c.test } }': /web.build.labels: tallship.domain has no effect here/,
       'labels: { tallship.domain: [c.test, d.test] }': /^[1-9].*separate several domains with commas/s,
     }))
       assert.match(await plan(keys), expected);

@@ -309,13 +309,10 @@ describe('network policies', { concurrency: 4 }, () => {
       assert.match(await deploy({ db, web: service() }), new RegExp(`^[1-9].*${error.source}`, 's'));
     }
     writeFileSync(`${directory}/flow.yaml`, `services: {db: {image: app, labels: {${from}: web:1, cron:1}}}`);
-    assert.match(await run('stack config -c flow.yaml'), /YAML reads cron:1 as a label, not as a rule/);
+    assert.match(await run('stack config -c flow.yaml'), /YAML reads cron:1 as a label; put quotes/);
     const create = 'service create -d --no-resolve-image --name solo';
     assert.match(await run(`${create} --label ${from}=a app`), /^[1-9].*needs an overlay network/);
-    assert.match(
-      await run(`${create} --network net --container-label ${from}=a app`),
-      /^[1-9].*no effect as a container label/,
-    );
+    assert.match(await run(`${create} --container-label ${from}=a app`), /^[1-9].*needs an overlay network/);
     assert.match(
       await run(`${create} --network net --label ${from}=shop/web app`),
       /^0 warning: .*shop_web, which does not exist\n/,
@@ -332,7 +329,7 @@ describe('network policies', { concurrency: 4 }, () => {
       '--dry-run',
     );
     assert.match(out, /services.db.labels: tallship.allow-from is replaced by the value in deploy.labels/);
-    assert.match(out, /services.web.environment: tallship.allow-to protects nothing here/);
+    assert.match(out, /services.web.environment: tallship.allow-to has no effect here/);
     assert.deepEqual(out.match(/(?<=warning: service shop_db: tallship.allow-from ).*/g), [
       'names the service shop_wbe, which does not exist; did you mean "web"?',
       'names the service shop_all, which does not exist; did you mean "any"?',

@@ -106,17 +106,17 @@ describe('volume labels', { concurrency: true }, () => {
   it('what cannot work is refused, and nothing is stored', async (t) => {
     const shop = await Shop.start(t);
     const cases: [volume: object, db: object, error: RegExp][] = [
-      [{ labels: { 'tallship.copys': '2' } }, {}, /compose.yaml:1:\d+.*unknown volume label "tallship.copys"/],
-      [{ labels: { 'tallship.copies': 'two' } }, {}, /invalid tallship.copies "two"/],
+      [{ labels: { 'tallship.copys': '2' } }, {}, /compose.yaml:1:\d+.*unknown label "tallship.copys"/],
+      [{ labels: { 'tallship.copies': 'two' } }, {}, /tallship.copies must be .*, not "two"/],
       [{ labels: { ...two, 'tallship.copies.interval': '30' } }, {}, /a duration from 1s to 168h/],
-      [{ labels: { 'tallship.backup': 'no' } }, {}, /use true or false/],
+      [{ labels: { 'tallship.backup': 'never' } }, {}, /must be "true" or "false"/],
       [{ labels: { 'tallship.failover': 'auto' } }, {}, /needs tallship.copies of 2 or more/],
       [{ labels: { ...auto, 'tallship.copies.interval': '10m' } }, {}, /max-age \(300s\) must be longer than/],
       [{ labels: { ...two, 'tallship.disposable': 'true' } }, {}, /on a disposable volume/],
       [{ labels: two, driver_opts: { type: 'tmpfs', device: 'tmpfs' } }, {}, /on a tmpfs volume/],
       [{ labels: two, driver_opts: { type: 'none', o: 'bind', device: '/srv' } }, {}, /with a device/],
       [{ labels: two, driver_opts: { size: '1g' } }, {}, /with a size/],
-      [{}, { deploy: { labels: two } }, /no effect on a service or container/],
+      [{}, { deploy: { labels: two } }, /no effect on a service; put it on the volume/],
       [{ labels: two }, { deploy: { labels: { 'tallship.disposable': '/data' } } }, /shop_db labels disposable/],
       [{ labels: two }, { deploy: { mode: 'global' } }, /global service shop_db/],
       [{ labels: two }, { deploy: { replicas: 2 } }, /2 replicas of service shop_db get a separate copy/],

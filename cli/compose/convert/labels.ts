@@ -1,0 +1,67 @@
+import { parseRoute } from '../../../proto/model/domain-name.ts';
+import { checkServiceLabels, meantBy, relocateLabels, type Relocated } from '../../../proto/model/labels/check.ts';
+import { label } from '../../../proto/model/labels/table.ts';
+import type { Labels } from '../../../proto/model/labels/types.ts';
+import { isPolicyLabel } from '../../../proto/model/policy-labels.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import type { Fields } from '../fields.ts';
+import type { Conversion } from '../project.ts';
+import type { Report } from '../tree.ts';
+
+/**
+ * Moves Tallship's labels from `labels` to the service, and refuses mistakes with their place in the file. The leader reports the
+ * warnings that do not depend on how the file is written.
+ */
+export function convertLabels(
+  fields: Fields,
+  service: Labels,
+  container: Labels,
+  { stack, warn }: Conversion,
+): Relocated {
+  const deploy = fields.table('deploy');
+  for (const table of [
+    fields.table('environment'),
+    fields.table('annotations'),
+    fields.table('build')?.table('labels'),
+  ])
+    if (table !== undefined) warnOfMisplacedLabels(table, warn);
+  for (const holder of [fields, deploy]) if (holder !== undefined) reportSplitValues(holder, warn);
+  const labels = relocateLabels(service, container);
+  for (const key of labels.conflicts) {
+    // No error, because the override from `network policy suggest` must apply to any file.
+    if (isPolicyLabel(key))
+      warn(fields.positionOf('labels'), `${fields.path}.labels: ${key} is replaced by the value in deploy.labels`);
+    else fields.refuse('labels', `${key} has another value in deploy.labels; set only one of them`);
+  }
+  for (const { key, message, isWarning } of checkServiceLabels(
+    { ...labels.service, [stackLabel]: stack },
+    labels.container,
+  ))
+    if (!isWarning) (key in service ? deploy : fields)?.refuse('labels', message);
+  return labels;
+}
+
+function warnOfMisplacedLabels(table: Fields, warn: Report): void {
+  // A variable such as TALLSHIP_HOST is meant for the program.
+  for (const key of table.unread().filter((name) => name.includes('.'))) {
+    const [meant] = meantBy(key);
+    if (meant?.effect === undefined) continue;
+    warn(table.positionOf(key), `${table.path}: ${key} has no effect here; move it to the ${meant.holder}'s labels`);
+  }
+}
+
+/** Between braces or brackets, YAML ends a value at a comma, and the rest of the value becomes another label. */
+function reportSplitValues(holder: Fields, warn: Report): void {
+  const entries = holder.entries('labels');
+  for (const [index, [key, { at, value }]] of entries.entries()) {
+    const [owner = '', previous] = entries[index - 1] ?? [];
+    if (previous?.at.line !== at.line || meantBy(owner).length === 0 || meantBy(key).length > 0) continue;
+    if (owner === label.domain.key && 'problem' in parseRoute(key.replace(/^https?:\/\//, ''))) continue;
+    const isSetting = owner === label.autoscale.key && /^(min|max|cpu|memory|rps|window)(=|$)/.test(key);
+    const isBare = value.kind === 'scalar' && value.value === null;
+    const message = `YAML reads ${key} as a label; put quotes around all of ${owner}`;
+    if (isSetting || (isBare && [label.allowFrom.key, label.allowTo.key].includes(owner)))
+      holder.refuse('labels', message);
+    else if (isBare || key.startsWith('/')) warn(at, `${holder.path}.labels: ${message}`);
+  }
+}

@@ -1,0 +1,114 @@
+/** Finds the mistakes in an object's labels, and moves a service's labels off its container. */
+import { closestWord } from '../../base/closest-word.ts';
+import { allLabels, findLabel, type Holder, type Label } from './table.ts';
+import type { Labels } from './types.ts';
+
+export interface Finding {
+  readonly key: string;
+  readonly message: string;
+  readonly isWarning?: boolean;
+}
+
+export function checkLabels(holder: Holder, labels: Labels): Finding[] {
+  return Object.keys(labels).flatMap((key) => {
+    const known = findLabel(holder, key);
+    return known === undefined ? checkStray(holder, key) : checkLabel(known, labels);
+  });
+}
+
+export function errorsOf(findings: readonly Finding[]): string[] {
+  return findings.flatMap(({ message, isWarning }) => (isWarning ? [] : message));
+}
+
+export function checkLabel({ key, type, needs, tunes }: Label, labels: Labels): Finding[] {
+  const text = labels[key];
+  if (text === undefined) return [];
+  const problems: string[] = [];
+  if (type.parse(text.trim(), (problem) => problems.push(problem), labels) === undefined && problems.length === 0)
+    problems.push(` must be ${type.expected}, not ${JSON.stringify(text)}`);
+  if (needs?.every((other) => !(other in labels)))
+    problems.push(` needs the label ${needs.join(' or ')}; set or remove them together`);
+  if (problems.length === 0 && tunes !== undefined && !(tunes in labels))
+    return [{ key, message: `label ${key} has no effect without the label ${tunes}`, isWarning: true }];
+  return problems.map((problem) => ({ key, message: `label ${key}${problem}` }));
+}
+
+function checkStray(holder: Holder, key: string): Finding[] {
+  const meant = meantBy(key);
+  const [first] = meant;
+  const unknown = `unknown label ${JSON.stringify(key)}`;
+  if (first === undefined) {
+    // Such a key may be the user's own. On a volume, a mistake would leave data unprotected.
+    const message = `${unknown}; reference/labels.md in the manual lists the labels`;
+    return /^\s*tal+ship([._-]|$)/i.test(key) ? [{ key, message, isWarning: holder !== 'volume' }] : [];
+  }
+  const places = [...new Set(meant.map((one) => one.holder))];
+  const place = `the ${places.join(' or ')}`;
+  if (first.key === key) {
+    const problem = first.effect ? `has no effect on a ${holder}; put it on ${place}` : 'is reserved for Tallship';
+    return [{ key, message: `label ${key} ${problem}` }];
+  }
+  if (/[:=]/.test(key)) return [{ key, message: `${unknown}; write KEY=VALUE in a list, or KEY: VALUE in a mapping` }];
+  const keys = [...new Set(meant.map((one) => one.key))];
+  const choices = keys.join(', ') + (places.includes(holder) ? '' : ` on ${place}`);
+  return [{ key, message: `${unknown}; ${keys.length === 1 ? `did you mean ${choices}?` : `use one of ${choices}`}` }];
+}
+
+const documented = allLabels.filter(({ effect }) => effect !== undefined);
+const wordsOf = ({ key }: Label): string[] => key.split(/[.-]/).slice(1);
+const nameOf = (one: Label): string => wordsOf(one).join('');
+
+/** The labels that have this key, or else those that the user probably meant. */
+export function meantBy(key: string): Label[] {
+  const exact = allLabels.filter((one) => one.key === key);
+  if (exact.length > 0) return exact;
+  const written = key.toLowerCase().replace(/^\W*((com|io|org|x)[.-])?/, '');
+  const [, prefix = '', rest = ''] = /^([a-z]{6,10})[^a-z]([^:=]*)/.exec(written) ?? [];
+  if (closestWord(prefix, ['tallship'], 2) === undefined) return [];
+  const name = rest.replaceAll(/[^a-z\d]/g, '');
+  const closest = closestWord(name, documented.map(nameOf), Math.min(3, Math.floor((name.length + 1) / 3)));
+  const guesses: ((one: Label) => boolean)[] = [
+    (one) => nameOf(one) === closest,
+    (one) => one.similar?.test(name) === true,
+    // The first words were left out, or only the first word is right.
+    (one) => wordsOf(one).some((_, at, words) => words.slice(at).join('') === name),
+    (one) => wordsOf(one).some((word, at) => at === 0 && name.startsWith(word)),
+  ];
+  return guesses.map((guess) => documented.filter(guess)).find((found) => found.length > 0) ?? [];
+}
+
+export function pickLabels(labels: Labels, isPicked: (key: string) => boolean): Record<string, string> {
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => isPicked(key)));
+}
+
+export function isServiceLabel(key: string): boolean {
+  return findLabel('service', key)?.effect !== undefined;
+}
+
+export interface Relocated {
+  readonly service: Record<string, string>;
+  readonly container: Record<string, string>;
+  /** The keys that have a different value in each place. The service's value is kept. */
+  readonly conflicts: readonly string[];
+}
+
+/** Moves a service's labels off its container. Those that the `stored` container has stay, because removing one would restart the tasks. */
+export function relocateLabels(service: Labels, container: Labels, stored: Labels = {}): Relocated {
+  const isMoved = (key: string): boolean => isServiceLabel(key) && container[key] !== stored[key];
+  const moved = pickLabels(container, isMoved);
+  return {
+    service: { ...moved, ...service },
+    container: pickLabels(container, (key) => !isMoved(key)),
+    conflicts: Object.keys(moved).filter((key) => key in service && service[key] !== moved[key]),
+  };
+}
+
+/** For the labels of a service and of its container, after `relocateLabels`. */
+export function checkServiceLabels(service: Labels, container: Labels): Finding[] {
+  const ofContainer = Object.keys(container).flatMap((key): Finding[] => {
+    if (!isServiceLabel(key)) return findLabel('container', key) ? [] : checkStray('service', key);
+    const message = `label ${key} has no effect as a container label here; set it on the service`;
+    return service[key] === container[key] ? [] : [{ key, message, isWarning: true }];
+  });
+  return [...checkLabels('service', service), ...ofContainer];
+}

@@ -1,0 +1,261 @@
+/**
+ * Every `tallship.*` label. Parsing, checks, suggestions, the version gate and the manual's page all come from this table; run
+ * `npm run docs` after changing it. A key that several kinds of object can hold has one entry for each.
+ */
+import type { HttpsMode } from '../../gen/tallship/v1/HttpsMode.ts';
+import { stackLabel } from '../stack.ts';
+import { autoscalePolicy } from './autoscale-policy.ts';
+import { routes } from './routes.ts';
+import { rules } from './rules.ts';
+import * as types from './types.ts';
+import type { Labels, LabelType } from './types.ts';
+
+export type Holder = 'service' | 'volume' | 'network' | 'container' | 'task' | 'image' | 'secret' | 'config' | 'node';
+
+interface Details {
+  /** For the manual, in Markdown. A label without it is one that only Tallship sets. */
+  readonly effect?: string;
+  readonly default?: string;
+  /** The label is refused without one of these. */
+  readonly needs?: readonly string[];
+  /** The label has no effect without this one, which is only a warning. */
+  readonly tunes?: string;
+  /** Who must be at version `since` before the label can be set. */
+  readonly gate?: 'managers' | 'nodes';
+  /** Before version 4, only the manual's spelling of the value was understood. */
+  readonly wasExact?: boolean;
+  /** Other names that users try, without the prefix and separators. */
+  readonly similar?: RegExp;
+}
+
+export interface Label<T = unknown> extends Details {
+  readonly key: string;
+  readonly holder: Holder;
+  /** The format version of the release that introduced the label. */
+  readonly since: number;
+  readonly type: LabelType<T>;
+  /** The parsed default. */
+  readonly fallback: T | undefined;
+}
+
+function on(holder: Holder) {
+  return <T, D extends Details>(key: string, since: number, type: LabelType<T>, details: D): Label<T> & D => {
+    const fallback = details.default === undefined ? undefined : type.parse(details.default, () => undefined, {});
+    return { key, holder, since, type, fallback, ...details };
+  };
+}
+
+const [service, volume, network] = [on('service'), on('volume'), on('network')];
+const { boolean, choice, command, duration, integer, string } = types;
+const access = choice({ 'single-writer': 'single-writer', shared: 'shared' });
+const outagePolicy = choice({ replace: 'OUTAGE_REPLACE', wait: 'OUTAGE_WAIT', fence: 'OUTAGE_FENCE' });
+const httpsMode = choice<HttpsMode>(
+  { redirect: 'HTTPS_REDIRECT', optional: 'HTTPS_OPTIONAL', off: 'HTTPS_OFF' },
+  types.booleanWords('HTTPS_REDIRECT', 'HTTPS_OFF'),
+);
+const needs = ['tallship.domain'];
+const policyWords = /^(network)?(allow|deny|polic(y|ies)|egress|audit$)/;
+
+export const label = {
+  behavior: service('tallship.behavior', 3, choice({ compose: 'compose', swarm: 'swarm' }), {
+    default: 'swarm',
+    wasExact: true,
+    effect: 'Whose [rules](../compose.md) health checks, names and placement follow. `stack deploy` sets `compose`.',
+  }),
+  schedule: service('tallship.schedule', 1, string('a cron expression, such as "0 3 * * *"'), {
+    similar: /^cron/,
+    effect:
+      'When a job runs. Seconds may come first. The time is UTC, unless a prefix like `CRON_TZ=Asia/Tokyo` is set.',
+  }),
+  host: service('tallship.host', 3, string('the hostname or ID of a node'), {
+    effect: "The node that stands for [Compose's single host](host-ties.md).",
+  }),
+  outagePolicy: service('tallship.outage-policy', 2, outagePolicy, {
+    default: 'replace',
+    wasExact: true,
+    effect: 'What happens to a task whose node is [unreachable](outages.md).',
+  }),
+  reloadSignal: service('tallship.reload-signal', 2, string('a signal, such as "HUP", or "none"'), {
+    effect: 'Reloads changed [secrets and configs](secrets-and-configs.md) without replacing the tasks.',
+  }),
+  keepScale: service('tallship.keep-scale', 3, boolean, {
+    default: 'false',
+    wasExact: true,
+    effect: 'Deploys keep the current replica count.',
+  }),
+  autoscale: service('tallship.autoscale', 3, autoscalePolicy, {
+    similar: /^autosca/,
+    effect: 'The leader [sets the replica count](autoscaling.md).',
+  }),
+  domain: service('tallship.domain', 3, routes(httpsOf), {
+    gate: 'managers',
+    similar: /^(hosts|hostnames?|url)$/,
+    effect: 'The [domains](ingress.md) that are routed to the service.',
+  }),
+  port: service(
+    'tallship.domain.port',
+    3,
+    integer("the container's port, from 1 to 65535", 65_535, /^(\d+)(\/tcp)?$/i),
+    {
+      needs,
+      effect: 'Where the container serves plain HTTP. Optional if it declares only one port.',
+    },
+  ),
+  https: service('tallship.domain.https', 3, httpsMode, {
+    needs,
+    default: 'redirect',
+    effect: '`optional` serves HTTP too. `off` serves only HTTP, and orders no certificate.',
+  }),
+  sticky: service('tallship.domain.sticky', 3, boolean, {
+    needs,
+    default: 'false',
+    effect: 'Keeps a browser on one task, with a cookie.',
+  }),
+  stripPrefix: service('tallship.domain.strip-prefix', 3, boolean, {
+    needs,
+    default: 'false',
+    effect: "Removes the route's path from requests.",
+  }),
+  accessLog: service('tallship.domain.access-log', 3, boolean, {
+    needs,
+    default: 'false',
+    effect: 'Keeps an [access log](requests.md).',
+  }),
+  canary: service('tallship.domain.canary', 3, integer('a share from "1%" to "50%"', 50, /^(\d+) ?%$/), {
+    needs,
+    effect: 'A new version first gets this share of the requests, as a [canary](requests.md).',
+  }),
+  // Nodes report every 5 seconds, so a shorter canary would end before it was measured.
+  canaryDuration: service('tallship.domain.canary.duration', 3, duration('10s', '24h'), {
+    needs: ['tallship.domain.canary'],
+    default: '5m',
+    effect: 'How long the canary is measured.',
+  }),
+  allowFrom: service('tallship.allow-from', 3, rules(stackOfLabels), {
+    gate: 'nodes',
+    similar: policyWords,
+    effect: 'Allows only these [connections](network-policy.md) to the service.',
+  }),
+  allowTo: service('tallship.allow-to', 3, rules(stackOfLabels), {
+    gate: 'nodes',
+    similar: policyWords,
+    effect: 'Allows only these connections from the service.',
+  }),
+  policyMode: service('tallship.policy', 3, choice({ enforce: 'enforce', audit: 'audit' }), {
+    needs: ['tallship.allow-from', 'tallship.allow-to'],
+    default: 'enforce',
+    similar: policyWords,
+    effect: '`audit` reports what the rules do not allow, but lets it pass.',
+  }),
+  disposableMounts: service('tallship.disposable', 2, types.booleanOrMounts, {
+    default: 'false',
+    effect: 'Tasks may move to another node [without this data](volumes.md).',
+  }),
+  mountAccess: service('tallship.access', 3, types.perMount(access), {
+    effect: "Like the volume's label, for all mounts or for those with the listed sources or targets.",
+  }),
+  serviceBackup: service('tallship.backup', 3, boolean, {
+    default: 'true',
+    wasExact: true,
+    effect: "`false` leaves the service's data out of [backups](backups.md), unless another service uses it too.",
+  }),
+  backupExclude: service('tallship.backup.exclude', 3, types.mounts, { effect: 'Leaves out only these mounts.' }),
+  freezeTimeout: service('tallship.backup.freeze-timeout', 3, duration('1ms', '10m'), {
+    default: '10s',
+    effect: 'How long a backup may freeze the containers.',
+  }),
+  dump: service('tallship.backup.dump', 3, command, {
+    needs: ['tallship.backup.restore'],
+    effect: 'Writes a dump to standard output.',
+  }),
+  restore: service('tallship.backup.restore', 3, command, {
+    needs: ['tallship.backup.dump'],
+    effect: 'Reads that dump from standard input.',
+  }),
+  dumpTimeout: service('tallship.backup.dump-timeout', 3, duration('1ms', '48h'), {
+    tunes: 'tallship.backup.dump',
+    default: '6h',
+    effect: 'How long the dump may take.',
+  }),
+
+  // The limit is low because the owner sends every snapshot to each standby in turn.
+  copies: volume('tallship.copies', 3, integer('the total number of copies, from 1 to 9', 9, /^(\d)$/), {
+    gate: 'nodes',
+    default: '1',
+    wasExact: true,
+    similar: /^replica/,
+    effect: '[Replicates](replication.md) the volume. With `1`, the standbys are deleted once the owner is healthy.',
+  }),
+  interval: volume('tallship.copies.interval', 3, duration('1s', '168h'), {
+    gate: 'nodes',
+    tunes: 'tallship.copies',
+    default: '30s',
+    wasExact: true,
+    effect: 'How often the standbys are updated.',
+  }),
+  failover: volume('tallship.failover', 3, choice({ manual: 'manual', auto: 'auto' }), {
+    gate: 'nodes',
+    default: 'manual',
+    wasExact: true,
+    effect: '`auto` fails over to a standby without a command.',
+  }),
+  maxAge: volume('tallship.failover.max-age', 3, duration('1s', '168h'), {
+    gate: 'nodes',
+    tunes: 'tallship.failover',
+    default: '5m',
+    wasExact: true,
+    effect: 'The oldest copy that an automatic failover accepts. It must be longer than the interval.',
+  }),
+  backup: volume('tallship.backup', 3, boolean, {
+    gate: 'nodes',
+    default: 'true',
+    wasExact: true,
+    effect: '`false` leaves the volume out of backups.',
+  }),
+  disposable: volume('tallship.disposable', 2, boolean, {
+    default: 'false',
+    effect: 'Tasks may move to another node without the volume.',
+  }),
+  access: volume('tallship.access', 3, access, {
+    wasExact: true,
+    effect: 'Overrides [database detection](volumes.md): one writable mount at a time, or no limit.',
+  }),
+
+  attachable: network('tallship.attachable', 3, boolean, {
+    default: 'true',
+    effect: "`false` closes a project's network to [standalone containers](shared-networks.md).",
+  }),
+
+  oneOff: service('tallship.one-off', 3, string('the stack of a job from "stack run"'), {}),
+  oneOffService: service('tallship.one-off.service', 3, string('the service that such a job was made from'), {}),
+  requestId: service('tallship.request-id', 3, string('the ID of the request that created such a job'), {}),
+  keptFrom: volume('tallship.kept-from', 3, string('the volume whose earlier data this one keeps'), {}),
+  extendsBridge: network('tallship.extends-bridge', 3, boolean, {}),
+  inherited: network('tallship.inherited', 3, boolean, {}),
+  containerName: on('container')('tallship.container-name', 2, string('the "container_name" of the service'), {}),
+  lease: on('task')('tallship.lease-ms', 2, integer('milliseconds; see "cluster update --fence-lease"', Infinity), {}),
+  builtWithArgs: on('image')('tallship.built-with-args', 3, string('the name under which the image was built'), {}),
+};
+
+export const allLabels: readonly Label[] = Object.values(label);
+
+export function findLabel(holder: Holder, key: string): Label | undefined {
+  return allLabels.find((one) => one.key === key && one.holder === holder);
+}
+
+/** An invalid value counts as absent: it is refused on input, but an earlier release may have stored one. */
+export function readLabel<T>(labels: Labels, which: Label<T> & { readonly default: string }): T;
+export function readLabel<T>(labels: Labels, which: Label<T>): T | undefined;
+export function readLabel<T>(labels: Labels, which: Label<T>): T | undefined {
+  const text = labels[which.key];
+  return (text === undefined ? undefined : which.type.parse(text.trim(), () => undefined, labels)) ?? which.fallback;
+}
+
+/** The stack of a service or a one-off job. */
+export function stackOfLabels(labels: Labels): string | undefined {
+  return labels[stackLabel] ?? labels[label.oneOff.key];
+}
+
+function httpsOf(labels: Labels): HttpsMode {
+  return readLabel(labels, label.https);
+}

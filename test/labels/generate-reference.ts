@@ -1,0 +1,4 @@
+import { writeFileSync } from 'node:fs';
+import { labelReferencePath, renderLabelReference } from './reference.ts';
+
+writeFileSync(labelReferencePath, renderLabelReference());
