@@ -14,6 +14,8 @@ const systemCall: (number: number, first: number, second: number, third: number)
 /** The same on all architectures. */
 const pidfdGetfd = 438;
 const firstDescriptor = 3;
+const shutdown: (socket: number, how: number) => number = libc.func('int shutdown(int socket, int how)');
+const shutdownRead = 0;
 
 /** Starts a holder with copies of these descriptors, and returns its PID. */
 export function holdDescriptors(descriptors: readonly number[]): number {
@@ -34,6 +36,17 @@ export function takeHeld(holder: number, count: number): number[] | undefined {
   if (taken.length === count) return taken;
   for (const descriptor of taken) closeSync(descriptor);
   return undefined;
+}
+
+/** Makes a listening socket of another process refuse new connections. Does nothing if the process has exited. */
+export function stopListening(pid: number, descriptor: number): void {
+  const process = openProcess(pid);
+  if (process < 0) return;
+  const socket = systemCall(pidfdGetfd, process, descriptor, 0);
+  closeSync(process);
+  if (socket < 0) return;
+  shutdown(socket, shutdownRead);
+  closeSync(socket);
 }
 
 /** The caller must know that the process is a holder, because PIDs are reused. */

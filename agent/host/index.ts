@@ -40,7 +40,7 @@ export { hasIpv6, hostFacts } from './facts.ts';
 export type { CgroupMode, HostFacts } from './facts.ts';
 export { connectDatagrams, connectPackets } from './packet-socket.ts';
 export { findInside, openFlags, openInside, readInside, realPathInside } from './inside-root.ts';
-export { endHolder, holdDescriptors, takeHeld } from './holder.ts';
+export { endHolder, holdDescriptors, stopListening, takeHeld } from './holder.ts';
 export { ArpSocket } from './arp.ts';
 export { NeighbourDiscoverySocket } from './neighbour-discovery.ts';
 export { ownInterfaces } from './own-interfaces.ts';

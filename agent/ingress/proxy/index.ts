@@ -1,2 +1,3 @@
 export { proxyFiles } from './files.ts';
 export { Proxy, type ProxyOptions } from './proxy.ts';
+export { Master } from './master.ts';

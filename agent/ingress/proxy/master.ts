@@ -16,6 +16,7 @@ import {
   settlesWithin,
   signalProcess,
   spawnProcess,
+  stopListening,
 } from '../../host/index.ts';
 import type { ProxyFiles } from './files.ts';
 import { ports } from './render.ts';
@@ -94,6 +95,12 @@ export class Master {
     signalProcess(this.pid, 'SIGUSR2');
   }
 
+  /** Makes the public ports refuse connections. HAProxy itself never closes inherited sockets, so clients would wait in the backlog. */
+  stopListening(): void {
+    for (const [index, { variable }] of listenersOf(undefined).entries())
+      if (variable.startsWith('PUBLIC_')) stopListening(this.pid, 3 + index);
+  }
+
   /** The alerts that it has printed since the last call. Emptying the file also keeps it from growing. */
   takeAlerts(): string {
     const output = readTextIfReadable(this.#files.output) ?? '';
@@ -110,6 +117,11 @@ export class Master {
     signalProcess(this.pid, 'SIGKILL');
     await settlesWithin(clock, this.ended, terminateTimeoutMs);
   }
+}
+
+/** Whether a package update has replaced the process's program or one of its libraries. A reload executes the new files. */
+export function runsReplacedCode(pid: number): boolean {
+  return /^\S+ r-xp .* \/(?!memfd:|dev\/)\S+ \(deleted\)$/m.test(readTextIfReadable(`/proc/${pid}/maps`) ?? '');
 }
 
 /** HAProxy's objection to the configuration on disk, if any. */

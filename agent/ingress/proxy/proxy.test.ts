@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { copyFileSync, existsSync, readdirSync, readFileSync, readlinkSync, renameSync, statSync } from 'node:fs';
 import { Agent } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
 import { Agent as TlsAgent } from 'node:https';
@@ -12,7 +12,9 @@ import { systemClock, type Clock } from '../../../proto/base/index.ts';
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
 import { pollUntil } from '../../host/index.ts';
 import { inOwnMounts } from '../../../proto/testing/own-mounts.ts';
+import { findProgram } from '../../../proto/testing/requirements.ts';
 import { oldWorkersMax } from './proxy.ts';
+import { healthPath } from './render.ts';
 import { certificateOf, configOf, serviceOf } from './testing/configs.ts';
 import { echo, open, openWebSocket, reached, send, skip, TestNode, type TestTask } from './testing/test-node.ts';
 
@@ -50,6 +52,57 @@ function timelessClock(): Clock & { timers: number } {
 }
 
 if (inOwnMounts(import.meta.filename)) {
+  test(
+    'at a shutdown, fails the health check, then refuses connections and finishes its requests',
+    { skip },
+    async () => {
+      await using node = await TestNode.create();
+      const task = await node.startTask('web', 'a');
+      await node.proxy.apply(shop([task]));
+      node.proxy.withdraw();
+      await node.proxy.apply(shop([task]));
+      assert.equal((await send(`http://any.test${healthPath}`)).status, 503);
+      const { status, headers } = await send(url, { agent: new Agent({ keepAlive: true }) });
+      assert.deepEqual([status, headers.connection], [200, 'close']);
+
+      const [held, answer] = [task.held(), send(`${url}hold`)];
+      const response = await held;
+      const closed = node.proxy.close();
+      await until(() =>
+        send(url).then(
+          () => false,
+          (error) => error.code === 'ECONNREFUSED',
+        ),
+      );
+      response.end('late');
+      assert.equal((await answer).body, 'late');
+      await closed;
+      await node.proxy.apply(shop([task]));
+      assert.equal(existsSync(`/proc/${node.masterPid()}`), false);
+    },
+  );
+
+  test('runs the new program after a package update, and keeps open connections', { skip }, async (t) => {
+    await using node = await TestNode.create();
+    const [packaged = '', program, { PATH }] = [findProgram('haproxy'), join(node.directory, 'haproxy'), process.env];
+    const install = (): void => {
+      copyFileSync(packaged, `${program}.new`);
+      renameSync(`${program}.new`, program);
+    };
+    install();
+    process.env['PATH'] = `${node.directory}:${PATH}`;
+    t.after(() => void (process.env['PATH'] = PATH));
+    const config = shop([await node.startTask('web', 'a')]);
+    await node.proxy.apply(config);
+    using socket = await openWebSocket('ws://shop.test/');
+    install();
+    assert.equal(readlinkSync(`/proc/${node.masterPid()}/exe`), `${program} (deleted)`);
+    await node.proxy.apply(config);
+    for (const pid of [node.masterPid(), (await node.workers()).current])
+      assert.equal(readlinkSync(`/proc/${pid}/exe`), program);
+    assert.equal(await socket.ping(), 'a');
+  });
+
   test('changes tasks and weights without a reload, and closes pooled connections', { skip }, async () => {
     await using node = await TestNode.create();
     const [a, b] = [await node.startTask('web', 'a'), await node.startTask('web', 'b', 3)];

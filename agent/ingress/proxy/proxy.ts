@@ -7,9 +7,9 @@ import { createPlaceholderCertificate } from '../../../proto/rpc/certificates.ts
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { digestOf, pollUntil, replaceFileSync, signalProcess } from '../../host/index.ts';
 import { certificateFile, proxyFiles, type ProxyFiles } from './files.ts';
-import { checkConfig, Master } from './master.ts';
+import { checkConfig, Master, runsReplacedCode } from './master.ts';
 import { planCommands, serviceOf, targetOf } from './plan.ts';
-import { render } from './render.ts';
+import { render, type RenderedConfig } from './render.ts';
 import { busySlots, describeWorker, listWorkers, readWorker, runCommands } from './runtime-api.ts';
 import { usableConfig, type UsableConfig } from './usable-config.ts';
 
@@ -29,6 +29,8 @@ export interface ProxyOptions {
 const workerStart = { periodMs: 20, timeoutMs: 60_000 };
 /** Less than the leader waits for the acknowledgement. */
 const drain = { periodMs: 50, timeoutMs: 10_000 };
+/** At a shutdown. `handshakeMs` lets a connection that was just accepted send its request. */
+const closing = { periodMs: 50, timeoutMs: 30_000, handshakeMs: 500 };
 export const oldWorkersMax = 32;
 
 /** Supervises this node's HAProxy. It keeps no record of its own: each `apply` compares with what the worker reports. */
@@ -44,6 +46,7 @@ export class Proxy {
   readonly #badCertificates = new Map<string, string>();
   #status: ProxyStatus = { serving: false, error: '', refused: {} };
   #isStopped = false;
+  #phase: 'open' | 'withdrawn' | 'closed' = 'open';
 
   constructor(options: ProxyOptions) {
     this.#options = options;
@@ -57,6 +60,7 @@ export class Proxy {
   /** Resolves when new requests follow `config`. After a failure, a running HAProxy keeps its earlier configuration. */
   apply(config: IngressConfig): Promise<void> {
     return this.#queue.run(async () => {
+      if (this.#phase === 'closed') return;
       try {
         const { refused } = await this.#converge(config);
         this.#report({ serving: this.#master?.hasEnded === false, error: '', refused });
@@ -68,8 +72,8 @@ export class Proxy {
   }
 
   /** Resolves when no worker has a request in flight to a removed server, or after 10 s. */
-  async drained(signal?: AbortSignal): Promise<void> {
-    await pollUntil(this.#options.clock, drain, async () => {
+  async drained(signal?: AbortSignal, timing = drain): Promise<void> {
+    await pollUntil(this.#options.clock, timing, async () => {
       signal?.throwIfAborted();
       // The master does not answer during a reload.
       return this.#master?.hasEnded !== false || (await this.#isDrained().catch(() => false));
@@ -80,6 +84,29 @@ export class Proxy {
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#queue.settled();
+  }
+
+  /** From the next `apply` on, the health check fails and no connection is kept alive. */
+  withdraw(): void {
+    if (this.#phase === 'open') this.#phase = 'withdrawn';
+  }
+
+  /** Refuses new connections, and ends HAProxy for good once its requests have finished. */
+  close(): Promise<void> {
+    return this.#queue.run(async () => {
+      this.#phase = 'closed';
+      const running = await this.#runningWorker();
+      if (running === undefined) return;
+      // Only a worker that is being replaced tells its HTTP/2 clients to reconnect.
+      await this.#startWorker(running.pid);
+      this.#master?.stopListening();
+      await sleep(this.#options.clock, closing.handshakeMs);
+      this.#targets = new Set();
+      await this.drained(undefined, closing);
+      await this.#options.onWorker?.();
+      await this.#terminate();
+      this.#report({ serving: false, error: 'the host is shutting down', refused: {} });
+    });
   }
 
   /** Ends HAProxy once its requests have finished, and deletes its files. */
@@ -98,9 +125,9 @@ export class Proxy {
     const running = await this.#runningWorker();
     for (;;) {
       const usable = this.#usable(wanted);
-      const { config } = usable;
+      const config = { ...usable.config, isWithdrawn: this.#phase !== 'open' };
       const fingerprint = fingerprintOf(config, this.#files);
-      const isCurrent = running?.fingerprint === fingerprint;
+      const isCurrent = running?.fingerprint === fingerprint && !runsReplacedCode(running.pid);
       const commands = isCurrent ? planCommands(config, await readWorker(this.#files), this.#files) : undefined;
       if (commands !== undefined) await runCommands(this.#files, commands);
       else if (await this.#writeAndCheck(config, fingerprint)) await this.#startWorker(running?.pid);
@@ -133,7 +160,7 @@ export class Proxy {
   }
 
   /** False if HAProxy objects to a certificate, which is then marked as bad. A running worker does not read these files. */
-  async #writeAndCheck(config: IngressConfig, fingerprint: string): Promise<boolean> {
+  async #writeAndCheck(config: RenderedConfig, fingerprint: string): Promise<boolean> {
     const files = this.#files;
     mkdirSync(this.#options.runDirectory, { recursive: true, mode: 0o700 });
     rmSync(files.certificates, { recursive: true, force: true });
@@ -231,7 +258,7 @@ export class Proxy {
 }
 
 /** Changes with everything that needs a reload, including the rules themselves after an upgrade. */
-function fingerprintOf(config: IngressConfig, files: ProxyFiles): string {
+function fingerprintOf(config: RenderedConfig, files: ProxyFiles): string {
   return digestOf(JSON.stringify([...render({ ...config, servers: [], challenges: [] }, files, '')]));
 }
 

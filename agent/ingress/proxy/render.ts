@@ -12,6 +12,11 @@ import { challengePath, challengesOf, slotCount, targetOf } from './plan.ts';
 
 type Scheme = 'http' | 'https';
 
+export interface RenderedConfig extends IngressConfig {
+  /** The host is shutting down, and clients should move to other nodes. */
+  readonly isWithdrawn?: boolean;
+}
+
 export const ports = { http: 80, https: 443 } as const;
 export const healthPath = '/.well-known/tallship/health';
 /** Counts the WebSockets and event streams of each slot. They never end, so draining does not wait for them. */
@@ -21,7 +26,7 @@ const nobody = 65_534;
 const connectionsMax = 50_000;
 
 /** The content of each file, by path. `fingerprint` becomes the worker's description. */
-export function render(config: IngressConfig, files: ProxyFiles, fingerprint: string): Map<string, string> {
+export function render(config: RenderedConfig, files: ProxyFiles, fingerprint: string): Map<string, string> {
   const servers = Map.groupBy(config.servers, ({ serviceId }) => serviceId);
   const sections = [
     globalSection(files, fingerprint),
@@ -125,20 +130,22 @@ function textResponse(status: number, text: string): string {
  * A stopping worker rejects changes to its servers, so it hands each new request over to the current one, through loopback.
  * The environment names the listening sockets, which the master inherits.
  */
-function frontend(scheme: Scheme, config: IngressConfig, files: ProxyFiles): string[] {
+function frontend(scheme: Scheme, config: RenderedConfig, files: ProxyFiles): string[] {
   const tls = scheme === 'https' ? ` ssl crt-list ${files.certificateList} alpn h2,http/1.1` : '';
   const hasBalancers = (config.settings?.trustedBalancers.length ?? 0) > 0;
   const expectsProxy = hasBalancers && config.settings?.proxyProtocol === true;
   const challenge = `path,map(${files.challengesMap})`;
+  const health = config.isWithdrawn ? textResponse(503, 'This node is shutting down.') : textResponse(200, 'ok');
   return [
     `frontend ${scheme}`,
+    ...(config.isWithdrawn ? ['option httpclose'] : []),
     `bind "$PUBLIC_${scheme.toUpperCase()}"${tls}`,
     `bind "$HANDOVER_${scheme.toUpperCase()}" accept-proxy`,
     `acl trusted src -f ${files.trustedList}`,
     ...(expectsProxy ? ['tcp-request connection expect-proxy layer4 if trusted'] : []),
     ...frontendLogRules(hasAccessLog(config)),
     'http-request allow if { stopping }',
-    `http-request return ${textResponse(200, 'ok')} if { path ${healthPath} }`,
+    `http-request return ${health} if { path ${healthPath} }`,
     `http-request return status 200 content-type text/plain lf-string %[${challenge}] if { path_beg ${challengePath} } { ${challenge} -m found }`,
     ...(hasBalancers ? balancerHeaderRules(scheme) : headerRules(scheme)),
     ...routingRules(scheme, config, files),
