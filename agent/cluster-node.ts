@@ -12,6 +12,7 @@ import { snapshotOf } from './backup/state.ts';
 import type { Content } from './content/index.ts';
 import type { Keyring } from './encryption/index.ts';
 import { FloatingLink } from './floating/index.ts';
+import type { HandOverOptions } from './hand-over.ts';
 import type { ImageStore } from './image/index.ts';
 import { IngressLink } from './ingress/index.ts';
 import type { Member, Membership } from './membership/index.ts';
@@ -162,6 +163,11 @@ export class ClusterNode {
   /** Containers and their networks keep running. */
   stop(): Promise<void> {
     return this.#end('stop');
+  }
+
+  /** Takes the node out of service for a shutdown of its host. */
+  handOver(options: Omit<HandOverOptions, 'proxy'>): Promise<void> {
+    return this.#workerNode.handOver({ ...options, proxy: this.#ingress.proxy });
   }
 
   /** Removes the node's tasks and networks after it has left the cluster. */

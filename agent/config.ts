@@ -73,6 +73,12 @@ export const schema = z.strictObject({
     .partial()
     .default({})
     .describe("Proxies for registry access. The agent's environment applies if unset."),
+  balancerDelaySeconds: z
+    .number()
+    .min(0)
+    .max(600)
+    .default(10)
+    .describe('At shutdown, how long the proxy fails its health check before it refuses connections.'),
   snapshots: z
     .strictObject({
       intervalHours: z.number().min(0.0001).default(6).describe('Time between snapshots.'),

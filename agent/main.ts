@@ -7,6 +7,7 @@ import { openAgent } from './agent.ts';
 import { loadConfig, type AgentConfig } from './config.ts';
 import { openEngineApi, type TlsIdentity } from './engine-api/index.ts';
 import { taskSocketRoutes } from './engine-api/task-socket/routes.ts';
+import { requestHandOver, serveHandOver } from './hand-over-socket.ts';
 import { describeHost } from './host-description.ts';
 import { returnFreeMemory } from './host/index.ts';
 import { clusterRoutes } from './routes/index.ts';
@@ -22,11 +23,12 @@ const returnMemoryPeriodMs = 60_000;
 
 setProcessName('tsagent');
 
-const usage = 'usage: tsagent [--config FILE] [--stop-containers] [--version] [--help]';
+const usage = 'usage: tsagent [--config FILE] [--hand-over] [--stop-containers] [--version] [--help]';
 const flags = {
   config: { type: 'string', default: '/etc/tallship/agent.yaml' },
   version: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
+  'hand-over': { type: 'boolean' },
   'stop-containers': { type: 'boolean' },
 } as const;
 
@@ -59,6 +61,11 @@ function fail(error: unknown): never {
 }
 
 process.on('uncaughtException', fail);
+
+if (values['hand-over'] === true) {
+  await requestHandOver(config).catch(fail);
+  process.exit(0);
+}
 
 await claimStateDirectory(config.stateDirectory).catch(fail);
 
@@ -94,6 +101,7 @@ const api = await openEngineApi({
   log,
 }).catch(fail);
 await repairSocketMounts(config, agent, log);
+await serveHandOver(config, agent, log).catch(fail);
 await agent.resume().catch(fail);
 scheduleSnapshots(config, agent, log);
 log.info({ version, socketPath }, 'tsagent is ready');

@@ -9,6 +9,7 @@ import { replicationProtocol } from '../proto/model/replication-steps.ts';
 import { moveProtocol } from '../proto/model/volume-move.ts';
 import { AppError } from '../proto/rpc/index.ts';
 import type { Content } from './content/index.ts';
+import { HandOver, type HandOverOptions } from './hand-over.ts';
 import { probeHost } from './host-probe.ts';
 import { dial, serveContentTunnel, serveProbeTunnel, serveTunnel, Session, StepServer } from './session/index.ts';
 import type { DispatcherClient, SessionPorts, TunnelRequest } from './session/index.ts';
@@ -46,6 +47,7 @@ export class WorkerNode {
   readonly #networks: NetworkSync;
   readonly #replicas: ReplicaSteps;
   #client: DispatcherClient | undefined;
+  #handOver: Promise<void> | undefined;
 
   constructor(options: WorkerNodeOptions) {
     this.#options = options;
@@ -80,7 +82,7 @@ export class WorkerNode {
       directory: join(options.stateDirectory, 'agent'),
       storage: this.storage,
       networks: this.#networks,
-      leader: () => (this.session.connected ? this.#client : undefined),
+      leader: () => this.#leader(),
       serve: (...request) => options.network.serve(...request),
       report: (task) => this.session.report(task.id, task.status),
     });
@@ -101,6 +103,12 @@ export class WorkerNode {
     for (const part of [this.session, this.worker, this.storage, this.#networks]) await part.stop();
   }
 
+  /** Takes the node out of service until its agent restarts. */
+  handOver(options: HandOverOptions): Promise<void> {
+    const ports = { leader: () => this.#leader(), worker: this.worker, clock: this.#options.clock };
+    return (this.#handOver ??= new HandOver({ ...options, ...ports }).run());
+  }
+
   /** Removes the node's tasks and networks after it has left the cluster. */
   async leave(): Promise<void> {
     // A leader that misses this call notices the missing heartbeats.
@@ -112,8 +120,12 @@ export class WorkerNode {
     await this.#networks.clear();
   }
 
+  #leader(): DispatcherClient | undefined {
+    return this.session.connected ? this.#client : undefined;
+  }
+
   #hello(): HelloInput {
-    const hello = this.#options.hello();
+    const hello = { ...this.#options.hello(), ...(this.#handOver !== undefined && { isShuttingDown: true }) };
     const description = { ...hello.description, storage: this.storage.inventory() };
     return { ...hello, description, feeds: { digests: { ...hello.feeds?.digests, ...this.#networks.digests() } } };
   }

@@ -23,6 +23,7 @@ import { startOrchestrator } from './orchestrator/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { startRejoinCleanup } from './rejoin-cleanup.ts';
 import { startScheduler, tryPlacement } from './scheduler/index.ts';
+import { Shutdowns } from './shutdowns/index.ts';
 import type { Store } from './store/index.ts';
 import { standbyNeeds, startMover, startReplicator, trackVolumes } from './volumes/index.ts';
 import { startSettingsFollower } from './volumes/settings/index.ts';
@@ -34,12 +35,23 @@ export interface LeadingOptions {
   readonly reports: NotifierOptions['reports'];
   readonly stats?: NotifierOptions['reports'];
   readonly ownNodeId?: string;
+  /** See `TermsOptions.start`. */
+  readonly followsOutage?: boolean;
   /** How volume moves reach the agents. Default: through the dispatcher's tunnels. */
   readonly runMoveSteps?: RunMoveSteps;
 }
 
 /** Everything that only the leader runs, for one term. The components communicate through the store and the ports passed here. */
-export function startLeading({ store, raft, bus, reports, stats, ownNodeId, runMoveSteps }: LeadingOptions): {
+export function startLeading({
+  store,
+  raft,
+  bus,
+  reports,
+  stats,
+  ownNodeId,
+  followsOutage,
+  runMoveSteps,
+}: LeadingOptions): {
   dispatcher: Dispatcher;
   floating: FloatingLeases;
   backups: BackupLeader;
@@ -58,12 +70,15 @@ export function startLeading({ store, raft, bus, reports, stats, ownNodeId, runM
     await raft.linearizableRead();
     return raft.status().term === term;
   };
+  const shutdowns = new Shutdowns({ ...common('shutdowns'), raft, ownNodeId });
   const dispatcher = startDispatcher({
     ...common('dispatcher'),
     busAddresses: () => bus.addresses(),
     attach: (nodeId, requests) => allocator.attach(nodeId, requests),
     confirmTerm,
     ownNodeId,
+    followsOutage,
+    shutdowns,
     standbyNeeds,
   });
   const floating = new FloatingLeases({ ...common('floating'), confirmTerm });
@@ -84,6 +99,7 @@ export function startLeading({ store, raft, bus, reports, stats, ownNodeId, runM
     startMover({ ...common('mover'), runSteps, replication, tryPlacement }),
     startSettingsFollower(common('volumes')),
     dispatcher,
+    shutdowns,
     floating,
     allocator,
     startOrchestrator({ ...common('orchestrator'), ...(stats && { stats }) }),

@@ -54,9 +54,9 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     raft,
     log,
     onFailure,
-    start: () => {
+    start: (followsOutage) => {
       const { reports, stats } = bus.telemetry;
-      term = startLeading({ store, raft, bus, reports, stats, ownNodeId: config.nodeId });
+      term = startLeading({ store, raft, bus, reports, stats, ownNodeId: config.nodeId, followsOutage });
       return term.running;
     },
   });

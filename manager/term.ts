@@ -1,10 +1,16 @@
-import { SerialQueue, type Log, type Running } from '../proto/base/index.ts';
+import { SerialQueue, systemClock, type Log, type Running } from '../proto/base/index.ts';
 import type { RaftNode } from './raft/index.ts';
+
+/** A host that shuts down looks for a leader for 10 s. A manager notices the loss of its leader somewhat later than that host. */
+const electionMsMax = 7000;
 
 export interface TermsOptions {
   readonly raft: Pick<RaftNode, 'onLeaderChange' | 'status'>;
-  /** Starts what only the leader runs; the last one started is stopped first. */
-  readonly start: () => readonly Running[];
+  /**
+   * Starts what only the leader runs; the last one started is stopped first. `followsOutage` says that this manager has seen no
+   * leader since it started, or for longer than an election takes.
+   */
+  readonly start: (followsOutage: boolean) => readonly Running[];
   readonly log: Log;
   /** Must end the process, because a leader without its components would stall the cluster. */
   readonly onFailure: (error: Error) => void;
@@ -18,6 +24,8 @@ export function followTerms({ raft, start, log, onFailure }: TermsOptions): Runn
   let components: readonly Running[] = [];
   const queue = new SerialQueue();
   let stopped = false;
+  /** Undefined while another manager leads, or this one has begun its term. */
+  let leaderlessSinceMs: number | undefined = -Infinity;
 
   const end = async (): Promise<void> => {
     const running = components;
@@ -34,11 +42,17 @@ export function followTerms({ raft, start, log, onFailure }: TermsOptions): Runn
     const { leading, term } = raft.status();
     if (!leading || stopped) return;
     log.info(`became leader in term ${term}`);
-    components = start();
+    const followsOutage = systemClock.now() - (leaderlessSinceMs ?? Infinity) > electionMsMax;
+    leaderlessSinceMs = undefined;
+    components = start(followsOutage);
   };
 
   const enqueue = (step: () => Promise<void>): Promise<void> => queue.run(step).catch(onFailure);
-  const unsubscribe = raft.onLeaderChange(({ leading }) => void enqueue(leading ? begin : end));
+  const unsubscribe = raft.onLeaderChange(({ leading, leader }) => {
+    if (leader === undefined) leaderlessSinceMs ??= systemClock.now();
+    else if (leader.raftId !== raft.status().raftId) leaderlessSinceMs = undefined;
+    void enqueue(leading ? begin : end);
+  });
   if (raft.status().leading) void enqueue(begin);
 
   return {

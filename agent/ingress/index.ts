@@ -1,1 +1,1 @@
-export { discardIngress, IngressLink } from './link.ts';
+export { discardIngress, endProxy, IngressLink } from './link.ts';

@@ -96,6 +96,17 @@ export class IngressNode {
     return { serving, error: this.#error || error, refused: { ...this.#unreachable, ...refused } };
   }
 
+  /** Tells load balancers to stay away. The proxy still serves the requests that arrive. */
+  async failHealthCheck(): Promise<void> {
+    this.#proxy.withdraw();
+    await this.#applying.run();
+  }
+
+  /** Ends the proxy after its open requests. The node still acknowledges changes, so that it delays no task's stop. */
+  close(): Promise<void> {
+    return this.#proxy.close();
+  }
+
   /** The proxy keeps serving. */
   async stop(): Promise<void> {
     await Promise.all([this.#applying, this.#draining, this.#saving].map((reconciler) => reconciler.stop()));

@@ -69,6 +69,11 @@ export class IngressLink {
     return this.#node?.status();
   }
 
+  /** Undefined unless this is an ingress node. */
+  get proxy(): Pick<IngressNode, 'failHealthCheck' | 'close'> | undefined {
+    return this.#node;
+  }
+
   get requestCounter(): IngressNode['requests']['counter'] | undefined {
     return this.#node?.requests.counter;
   }
@@ -100,6 +105,12 @@ export class IngressLink {
 /** Ends the proxy and deletes the certificates of a node that leaves its cluster. A failure does not keep it from leaving. */
 export async function discardIngress(options: IngressOptions): Promise<void> {
   await removeLeftovers(options).catch((err: unknown) => options.log.warn({ err }, 'cannot remove the ingress proxy'));
+}
+
+/** Ends the proxy of a host whose agent has stopped. The next agent starts it again. */
+export async function endProxy({ runDirectory, clock }: Pick<IngressOptions, 'runDirectory' | 'clock'>): Promise<void> {
+  const { Master, proxyFiles } = await import('./proxy/index.ts');
+  await Master.find(proxyFiles(join(runDirectory, 'ingress')))?.terminate(clock);
 }
 
 async function removeLeftovers(options: IngressOptions): Promise<void> {

@@ -2,3 +2,4 @@ export { Membership, type InitOptions, type JoinOptions, type MembershipOptions 
 export { readOrCreateId } from './identity-store.ts';
 export type { Member } from './local-node.ts';
 export { hasNatsServer } from './nats-server.ts';
+export { endOrphan } from './manager-process.ts';

@@ -215,7 +215,7 @@ function pidFileOf(configFile: string): string {
  * A killed agent leaves its tsmanager running. Stop that one gracefully, so that this agent can start a child that it can
  * supervise.
  */
-async function endOrphan({ configFile, clock, log }: ManagerProcessOptions): Promise<void> {
+export async function endOrphan({ configFile, clock, log }: Omit<ManagerProcessOptions, 'command'>): Promise<void> {
   const read = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '');
   const pid = Number(await read(pidFileOf(configFile)));
   const isOurs = async (): Promise<boolean> => pid > 1 && (await read(`/proc/${pid}/cmdline`)).includes(configFile);

@@ -218,6 +218,14 @@ export class HostNetwork implements ContainerNetwork {
     hostNetlink.close();
   }
 
+  /** Ends the processes that serve the network while no agent runs, and stops. The containers must have stopped. */
+  async endProcesses(): Promise<void> {
+    const { model, wireguard } = this.#context;
+    await Promise.all([...model.sandboxes.keys()].map((id) => this.#sandboxes.tearDown(id)));
+    await wireguard.endProcesses();
+    this.stop();
+  }
+
   /** Removes everything that the agent created on this host, including user-defined networks, and stops. */
   async destroy(): Promise<void> {
     const { model, overlays, host, wireguard, firewall, policies } = this.#context;

@@ -35,6 +35,7 @@ trap 'if alive; then kill -KILL "$pid"; fi; if in_use; then "$@" kill --all "$id
 echo -1000 >/proc/self/oom_score_adj
 while valid; do
   in_use || { trap - EXIT; exit; }
+  alive || exit
   sleep 1
 done
 `;

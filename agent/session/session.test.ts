@@ -44,6 +44,7 @@ describe('Session', () => {
       const Dispatcher: Implementation<'Dispatcher'> = {
         Session: session,
         CheckClaim: async () => ({}),
+        ShutDown: async () => ({}),
         GetNetworkState: async () => ({}),
         AcceptTunnel: async () => undefined,
         Leave: async () => ({}),

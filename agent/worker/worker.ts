@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { backoffMs } from '../../proto/base/index.ts';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
-import type { Task } from '../../proto/model/index.ts';
+import { isFinal, isWanted, type Task } from '../../proto/model/index.ts';
 import { needsLease } from '../../proto/model/outage.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
+import { nextToStop } from '../../proto/model/shutdown.ts';
 import type { Content } from '../content/index.ts';
 import { parseRegistryAuth } from '../image/index.ts';
 import { processEnd } from '../host/index.ts';
@@ -49,6 +50,7 @@ export class Worker {
   readonly #dependencies = new TaskDependencies();
   #unsubscribe: () => void = () => undefined;
   #isStopped = false;
+  #startsTasks = true;
 
   constructor(options: WorkerOptions) {
     this.#options = options;
@@ -101,6 +103,17 @@ export class Worker {
     await this.logs.close();
   }
 
+  /** Stops the tasks for a shutdown of the host, dependents first, and starts no further ones. */
+  async stopTasks(): Promise<void> {
+    this.#startsTasks = false;
+    let left = this.tasks().filter(({ status }) => !isFinal(status.state));
+    while (left.length > 0) {
+      const next = nextToStop(left, ({ dependsOn }) => dependsOn?.names ?? []);
+      await Promise.all(next.map(async ({ id }) => this.#runners.get(id)?.stop()));
+      left = left.filter((task) => !next.includes(task));
+    }
+  }
+
   /** Removes all tasks after the node has left the cluster. */
   async clear(): Promise<void> {
     await Promise.all([...this.#runners.keys()].map((id) => this.#remove(id)));
@@ -110,7 +123,7 @@ export class Worker {
   #assign(task: Task): void {
     const runner = this.#runners.get(task.id) ?? this.#add(task);
     runner.update(task);
-    runner.start();
+    if (this.#startsTasks || !isWanted(task)) runner.start();
     void runner.reload();
     // Save the local status, which is never older than the leader's.
     this.#save(runner.task);

@@ -56,6 +56,7 @@ function platformOf({ description: { platform } }: Node): string {
 }
 
 function statusOf({ status, description }: Node): string {
+  if (status.state === 'READY' && status.shutdown !== undefined) return 'Shutting down';
   if (status.state === 'READY' && description.diskPressure !== undefined) return 'Ready (disk pressure)';
   return nodeStates[status.state];
 }

@@ -2,6 +2,8 @@ import { follow, newId, Reconciler, untilAborted, type Clock, type Log, type Run
 import { runInSlices } from '../../proto/base/steps.ts';
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { Hello } from '../../proto/gen/tallship/v1/Hello.ts';
+import type { ShutdownProgress } from '../../proto/gen/tallship/v1/ShutdownProgress.ts';
+import type { ShutdownStep } from '../../proto/gen/tallship/v1/ShutdownStep.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
@@ -35,7 +37,7 @@ export interface DispatcherOptions
   extends
     Pick<LeaseOptions, 'confirmTerm'>,
     Pick<AttachmentOptions, 'attach'>,
-    Pick<HeartbeatMonitorOptions, 'ownNodeId'>,
+    Pick<HeartbeatMonitorOptions, 'ownNodeId' | 'followsOutage'>,
     Pick<ContentReplicatorOptions, 'standbyNeeds'> {
   readonly store: Store;
   readonly clock: Clock;
@@ -43,6 +45,7 @@ export interface DispatcherOptions
   /** Where agents find the bus, `host:port`. */
   readonly busAddresses: () => readonly string[];
   readonly newId?: () => string;
+  readonly shutdowns?: { advance(nodeId: string, step: ShutdownStep): Promise<ShutdownProgress> };
   /** Whether a host responds although its agent does not. The default probes the host. */
   readonly isHostAlive?: (address: string) => Promise<boolean>;
 }
@@ -70,6 +73,7 @@ export class Dispatcher implements Running {
       return this.#attachments.findNetwork(reference);
     },
     Leave: (_, context) => this.#leave(nodeIdOf(context)),
+    ShutDown: async ({ step }, context) => (await this.#options.shutdowns?.advance(nodeIdOf(context), step)) ?? {},
     RenewLease: ({ taskId }, context) => this.#leases.renew(nodeIdOf(context), taskId),
     FetchContent: (request, context) =>
       relayContent(request, {
@@ -336,10 +340,11 @@ export class Dispatcher implements Running {
         throw new AppError('conflict', `node ${nodeId} has just connected; try again`);
       const host = claim ?? (node.host && { ...node.host, bootId: '' });
       refuseUnencryptedAgent({ ...node, description }, tx.view.cluster());
+      const shutdown = hello.isShuttingDown === true ? node.status.shutdown : undefined;
       const next: Partial<Node> = {
         description: putInventory(tx, node, description),
         ...(host && { host }),
-        status: { state: 'READY', message: '', address },
+        status: { state: 'READY', message: '', address, ...(shutdown && { shutdown }) },
         network: { ...node.network, vtepAddress, vtepPort: tx.view.cluster()?.spec.dataPathPort ?? 0 },
       };
       if (!isEqual({ ...node, ...next }, node)) tx.patch('NODE', nodeId, next);

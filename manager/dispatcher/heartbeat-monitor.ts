@@ -1,5 +1,5 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
-import type { Store } from '../store/index.ts';
+import { clusterVersion, type Store } from '../store/index.ts';
 import { EvictionQueue } from './eviction-queue.ts';
 import type { Liveness } from './liveness.ts';
 
@@ -14,6 +14,8 @@ export interface HeartbeatMonitorOptions {
   readonly liveness: Liveness;
   /** The node that this manager runs on. */
   readonly ownNodeId?: string | undefined;
+  /** The cluster had no quorum before this term, so a host may have shut down without being able to announce it. */
+  readonly followsOutage?: boolean | undefined;
   readonly hasSession: (nodeId: string) => boolean;
   readonly isHostAlive: (address: string) => Promise<boolean>;
 }
@@ -74,7 +76,7 @@ export class HeartbeatMonitor {
   }
 
   async #declareDown(silent: readonly string[]): Promise<void> {
-    const { store, clock, log, liveness, periodMs } = this.#options;
+    const { store, clock, log, liveness, periodMs, followsOutage } = this.#options;
     const restarting = await Promise.all(silent.map((id) => this.#isRestarting(id)));
     const nodeIds = silent.filter((_, at) => restarting[at] !== true);
     const isSilent = (id: string): boolean => liveness.isSilent(id, clock.now());
@@ -83,9 +85,11 @@ export class HeartbeatMonitor {
       const node = tx.get('NODE', id);
       // It may have reconnected while the write was pending.
       if (node?.status.state !== 'READY' || !isSilent(id)) return;
-      const message = `no heartbeat for ${(3 * periodMs()) / 1000} s`;
+      const message = node.status.shutdown ? 'it was shut down' : `no heartbeat for ${(3 * periodMs()) / 1000} s`;
+      const mayBeBooting = followsOutage === true && liveness.isAwaited(id) && clusterVersion(tx.view) >= 4;
+      const presumed = mayBeBooting && { shutdown: { startedAtMs: Math.floor(tx.nowMs) } };
       const evictionPosition = this.#evictions.positionOf(id);
-      tx.patch('NODE', id, { status: { ...node.status, state: 'DOWN', message, evictionPosition } });
+      tx.patch('NODE', id, { status: { ...presumed, ...node.status, state: 'DOWN', message, evictionPosition } });
     });
     for (const id of nodeIds.filter(isSilent)) {
       liveness.forget(id);

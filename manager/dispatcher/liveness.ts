@@ -74,6 +74,11 @@ export class Liveness {
     return nextMs + 1;
   }
 
+  /** The node has not connected to this leader yet. */
+  isAwaited(nodeId: string): boolean {
+    return this.#awaited.has(nodeId);
+  }
+
   forget(nodeId: string): void {
     this.#nodes.delete(nodeId);
     this.#awaited.delete(nodeId);

@@ -30,6 +30,7 @@ export function dispatcherService({ dispatcher, leader }: Leadership): Implement
     ReplicateContent: async (request, context) => current().ReplicateContent(request, context),
     RenewLease: async (request, context) => current().RenewLease(request, context),
     FindAttachableNetwork: async (request, context) => current().FindAttachableNetwork(request, context),
+    ShutDown: async (request, context) => current().ShutDown(request, context),
     Leave: async (request, context) => current().Leave(request, context),
   };
 }

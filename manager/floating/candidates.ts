@@ -4,6 +4,7 @@ import type { FloatingReport } from '../../proto/gen/tallship/v1/FloatingReport.
 import type { FloatingIp } from '../../proto/model/floating-ip.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { ingressSettingsOf, isIngressNode } from '../../proto/model/ingress-settings.ts';
+import { isShuttingDown } from '../../proto/model/shutdown.ts';
 import type { View } from '../store/index.ts';
 import { restartLeaseMs, type Obstacle } from './plan.ts';
 
@@ -61,6 +62,7 @@ export class Candidates {
     const report = this.reportOf(ip, nodeId);
     const reason = exclusionOf(view, nodeId) ?? report?.obstacle;
     if (reason) return { reason, isTolerable: false };
+    if (isShuttingDown(view.get('NODE', nodeId))) return { reason: 'it is shutting down', isTolerable: true };
     if (this.#stopping.has(nodeId)) return { reason: 'its agent is stopping', isTolerable: true };
     return report?.proxyError ? { reason: report.proxyError, isTolerable: true } : undefined;
   }

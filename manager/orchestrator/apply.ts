@@ -3,7 +3,7 @@ import { holdsLease, isAdoptable, isFenced, outagePolicyLabel } from '../../prot
 import { portOfSpec, portOfTask, withDomainPort } from '../../proto/model/routes.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { claimRoutes, findDuplicateRoutes } from '../routes/index.ts';
-import type { Transaction } from '../store/index.ts';
+import { clusterVersion, dependenciesOf, type Transaction } from '../store/index.ts';
 import type { Action, StartAction } from './action.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';
 import { OutageFacts } from './outage-facts.ts';
@@ -125,6 +125,7 @@ function startTask(tx: Transaction, planned: Service, action: StartAction, nowMs
   const service = expectSameSpec(tx, planned);
   if (service.stopped) return;
   const model = action.likeTaskId === '' ? undefined : tx.get('TASK', action.likeTaskId);
+  const names = dependenciesOf(tx.view, { serviceName: service.spec.name, labels: service.spec.labels });
   tx.create('TASK', {
     serviceId: service.id,
     serviceName: service.spec.name,
@@ -137,6 +138,7 @@ function startTask(tx: Transaction, planned: Service, action: StartAction, nowMs
     desiredState: action.waits ? 'TASK_READY' : 'RUNNING',
     notBeforeMs: action.notBeforeMs,
     attemptsAtMs: action.attemptsAtMs,
+    ...(names.length > 0 && clusterVersion(tx.view) >= 4 && { dependsOn: { names } }),
     ...(action.crashes > 0 && { crashes: action.crashes }),
     ...(action.canaryPercent !== undefined && { canaryPercent: action.canaryPercent }),
     status: { state: 'NEW', message: 'created', blocked: false, atMs: nowMs },

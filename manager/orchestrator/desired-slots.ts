@@ -1,4 +1,5 @@
 import { lackingPlacement, type Node, type Service } from '../../proto/model/index.ts';
+import { acceptsTasks } from '../../proto/model/shutdown.ts';
 import { emptySlot, isGood, type FindNode, type Slot } from './slot.ts';
 
 /** Which slots a service should have now, and which are too many. */
@@ -77,8 +78,7 @@ export function globalSlots(
     const slot = byNode.get(node.id);
     if (!isEligible(node, service)) continue;
     if (slot !== undefined) kept.add(slot);
-    const takesNew = node.status.state === 'READY' && node.spec.availability === 'ACTIVE';
-    if (takesNew || (node.status.state !== 'DOWN' && slot !== undefined && slot.runners.length > 0)) {
+    if (acceptsTasks(node) || (node.status.state !== 'DOWN' && slot !== undefined && slot.runners.length > 0)) {
       wanted.push(slot ?? emptySlot(0, node.id));
     }
   }

@@ -236,6 +236,7 @@ function isRoutineStart(task: Task, view: View): boolean {
 function nodeChanged(previous: Node | undefined, node: Node): boolean {
   const relevant = (one: Node | undefined): unknown => [
     one?.status.state,
+    one?.status.shutdown,
     one?.spec,
     one?.description.labels,
     one?.description.platform,

@@ -42,7 +42,14 @@ export function planOutage(slot: Slot, context: Context): boolean {
       holds.push(true);
     }
   }
-  return slot.runners.length === 0 && holds.includes(true);
+  return slot.runners.length === 0 && (holds.includes(true) || waitsForBoot(slot, context));
+}
+
+/** Under the policy `wait`, a task that stopped with its host is not replaced either, unless its data decides where it runs. */
+function waitsForBoot({ tasks: [task] }: Slot, { service, findNode, outage }: Context): boolean {
+  if (task === undefined || optionsOf(service).outagePolicy !== 'OUTAGE_WAIT') return false;
+  const { startedAtMs = Infinity } = findNode(task.nodeId)?.status.shutdown ?? {};
+  return task.updatedAtMs >= startedAtMs && !isDrained(task, findNode) && outage.pinOf(task) === undefined;
 }
 
 /** Returns whether the task's replacement has to wait. */

@@ -10,7 +10,17 @@ import { planOutage } from './outage.ts';
 import { restorableTask } from './restore.ts';
 import { attemptsUntil, crashesUntil, delayOf, restartTime, stableRunMs } from './restart.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
-import { describeSlot, groupSlots, isAssigned, isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
+import {
+  describeSlot,
+  groupSlots,
+  isAssigned,
+  isDrained,
+  isEvacuated,
+  isGood,
+  isUp,
+  type FindNode,
+  type Slot,
+} from './slot.ts';
 import { incumbentOf, mustGiveWay, withoutFailedSuccessors } from './succession.ts';
 import { settleTimes } from './times.ts';
 import { globalSlots, replicatedSlots } from './desired-slots.ts';
@@ -166,6 +176,9 @@ function removeSlot(slot: Slot, desiredState: 'SHUTDOWN' | 'REMOVE', plan: Plan)
 /** Ensures that the slot has the right task. Returns whether it used up one of the replacements that the update allows. */
 function reconcileSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
   const { plan, rollout, isDirty } = context;
+  // An outdated task keeps the order of its update, because two versions may not be able to run side by side.
+  if (!rollout.startFirst && slot.runners.some((task) => isEvacuated(task, context.findNode) && !isDirty(task)))
+    return reconcileSlot(slot, mayUpdate, { ...context, rollout: { ...rollout, startFirst: true } });
   const mayStay = slot.runners.find((task) => !isDirty(task) && !isDrained(task, context.findNode));
   const current = mayStay ?? currentTask(slot, isDirty);
   const others = slot.runners.filter((task) => task !== current);

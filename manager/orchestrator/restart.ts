@@ -43,8 +43,8 @@ function failed(task: Task): boolean {
 export function restartTime(slot: Slot, policy: RestartPolicy, crashes: number): number | undefined {
   const newest = slot.ended[0];
   if (newest === undefined) return 0;
-  // A task that was told to stop has not failed.
-  if (!isWanted(newest) || newest.status.state === 'ORPHANED') return 0;
+  // A task that was told to stop, or that its host stopped for a shutdown, has not failed.
+  if (!isWanted(newest) || newest.status.state === 'ORPHANED' || newest.status.state === 'SHUTDOWN') return 0;
   if (policy.condition === 'RESTART_NONE') return undefined;
   if (policy.condition === 'RESTART_ON_FAILURE' && !failed(newest)) return undefined;
   if (policy.maxAttempts > 0 && attemptsUntil(newest, policy).length > policy.maxAttempts) return undefined;

@@ -1,5 +1,6 @@
 import { compareTaskStates, isFinal, isWanted, type Node, type Task } from '../../proto/model/index.ts';
 import { isFailingCheck } from '../../proto/model/task-status.ts';
+import { isShuttingDown } from '../../proto/model/shutdown.ts';
 
 /** All attempts at one replica (or one node's task of a global service), sorted by what they mean now; newest first in each list. */
 export interface Slot {
@@ -35,8 +36,14 @@ export function isAssigned(task: Task): boolean {
   return compareTaskStates(task.status.state, 'ASSIGNED') >= 0;
 }
 
+/** The task has to leave its node now. */
 export function isDrained(task: Task, findNode: FindNode): boolean {
-  return task.nodeId !== '' && findNode(task.nodeId)?.spec.availability === 'DRAIN';
+  return task.nodeId !== '' && (findNode(task.nodeId)?.spec.availability === 'DRAIN' || isEvacuated(task, findNode));
+}
+
+/** The task's host is shutting down, and the task serves until its replacement is healthy. */
+export function isEvacuated(task: Task, findNode: FindNode): boolean {
+  return task.leaving && isShuttingDown(findNode(task.nodeId));
 }
 
 function isLost(task: Task, findNode: FindNode): boolean {

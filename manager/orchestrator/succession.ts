@@ -2,6 +2,7 @@
 import { missingFeature } from '../../proto/gate/feature-gate.ts';
 import { appliesPolicies, isEnforced } from '../../proto/model/policy-problems.ts';
 import { isUpToDate, lackingPlacement, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { acceptsTasks } from '../../proto/model/shutdown.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import type { OutageFacts } from './outage-facts.ts';
@@ -50,8 +51,8 @@ function couldBePlaced(successor: Task, { nodeId }: Task, { service, findNode, n
   const { memoryBytes, nanoCpus } = successor.spec.reservations;
   return (isBound ? [findNode(nodeId)] : nodes()).some(
     (node) =>
-      node?.status.state === 'READY' &&
-      node.spec.availability === 'ACTIVE' &&
+      node !== undefined &&
+      acceptsTasks(node) &&
       node.description.diskPressure === undefined &&
       lackingPlacement(node, service.spec.task) === undefined &&
       missingFeature(node, successor) === undefined &&

@@ -1,5 +1,6 @@
 import { isWanted } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
+import { acceptsTasks } from '../../proto/model/shutdown.ts';
 import type { Transaction } from '../store/index.ts';
 import type { Decision } from './decision.ts';
 
@@ -16,8 +17,7 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
     return;
   }
   const { nodeId, reservation } = decision;
-  const node = tx.get('NODE', nodeId);
-  if (node?.status.state !== 'READY' || node.spec.availability !== 'ACTIVE') {
+  if (!acceptsTasks(tx.get('NODE', nodeId))) {
     throw new AppError('conflict', `node ${nodeId} no longer accepts tasks`);
   }
   tx.patch('TASK', task.id, {

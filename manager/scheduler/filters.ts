@@ -34,6 +34,7 @@ function lackingDisk({ description }: Node): Reason | undefined {
 
 function lackingReadiness({ status, spec }: Node): Reason | undefined {
   if (status.state !== 'READY') return { one: 'is down', many: 'are down' };
+  if (status.shutdown !== undefined) return { one: 'is shutting down', many: 'are shutting down' };
   if (spec.availability === 'DRAIN') return { one: 'is drained', many: 'are drained' };
   return spec.availability === 'PAUSE' ? { one: 'is paused', many: 'are paused' } : undefined;
 }

@@ -1,4 +1,5 @@
 import { optionsOf, type Node, type Service, type Task, type VolumeUser } from '../../proto/model/index.ts';
+import { isExpectedBack } from '../../proto/model/shutdown.ts';
 import type { DataConstraint, DataPass, View } from '../store/index.ts';
 import { failuresMax, findCandidates, mayShareRoom, takeFor, type Candidates } from './candidates.ts';
 import type { Decision } from './decision.ts';
@@ -96,13 +97,14 @@ export class ConstrainedPlacer {
     );
   }
 
-  /** A pause or a shortage passes, and is no reason to start on empty anonymous volumes elsewhere. */
+  /** A pause, a reboot or a shortage passes, and is no reason to start on empty anonymous volumes elsewhere. */
   #explainWaitFor(node: Node): string | undefined {
     const load = this.#pass.model.nodes.get(node.id);
     if (load === undefined || node.spec.availability === 'DRAIN' || optionsOf(this.#service).disposable)
       return undefined;
     const { diskPressure: _diskPressure, ...description } = node.description;
-    const recovered: Node = { ...node, description, spec: { ...node.spec, availability: 'ACTIVE' } };
+    const status = isExpectedBack(node) ? ({ state: 'READY', message: '', address: '' } as const) : node.status;
+    const recovered: Node = { ...node, description, status, spec: { ...node.spec, availability: 'ACTIVE' } };
     if (permanentRejection(recovered, this.#requirements) !== undefined) return undefined;
     // Like a constraint, a maximum per node asks for the move.
     const requirements = {

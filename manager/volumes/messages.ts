@@ -1,6 +1,7 @@
 import { describeSource, isBindSource, type Node, type Task } from '../../proto/model/index.ts';
 import { command, explainChoices, recoveriesOf, type Loss } from '../../proto/model/recovery-advice.ts';
 import { holdsCopy } from '../../proto/model/restore.ts';
+import { isShuttingDown } from '../../proto/model/shutdown.ts';
 import { blocks, hasMember, involves } from './move/state.ts';
 import { rivalsOf } from './discovery.ts';
 import { entryOn, isMissing, localSource, stateOn } from './inventory.ts';
@@ -48,6 +49,7 @@ export function explainUnavailable(source: string, nodeId: string, volumes: Volu
   const place = `${describeSource(source)} is on ${hostname}`;
   const choices = (): string => explainChoices({ ...lossOf(source, node?.updatedAtMs, volumes), hostname });
   if (node === undefined) return `${place}, which was removed from the cluster; join it again, or ${choices()}`;
+  if (isShuttingDown(node)) return `${place}, which is shutting down`;
   if (node.status.state !== 'READY') return `${place}, which is down; bring it back, or ${choices()}`;
   if (node.spec.availability === 'ACTIVE') return undefined;
   const state = node.spec.availability === 'DRAIN' ? 'drained' : 'paused';

@@ -65,6 +65,7 @@ describe('a server that takes direct calls', () => {
             }
           },
           CheckClaim: async () => ({}),
+          ShutDown: async () => ({}),
           GetNetworkState: async () => ({}),
           AcceptTunnel: async () => undefined,
           Leave: async () => ({}),

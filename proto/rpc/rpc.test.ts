@@ -47,6 +47,7 @@ function begin(port: number, path: string, { certificate, key, root }: Partial<C
 const seen: unknown[] = [];
 const dispatcher: Implementation<'Dispatcher'> = {
   CheckClaim: async () => ({}),
+  ShutDown: async () => ({}),
   async GetNetworkState({ networkId }, { peer }) {
     seen.push(peer);
     if (networkId === 'none') throw new AppError('notFound', 'no network none');

@@ -21,7 +21,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['raft', 'store'],
     ['routes'],
     ['orchestrator', 'allocator', 'scheduler', 'volumes', 'dispatcher', 'ca', 'bus', 'notifications'],
-    ['deployments', 'autoscaler', 'certificates', 'floating'],
+    ['deployments', 'autoscaler', 'certificates', 'floating', 'shutdowns'],
     ['backups'],
     ['api'],
   ],

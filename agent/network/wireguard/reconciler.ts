@@ -109,6 +109,14 @@ export class WireguardReconciler {
     this.#closeNamespace();
   }
 
+  /** Ends wireguard-go and the mesh guard. The next agent starts them again. */
+  async endProcesses(): Promise<void> {
+    this.stop();
+    await this.#reconciler.stop();
+    if (isNamespace(this.#path)) await this.#device.remove();
+    this.#guard.remove();
+  }
+
   #closeNamespace(): void {
     this.#unwatch?.();
     this.#unwatch = undefined;

@@ -5,6 +5,7 @@ import { describeSource, type Replication } from '../../../proto/model/index.ts'
 import { outageTimingsOf } from '../../../proto/model/outage.ts';
 import { failoverLabel, maxAgeLabel } from '../../../proto/model/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { isExpectedBack } from '../../../proto/model/shutdown.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { isReady } from '../move/state.ts';
 import { settingsOf } from '../settings/labels.ts';
@@ -116,7 +117,9 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
       `the copy on ${hostnameOf(view, target.nodeId)} was ${age}, and ${maxAgeLabel} is ${maxAgeMs / 1000}s`,
     );
   }
-  // A host that stopped its tasks for a reboot holds no lease, but gets as long to come back.
+  // The host could not hand the volumes over, and will probably return with their newest data.
+  if (isExpectedBack(view.get('NODE', group.ownerId))) return { type: 'wait' };
+  // A host that stopped its tasks without telling the leader holds no lease, but gets as long to come back.
   const { fenceLeaseMs } = outageTimingsOf(view.cluster()?.spec);
   const untilMs = Math.max(
     ...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs) + fenceLeaseMs),

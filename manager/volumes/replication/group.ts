@@ -79,6 +79,11 @@ export function explainBusy({ view, sources }: Group): string | undefined {
   return undefined;
 }
 
+/** When the owner's tasks had all stopped for its shutdown; 0 unless they have. */
+export function stoppedAtMsOf({ view, ownerId }: Pick<Group, 'view' | 'ownerId'>): number {
+  return view.get('NODE', ownerId)?.status.shutdown?.stoppedAtMs ?? 0;
+}
+
 export function isMeantToRun({ view, members }: Group): boolean {
   const services = members.flatMap(({ serviceId }) => view.get('SERVICE', serviceId) ?? []);
   return services.some(({ removing, stopped, spec }) => !removing && !stopped && spec.replicas > 0);
@@ -102,6 +107,7 @@ export function obstacleOn(group: Group, node: Node, tryPlacement: TryPlacement)
   const { view, members } = group;
   const { hostname } = node.description;
   if (node.status.state !== 'READY') return `${hostname} is down`;
+  if (node.status.shutdown !== undefined) return `${hostname} is shutting down`;
   if (node.spec.availability !== 'ACTIVE')
     return `${hostname} is ${node.spec.availability === 'DRAIN' ? 'drained' : 'paused'}`;
   if (versionOf(node) < 3) return `${hostname} needs an upgrade to hold copies`;

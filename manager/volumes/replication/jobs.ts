@@ -10,7 +10,7 @@ import { inspectPool, runStep, update, type JobContext } from './context.ts';
 import { convert, finishConversion, needsConversion } from './convert.ts';
 import { beginActivation, completePromotion, failPromotion } from './failover.ts';
 import { hasNoWriter } from './fence.ts';
-import { explainBusy, groupOf, standbyNodesOf, tasksOf, type Group } from './group.ts';
+import { explainBusy, groupOf, standbyNodesOf, stoppedAtMsOf, tasksOf, type Group } from './group.ts';
 import { prefetch } from './prefetch.ts';
 import { recruit } from './recruit.ts';
 import { shortageOf, standbysOf, withHealth } from './standbys.ts';
@@ -80,7 +80,7 @@ export function groupJobsOf(group: Group, nowMs: number, transfers: Transfers): 
       ? {
           key: `sync ${name} ${nodeId}`,
           run: (context) => sync(context, source, nodeId, transfers),
-          input: String(group.intervalMs),
+          input: `${group.intervalMs} ${stoppedAtMsOf(group)}`,
         }
       : { key: `verify ${name} ${nodeId}`, run: (context) => verify(context, group, nodeId) },
     { key: `prefetch ${name} ${nodeId}`, run: (context) => keepImages(context, group, nodeId), input: specs },
@@ -110,7 +110,8 @@ async function sync(
   const { sources, records, intervalMs } = group;
   const ageMs = startMs - (standbysOf(group, startMs).find(({ nodeId }) => nodeId === toId)?.takenAtMs ?? -Infinity);
   const isWell = records.every((record) => record.error === '' && standbyOn(record, toId)?.error === '');
-  if (isWell && ageMs >= 0 && ageMs < intervalMs) return intervalMs - ageMs;
+  const lacksLastWrites = startMs - ageMs < stoppedAtMsOf(group);
+  if (isWell && !lacksLastWrites && ageMs >= 0 && ageMs < intervalMs) return intervalMs - ageMs;
   try {
     await copySnapshot(context, { sources, toId }, transfers).catch((error: unknown) => {
       // The conversion has a job of its own, after which this one starts again.

@@ -175,5 +175,5 @@ function groupsOf(sources: ReadonlySet<string>, view: View): Map<string, Group> 
 }
 
 function traitsOf({ status, spec, manager, description: { storage, ...description } }: Node): unknown[] {
-  return [status.state, spec, manager?.voter, description, storage?.formerNodeIds];
+  return [status.state, status.shutdown, spec, manager?.voter, description, storage?.formerNodeIds];
 }

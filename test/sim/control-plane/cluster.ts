@@ -11,6 +11,7 @@ import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
 import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
 import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
+import { Shutdowns } from '../../../manager/shutdowns/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { startMover, startReplicator, trackVolumes } from '../../../manager/volumes/index.ts';
 import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
@@ -113,10 +114,13 @@ export class SimulatedCluster {
   }
 
   /** A new leader begins its term. */
-  lead(): void {
+  lead({ followsOutage = false } = {}): void {
     const { store, clock } = this;
     const log = createLog({ component: 'sim', level: process.env['SIM_LOG'] ?? 'error' });
+    const shutdowns = new Shutdowns({ store, clock, log });
     const dispatcher = startDispatcher({
+      shutdowns,
+      followsOutage,
       store,
       clock,
       log,
@@ -133,6 +137,7 @@ export class SimulatedCluster {
     );
     const replication = { steps: this.replicas.steps, prefetchSteps: this.replicas.prefetchSteps };
     this.#components = [
+      shutdowns,
       dispatcher,
       startReplicator({ store, clock, log, ...replication, tryPlacement }),
       startOrchestrator({ store, clock, log, stats: this.stats }),

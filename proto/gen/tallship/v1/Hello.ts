@@ -17,6 +17,10 @@ export interface HelloInput {
    */
   'feeds'?: (_tallship_v1_FeedDigestsInput);
   'claim'?: (_tallship_v1_HostClaimInput);
+  /**
+   * A session without this flag ends the node's shutdown: the host is back.
+   */
+  'isShuttingDown'?: (boolean);
 }
 
 export interface Hello {
@@ -31,4 +35,8 @@ export interface Hello {
    */
   'feeds'?: (_tallship_v1_FeedDigests);
   'claim'?: (_tallship_v1_HostClaim);
+  /**
+   * A session without this flag ends the node's shutdown: the host is back.
+   */
+  'isShuttingDown'?: (boolean);
 }

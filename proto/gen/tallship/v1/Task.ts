@@ -7,6 +7,7 @@ import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _ta
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
 import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from '../../tallship/v1/TaskStorage.ts';
 import type { ServiceOptionsInput as _tallship_v1_ServiceOptionsInput, ServiceOptions as _tallship_v1_ServiceOptions } from '../../tallship/v1/ServiceOptions.ts';
+import type { ServiceNamesInput as _tallship_v1_ServiceNamesInput, ServiceNames as _tallship_v1_ServiceNames } from '../../tallship/v1/ServiceNames.ts';
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from '../../tallship/v1/GenericResource.ts';
 import type { TaskReloadInput as _tallship_v1_TaskReloadInput, TaskReload as _tallship_v1_TaskReload } from '../../tallship/v1/TaskReload.ts';
 import type { Long } from '@grpc/proto-loader';
@@ -70,6 +71,10 @@ export interface TaskInput {
    * Set while the task is a canary: the share of the requests that the canaries of its service get together.
    */
   'canaryPercent'?: (number);
+  /**
+   * The `depends_on` of its service when the task was created. It orders the stop of a host that cannot reach the leader.
+   */
+  'dependsOn'?: (_tallship_v1_ServiceNamesInput);
   /**
    * The node's generic resources that the scheduler assigned to this task.
    */
@@ -144,6 +149,10 @@ export interface Task {
    * Set while the task is a canary: the share of the requests that the canaries of its service get together.
    */
   'canaryPercent'?: (number);
+  /**
+   * The `depends_on` of its service when the task was created. It orders the stop of a host that cannot reach the leader.
+   */
+  'dependsOn'?: (_tallship_v1_ServiceNames);
   /**
    * The node's generic resources that the scheduler assigned to this task.
    */

@@ -1,0 +1,49 @@
+/** `tsagent --hand-over` starts the hand-over by connecting to the running agent, which reports its progress and hangs up at the end. */
+import { chmod, rm } from 'node:fs/promises';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import type { Log } from '../proto/base/index.ts';
+import type { Agent } from './agent.ts';
+import type { AgentConfig } from './config.ts';
+import { dial } from './session/index.ts';
+
+/** The agent sends an empty line at this interval, so that a hung agent cannot block the shutdown. */
+const keepalive = { periodMs: 1000, timeoutMs: 30_000 };
+
+function pathOf({ runDirectory }: AgentConfig): string {
+  return join(runDirectory, 'hand-over.sock');
+}
+
+export async function serveHandOver(config: AgentConfig, agent: Pick<Agent, 'node'>, log: Log): Promise<void> {
+  const server = createServer((socket) => {
+    // Only a request counts, so that a program which probes sockets stops nothing.
+    socket
+      .on('error', () => undefined)
+      .once('data', (request) => {
+        if (request.toString() !== 'hand over\n') return void socket.destroy();
+        const timer = setInterval(() => socket.write('\n'), keepalive.periodMs);
+        const report = (line: string): void => void socket.write(`${line}\n`);
+        log.info('the host is shutting down');
+        void Promise.resolve(agent.node()?.handOver({ balancerDelayMs: config.balancerDelaySeconds * 1000, report }))
+          .catch((err: unknown) => log.error({ err }, 'the hand-over failed'))
+          .finally(() => {
+            clearInterval(timer);
+            socket.end();
+          });
+      });
+  });
+  await rm(pathOf(config), { force: true });
+  await once(server.listen(pathOf(config)), 'listening');
+  await chmod(pathOf(config), 0o600);
+}
+
+export async function requestHandOver(config: AgentConfig): Promise<void> {
+  const socket = await dial({ path: pathOf(config) }).catch((error: unknown) =>
+    console.log(`nothing to hand over: the agent is not running (${String(error)})`),
+  );
+  if (socket === undefined) return;
+  socket.setTimeout(keepalive.timeoutMs, () => socket.destroy(new Error('the agent does not respond')));
+  socket.write('hand over\n');
+  for await (const text of socket) process.stdout.write(String(text).replaceAll(/^\n/gm, ''));
+}

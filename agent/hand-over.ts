@@ -1,0 +1,101 @@
+import { sleep, type Clock } from '../proto/base/index.ts';
+import type { ShutdownStep } from '../proto/gen/tallship/v1/ShutdownStep.ts';
+import { toAppError } from '../proto/rpc/index.ts';
+import { settlesWithin } from './host/index.ts';
+import type { DispatcherClient } from './session/index.ts';
+import type { Worker } from './worker/index.ts';
+
+export interface HandOverOptions {
+  /** Undefined unless the node serves domains. */
+  readonly proxy?: { failHealthCheck(): Promise<void>; close(): Promise<void> } | undefined;
+  /** How long load balancers take to notice the failing health check. */
+  readonly balancerDelayMs: number;
+  readonly report: (line: string) => void;
+}
+
+interface HandOverPorts extends HandOverOptions {
+  /** Undefined while the agent has no session. */
+  readonly leader: () => Pick<DispatcherClient, 'shutDown'> | undefined;
+  readonly worker: Pick<Worker, 'tasks' | 'stopTasks'>;
+  readonly clock: Clock;
+}
+
+const stepMsMax = 60_000;
+/** Longer than an election. A node that has had no leader for this long continues alone. */
+const leaderMsMax = 10_000;
+const pollMs = 200;
+
+/** Takes the node out of service for a shutdown of its host. Every step has a deadline. See manager/shutdowns/README.md. */
+export class HandOver {
+  readonly #ports: HandOverPorts;
+  #hadLeaderAtMs: number;
+  #isLastNode = false;
+  #lastLine = '';
+
+  constructor(ports: HandOverPorts) {
+    this.#ports = ports;
+    this.#hadLeaderAtMs = ports.clock.now();
+  }
+
+  async run(): Promise<void> {
+    const { proxy, balancerDelayMs, worker, clock } = this.#ports;
+    const withdrawn =
+      proxy && this.#attempt('failing the health check', proxy.failHealthCheck()).then(() => clock.now());
+    await this.#step('SHUTDOWN_REPLACE_TASKS');
+    await this.#step('SHUTDOWN_MOVE_VOLUMES');
+    if (proxy !== undefined && withdrawn !== undefined) {
+      const leftMs = (await withdrawn) + balancerDelayMs - clock.now();
+      if (leftMs > 0 && !this.#isLastNode) await sleep(clock, leftMs);
+      await this.#attempt('finishing open requests', proxy.close());
+    }
+    await this.#step('SHUTDOWN_STOP_TASKS');
+    // Only tasks that the leader could not stop are left. At worst they stop one after another, and each hook takes a grace period too.
+    const graceMs = worker
+      .tasks()
+      .reduce((sum, { spec: { container } }) => sum + (container.stopGraceMs ?? 0) * (1 + container.preStop.length), 0);
+    await this.#attempt('stopping the remaining tasks', worker.stopTasks(), stepMsMax + graceMs);
+    await this.#step('SHUTDOWN_COPY_VOLUMES');
+    this.#report('the node is out of service');
+  }
+
+  async #step(step: ShutdownStep): Promise<void> {
+    const { clock } = this.#ports;
+    for (const endMs = clock.now() + stepMsMax; clock.now() < endMs; await sleep(clock, pollMs))
+      if (await this.#advance(step)) return;
+    this.#report(`gave up after ${stepMsMax / 1000} s`);
+  }
+
+  /** Returns whether the step is over. */
+  async #advance(step: ShutdownStep): Promise<boolean> {
+    const { clock } = this.#ports;
+    const leader = this.#ports.leader();
+    if (leader === undefined) {
+      const isAlone = clock.now() - this.#hadLeaderAtMs > leaderMsMax;
+      this.#report(isAlone ? 'continuing without a leader' : 'waiting for a leader');
+      return isAlone;
+    }
+    this.#hadLeaderAtMs = clock.now();
+    try {
+      const { waitingFor, isLastNode } = await leader.shutDown({ step }, { timeoutMs: leaderMsMax });
+      this.#isLastNode = isLastNode;
+      if (waitingFor.length > 0) this.#report(`waiting for ${waitingFor.join('; ')}`);
+      return waitingFor.length === 0;
+    } catch (error) {
+      const { code, message } = toAppError(error);
+      this.#report(`the leader did not take the step: ${message}`);
+      return code === 'unsupported';
+    }
+  }
+
+  /** A failure must not keep the later steps from protecting the data. */
+  async #attempt(what: string, work: Promise<void>, timeoutMs = stepMsMax): Promise<void> {
+    this.#report(what);
+    const reported = work.catch((error: unknown) => this.#report(`error while ${what}: ${toAppError(error).message}`));
+    if (!(await settlesWithin(this.#ports.clock, reported, timeoutMs))) this.#report(`gave up ${what}`);
+  }
+
+  #report(line: string): void {
+    if (line !== this.#lastLine) this.#ports.report(line);
+    this.#lastLine = line;
+  }
+}

@@ -1,0 +1,1 @@
+export { Shutdowns } from './shutdowns.ts';

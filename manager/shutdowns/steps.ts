@@ -1,0 +1,87 @@
+/** Each step begins whatever is due, and returns what the host still has to wait for. */
+import type { ShutdownStep } from '../../proto/gen/tallship/v1/ShutdownStep.ts';
+import { isFinal, isWanted, type Node, type Task } from '../../proto/model/index.ts';
+import { isAdoptable } from '../../proto/model/outage.ts';
+import { acceptsTasks, isShuttingDown, mayOverlap, nextToStop } from '../../proto/model/shutdown.ts';
+import { hasFailed, isServing } from '../../proto/model/task-status.ts';
+import { tryPlacement } from '../scheduler/index.ts';
+import { dependenciesOf, type Transaction, type View } from '../store/index.ts';
+import { finishCopies, handOverVolumes, reasonsToStay, unfinishedTasks } from '../volumes/index.ts';
+
+export const steps: Readonly<Record<ShutdownStep, (tx: Transaction, node: Node) => string[]>> = {
+  SHUTDOWN_REPLACE_TASKS: replaceTasks,
+  SHUTDOWN_MOVE_VOLUMES: (tx, node) => handOverVolumes(tx, node, tryPlacement),
+  SHUTDOWN_STOP_TASKS: stopTasks,
+  SHUTDOWN_COPY_VOLUMES: copyVolumes,
+};
+
+function replaceTasks(tx: Transaction, node: Node): string[] {
+  const { view } = tx;
+  if (!view.list('NODE').some(acceptsTasks)) return [];
+  const reasonToStay = reasonsToStay(view);
+  const tasks = unfinishedTasks(node.id, view).filter(
+    (task) =>
+      isWanted(task) &&
+      isServing(task) &&
+      mayOverlap(task, view.get('SERVICE', task.serviceId)) &&
+      reasonToStay(task) === '',
+  );
+  for (const { id, leaving } of tasks) if (!leaving) tx.patch('TASK', id, { leaving: true });
+  return tasks.filter((task) => !isReplacementStuck(task, view)).map((task) => `a replacement of ${nameOf(task)}`);
+}
+
+function isReplacementStuck(task: Task, view: View): boolean {
+  return view
+    .tasksOfSlot(task.serviceId, task)
+    .filter(({ createdAtMs }) => createdAtMs > task.createdAtMs)
+    .some((other) => (isFinal(other.status.state) ? hasFailed(other) : other.status.blocked === true));
+}
+
+/** The orchestrator replaces a stopped task, and the replacement waits if it needs this host. */
+function stopTasks(tx: Transaction, node: Node): string[] {
+  const { view } = tx;
+  const all = hostsShuttingDown(view).flatMap(({ id }) => unfinishedTasks(id, view));
+  for (const task of nextToStop(all, (one) => dependenciesOf(view, one))) {
+    // Without `evictedAtMs`, the orchestrator cannot adopt a task again that a recent outage evicted.
+    const { evictedAtMs: _, ...rest } = task;
+    if (task.nodeId === node.id && (isWanted(task) || isAdoptable(task)))
+      tx.update('TASK', { ...rest, desiredState: 'SHUTDOWN' });
+  }
+  return runningOn(node, view);
+}
+
+function copyVolumes(tx: Transaction, node: Node): string[] {
+  const { view } = tx;
+  const { status } = node;
+  const running = stopTasks(tx, node);
+  if (running.length > 0) return running;
+  if (status.shutdown !== undefined && status.shutdown.stoppedAtMs === undefined)
+    tx.patch('NODE', node.id, {
+      status: { ...status, shutdown: { ...status.shutdown, stoppedAtMs: Math.floor(tx.nowMs) } },
+    });
+  const own = finishCopies(tx, node);
+  if (own.length > 0 || !endsQuorum(node, view)) return own;
+  // The other hosts need a leader to renew the leases of their stopping tasks, and to copy their volumes.
+  return hostsShuttingDown(view)
+    .filter(({ id }) => id !== node.id)
+    .filter((other) => runningOn(other, view).length > 0 || finishCopies(tx, other).length > 0)
+    .map(({ description }) => `the shutdown of ${description.hostname}`);
+}
+
+function endsQuorum(node: Node, view: View): boolean {
+  const voters = view.managers().filter(({ manager }) => manager?.voter);
+  const staying = voters.filter(({ status }) => status.state === 'READY' && status.shutdown === undefined);
+  return node.manager?.voter === true && staying.length <= voters.length / 2;
+}
+
+function hostsShuttingDown(view: View): Node[] {
+  return view.list('NODE').filter(isShuttingDown);
+}
+
+function runningOn({ id }: Node, view: View): string[] {
+  return unfinishedTasks(id, view).map((task) => `${nameOf(task)} to stop`);
+}
+
+function nameOf({ serviceName, slot }: Task): string {
+  return slot === 0 ? serviceName : `${serviceName}.${slot}`;
+}

@@ -1,0 +1,87 @@
+/** What a host that shuts down does with its replicated volumes. Both functions return what the host still has to wait for. */
+import { newId } from '../../proto/base/id.ts';
+import type { Node, VolumeMove } from '../../proto/model/index.ts';
+import { acceptsTasks } from '../../proto/model/shutdown.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import type { Transaction, TryPlacement, View } from '../store/index.ts';
+import { beginMove } from './move/begin.ts';
+import { isActive, isReady } from './move/state.ts';
+import { failMove } from './move/transitions.ts';
+import { chooseTarget, explainPartial } from './replication/failover.ts';
+import { explainBusy, groupOf, isMeantToRun, stoppedAtMsOf, type Group } from './replication/group.ts';
+import { standbysOf } from './replication/standbys.ts';
+import { hostnameOf } from './replication/state.ts';
+
+/** An election fails a move once. A move that keeps failing would stop its services each time. */
+const moveAttemptsMax = 2;
+
+/** Moves the volumes of running services to a standby node. The others stay, and their services wait for the host. */
+export function handOverVolumes(tx: Transaction, node: Node, tryPlacement: TryPlacement): string[] {
+  const { view } = tx;
+  const startedAtMs = node.status.shutdown?.startedAtMs ?? 0;
+  const moves = movesFrom(node, view);
+  const begun = groupsOn(node, view).flatMap((group) => {
+    const [source = ''] = group.sources;
+    const attempts = moves.filter(({ sources, createdAtMs }) => sources.includes(source) && createdAtMs >= startedAtMs);
+    if (attempts.length >= moveAttemptsMax || !isMeantToRun(group) || explainPartial(group) !== undefined) return [];
+    const target = chooseTarget(group, tx.nowMs, tryPlacement, {});
+    const isBegun =
+      typeof target !== 'string' &&
+      tryMove(tx, { source, from: node, to: view.get('NODE', target.nodeId), tryPlacement });
+    return isBegun || isCleaningUp(group) ? `volume ${source} to move` : [];
+  });
+  return [...begun, ...moves.filter(isActive).map(describeMove)];
+}
+
+/** Gives up the moves that are still copying, and waits until the standby nodes have the last writes of the volumes that stay. */
+export function finishCopies(tx: Transaction, node: Node): string[] {
+  const { view } = tx;
+  const moves = movesFrom(node, view).filter(({ unclean }) => unclean.includes(node.id));
+  for (const { id, phase } of moves)
+    if (phase === 'MOVE_COPYING') failMove(tx, id, `${node.description.hostname} was shut down`);
+  const copies = groupsOn(node, view).flatMap((group) =>
+    standbysOf(group, tx.nowMs)
+      .filter(
+        ({ nodeId, takenAtMs = Infinity }) => isReady(nodeId, view) && takenAtMs < (stoppedAtMsOf(group) || Infinity),
+      )
+      .map(({ nodeId }) => `the last copy of volume ${group.sources.join(', ')} on ${hostnameOf(view, nodeId)}`),
+  );
+  return [...moves.map(describeMove), ...copies];
+}
+
+/** The node's healthy groups that no other operation is working on. */
+function groupsOn({ id }: Node, view: View): Group[] {
+  return view.lookup('VOLUME', 'node', id).flatMap(({ id: source }) => {
+    const group = groupOf(source, view);
+    if (group?.ownerId !== id || group.sources[0] !== source) return [];
+    return group.problem === undefined && explainBusy(group) === undefined ? group : [];
+  });
+}
+
+function movesFrom({ id }: Node, view: View): VolumeMove[] {
+  return view.list('VOLUME_MOVE').filter(({ fromId }) => fromId === id);
+}
+
+function describeMove({ sources }: VolumeMove): string {
+  return `volume ${sources.join(', ')} to move`;
+}
+
+function tryMove(tx: Transaction, options: Omit<Parameters<typeof beginMove>[1], 'id'>): boolean {
+  try {
+    beginMove(tx, { ...options, id: newId() });
+    return true;
+  } catch (error) {
+    if (error instanceof AppError && error.code === 'failedPrecondition') return false;
+    throw error;
+  }
+}
+
+/** A node refuses a move for a moment after the previous one, or after its own reboot. */
+function isCleaningUp({ view, ownerId, sources, records }: Group): boolean {
+  const moves = view.list('VOLUME_MOVE').filter((move) => move.sources.some((source) => sources.includes(source)));
+  const nodeIds = [
+    ...moves.flatMap(({ unclean }) => unclean),
+    ...records.flatMap(({ cleanups }) => cleanups.map(({ nodeId }) => nodeId)),
+  ];
+  return nodeIds.some((id) => id === ownerId || acceptsTasks(view.get('NODE', id)));
+}

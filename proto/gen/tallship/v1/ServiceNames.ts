@@ -1,0 +1,11 @@
+// @ts-nocheck
+// Original file: objects.proto
+
+
+export interface ServiceNamesInput {
+  'names'?: (string)[];
+}
+
+export interface ServiceNames {
+  'names': (string)[];
+}

@@ -1,0 +1,150 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+
+const tickSeconds = 0.05;
+
+/** Hands the nodes over at the same time, and powers each off when it is done. Returns the seconds that this took. */
+async function shutDown(cluster: ReplicatedCluster, nodes: number[], onTick = (): void => undefined): Promise<number> {
+  const [done, lines] = [new Set<number>(), [] as string[]];
+  for (const number of nodes) {
+    const report = (line: string): void => void lines.push(`node${number}: ${line}`);
+    cluster
+      .agent(number)
+      .inAgent(({ node }) => node.handOver({ balancerDelayMs: 0, report }).then(() => done.add(number)));
+  }
+  let seconds = 0;
+  for (; nodes.some((number) => cluster.agent(number).isOn); seconds += tickSeconds) {
+    assert.ok(seconds < 30, lines.join('\n'));
+    await cluster.wait(tickSeconds);
+    onTick();
+    for (const number of done) {
+      assert.deepEqual(cluster.agent(number).running(), []);
+      cluster.agent(number).powerOff();
+    }
+  }
+  return seconds;
+}
+
+const rarely = { 'tallship.copies.interval': '2m' };
+
+for (const [name, labels] of Object.entries({ automatic: auto, manual: {} })) {
+  test(`a volume with ${name} failover follows reboots of its hosts with every write`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: { ...labels, ...rarely } });
+    const rows = ['a'];
+    for (const row of ['b', 'c', 'd']) {
+      const [owner = 0] = cluster.nodesOf('db');
+      cluster.write(owner, row);
+      rows.push(row);
+      await shutDown(cluster, [owner], () => assert.ok(cluster.nodesOf('db').length <= 1));
+      await cluster.wait(2);
+      assert.deepEqual(
+        cluster.nodesOf('db').map((node) => cluster.rows(node)),
+        [rows],
+      );
+      await cluster.power(owner, 'on');
+    }
+    assert.deepEqual([cluster.record().lastFailover, cluster.record().kept], [undefined, []]);
+  });
+}
+
+test('an election during the last pass of the move costs no write', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, ...rarely } });
+  cluster.write(1, 'b');
+  cluster.afterFirst('activate', () => cluster.changeLeader());
+  await shutDown(cluster, [1]);
+  await cluster.settle();
+  assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a', 'b']]);
+});
+
+test('the only replica of a service without data runs throughout, and a global task returns with its host', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  await cluster.deploy('web', []);
+  await cluster.deploy('agent', [], { mode: 'GLOBAL' });
+  const [node = 0] = cluster.nodesOf('web');
+  await shutDown(cluster, [node], () => assert.notDeepEqual(cluster.nodesOf('web'), []));
+  await cluster.power(node, 'on');
+  assert.deepEqual([cluster.nodesOf('web').length, cluster.nodesOf('agent')], [1, [1, 2, 3]]);
+});
+
+test('a fenced task never runs twice, and does not wait for its lease', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  await cluster.deploy('cron', [], { labels: { 'tallship.outage-policy': 'fence' } });
+  await shutDown(cluster, cluster.nodesOf('cron'), () => assert.ok(cluster.nodesOf('cron').length <= 1));
+  await cluster.wait(2);
+  assert.equal(cluster.nodesOf('cron').length, 1);
+});
+
+for (const [name, sources, options] of [
+  ['a plain volume', ['files'], {}],
+  ['an anonymous volume', [''], {}],
+  ['a constraint', [], { on: 3 }],
+  ['the outage policy wait', [], { labels: { 'tallship.outage-policy': 'wait' } }],
+] as const) {
+  test(`a task with ${name} waits for its host, and does not delay the shutdown`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t);
+    await cluster.deploy('app', sources, options);
+    const [node = 0] = cluster.nodesOf('app');
+    assert.ok((await shutDown(cluster, [node])) < 5);
+    await cluster.wait(60);
+    assert.deepEqual(cluster.nodesOf('app'), []);
+    await cluster.power(node, 'on');
+    assert.deepEqual(cluster.nodesOf('app'), [node]);
+  });
+}
+
+test('after a shutdown of all hosts, a volume waits five minutes for its owner, and then fails over with the last write', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, ...rarely } });
+  cluster.write(1, 'b');
+  assert.ok((await shutDown(cluster, [1, 2, 3])) < 5);
+  for (const node of [2, 3]) await cluster.power(node, 'on');
+  await cluster.wait(270);
+  assert.deepEqual(cluster.nodesOf('db'), []);
+  await cluster.wait(40);
+  assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a', 'b']]);
+});
+
+test('a host that shuts down without a quorum keeps its volume if it boots last', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, ...rarely } });
+  cluster.write(1, 'b');
+  await cluster.sim.abdicate();
+  assert.ok((await shutDown(cluster, [1])) < 15);
+  cluster.sim.lead({ followsOutage: true });
+  await cluster.wait(120);
+  await cluster.power(1, 'on');
+  assert.deepEqual([cluster.nodesOf('db'), cluster.rows(1)], [[1], ['a', 'b']]);
+});
+
+for (const hasLeader of [true, false]) {
+  test(`tasks stop in reverse dependency order ${hasLeader ? 'with' : 'without'} a leader, and start again`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t);
+    const dependencies = [
+      { service: 'front', on: { name: 'middle' } },
+      { service: 'middle', on: { name: 'back' } },
+    ];
+    await cluster.sim.store.update((tx) =>
+      tx.create('DEPLOYMENT', { dependencies, status: { stack: 'shop', state: 'DEPLOYMENT_FAILED' } }),
+    );
+    const names = ['back', 'middle', 'front'];
+    const task = { restart: { condition: 'RESTART_NONE' } } as const;
+    for (const name of names) await cluster.deploy(name, [], { on: 3, task, labels: { [stackLabel]: 'shop' } });
+    const { containers } = cluster.agent(3);
+    const nameOf = new Map(
+      cluster
+        .agent(3)
+        .running()
+        .map(({ status, serviceName }) => [status.containerId, serviceName]),
+    );
+    const exits = t.mock.method(containers, 'exit');
+    if (!hasLeader) await cluster.sim.abdicate();
+    await shutDown(cluster, [3]);
+    assert.deepEqual([...new Set(exits.mock.calls.map((call) => nameOf.get(call.arguments[0])))], names.toReversed());
+    if (!hasLeader) cluster.sim.lead();
+    await cluster.power(3, 'on');
+    assert.deepEqual(
+      names.flatMap((name) => cluster.nodesOf(name)),
+      [3, 3, 3],
+    );
+  });
+}
