@@ -10,6 +10,9 @@ import { addMap, dynamicSetOf, emptyTable, setOf, type NamedSet, type Table } fr
 
 /** PURE. The policy tables of an overlay's namespace. README.md explains why they use MAC addresses, and no conntrack. */
 
+/** The family of tables in which the kernel can reject a frame. With `none`, denied frames are dropped. */
+export type RejectFamily = 'bridge' | 'netdev' | 'none';
+
 export interface OverlayPolicies {
   /** On all hosts. */
   readonly endpoints: readonly NetworkEndpoint[];
@@ -18,6 +21,7 @@ export interface OverlayPolicies {
   readonly guards: readonly Guard[];
   /** Some host enforces a policy on this network, and relies on the source addresses of this one. */
   readonly isEnforced: boolean;
+  readonly rejectFamily: RejectFamily;
 }
 
 /** As long as conntrack remembers a UDP stream. */
@@ -29,10 +33,16 @@ const replyKey = 'ether daddr . ether saddr . meta l4proto . th dport . th sport
 const passOf = { 'allow-to': 'goto allow-from', 'allow-from': 'goto admit' } as const;
 /** Only packets that open a connection get past these. */
 const entryRules = ['tcp flags & (syn | ack) != syn accept', 'meta l4proto != tcp jump exempt'];
+export const rejectRules = ['meta l4proto tcp reject with tcp reset', 'reject with icmpx type admin-prohibited'];
+const denyRules: Record<RejectFamily, readonly string[]> = {
+  bridge: rejectRules,
+  netdev: [`ether daddr set ${overlayBridgeMac} accept`],
+  none: ['drop'],
+};
 
 /** A frame passes its port's chain, the source's `allow-to`, and the destination's `allow-from`. */
 export function overlayTables(policies: OverlayPolicies): Table[] {
-  const { guards, ports, isEnforced } = policies;
+  const { guards, ports, isEnforced, rejectFamily } = policies;
   if (guards.length === 0 && !isEnforced) return [];
   const table = emptyTable('bridge');
   const outbound = guards.length === 0 ? undefined : addJudging(table, policies);
@@ -48,7 +58,7 @@ export function overlayTables(policies: OverlayPolicies): Table[] {
     hook: 'prerouting priority 0',
     rules: [`iifname vmap ${map}`, isEnforced ? 'drop' : inbound],
   });
-  return guards.length === 0 ? [table] : [table, refusalTable()];
+  return guards.length > 0 && rejectFamily === 'netdev' ? [table, refusalTable()] : [table];
 }
 
 /** Broadcast and multicast would reach every port. Filtering their copies would take another hook, which all frames would pay for. */
@@ -57,7 +67,7 @@ function portRules(record: EndpointRecord, pass: string): string[] {
 }
 
 /** Returns the verdicts that lead to the `allow-to` lists, by port. */
-function addJudging(table: Table, { endpoints, guards }: OverlayPolicies): ReadonlyMap<string, string> {
+function addJudging(table: Table, { endpoints, guards, rejectFamily }: OverlayPolicies): ReadonlyMap<string, string> {
   const { chains, sets } = table;
   const byService = Map.groupBy(endpoints, policyNameOf);
   const macsOf = (list: readonly { readonly mac: string }[]): NamedSet => setOf('ether_addr', list.map(macOf));
@@ -81,6 +91,7 @@ function addJudging(table: Table, { endpoints, guards }: OverlayPolicies): Reado
   const inbound = [`ether daddr vmap ${targets}`, passOf['allow-from']];
   const remember = (end: string): string => `${hasPorts} ether ${end} @guarded update @replies { ${replyKey} } accept`;
   chains.set('exempt', { rules: exemptRules });
+  chains.set('deny', { rules: denyRules[rejectFamily] });
   chains.set('arrive', { rules: [...entryRules, ...inbound] });
   chains.set('allow-from', { rules: inbound });
   chains.set('admit', { rules: ['meta l4proto tcp accept', remember('saddr'), remember('daddr'), 'accept'] });
@@ -129,28 +140,21 @@ function addList(table: Table, list: List, byService: ReadonlyMap<string | undef
       'jump exempt',
       // An unknown peer may be a new task that is allowed. Its retransmission will pass, whereas a refusal would be final.
       `${peer} != @known ${audit ? pass : 'drop'}`,
-      ...(audit
-        ? [`${hasPorts} ${replyKey} @replies ${pass}`, count, pass]
-        : [count, `ether daddr set ${overlayBridgeMac} accept`]),
+      ...(audit ? [`${hasPorts} ${replyKey} @replies ${pass}`, count, pass] : [count, 'goto deny']),
     ],
   });
   return name;
 }
 
 /**
- * A bridge's table can reject only with a module that many kernels lack, so denied frames are sent to the bridge's own interface. The
+ * Where a bridge's table cannot reject, it sends denied frames to the bridge's own interface, and this table rejects them. The
  * refusal must not come from that MAC address, which the bridges of other hosts have too.
  */
 function refusalTable(): Table {
   const table = emptyTable('netdev');
   table.chains.set('ingress', {
     hook: `ingress device "${overlayBridge}" priority 0`,
-    rules: [
-      `ether daddr != ${overlayBridgeMac} accept`,
-      'ether daddr set 02:74:73:00:00:02',
-      'meta l4proto tcp reject with tcp reset',
-      'reject with icmpx type admin-prohibited',
-    ],
+    rules: [`ether daddr != ${overlayBridgeMac} accept`, 'ether daddr set 02:74:73:00:00:02', ...rejectRules],
   });
   return table;
 }

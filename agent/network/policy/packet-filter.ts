@@ -184,7 +184,9 @@ export class PacketFilter {
   /** A patch fails if someone has just changed the tables, or if another version declared a set differently. */
   async #replace(tables: readonly Table[], cause: unknown): Promise<void> {
     const creation = tables.flatMap((table) => patchTable(undefined, table).changes);
-    await this.#run([...this.#options.families.flatMap(removeTable), ...creation]).catch(() => Promise.reject(cause));
+    // Only tables that exist are removed, because the kernel may lack the other families.
+    const removals = await Promise.all(this.#options.families.map((family) => this.#patch(family, undefined, [])));
+    await this.#run([...removals.flatMap(({ changes }) => changes), ...creation]).catch(() => Promise.reject(cause));
   }
 
   async #run(commands: readonly string[]): Promise<void> {

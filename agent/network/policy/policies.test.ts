@@ -478,6 +478,29 @@ test('a host that cannot apply the rules starts no container that has a policy, 
   await host(2).call('tearDown', plain.id);
 });
 
+test('a kernel that cannot reject on an overlay drops what is denied, and counts it', async (t) => {
+  const fakes = `${lab.directory}/host1/bin`;
+  const restart = async (): Promise<void> => {
+    await host(1).kill();
+    await host(1).start();
+  };
+  const nft = `#!/bin/sh
+PATH=/usr/sbin:/usr/bin
+[ "$1" != --terse ] || exec nft "$@"
+script=$(cat)
+! echo "$script" | grep -E 'netdev|bridge .* reject' >&2 && echo "$script" | nft "$@"`;
+  await spread({});
+  mkdirSync(fakes);
+  writeFileSync(`${fakes}/nft`, nft, { mode: 0o755 });
+  t.after(() => rmSync(fakes, { recursive: true }));
+  t.after(restart);
+  await restart();
+  await spread({ db: testPolicy({ from: ['web'] }) });
+  assert.equal(await tryPort(box(web), db.ipv4, 80), 'open');
+  for (const from of [near, far]) assert.equal(await tryPort(box(from), db.ipv4, 80, 300), 'ETIMEDOUT');
+  assert.match((await denials(1)).join(), /10.1.0.12 10.1.0.11 6\/80.*10.1.0.14 10.1.0.11 6\/80/);
+});
+
 test('an encrypted network has the same rules', async () => {
   await spread({ db: testPolicy({ from: ['web'] }) });
   const keys = await Promise.all(lab.hosts.map((each) => each.call('publicKey')));

@@ -14,8 +14,9 @@ import type { AttachmentRequest } from '../types.ts';
 import { gatewayDenial, overlayDenial, type Denial } from './denials.ts';
 import { gatewayTables } from './gateway-rules.ts';
 import type { Guard } from './guard.ts';
-import { overlayTables } from './overlay-rules.ts';
+import { overlayTables, type RejectFamily } from './overlay-rules.ts';
 import { PacketFilter, type Attempts, type FilterPlan } from './packet-filter.ts';
+import { findRejectFamily } from './support.ts';
 
 /** Stands for the host's namespace among the IDs of networks. */
 const hostId = 'host';
@@ -36,6 +37,7 @@ export class Policies {
   readonly #subscriptions: (() => void)[];
   #denials: Denial[] = [];
   #dropped = 0;
+  #rejectFamily: RejectFamily | undefined;
 
   constructor(context: BaseContext, overlays: Overlays) {
     const { model, runDirectory } = context;
@@ -188,6 +190,7 @@ export class Policies {
 
   async #planOverlay(id: string): Promise<FilterPlan> {
     const { model } = this.#context;
+    const rejectFamily = (this.#rejectFamily ??= await findRejectFamily());
     await this.#overlays.applied([id]);
     const sandboxes = model.sandboxesOn(id);
     const guards = sandboxes
@@ -196,7 +199,7 @@ export class Policies {
     const endpoints = [...(model.states.get(id)?.endpoints.values() ?? [])];
     const tasks = guards.map(({ task }) => task);
     const isEnforced = [...endpoints, ...tasks].some(({ policy }) => policy?.audit === false);
-    const tables = overlayTables({ endpoints, guards, isEnforced, ports: endpointsOf(id, sandboxes) });
+    const tables = overlayTables({ endpoints, guards, isEnforced, rejectFamily, ports: endpointsOf(id, sandboxes) });
     const describe = overlayDenial(id, [...tasks, ...endpoints]);
     if (model.networks.has(id)) await this.#save(id, tasks);
     return { tables, onAttempts: (attempts) => this.#note(attempts, describe) };

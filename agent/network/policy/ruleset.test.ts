@@ -15,7 +15,7 @@ function tablesOf(local: readonly NetworkEndpoint[], remote: readonly NetworkEnd
   const guards = local.map(testGuard);
   const ports = guards.map(({ record }) => record);
   return [
-    ...overlayTables({ endpoints: [...local, ...remote], guards, ports, isEnforced: true }),
+    ...overlayTables({ endpoints: [...local, ...remote], guards, ports, isEnforced: true, rejectFamily: 'netdev' }),
     ...gatewayTables(guards),
   ];
 }

@@ -1,45 +1,42 @@
 import { run } from '../../host/index.ts';
-
-/** What the policy tables need of `nft` and the kernel, each with commands that use it. */
-const features = [
-  {
-    name: 'CONFIG_NF_TABLES_BRIDGE',
-    family: 'bridge',
-    hook: 'prerouting',
-    rules: ['ether daddr set 02:00:00:00:00:01', 'update @flows { ether saddr . th dport & 0 counter }'],
-  },
-  {
-    name: 'CONFIG_NFT_REJECT_NETDEV (Linux 5.11)',
-    family: 'netdev',
-    hook: 'ingress device "lo"',
-    rules: ['reject with icmpx type admin-prohibited'],
-  },
-  {
-    name: 'CONFIG_NFT_CT, CONFIG_NFT_FIB_INET or CONFIG_NFT_REJECT_INET',
-    family: 'inet',
-    hook: 'prerouting',
-    rules: ['ct state new fib saddr . iif oif missing reject with icmpx type admin-prohibited'],
-  },
-];
+import { rejectRules, type RejectFamily } from './overlay-rules.ts';
+import type { TableFamily } from './ruleset.ts';
 
 /**
- * What this host lacks to enforce policies; undefined if nothing. The kernel checks the rules without applying them, because modules
- * may be missing or blocked and no file says so reliably.
+ * Asks the kernel whether it accepts the kinds of rule that policies use. Its configuration cannot tell, because modules may be missing
+ * or blocked. `deploy/check-host` has the options and modules behind these rules.
  */
+
+type Rules = Partial<Record<TableFamily, readonly string[]>>;
+
+const timeoutMs = 60_000;
+const requiredRules: Rules = {
+  bridge: ['ether daddr set 02:00:00:00:00:01', 'update @flows { ether saddr . th dport & 0 counter }'],
+  inet: ['ct state new fib saddr . iif oif missing drop', ...rejectRules],
+};
+
+/** What this host lacks to enforce policies; undefined if nothing. */
 export async function findMissingPolicySupport(): Promise<string | undefined> {
   try {
-    if (await isSupported(features)) return undefined;
-    const missing: string[] = [];
-    for (const feature of features) if (!(await isSupported([feature]))) missing.push(feature.name);
-    return missing.length === 0 ? undefined : `kernel support: ${missing.join('; ')}`;
+    const objection = await checkRules(requiredRules);
+    return objection && `kernel support, which "tsctl doctor" lists (nft: ${objection})`;
   } catch {
     return 'the nft program';
   }
 }
 
-async function isSupported(wanted: typeof features): Promise<boolean> {
-  const commands = wanted.flatMap(({ family, hook, rules }) => {
+/** Debian's kernels can reject only in the bridge family, and some others only in netdev. */
+export async function findRejectFamily(): Promise<RejectFamily> {
+  for (const family of ['bridge', 'netdev'] as const)
+    if ((await checkRules({ [family]: rejectRules })) === undefined) return family;
+  return 'none';
+}
+
+/** Returns the first error with its command, or undefined if the kernel accepts the rules. Nothing is applied. */
+async function checkRules(wanted: Rules): Promise<string | undefined> {
+  const commands = Object.entries(wanted).flatMap(([family, rules]) => {
     const table = `${family} tallship-probe`;
+    const hook = family === 'netdev' ? 'ingress device "lo"' : 'prerouting';
     return [
       `add table ${table}`,
       `add set ${table} flows { type ether_addr . inet_service; flags dynamic,timeout; timeout 1s; }`,
@@ -48,5 +45,6 @@ async function isSupported(wanted: typeof features): Promise<boolean> {
     ];
   });
   const input = `${commands.join('\n')}\n`;
-  return (await run('nft', ['--check', '--file', '-'], { input, timeoutMs: 20_000 })).code === 0;
+  const { code, signal, stderr } = await run('nft', ['--check', '--file', '-'], { input, timeoutMs });
+  return code === 0 ? undefined : stderr.trim().split('\n', 2).join(': ') || `ended with ${code ?? signal}`;
 }
