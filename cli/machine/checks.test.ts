@@ -25,6 +25,7 @@ function factsWith(lines = '', change: Partial<Facts> = {}): Facts {
 }
 
 const nats = 'listener tcp LISTEN 0 128 *:4222 *:* users:(("nats-server",pid=2,fd=3))';
+const haproxy = 'listener tcp LISTEN 0 128 *:443 *:* users:(("haproxy",pid=2,fd=3))';
 const member = 'info {"Swarm":{"NodeID":"n1","ControlAvailable":true}}';
 const facts = (change: Partial<Facts>): Partial<Subject> => ({ facts: factsWith('', change) });
 const range = (cidr: string, allocated: boolean): Partial<Subject> => ({ ranges: [{ name: 'web', cidr, allocated }] });
@@ -47,6 +48,10 @@ const cases: Record<string, [Partial<Subject>, RegExp]> = {
   'a taken manager port': [{ facts: factsWith(nats) }, /^error ports 4222\/tcp is in use by nats-server$/],
   'a manager port on a worker': [{ facts: factsWith(nats), isManager: false }, /^$/],
   "a manager's own port": [{ facts: factsWith(`${nats}\n${member}`) }, /^$/],
+  'a web server on a new host': [{ facts: factsWith(haproxy) }, /^warning ports 443\/tcp is in use by haproxy; once/],
+  'a web server on a node': [{ facts: factsWith(`${haproxy}\n${member}`) }, /^warning ports 443\/tcp/],
+  'a web server on a node that serves no domains': [{ facts: factsWith(haproxy), mayServeDomains: false }, /^$/],
+  "a node's own proxy": [{ facts: factsWith(`${haproxy}\n${member}\nproxy yes`) }, /^$/],
   'another VXLAN user': [{ facts: factsWith('listener udp UNCONN 0 0 0.0.0.0:4789 0.0.0.0:*') }, /^error ports 4789/],
   'a drifting clock': [facts({ clockOffsetMs: 9000 }), /^warning clock 9 s ahead/],
   'a wrong clock': [facts({ clockOffsetMs: -7_200_000 }), /^error clock 7200 s behind/],
@@ -63,11 +68,11 @@ const cases: Record<string, [Partial<Subject>, RegExp]> = {
   'a blocked transfer port': [probed('transfer', 'unreachable'), /^warning reachability .* through the leader$/],
   'a taken transfer port': [{ facts: factsWith(nats.replace('4222', '2378')) }, /^warning ports 2378\/tcp is in use/],
   'blocked inbound ports': [
-    { ...probed('service', 'refused'), inbound: { manager: 'vm2', address: '10.8.0.5', blockedPorts: [2377, 6222] } },
+    { ...probed('service', 'refused'), inbound: { from: 'vm2', address: '10.8.0.5', blockedPorts: [2377, 6222] } },
     /^error reachability vm2 cannot reach this host \(10.8.0.5\): allow inbound 2377,6222\/tcp/,
   ],
   'untested inbound ports': [
-    { inbound: { manager: 'vm2', address: '10.8.0.5', blockedPorts: [], failure: 'timeout' } },
+    { inbound: { from: 'vm2', address: '10.8.0.5', blockedPorts: [], failure: 'timeout' } },
     /^warning reachability cannot test inbound ports from vm2: timeout$/,
   ],
   "a locked manager's own tunnel": [

@@ -1,5 +1,6 @@
 import { containsAddress, overlaps, parseAddress, parseCidr } from '../../proto/model/cidr.ts';
 import { wireguardPortOf } from '../../proto/model/encryption.ts';
+import { ingressPorts } from '../../proto/model/ingress-settings.ts';
 import { transferPort } from '../../proto/model/transfer.ts';
 import { binarySize } from '../output/units.ts';
 import { architectureOf, isMember, type Facts, type HostAddress } from './facts.ts';
@@ -27,6 +28,8 @@ export interface PeerProbe extends Probe {
 export interface Subject {
   readonly facts: Facts;
   readonly isManager: boolean;
+  /** False only if the ingress constraints are known to exclude the host. */
+  readonly mayServeDomains?: boolean;
   readonly dataPathPort: number;
   /** Which overlay networks are encrypted. `all` includes the routing mesh. */
   readonly encryption?: 'none' | 'some' | 'all';
@@ -46,6 +49,9 @@ const error = (detail: string): Verdict => ({ status: 'error', detail });
 
 const managerPorts = [2377, 4222, 4223, 4224, 6222].map((port) => `${port}/tcp`);
 const slowTransfers = 'so volumes and images may have to go through the leader';
+const proxyPorts = ingressPorts.map((port) => `${port}/tcp`);
+const proxyConflict =
+  'once a service has a domain, the proxy takes its ports whenever they are free: stop that program, or exclude this node with `tsctl ingress configure --constraint`';
 const freeBytesMin = 500 * 2 ** 20;
 const freeBytesLow = 2 * 2 ** 30;
 const clockOffsetMsHigh = 5000;
@@ -70,6 +76,11 @@ export function runChecks(subject: Subject): Finding[] {
   return names.map((check) => ({ check, ...checks[check](subject) }));
 }
 
+/** It is not among `checkNames`, because it never keeps a host from joining, and is complete only after the installation. */
+export function checkFeatures({ missingFeatures }: Facts): Finding {
+  return { check: 'features', ...combine(missingFeatures.map(warning), 'nothing is missing') };
+}
+
 export function isOlder(version: string, than: string): boolean {
   return version.localeCompare(than, 'en', { numeric: true }) < 0;
 }
@@ -88,7 +99,10 @@ function checkKernel({ facts }: Subject): Verdict {
   const modules = missingModules.join(', ');
   if (isOlder(kernel, '5.10')) return error(`Linux ${kernel} is too old; use 6.1 or later`);
   if (missingOptions.length > 0) return error(`Linux ${kernel} was built without ${missingOptions.join(', ')}`);
-  if (modules !== '' && hasModuleList) return error(`Linux ${kernel} lacks these modules: ${modules}`);
+  if (modules !== '' && hasModuleList)
+    return error(
+      `Linux ${kernel} lacks these modules: ${modules}; install linux-modules-extra or kernel-modules-extra`,
+    );
   if (modules !== '') return warning(`cannot find the modules ${modules}; reboot if the kernel was upgraded`);
   if (!hasMemoryCgroup) return warning('memory limits will not work; boot with cgroup_enable=memory');
   return isOlder(kernel, '6.1') ? warning(`Linux ${kernel} is untested; use 6.1 or later`) : ok(`Linux ${kernel}`);
@@ -100,7 +114,7 @@ function checkDisk({ facts: { freeBytes } }: Subject): Verdict {
   return freeBytes < freeBytesLow ? warning(`only ${detail}`) : ok(detail);
 }
 
-function checkPorts({ facts, isManager, dataPathPort, encryption = 'none' }: Subject): Verdict {
+function checkPorts({ facts, isManager, mayServeDomains = true, dataPathPort, encryption = 'none' }: Subject): Verdict {
   const ports = [...(isManager ? managerPorts : []), `${dataPathPort}/udp`];
   if (encryption !== 'none') ports.push(`${wireguardPortOf(dataPathPort)}/udp`);
   // ss names no owner for the kernel's sockets, or without root.
@@ -112,6 +126,13 @@ function checkPorts({ facts, isManager, dataPathPort, encryption = 'none' }: Sub
     if (port === `${transferPort}/tcp`) return warning(`${detail}, ${slowTransfers}`);
     return ports.includes(port) ? error(detail) : [];
   });
+  const taken = (mayServeDomains && !facts.runsProxy ? proxyPorts : []).flatMap((port) => {
+    const owner = facts.listeners.get(port);
+    // The agent reserves published ports. A process named node is more likely the user's web server.
+    const isPublished = isMember(facts) && /^(tsagent|another )/.test(owner ?? '');
+    return owner === undefined || isPublished ? [] : `${port} is in use by ${owner}`;
+  });
+  if (taken.length > 0) problems.push(warning(`${taken.join(', and ')}; ${proxyConflict}`));
   return combine(problems, 'no conflicts');
 }
 
@@ -170,11 +191,11 @@ function checkReachability({ probes, inbound, dataPathPort, encryption }: Subjec
   return combine(problems, probes.length === 0 ? 'no other nodes' : 'all probes were answered');
 }
 
-function inboundProblems({ manager, address, blockedPorts, failure }: InboundResult): Verdict[] {
-  if (failure !== undefined) return [warning(`cannot test inbound ports from ${manager}: ${failure}`)];
+function inboundProblems({ from, address, blockedPorts, failure }: InboundResult): Verdict[] {
+  if (failure !== undefined) return [warning(`cannot test inbound ports from ${from}: ${failure}`)];
   if (blockedPorts.length === 0) return [];
   const ports = `${blockedPorts.join(',')}/tcp`;
-  return [error(`${manager} cannot reach this host (${address}): allow inbound ${ports} in its firewall`)];
+  return [error(`${from} cannot reach this host (${address}): allow inbound ${ports} in its firewall`)];
 }
 
 function combine(problems: readonly Verdict[], otherwise: string): Verdict {

@@ -1,10 +1,12 @@
 import { isIP } from 'node:net';
+import type { IngressNodeStatus } from '../../proto/gen/tallship/v1/IngressNodeStatus.ts';
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import { containsAddress, parseAddress, parseCidr } from '../../proto/model/cidr.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { transferPort } from '../../proto/model/transfer.ts';
-import { AppError } from '../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
+import { getIngress } from '../client/ingress.ts';
 import { isContainerDevice, runChecks, type Finding, type PeerProbe, type Subject } from './checks.ts';
 import { nodeIdOf, type Facts, type HostAddress } from './facts.ts';
 import type { Host } from './host.ts';
@@ -14,6 +16,8 @@ import { dropsLargePackets, probe } from './probes.ts';
 /** The cluster that a host is checked against. */
 export interface Layout extends Pick<Subject, 'dataPathPort' | 'encryption' | 'ranges'> {
   readonly nodes: readonly Node[];
+  /** Undefined without managers that know domains. */
+  readonly ingressNodes?: readonly IngressNodeStatus[] | undefined;
 }
 
 /** What a host that is not a node yet is to become. */
@@ -36,10 +40,14 @@ const ports = { manager: 2377, bus: 4222, busRoute: 6222 };
 const guestNatAddress = '10.0.2.15';
 
 export async function loadLayout(control: Control): Promise<Layout> {
-  const [[cluster], nodes, networks] = await Promise.all([
+  const [[cluster], nodes, networks, ingress] = await Promise.all([
     control.list('CLUSTER'),
     control.list('NODE'),
     control.list('NETWORK'),
+    getIngress(control).catch((error: unknown) => {
+      if (toAppError(error).code === 'unsupported') return undefined;
+      throw error;
+    }),
   ]);
   const ranges = networks
     .filter(({ vni }) => vni !== 0)
@@ -50,7 +58,8 @@ export async function loadLayout(control: Control): Promise<Layout> {
     ranges.push({ name: 'the mesh subnet', cidr: cluster.spec.meshSubnet, allocated: true });
   const perNetwork = networks.some(({ encrypted }) => encrypted === true) ? 'some' : 'none';
   const encryption = cluster?.spec.dataPathEncryption === true ? 'all' : perNetwork;
-  return { nodes, ranges, dataPathPort: cluster?.spec.dataPathPort || defaultDataPathPort, encryption };
+  const dataPathPort = cluster?.spec.dataPathPort || defaultDataPathPort;
+  return { nodes, ingressNodes: ingress?.nodes, ranges, dataPathPort, encryption };
 }
 
 /** Probes the network from and to a host, chooses its addresses and runs all checks. */
@@ -79,6 +88,7 @@ export async function examine(host: Host, facts: Facts, layout: Layout, intent: 
       ...layout,
       facts,
       isManager,
+      mayServeDomains: node === undefined || layout.ingressNodes?.some(({ id }) => id === node.id) !== false,
       probes,
       inbound,
       link: linkOf(facts, dataPathAddress) ?? link,

@@ -1,4 +1,7 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
+import { installRoot, isCheckout } from '../distribution/location.ts';
 import type { Host } from './host.ts';
 
 export interface HostAddress {
@@ -23,8 +26,10 @@ export interface Facts {
   readonly hasSystemd: boolean;
   readonly missingPrograms: readonly string[];
   readonly missingModules: readonly string[];
-  /** Build options that the kernel's configuration shows as off. They are not modules of their own. */
+  /** Build options that the kernel's configuration shows as off. */
   readonly missingOptions: readonly string[];
+  /** One sentence for each thing that the host cannot do, with the remedy. */
+  readonly missingFeatures: readonly string[];
   /** Without the list, a module that is not loaded may still be built in. */
   readonly hasModuleList: boolean;
   readonly hasMemoryCgroup: boolean;
@@ -33,6 +38,8 @@ export interface Facts {
   readonly clockOffsetMs: number;
   /** The owners of listening ports, by `2377/tcp`. */
   readonly listeners: ReadonlyMap<string, string>;
+  /** Tallship's HAProxy is running, as opposed to one of the host's own. */
+  readonly runsProxy: boolean;
   readonly addresses: readonly HostAddress[];
   readonly routes: readonly { readonly cidr: string; readonly device: string }[];
   /** The local address of the SSH connection. */
@@ -52,18 +59,13 @@ export const digestFile = '/usr/lib/tallship/archive.sha256';
 const script = String.raw`set +e
 echo "uname $(uname -snrm)"
 [ -d /run/systemd/system ] && echo systemd yes
-for name in ip ss tar gzip flock timeout; do command -v $name >/dev/null || echo "missing-program $name"; done
 [ -e "/lib/modules/$(uname -r)/modules.dep" ] && echo module-list yes
-for name in overlay:OVERLAY_FS bridge:BRIDGE veth:VETH vxlan:VXLAN nf_tables:NF_TABLES nf_nat:NF_NAT; do
-  IFS=: read -r module option <<<"$name"
-  [ -d /sys/module/$module ] || modprobe -qn $module || grep -qx CONFIG_$option=y <(gzip -dc /proc/config.gz) ||
-    echo "missing-module $module"
-done
-{ gzip -dc /proc/config.gz || cat "/boot/config-$(uname -r)"; } |
-  sed -nE 's/^# (CONFIG_NF_TABLES_IPV[46]) is not set$/missing-option \1/p'
 { [ -d /sys/fs/cgroup/memory ] || grep -qw memory /sys/fs/cgroup/cgroup.controllers; } && echo memory-cgroup yes
 df -Pk /var/lib/tallship /var/lib | sed -n '2s/^/disk /p'
 ss -Hlntup | sed 's/^/listener /'
+for pid in $(ss -Hlntp sport = :80 | grep -oE 'pid=[0-9]+' | cut -c 5-); do
+  grep -qa /ingress/haproxy.cfg "/proc/$pid/cmdline" && echo proxy yes
+done
 ip -o link | sed 's/^/link /'
 ip -o address show up scope global | sed 's/^/address /'
 { ip -o route; ip -o -6 route; } | sed 's/^/route /'
@@ -77,7 +79,10 @@ export async function collectFacts(host: Host): Promise<Facts> {
   const beforeMs = Date.now();
   const remoteMs = Number(await host.run('date +%s')) * 1000;
   const clockOffsetMs = Math.max(0, remoteMs - Date.now()) + Math.min(0, remoteMs + 1000 - beforeMs);
-  return { ...parseFacts(await host.run(script)), clockOffsetMs, sshAddress: host.address };
+  // The host may have another version of this script, or none yet.
+  const checkHost = readFileSync(join(installRoot, isCheckout ? 'deploy' : '', 'check-host'), 'utf8');
+  const output = await host.run(`[ "$(uname)" != Linux ] || (set -- --list\n${checkHost})\n${script}`);
+  return { ...parseFacts(output), clockOffsetMs, sshAddress: host.address };
 }
 
 export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAddress'> {
@@ -97,6 +102,7 @@ export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAd
     missingPrograms: all('missing-program'),
     missingModules: all('missing-module'),
     missingOptions: all('missing-option'),
+    missingFeatures: all('missing-feature'),
     hasModuleList: lines.has('module-list'),
     hasMemoryCgroup: lines.has('memory-cgroup'),
     freeBytes: Number(rows('disk')[0]?.[3]) * 1024,
@@ -106,6 +112,7 @@ export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAd
         /"(.*?)"/.exec(row.join(' '))?.[1] ?? 'another program',
       ]),
     ),
+    runsProxy: lines.has('proxy'),
     addresses: rows('address').map(([index, device = '', , cidr = '']) => ({
       device,
       address: cidr.replace(/\/\d+$/, ''),

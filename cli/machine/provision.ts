@@ -3,7 +3,10 @@ import { missingNatsServer } from '../../proto/rpc/nats-server.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { quoteForShell } from '../client/ssh-arguments.ts';
 import { note, type Io } from '../base/io.ts';
-import { examine, type Examination, type Intent, type Layout } from './examine.ts';
+import type { Context } from '../context.ts';
+import { checkFeatures } from './checks.ts';
+import { checkDomainPorts } from './domain-ports.ts';
+import { examine, loadLayout, type Examination, type Intent, type Layout } from './examine.ts';
 import { architectureOf, collectFacts, nodeIdOf, requireUnlocked, type Facts } from './facts.ts';
 import { throwFailures, withProgress, type Fleet, type Report } from './fleet.ts';
 import type { Host, Login } from './host.ts';
@@ -74,6 +77,20 @@ async function requireNatsServer(candidates: readonly Candidate[]): Promise<void
     }),
   );
   if (problems.flat().length > 0) throw new AppError('failedPrecondition', problems.flat().join('\n'));
+}
+
+/**
+ * The problems that show only once a host is a node: what the installer could not provide, the proxy's ports, and the tunnels, which
+ * nodes accept from members alone. The facts must be from after the join.
+ */
+export async function newNodeWarnings(context: Context, { name, host, facts }: Candidate): Promise<string[]> {
+  const layout = await loadLayout(await context.control());
+  const { findings } = await examine(host, facts, layout, { isManager: false });
+  return [
+    ...findings.filter(({ check }) => check === 'reachability'),
+    ...(await checkDomainPorts(layout, nodeIdOf(facts) ?? '', (nodeId) => context.engine(nodeId))),
+    checkFeatures(facts),
+  ].flatMap(({ check, status, detail }) => (status === 'ok' ? [] : `${name}: warning: ${check}: ${detail}`));
 }
 
 /** Advice for a cluster that is large enough for three managers, but has one. */

@@ -127,8 +127,29 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
     assert.doesNotMatch(await client('machine add root@h1'), /only one manager/);
     assert.match(
       await client('machine add root@h3'),
-      /3 nodes but only one manager.*`tsctl node promote (h1 h3|h3 h1)`/s,
+      /3 nodes but only one manager.*`tsctl node promote (h1 h3|h3 h1)`.*h3: warning: features: .*without nats-server/s,
     );
+  });
+
+  it('doctor finds what keeps a node from serving domains, and what else it lacks', async () => {
+    await on('h3', 'busybox httpd -p 80 </dev/null >/dev/null 2>&1');
+    await on('h1', 'iptables -I INPUT -p tcp --dport 443 ! -i lo -j REJECT');
+    const labels = ['=site.test', '.port=80', '.https=off'].map((label) => `--label tallship.domain${label}`).join(' ');
+    await client('network create -d overlay site');
+    await client(
+      `service create -d --name site --replicas 0 --network site ${labels} ${lab.registryAddress}/test/idle:1`,
+    );
+    await eventually('the proxies have started', async () =>
+      /serving.*serving.*failed/s.test(await client('ingress nodes')),
+    );
+    const report = await client('doctor');
+    assert.match(report, /^h1 +domains +warning +h2 cannot reach .* allow inbound 443\/tcp/m);
+    assert.match(report, /^h2 +domains +ok +the proxy is reachable/m);
+    assert.match(report, /^h2 +ports +ok/m);
+    assert.match(report, /^h3 +domains +warning +port 80 is in use/m);
+    assert.match(report, /^h3 +ports +warning +80\/tcp is in use by busybox/m);
+    assert.match(report, /^h3 +features +warning .*without nats-server this host can only be a worker: install/m);
+    await client('service rm site');
   });
 
   it('promotes a worker only when it has nats-server, also through the Docker API', needsDocker, async () => {

@@ -6,7 +6,7 @@ import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { sshContextOf, withManager } from './endpoints.ts';
-import { examine, loadLayout } from '../../machine/examine.ts';
+import { loadLayout } from '../../machine/examine.ts';
 import { collectFacts, nodeIdOf } from '../../machine/facts.ts';
 import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
@@ -17,6 +17,7 @@ import { LoginStore } from '../../machine/logins.ts';
 import {
   addressArguments,
   joinScript,
+  newNodeWarnings,
   preflight,
   prepareHost,
   singleManagerNotes,
@@ -88,17 +89,10 @@ async function add(context: Context, destinations: readonly string[], flags: Add
     if (isNew) joined.push({ ...candidate, facts });
     report(`ready as ${spec.role.toLowerCase()} ${facts.hostname} (${status.address})`);
   });
-  const warnings = await Promise.all(joined.map((candidate) => tunnelWarnings(control, candidate)));
+  const warnings = await Promise.all(joined.map((candidate) => newNodeWarnings(context, candidate)));
   notes.push(...singleManagerNotes(await control.list('NODE')));
   for (const line of [...notes, ...warnings.flat()]) note(io, line);
   for (const { facts } of candidates) print(io, facts.hostname);
-}
-
-/** Tunnels can be probed only once all hosts have joined: nodes accept them from members alone. */
-async function tunnelWarnings(control: Control, { name, host, facts }: Candidate): Promise<string[]> {
-  const { findings } = await examine(host, facts, await loadLayout(control), { isManager: false });
-  const problems = findings.filter(({ check, status }) => check === 'reachability' && status !== 'ok');
-  return problems.map(({ check, detail }) => `${name}: warning: ${check}: ${detail}`);
 }
 
 /** Volumes and constraints identify nodes by hostname, and tunnels by address. */

@@ -2,7 +2,8 @@ import { Command } from 'commander';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import type { Finding, Verdict } from '../../machine/checks.ts';
+import { checkFeatures, type Finding, type Verdict } from '../../machine/checks.ts';
+import { checkDomainPorts } from '../../machine/domain-ports.ts';
 import { emptyLayout, examine, loadLayout, type Layout } from '../../machine/examine.ts';
 import { collectFacts, nodeIdOf, type Facts } from '../../machine/facts.ts';
 import { attemptAll, Fleet } from '../../machine/fleet.ts';
@@ -63,6 +64,7 @@ async function diagnose(context: Context, references: readonly string[], identit
       const { findings } = await examine(host, facts, layout, { isManager: layout.nodes.length === 0 });
       const tables = checkKernelTables(await host.run(kernelTablesScript));
       const all = [...findings, { check: 'tables', ...tables }, { check: 'node', ...checkNode(facts, layout) }];
+      if (facts.system === 'Linux') all.push(checkFeatures(facts));
       rows.push(...all.map((finding) => ({ machine: facts.hostname, ...finding })));
       examined.add(nodeIdOf(facts));
     },
@@ -73,7 +75,14 @@ async function diagnose(context: Context, references: readonly string[], identit
   }
   if (named.length === 0)
     rows.push(...layout.nodes.filter(({ id }) => !examined.has(id)).map((node) => unexamined(node, logins)));
+  const nodes = layout.nodes.filter(({ id }) => named.length === 0 || examined.has(id));
+  rows.push(...(await Promise.all(nodes.map((node) => domainRows(context, layout, node)))).flat());
   return rows.toSorted((a, b) => a.machine.localeCompare(b.machine));
+}
+
+async function domainRows(context: Context, layout: Layout, { id, description }: Node): Promise<Row[]> {
+  const findings = await checkDomainPorts(layout, id, (nodeId) => context.engine(nodeId));
+  return findings.map((finding) => ({ machine: description.hostname, ...finding }));
 }
 
 /** Undefined stands for the local host. */

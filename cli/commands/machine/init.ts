@@ -8,14 +8,21 @@ import { reopen, type Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { withManager } from './endpoints.ts';
 import { emptyLayout, type Layout } from '../../machine/examine.ts';
-import { nodeIdOf } from '../../machine/facts.ts';
+import { collectFacts, nodeIdOf } from '../../machine/facts.ts';
 import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import type { Login } from '../../machine/host.ts';
 import { Installer } from '../../machine/installer.ts';
 import { parseLogin } from '../../machine/destination.ts';
 import { LoginStore } from '../../machine/logins.ts';
-import { addressArguments, preflight, prepareHost, tsctlLine, type Candidate } from '../../machine/provision.ts';
+import {
+  addressArguments,
+  newNodeWarnings,
+  preflight,
+  prepareHost,
+  tsctlLine,
+  type Candidate,
+} from '../../machine/provision.ts';
 import { fetchUnlockKey, unlockInstructions } from '../cluster/lock.ts';
 import { applySettings, withSettingFlags } from '../cluster/settings.ts';
 import { take } from '../shared/flags.ts';
@@ -72,6 +79,7 @@ async function initialize(
   if (candidates.some(({ facts }) => facts.agent?.isManager)) {
     note(io, 'The host is already a manager. Its cluster, settings, addresses and version are left unchanged.');
   }
+  const warnings: string[] = [];
   await withProgress(io, candidates, async (candidate, report) => {
     const { host, facts } = candidate;
     refuseSecondCluster(candidate, saved);
@@ -89,8 +97,10 @@ async function initialize(
     const control = await created.control();
     await control.list('CLUSTER');
     await waitUntilClear(io, { timeoutMs: flags.timeout }, async () => nodeProblem(await control.get('NODE', nodeId)));
+    warnings.push(...(await newNodeWarnings(created, { ...candidate, facts: await collectFacts(host) })));
     report(`ready as manager ${facts.hostname} (${(await control.get('NODE', nodeId)).status.address})`);
   });
+  for (const line of warnings) note(io, line);
   contexts.use(name);
   print(io, name);
   note(io, `The current context is now "${name}". Add hosts with \`tsctl machine add USER@HOST\`.`);
