@@ -21,7 +21,7 @@ eventually() {
   local end=$((SECONDS + 900)) began=$SECONDS
   until "$@" >/dev/null 2>&1; do
     [ $SECONDS -lt $end ] || "$@" || fail "timed out: $*"
-    sleep $((SECONDS - began < 20 ? SECONDS - began + 2 : 20))
+    sleep $((SECONDS - began < 15 ? 2 * (SECONDS - began) + 2 : 30))
     began=$SECONDS
   done
 }
@@ -31,8 +31,11 @@ create() { tsctl machine create --accel "$VM_ACCEL" --cpus 1 --timeout 30m "$@";
 discard() { for vm; do [ ! -e ~/.config/tallship/vms/"$vm"/vm.json ] || tsctl machine destroy --delete-data "$vm"; done; }
 nodes() { tsctl machine ls --format '{{.Name}}={{.Status}}' | xargs; }
 nodes_of() { tsctl service ps --filter desired-state=running --format '{{.Node}}' "$1" | sort | xargs; }
-fetch() { on "$1" "exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /cgi-bin/$2 HTTP/1.0\r\n\r\n' >&3 && timeout 60 cat <&3"; }
+# fetch VM PAGE [ADDRESS]
+fetch() { on "$1" "exec 3<>/dev/tcp/${3:-127.0.0.1}/8080 && printf 'GET /cgi-bin/$2 HTTP/1.0\r\n\r\n' >&3 && timeout 60 cat <&3"; }
 has_rows() { prints $'\nvm1\nvm2\nvm3$' fetch "$1" entries; }
+app_image() { tsctl container inspect --node "$1" -f '{{.Image}}' "$(tsctl ps --node "$1" -q --filter name=shop_app | sed -n 1p)"; }
+app_runs_everywhere() { prints 'shop_app .* 3/3' tsctl service ls; }
 all_ready='vm1=Ready vm2=Ready vm3=Ready'
 
 step_create() {
@@ -89,13 +92,16 @@ step_topology() {
   for name in vm1 vm2 vm3 shop_default shop_db shop_app; do prints $name cat ~/topology; done
   eventually prints 5432/tcp tsctl network flows --since 30m --filter source=shop_app
   tsctl doctor | tee ~/doctor
-  prints '^3$' grep -c 'reachability  *ok' ~/doctor
+  for check in reachability kernel features; do prints '^3$' grep -c "$check  *ok" ~/doctor; done
 }
 
 step_reboot() {
   local vm boot log
   vm=$(nodes_of shop_db)
   boot=$(on "$vm" cat /proc/sys/kernel/random/boot_id)
+  # The agent has to load the AppArmor profile again before it restarts this container.
+  [ ! -e ~/attempted/reboot ] || tsctl rm -f --node "$vm" restarted || true
+  tsctl run -d --node "$vm" --name restarted --network none --init --restart always "$(app_image "$vm")" sleep 86400
   # With an open session, only the image's stop signal makes PostgreSQL shut down; SIGTERM would wait for it.
   # The client runs elsewhere: as PID 1, PostgreSQL takes the failure of any orphan in its container for a crash.
   tsctl exec -d "$(tsctl ps -q --filter name=shop_app)" psql -c 'SELECT pg_sleep(3600)'
@@ -105,10 +111,15 @@ step_reboot() {
   eventually has_rows vm1
   prints "^$vm$" nodes_of shop_db
   neighbour_limit_is_raised "$vm"
-  on "$vm" sudo journalctl --no-pager -b -1 -u tallship-shutdown
+  on "$vm" sudo journalctl --no-pager -b -1 -u tallship-handover -u tallship-shutdown | tee ~/shutdown
+  prints 'the node is out of service' cat ~/shutdown
   log=$(tsctl logs --node "$vm" "$(tsctl ps --node "$vm" -q --filter name=shop_db)" 2>&1)
   echo "$log"
   [[ $log = *'database system was shut down at'* && $log != *initdb* && $log != *recovery* ]] || fail 'the database did not shut down cleanly'
+  eventually prints tallship-default tsctl exec --node "$vm" restarted cat /proc/1/attr/current
+  tsctl rm -f --node "$vm" restarted
+  eventually app_runs_everywhere
+  eventually has_rows "$vm"
 }
 
 # The ID, PID and start time of every container.
@@ -133,9 +144,8 @@ readable_paths() {
   on vm1 "sudo systemctl stop capture; sudo grep -aoE 'marker-(overlay|mesh)' /run/capture.pcap | sort -u | xargs"
 }
 
-step_encryption() {
-  local address key
-  address=$(tsctl node inspect -f '{{.Status.Addr}}' vm2)
+# The next three steps use this stack, which has a task on each of the two kernels.
+step_wire() {
   tsctl stack deploy -c - wire <<'END'
 services:
   sender:
@@ -150,6 +160,11 @@ services:
     ports: ["8099:80"]
     deploy: { placement: { constraints: [node.hostname == vm2] } }
 END
+}
+
+step_wireguard() {
+  local address key
+  address=$(tsctl node inspect -f '{{.Status.Addr}}' vm2)
   # machine init has turned encryption on.
   for vm in vm1 vm2; do
     prints ts-wg in_tunnel $vm ip link show type wireguard
@@ -170,7 +185,95 @@ END
   eventually tsctl info --node vm2
   prints '^$' readable_paths "$address"
   eventually tsctl network check
+}
+
+download() { tsctl task exec wire_sender wget -qO /dev/null -T 120 "http://receiver/$1"; }
+denials() { tsctl network flows --since 30m --filter status=denied; }
+
+# enforces SERVICE LIST PEER: a list that names another port refuses the download, and one that names port 80 admits it.
+enforces() {
+  tsctl service update -d --label-add "tallship.$2=$3:81" "$1"
+  eventually prints 'Connection refused' refused download etc/hostname
+  eventually prints "$2 of $1" denials
+  tsctl service update -d --label-add "tallship.$2=$3:80" "$1"
+  eventually download etc/hostname
+}
+
+step_policy() {
+  enforces wire_sender allow-to receiver
+  enforces wire_receiver allow-from sender
+  # The host's own table judges connections to published ports.
+  prints 'Connection refused' refused on vm2 ': </dev/tcp/127.0.0.1/8099'
+}
+
+queues() { on "$1" "sudo find /run/tallship/network/namespaces -name '*.shaper' -exec nsenter --net={} tc -s qdisc ';' | grep -A 1 tbf"; }
+
+step_bandwidth() {
+  local began
+  tsctl service update --limit-bandwidth-out 800kbit wire_receiver
+  tsctl service update --limit-bandwidth-in 400kbit wire_sender
+  tsctl task exec wire_receiver dd if=/dev/zero of=/tmp/megabyte bs=1M count=1
+  eventually download etc/hostname
+  began=$SECONDS
+  download tmp/megabyte
+  [ $((SECONDS - began)) -ge 15 ] || fail 'the download was faster than its limit'
+  # A slow machine would take as long without a limit, so the queues must also have held packets back.
+  prints 'rate 400Kbit.*Sent [0-9]{7} bytes.*overlimits [1-9]' queues vm1
+  prints 'rate 800Kbit.*Sent [0-9]{7} bytes.*overlimits [1-9]' queues vm2
   tsctl stack rm wire
+  eventually prints '^4$' eval 'containers | wc -l'
+}
+
+holders_of() { for vm in vm1 vm2 vm3; do on $vm "ip -o address show to $1 | sed 's/.*/$vm/'"; done; }
+
+step_floating_ip() {
+  local address holder
+  address=$(tsctl node inspect -f '{{.Status.Addr}}' vm1)
+  address=${address%.*}.200
+  [ ! -e ~/attempted/floating_ip ] || tsctl ingress ip rm "$address" || true
+  tsctl ingress ip add --lease 2m "$address"
+  for holder in vm1 vm2; do
+    eventually tsctl ingress ip move "$address" $holder
+    eventually prints "^$holder$" holders_of "$address"
+    # The kernel removes the address when the lease runs out.
+    prints 'valid_lft [0-9]+sec' on $holder ip address show to "$address"
+    # vm3 has sent nothing since it reached vm1, so only the announcement can have changed its entry.
+    [ $holder = vm1 ] || eventually prints "$(on vm2 cat /sys/class/net/cluster0/address)" on vm3 ip neighbour show "$address"
+    eventually prints vm3 fetch vm3 entries "$address"
+  done
+  tsctl ingress ip rm "$address"
+  prints '^$' holders_of "$address"
+}
+
+# copy_of VOLUME EXPRESSION: evaluates a property of the replicated volume's current copy.
+copy_of() { tsctl volume ls --cluster -o json | node -p "JSON.parse(fs.readFileSync(0)).find((copy) => copy.source === '$1' && copy.protection).$2"; }
+has_standby_after() { prints '^true$' copy_of "$1" "protection.standbys.some((standby) => standby.takenAtMs > $2 && !standby.error)"; }
+vm_time_ms() { on "$1" date +%s%3N; }
+
+# Each of the two kernels sends snapshots to the other.
+step_pool() {
+  local standby
+  tsctl stack deploy -c - notes <<'END'
+services:
+  keeper:
+    build: .
+    entrypoint: [sleep, "86400"]
+    init: true
+    volumes: ["data:/data"]
+    deploy: { placement: { constraints: [node.hostname != vm3] } }
+volumes:
+  data:
+    labels: { tallship.copies: "2" }
+END
+  eventually has_standby_after notes_data 0
+  for vm in vm1 vm2; do prints '^btrfs +/dev/loop' on $vm sudo findmnt -no FSTYPE,SOURCE /var/lib/tallship/volumes/.pool; done
+  standby=$(copy_of notes_data 'protection.standbys[0].hostname')
+  eventually tsctl task exec notes_keeper sh -c 'echo kept >/data/note'
+  tsctl volume move notes_data "$standby"
+  eventually prints "^$standby$" nodes_of notes_keeper
+  eventually prints '^kept$' tsctl task exec notes_keeper cat /data/note
+  eventually has_standby_after notes_data "$(vm_time_ms vm1)"
+  tsctl stack rm --volumes --force notes
   eventually prints '^4$' eval 'containers | wc -l'
 }
 
@@ -190,7 +293,7 @@ END
 
 step_upgrade() {
   local before pids=()
-  eventually prints 'shop_app .* 3/3' tsctl service ls
+  eventually app_runs_everywhere
   before=$(containers)
   prints '^4$' wc -l <<<"$before"
   for k in 1 2 3; do pids[k]=$(agent_pid vm$k); done
@@ -240,11 +343,11 @@ step_deb() {
 spare_worker() { if [ "$(nodes_of shop_db)" = vm2 ]; then echo vm3; else echo vm2; fi; }
 
 step_privileges() {
-  local vm image nnp boot label=/proc/self/attr/current
+  local vm image nnp label=/proc/self/attr/current
   prints '^tallship-manager$' on vm1 'ps -o user:32= -C tsmanager,nats-server | sort -u'
   on vm1 'sudo -u tallship-manager test ! -w /run/tallship/agent.sock'
   for vm in vm1 vm2; do
-    image=$(tsctl container inspect --node $vm -f '{{.Image}}' "$(tsctl ps --node $vm -q --filter name=shop_app | sed -n 1p)")
+    image=$(app_image $vm)
     local run=(tsctl run --node $vm --entrypoint sh --user 0 --no-healthcheck --network none)
     [ ! -e ~/attempted/privileges ] || tsctl rm -f --node $vm confined || true
     prints apparmor tsctl info --node $vm
@@ -264,13 +367,6 @@ step_privileges() {
     on $vm 'echo "profile own flags=(attach_disconnected) { file, signal, }" | sudo apparmor_parser -rK'
     prints 'own .enforce' "${run[@]}" --rm --security-opt apparmor=own "$image" -c "cat $label"
   done
-  "${run[@]}" -d --name confined --init --restart always "$image" -c 'sleep 9999'
-  boot=$(on vm2 cat /proc/sys/kernel/random/boot_id)
-  on vm2 sudo systemctl reboot || [ $? = 255 ]
-  eventually on vm2 "! grep $boot /proc/sys/kernel/random/boot_id"
-  eventually prints tallship-default tsctl exec --node vm2 confined cat /proc/1/attr/current
-  tsctl rm -f --node vm2 confined
-  eventually has_rows vm2
 }
 
 step_faults() {
@@ -309,9 +405,7 @@ step_cloud_init() {
 }
 
 bank_sql() { tsctl task exec bank_db psql -qAt -h /tmp -U postgres -c "$1"; }
-bank_copy() { tsctl volume ls --cluster -o json | node -p "JSON.parse(fs.readFileSync(0)).find((copy) => copy.source === 'bank_data' && copy.protection).$1"; }
-has_standby_after() { prints '^true$' bank_copy "protection.standbys.some((standby) => standby.takenAtMs > $1 && !standby.error)"; }
-vm_time_ms() { on "$1" date +%s%3N; }
+bank_copy() { copy_of bank_data "$1"; }
 
 # Killing QEMU loses whatever the guest has not written to its disk.
 cut_power() {
@@ -320,7 +414,7 @@ cut_power() {
   kill -9 "${pids[@]}"
 }
 
-# Needs only the steps up to `add`. It leaves every node a manager, so it comes last.
+# Needs only the steps up to `add`. It leaves every node a manager, so only `handover` follows it.
 step_failover() {
   local owner standby cut
   [[ $(tsctl stack ls) != *shop* ]] || tsctl stack rm shop
@@ -344,7 +438,7 @@ END
   owner=$(nodes_of bank_db)
   tsctl exec -d --node "$owner" "$(tsctl ps --node "$owner" -q --filter name=bank_db)" pgbench -n -R 5 -T 9999 -h /tmp -U postgres postgres
   eventually prints '^t$' bank_sql 'SELECT count(*) > 0 FROM pgbench_history'
-  eventually has_standby_after "$(vm_time_ms vm1)"
+  eventually has_standby_after bank_data "$(vm_time_ms vm1)"
   standby=$(bank_copy 'protection.standbys[0].hostname')
 
   # The standby loses power too, so the failover has only what that node has really synced.
@@ -359,8 +453,20 @@ END
   prints '^t$' bank_sql 'SELECT (SELECT sum(abalance) FROM pgbench_accounts) = (SELECT sum(delta) FROM pgbench_history)'
 
   tsctl machine start --timeout 20m "$owner"
-  eventually has_standby_after "$(vm_time_ms vm1)"
+  eventually has_standby_after bank_data "$(vm_time_ms vm1)"
   eventually prints "$(bank_copy protection.lastFailover.divergedVolume) +$owner" tsctl volume ls --cluster
+  prints "^$standby$" nodes_of bank_db
+}
+
+# Unlike a power cut, a clean shutdown keeps the writes that came after the last periodic copy.
+step_handover() {
+  local owner standby
+  owner=$(nodes_of bank_db)
+  standby=$(bank_copy 'protection.standbys[0].hostname')
+  bank_sql "UPDATE marks SET mark = 'last write'"
+  tsctl machine stop --timeout 20m "$owner"
+  eventually bank_sql 'SELECT 1'
+  prints '^last write$' bank_sql 'SELECT mark FROM marks'
   prints "^$standby$" nodes_of bank_db
 }
 
@@ -381,7 +487,9 @@ prints '^v20\.' node --version
 prints /lib/node_modules/tallship/ readlink -f "$(command -v tsctl)"
 echo "client: $(tsctl --version) on Node.js $(node --version)"
 mkdir -p ~/attempted
-for step in ${*:-create init add deploy scale limits topology encryption reboot privileges upgrade deb autolock faults remove cloud_init failover}; do
+steps='create init add deploy scale limits topology wire wireguard policy bandwidth floating_ip pool reboot privileges upgrade deb autolock
+  faults remove cloud_init failover handover'
+for step in ${*:-$steps}; do
   [ $# != 0 ] || [ ! -e ~/passed/"$step" ] || continue
   echo "=== $step"
   start=$SECONDS
