@@ -148,7 +148,7 @@ describe('control', () => {
     const scaled = (await update({ replicas: 3 }))[0]?.service;
     assert.deepEqual(
       [scaled?.spec.replicas, scaled?.specVersion, scaled?.previousSpec],
-      [3, service.specVersion, undefined],
+      [3, service.specVersion, service.spec],
     );
     await assert.rejects(update({ labels: { a: 'b' } }), { code: 'conflict' });
   });

@@ -1,11 +1,12 @@
-import { withReplicas } from '../../proto/model/kept-scale.ts';
-import type { Service } from '../../proto/model/index.ts';
+import { keepsScale, withReplicas } from '../../proto/model/kept-scale.ts';
+import { optionsOf, type Service } from '../../proto/model/index.ts';
 import type { Transaction } from '../store/index.ts';
-import { hasWorked } from './working-spec.ts';
+import { hasWorked, rollbackTarget } from './working-spec.ts';
 
 /**
- * Sets the replica count without making a new spec, so the rollback target, the stack's history and an update under way are not
- * affected. The rollback target gets the count too, so that a rollback keeps it. Needs format version 3.
+ * Sets the replica count without making a new spec, so an update under way is not affected. Needs format version 3.
+ * With Swarm's behaviour, the next rollback undoes the scaling. A service that has Compose's behaviour or keeps its scale gives its
+ * rollback target the count too, and its stack's history ignores the change.
  */
 export function scaleService(tx: Transaction, service: Service, replicas: number): void {
   const { id, version, previousSpec, update, declaredReplicas = service.spec.replicas } = service;
@@ -16,13 +17,17 @@ export function scaleService(tx: Transaction, service: Service, replicas: number
     ['UPDATE_NONE', 'UPDATE_COMPLETED'].includes(update.state) &&
     hasWorked(tx.view, service, tx.nowMs);
   const isCompleted = update.state.endsWith('_COMPLETED');
+  const isUndoable = !optionsOf(service).compose && !keepsScale(spec);
+  const target = isUndoable
+    ? rollbackTarget(tx.view, service, tx.nowMs)
+    : previousSpec && withReplicas(previousSpec, spec);
   tx.patch('SERVICE', id, {
     update: { ...update, ...(isProven && { succeeded: true }), ...(isCompleted && { scaledSince: true }) },
     spec,
     scaledVersion: version + 1,
-    ...(previousSpec && { previousSpec: withReplicas(previousSpec, spec) }),
+    ...(target && { previousSpec: target }),
   });
-  declareReplicas(tx, id, declaredReplicas);
+  declareReplicas(tx, id, isUndoable ? replicas : declaredReplicas);
 }
 
 /** Sets the count that the stack's revisions record for a service. The default is the count that it has. */

@@ -6,6 +6,7 @@ import { isSpecChanged } from '../../../proto/model/up-to-date.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { objectOfKind } from '../../client/object-of-kind.ts';
+import { specDifferences } from '../../../proto/model/stack-plan.ts';
 import { withNames } from '../../../proto/model/stack.ts';
 import { parseCount } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
@@ -36,7 +37,7 @@ export function updateCommand(context: Context): Command {
       const image = flags.image === undefined ? undefined : await resolveImage(context, flags.image, flags);
       let before: ServiceSpec | undefined;
       const service = flags.rollback
-        ? await rollBack(control, reference)
+        ? await rollBack(context, reference)
         : await editService(control, reference, async (spec) => {
             before = structuredClone(spec);
             const hadDomain = optionsOf(spec).domain !== undefined;
@@ -66,7 +67,7 @@ export function rollbackCommand(context: Context): Command {
     .description("Restore a service's spec from before the last update")
     .argument('<service>');
   return withWaitFlags(command).action(async (reference: string, flags: WaitFlags) => {
-    const service = await rollBack(await context.control(), reference);
+    const service = await rollBack(context, reference);
     print(context.io, service.spec.name);
     await follow(context, [service], flags);
   });
@@ -164,11 +165,20 @@ export async function referenceNames(control: Control, { task }: ServiceSpec): P
   return names;
 }
 
-async function rollBack(control: Control, reference: string): Promise<Service> {
+/** Also prints what the rollback restores. */
+async function rollBack(context: Context, reference: string): Promise<Service> {
+  const control = await context.control();
   const service = await control.get('SERVICE', reference);
-  const [before] = await control.change(async (again) => {
+  const names = await Promise.all(
+    [service.spec, service.previousSpec ?? service.spec].map((spec) => referenceNames(control, spec)),
+  );
+  const named = ({ spec }: Service): ServiceSpec => withNames(spec, new Map(names.flatMap((part) => [...part])));
+  const [written] = await control.change(async (again) => {
     if (again && (await control.get('SERVICE', service.id)).specVersion !== service.specVersion) return [];
     return [{ action: 'ROLLBACK', object: { service: { id: service.id, version: service.version } } }];
   });
-  return before === undefined ? control.get('SERVICE', service.id) : objectOfKind('SERVICE', before);
+  const restored = written === undefined ? await control.get('SERVICE', service.id) : objectOfKind('SERVICE', written);
+  note(context.io, `rolling back ${service.spec.name}`);
+  for (const line of specDifferences(named(service), named(restored))) note(context.io, `  ${line}`);
+  return restored;
 }
