@@ -4,7 +4,7 @@ import type { StackHistory } from '../../proto/gen/tallship/v1/StackHistory.ts';
 import { isEqual, optionsOf, type Service } from '../../proto/model/index.ts';
 import { stackLabel, withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { namesIn } from '../deployments/index.ts';
+import { namesIn, type RecordOptions } from '../deployments/index.ts';
 import { hasWorked, isScaledToZero } from '../orchestrator/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 
@@ -40,15 +40,12 @@ export function listRevisions(view: View, stack: string, records = revisionsOf(v
   return { revisions };
 }
 
-/**
- * Returns the new history. Idempotent. A stack without services has no history. `amends` is an unverified revision of the same
- * deployment, which gets the outcome instead of a new one.
- */
+/** Returns the new history. Idempotent, unless `isEarly` is set. A stack without services has no history. */
 export function recordRevision(
   tx: Transaction,
   request: RecordStackRevisionRequest,
   actor: string,
-  amends = 0,
+  { amends = 0, isEarly = false }: RecordOptions = {},
 ): Revision[] {
   const { stack, keep } = request;
   const records = revisionsOf(tx.view, stack);
@@ -57,13 +54,16 @@ export function recordRevision(
   const live = liveSpecs(tx.view, stack);
   if (live.services.length === 0) return records;
   const remaining = (): Revision[] => records.flatMap(({ id }) => tx.get('REVISION', id) ?? []);
-  if (last !== undefined && matches(last, live)) {
-    const { status, error } = summary;
+  const { status, error } = summary;
+  if (last?.summary.status === 'unverified' && last.summary.revision === amends) {
+    tx.patch('REVISION', last.id, { ...live, summary: { ...last.summary, status, error } });
+    return remaining();
+  }
+  if (last !== undefined && !isEarly && matches(last, live)) {
     if (summary.action === 'untracked' && !isEqual(live.scaledReplicas, last.scaledReplicas))
       tx.patch('REVISION', last.id, { scaledReplicas: live.scaledReplicas });
-    const isAmended = last.summary.status === 'unverified' && last.summary.revision === amends;
-    if (isAmended || !isNewOutcome(summary, last.summary)) {
-      if (isAmended || (last.summary.status === 'unverified' && status === 'healthy'))
+    if (!isNewOutcome(summary, last.summary)) {
+      if (last.summary.status === 'unverified' && status === 'healthy')
         tx.patch('REVISION', last.id, { summary: { ...last.summary, status, error } });
       return remaining();
     }

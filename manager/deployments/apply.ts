@@ -17,8 +17,9 @@ import type { Transaction } from '../store/index.ts';
 import { retryPreparationFor } from '../volumes/index.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
+import { assess } from './progress.ts';
 import { keepsScale } from '../../proto/model/kept-scale.ts';
-import { changesOfStep, exitedTasks, rollbackSteps } from './steps.ts';
+import { changesOfStep, exitedTasks, isRunningCheck, rollbackSteps } from './steps.ts';
 import { namesIn, storedStack } from './stored-stack.ts';
 import type { StackWriter } from './writer.ts';
 
@@ -50,7 +51,7 @@ export class DeploymentUpdate {
         this.#perform(decision.step);
         return this.#next();
       case 'pass':
-        this.#setStatus({ progress: [...decision.progress] });
+        if (decision.progress.length > 0) this.#setStatus({ progress: [...decision.progress] });
         this.#warn(decision.warnings);
         return this.#next();
       case 'skipOptional':
@@ -68,10 +69,13 @@ export class DeploymentUpdate {
 
   /** Gives way to a later deployment. Returns the history if it recorded what it had written. */
   supersede(message: string, isStackRecorded: boolean, keep: number): Revision[] | undefined {
-    const { recorded } = this.#deployment;
-    const history = recorded === '' && !isStackRecorded ? this.#record('unverified', message, keep) : undefined;
+    const { recorded, steps } = this.#deployment;
+    const isDown = assess(this.#tx.view, { ...this.#deployment, steps: steps.filter(isRunningCheck) }).length > 0;
+    const isWriting =
+      recorded === '' || steps.some(({ action, status }) => action === 'STEP_RECORD' && status === 'unverified');
+    const history = isWriting && !isStackRecorded ? this.#record('unverified', message, keep) : undefined;
     // Only the removal of leftovers remained.
-    if (recorded === 'healthy') this.#end('DEPLOYMENT_SUCCEEDED');
+    if (recorded === 'healthy' && !isDown) this.#end('DEPLOYMENT_SUCCEEDED');
     else this.#abandon(message);
     return history;
   }
@@ -111,9 +115,11 @@ export class DeploymentUpdate {
     if (step.action === 'STEP_START') return this.#expect(performLifecycle(this.#tx, step));
     const { view } = this.#tx;
     const written = this.#writer.change(this.#tx, changesOfStep(view, this.#deployment.status.stack, step));
+    if (step.action === 'STEP_CREATE_STOPPED')
+      for (const { id } of written) this.#tx.patch('SERVICE', id, { stopped: true });
     for (const { name } of step.services.filter((spec) => step.action === 'STEP_APPLY' && !keepsScale(spec)))
       declareReplicas(this.#tx, view.byName('SERVICE', name)?.id ?? '');
-    if (step.action === 'STEP_RELEASE') return this.#expect(written);
+    if (step.action === 'STEP_RELEASE' || step.action === 'STEP_CREATE_STOPPED') return this.#expect(written);
     if (step.action !== 'STEP_APPLY')
       return this.#set({ services: this.#deployment.services.filter(({ id }) => !step.ids.includes(id)) });
     const ids = new Map(written.map(({ id, spec }) => [spec.name, id]));
@@ -154,7 +160,7 @@ export class DeploymentUpdate {
   }
 
   #record(status: string, error = '', keep = 0): Revision[] {
-    const { targetRevision: restored, optionalServices, options, recorded, status: own } = this.#deployment;
+    const { targetRevision: restored, optionalServices, options, recorded, steps, status: own } = this.#deployment;
     const request = {
       stack: own.stack,
       action: restored === 0 ? 'deploy' : 'rollback',
@@ -166,7 +172,13 @@ export class DeploymentUpdate {
       optionalServices,
       keep: keep || lastWorkingOf(this.#tx.view.lookup('REVISION', 'stack', own.stack))?.summary.revision || 0,
     };
-    const history = this.#writer.record(this.#tx, request, own.actor, recorded === 'unverified' ? own.revision : 0);
+    const history = this.#writer.record(this.#tx, request, own.actor, {
+      amends: recorded === 'unverified' ? own.revision : 0,
+      isEarly:
+        own.changes.length > 0 &&
+        steps[0]?.action === 'STEP_RECORD' &&
+        steps.some(({ action }) => action === 'STEP_APPLY'),
+    });
     this.#set({ recorded: status });
     // The verdict stands, whatever happens to the services from now on.
     if (status === 'healthy') this.#set({ services: [] });
@@ -175,9 +187,14 @@ export class DeploymentUpdate {
   }
 
   #fail(error: DeploymentError): void {
-    const { options, recorded, status } = this.#deployment;
+    const { options, recorded, status, steps } = this.#deployment;
     this.#setError(error);
-    if (recorded === 'healthy' || recorded === 'exempt' || status.rollback?.restored === false)
+    if (
+      recorded === 'healthy' ||
+      recorded === 'exempt' ||
+      isRunningCheck(steps[0]) ||
+      status.rollback?.restored === false
+    )
       return this.#end('DEPLOYMENT_FAILED');
     const working = lastWorkingOf(this.#record('failed', error.message));
     if (status.rollback !== undefined) return this.#end('DEPLOYMENT_FAILED');

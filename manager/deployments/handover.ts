@@ -67,6 +67,15 @@ export class Handovers {
     return { specs: parts.flatMap(({ specs }) => specs), conditions: parts.flatMap(({ conditions }) => conditions) };
   }
 
+  /** Whether a new service asks for a port, a domain, data or an address that another service of the stack may still hold. */
+  isContested(spec: ServiceSpec): boolean {
+    const claimsOf = (one: ServiceSpec): string[] => [...neededPortsOf(one), ...resourcesOf(one, this.#view)];
+    const claims = new Set(claimsOf(spec));
+    return this.#services.some((other) =>
+      [...claimsOf(other.spec), ...other.ports.map(portKey)].some((key) => claims.has(key)),
+    );
+  }
+
   #release(service: Service, ports: ReadonlySet<string>, resources: ReadonlySet<string>): Handover {
     const { id, spec: original } = service;
     const { name } = original;

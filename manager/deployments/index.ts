@@ -5,4 +5,4 @@ export { startDeployer } from './loop.ts';
 export { statusOf } from './progress.ts';
 export { changesOfStep, deployChanges, deploySteps } from './steps.ts';
 export { namesIn } from './stored-stack.ts';
-export type { StackWriter } from './writer.ts';
+export type { RecordOptions, StackWriter } from './writer.ts';

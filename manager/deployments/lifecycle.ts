@@ -158,7 +158,9 @@ function batchesOf(
 }
 
 /** Carries out STEP_STOP or STEP_START. */
-export function performLifecycle(tx: Transaction, { action, ids, taskIds }: DeploymentStep): Service[] {
+export function performLifecycle(tx: Transaction, step: DeploymentStep): Service[] {
+  const { action, services, taskIds } = step;
+  const ids = [...step.ids, ...services.flatMap(({ name }) => tx.view.byName('SERVICE', name)?.id ?? [])];
   for (const id of ids) {
     if (action === 'STEP_START') resume(tx, id);
     else if (tx.get('SERVICE', id) !== undefined) tx.patch('SERVICE', id, { stopped: true });

@@ -7,6 +7,7 @@ import { stackLabel, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
 import type { View } from '../store/index.ts';
 import { assess, isOpen, type Assessment } from './progress.ts';
+import { isRunningCheck } from './steps.ts';
 
 const defaultTimeoutMs = 600_000;
 /** Agents need this long to report to a new leader. */
@@ -45,10 +46,11 @@ export function decide(view: View, deployment: Deployment, moment: Moment): Deci
 }
 
 /** When the current step times out. */
-export function deadlineOf({ options, stepStartedAtMs, recorded }: Deployment, leaderSinceMs: number): number {
+export function deadlineOf({ options, steps, stepStartedAtMs, recorded }: Deployment, leaderSinceMs: number): number {
   const timeoutMs = options.timeoutMs || defaultTimeoutMs;
   // The timeout is for becoming healthy, not for stopping what was pruned afterwards.
-  const limitMs = recorded === 'healthy' ? Math.max(timeoutMs, defaultTimeoutMs) : timeoutMs;
+  const limitMs =
+    recorded === 'healthy' && !isRunningCheck(steps[0]) ? Math.max(timeoutMs, defaultTimeoutMs) : timeoutMs;
   return Math.max(stepStartedAtMs + limitMs, leaderSinceMs + Math.min(limitMs, leaderGraceMs));
 }
 
@@ -62,7 +64,8 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   const open = all.filter(isOpen);
   const progress = all.map(({ shown }) => shown);
   const failed = open.filter(({ state }) => state === 'failed');
-  if (failed.length > 0) return giveUp([failed.find(isRequired) ?? failed].flat(), 'failedPrecondition', progress);
+  const failureCode = isRunningCheck(step) ? 'timeout' : 'failedPrecondition';
+  if (failed.length > 0) return giveUp([failed.find(isRequired) ?? failed].flat(), failureCode, progress);
   const key = JSON.stringify([
     deployment.stepStartedAtMs,
     deployment.steps.length,
@@ -88,7 +91,7 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   if (!open.every(({ isUnplaced }) => isUnplaced)) return { type: 'wait', untilMs: deadlineMs, stable };
   if (nowMs < stable.sinceMs + stuckMs)
     return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
-  if (!isStopping(view, deployment.status.stack)) return giveUp(open, 'failedPrecondition', progress);
+  if (!isStopping(view, deployment.status.stack)) return giveUp(open, failureCode, progress);
   return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
 }
 

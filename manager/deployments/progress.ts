@@ -36,12 +36,13 @@ export interface Assessment {
   readonly failedTask?: Task | undefined;
 }
 
-/** The conditions of the current step, without optional services that have failed already. */
+/** The conditions of the current step, without optional services that have failed already and unchanged ones that run. */
 export function assess(view: View, deployment: Deployment): Assessment[] {
   const conditions = deployment.steps[0]?.conditions ?? [];
   return conditions
     .filter(({ name, optional }) => !optional || !deployment.failedServices.includes(name))
-    .map((condition) => assessOne(view, deployment, condition));
+    .map((condition) => assessOne(view, deployment, condition))
+    .filter(({ condition, state }) => condition.until !== 'UNTIL_ANY_RUNNING' || state !== 'done');
 }
 
 /** Whether the wait cannot end while this is so. */
@@ -53,7 +54,11 @@ export function isOpen({ condition, state }: Assessment): boolean {
 export function statusOf(view: View, deployment: Deployment): DeploymentStatus {
   const assessments = assess(view, deployment);
   if (assessments.length === 0) return deployment.status;
-  return { ...deployment.status, progress: assessments.map(({ shown }) => shown), waiting: assessments.some(isOpen) };
+  // A detached client stays until the services exist, and they cannot be created before their networks.
+  const waiting = assessments.some(
+    (one) => isOpen(one) && !(deployment.options.detach && one.condition.until === 'UNTIL_NETWORK_REMOVED'),
+  );
+  return { ...deployment.status, progress: assessments.map(({ shown }) => shown), waiting };
 }
 
 function assessOne(view: View, deployment: Deployment, condition: WaitCondition): Assessment {
@@ -65,6 +70,8 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
       return assessService(view, deployment, condition, 'healthy');
     case 'UNTIL_COMPLETED':
       return assessService(view, deployment, condition, 'completed');
+    case 'UNTIL_ANY_RUNNING':
+      return assessRunning(view, deployment, condition);
     case 'UNTIL_PORTS_RELEASED':
       return simple(condition, hasReleasedPorts(view, id), ['releasing its ports', 'ports released']);
     case 'UNTIL_STOPPED': {
@@ -86,6 +93,29 @@ function assessOne(view: View, deployment: Deployment, condition: WaitCondition)
     case 'UNTIL_NETWORK_REMOVED':
       return simple(condition, view.get('NETWORK', id) === undefined, ['being removed', 'removed']);
   }
+}
+
+function assessRunning(view: View, { startVersion }: Deployment, condition: WaitCondition): Assessment {
+  const done = simple(condition, true, ['', 'running']);
+  const service = view.get('SERVICE', condition.id);
+  if (service === undefined || service.removing) return done;
+  // A task on a node that is down keeps the last state that the node reported.
+  const isLost = (task: Task): boolean => isActive(task) && view.get('NODE', task.nodeId)?.status.state === 'DOWN';
+  const all = view.tasksOfService(service.id);
+  const tasks = all.filter((task) => !isLost(task));
+  const hasNewFailure = tasks.some((task) => hasFailed(task) && task.version > startVersion);
+  const progress = judge(service, tasks, { ...service, version: hasNewFailure ? 0 : startVersion }, 'started');
+  const isUp = progress.running > 0 || tasks.some((task) => isActive(task) && task.status.state === 'RUNNING');
+  if (isUp || progress.state === 'done' || progress.wanted === 0) return done;
+  const detail = progress.detail || whereIs(view, all.find(isLost));
+  return {
+    condition,
+    state: hasNewFailure ? progress.state : 'working',
+    problem: `the unchanged service ${progressProblem(service.spec, { ...progress, detail })}`,
+    shown: { ...done.shown, summary: progressLine(service.spec, progress), detail },
+    isUnplaced: progress.isUnplaced === true || !tasks.some(isActive),
+    failedTask: progress.failedTask,
+  };
 }
 
 /** A node that is down must not keep the rest of the stack running. */

@@ -21,9 +21,9 @@ import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/st
 import { planStack, type StackPlan, type Step } from '../../proto/model/stack-plan.ts';
 import { withoutRegistryAuth } from '../../proto/model/stack.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import type { View } from '../store/index.ts';
+import { clusterVersion, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
-import { Handovers, type Handover } from './handover.ts';
+import { Handovers, stopped as stoppedSpec, type Handover } from './handover.ts';
 import { storedStack, type ViewedStack } from './stored-stack.ts';
 
 /** Even a program that exits immediately is briefly running. */
@@ -68,23 +68,65 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   for (const { name, mode } of written) if (isJob(mode)) changed.add(name);
   const prunedIds = desired.prune ? extrasOf(plan.services) : [];
   const optionalServices = optionalServicesOf(desired);
-  const verify = verifyStep(desired.services, new Set([...changed, ...options.unverified]), optionalServices);
+  const judged = new Set([...changed, ...options.unverified]);
+  const verify = verifyStep(desired.services, judged, optionalServices);
+  const unchanged = desired.services
+    .filter(({ name, mode }) => !judged.has(name) && !optionalServices.includes(name) && !isJob(mode))
+    .flatMap(({ name }) => view.byName('SERVICE', name) ?? []);
+  const handovers = new Handovers(view, [...stored.services, ...stored.removing], specs.services, prunedIds);
+  const writes = groupSteps(desired, written, handovers);
+  // Any manager may have to resume the steps, so all of them must know each kind of step.
+  const isUpgraded = clusterVersion(view) >= 4;
   const prune = pruneSteps(prunedIds);
   const steps = [
     ...networkSteps(view, plan.networks),
-    ...groupSteps(
-      desired,
-      written,
-      new Handovers(view, [...stored.services, ...stored.removing], specs.services, prunedIds),
-    ),
+    ...(options.detach && isUpgraded ? detachedSteps(view, writes, handovers) : writes),
     ...(options.detach ? [...prune, recordStep('unverified'), verify] : [verify, ...prune]),
     recordStep('healthy'),
     ...removalSteps(stored, prunedIds),
     ...pruneSteps(desired.prune ? extrasOf(plan.networks) : []),
     { action: 'STEP_CLEAN_UP', ids: extrasOf([...plan.secrets, ...plan.configs]) } as const,
+    ...(isUpgraded ? runningSteps(view, unchanged) : []),
   ];
   const data = changesOf({ ...nothing, secrets: plan.secrets, configs: plan.configs }).map(completeChange);
   return { plan, data, steps: steps.map(completeStep), optionalServices };
+}
+
+/**
+ * A detached client returns at the first wait, so every service and the revision must exist by then. The new services that come after
+ * that wait are created stopped, and start in their turn. One that takes something over from another service gets its full spec only then.
+ */
+function detachedSteps(view: View, writes: DeploymentStepInput[], handovers: Handovers): DeploymentStepInput[] {
+  const firstWait = writes.findIndex(({ action }) => action === 'STEP_WAIT');
+  if (firstWait === -1) return writes;
+  const later = writes.slice(firstWait).map(completeStep);
+  const added = later.flatMap(({ services }) => services).filter(({ name }) => !view.byName('SERVICE', name));
+  const complete = new Set(added.filter((spec) => !handovers.isContested(spec)));
+  return [
+    ...writes.slice(0, firstWait),
+    { action: 'STEP_CREATE_STOPPED', services: added.map((spec) => (complete.has(spec) ? spec : stoppedSpec(spec))) },
+    recordStep('unverified'),
+    ...later.flatMap((step): DeploymentStepInput[] => {
+      // Writing these specs again would undo any scaling since their creation.
+      const started = step.services.filter((spec) => complete.has(spec));
+      if (started.length === 0) return [step];
+      return [
+        { ...step, services: step.services.filter((spec) => !complete.has(spec)) },
+        { action: 'STEP_START', services: started.map(({ name }) => ({ name })) },
+      ];
+    }),
+  ];
+}
+
+/** Fails the deploy if an unchanged service is down. This wait comes last, so that it holds up no other step. */
+function runningSteps(view: View, unchanged: readonly Service[]): DeploymentStepInput[] {
+  const isCrashing = unchanged.some(({ id }) => view.tasksOfService(id).some((task) => isWanted(task) && task.crashes));
+  const conditions = unchanged.map(({ id, spec: { name } }) => ({ id, name, until: 'UNTIL_ANY_RUNNING' as const }));
+  return waitSteps(conditions).map((step) => ({ ...step, settleMs: isCrashing ? settleMs : 0 }));
+}
+
+export function isRunningCheck(step: DeploymentStep | undefined): boolean {
+  return step?.conditions[0]?.until === 'UNTIL_ANY_RUNNING';
 }
 
 /** The file sets the count of a service that was scaled, even if it is the same. */
@@ -137,6 +179,7 @@ export function changesOfStep(view: View, stack: string, step: DeploymentStep): 
 
 function changeInputsOf(view: View, stack: string, { action, services, networks, ids }: DeploymentStep): ChangeInput[] {
   switch (action) {
+    case 'STEP_CREATE_STOPPED':
     case 'STEP_APPLY': {
       const stored = storedStack(view, stack);
       const unversioned = stored.services.map((service) => ({ ...service, version: 0 }));

@@ -13,9 +13,11 @@ export function lastWorking(revisions: Revisions): StackRevision | undefined {
 
 /** What `stack rollback` restores by default. The last revision describes the stack as it is. */
 function defaultTarget(revisions: Revisions): StackRevision | undefined {
-  const last = revisions.at(-1);
+  const [before, last] = [revisions.at(-2), revisions.at(-1)];
+  // A detached deploy has its revision before it has changed anything.
+  const isUnwritten = last?.action === 'deploy' && before?.current === true && before.status !== 'failed';
   // Services may have rolled themselves back from a failed deploy; the stack must not go back a second step then.
-  const mustDiffer = last?.status !== 'failed' && last?.action !== 'untracked';
+  const mustDiffer = last?.status !== 'failed' && last?.action !== 'untracked' && !isUnwritten;
   const isRedundant = ({ current, revision }: StackRevision): boolean => current || revision === last?.restored;
   return lastWorking(revisions.slice(0, -1).filter((one) => !mustDiffer || !isRedundant(one)));
 }

@@ -57,7 +57,6 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   if (!prepared.leaderDeploys && !(await runsDeployments(context)))
     return deployFromClient(context, prepared, flags, report);
   const desired = desiredStack(project, specs, { prune: flags.prune === true, inactiveServices });
-  report.outcome = 'failed';
   const message = flags.message ?? (flags.service === undefined ? '' : `only ${flags.service.join(', ')}`);
   const inspect = (): Promise<Findings> => inspectServices(context, prepared, flags);
   // Without changes there is nothing to wait for, so the services are inspected alongside.

@@ -57,7 +57,7 @@ export async function followDeployment(
     throw new AppError(code, `${message}; the deployment may still be running, see ${attach}`, error);
   }
   if (!isOver()) throw new AppError('cancelled', `interrupted; the deployment continues, follow it with ${attach}`);
-  if (status.state === 'DEPLOYMENT_RUNNING' && status.revision === 0 && !flags.quiet)
+  if (status.state === 'DEPLOYMENT_RUNNING' && !flags.quiet)
     note(context.io, `the remaining steps continue in the cluster; follow them with ${attach}`);
   conclude(context, status, flags, report);
 }

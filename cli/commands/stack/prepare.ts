@@ -128,6 +128,8 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   // That call also announces changed services, which a failed rehearsal must prevent.
   const volumes = dryRun || report.changes.length === 0 ? askVolumes() : undefined;
   volumes?.catch(() => undefined);
+  // From here on, an error is the cluster's rejection of the deploy.
+  if (!dryRun) report.outcome = 'failed';
   const rehearsal = await callIfSupported(control, 'planDeployment', { stack: project.name, desired });
   for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
   await showVolumePlan(context, specs.services, volumes ?? askVolumes());

@@ -187,7 +187,7 @@ test('a service that no node can run fails the deploy before its timeout', async
   assert.equal(error?.code, 'failedPrecondition');
 });
 
-test('a broken service decides the verdict only until it has been part of a healthy revision', async (t) => {
+test('a broken service causes a rollback only until it has been part of a healthy revision', async (t) => {
   const stack = await Stack.start(t);
   const desired = (image: string): DesiredStackInput => ({
     services: [service('worker', 'flaky'), service('web', image)],
@@ -206,10 +206,68 @@ test('a broken service decides the verdict only until it has been part of a heal
     for (const { id } of cluster.tasks(worker)) tx.patch('TASK', id, { desiredState: 'SHUTDOWN' });
   });
   await cluster.clock.advance(60_000);
-  assert.match(
-    (await stack.mustDeploy(desired('v3'))).warnings.join(),
-    /unchanged service is not healthy: worker has 0 of 1/,
-  );
+  const { state, error, rollback, warnings } = await stack.deploy(desired('v3'), { rollbackOnFailure: true });
+  assert.match(warnings.join(), /unchanged service is not healthy: worker has 0 of 1/);
+  assert.deepEqual([state, error?.code, rollback], ['DEPLOYMENT_FAILED', 'timeout', undefined]);
+  assert.deepEqual([stack.specs(), stack.running()], [['web v3', 'worker flaky'], ['web']]);
+
+  const waiting = await stack.submit({ desired: desired('v3') });
+  await stack.until(() => stack.status(waiting).waiting);
+  cluster.fate = () => 'RUNNING';
+  await stack.mustDeploy(desired('v3'));
+  assert.deepEqual([stack.status(waiting).state, stack.running()], ['DEPLOYMENT_SUPERSEDED', ['web', 'worker']]);
+});
+
+test('a deploy fails while the node of an unchanged database is down, but not for a service without replicas', async (t) => {
+  const stack = await Stack.start(t);
+  const services = [service('db', 'v1', { volume: 'data' }), { ...service('idle', 'v1'), replicas: 0 }];
+  await stack.mustDeploy({ services });
+  const host = stack.cluster.agents.find((agent) => agent.running().length > 0) ?? assert.fail();
+  host.powerOff();
+  await stack.until(() => stack.cluster.store.view().get('NODE', host.nodeId)?.status.state === 'DOWN');
+  for (const timeoutMs of [1000, 0]) {
+    const { error } = await stack.deploy({ services }, { timeoutMs });
+    assert.match(`${error?.code} ${error?.message}`, /^timeout .* db has 0 of 1/);
+  }
+  host.powerOn();
+  await stack.mustDeploy({ services });
+  assert.deepEqual([stack.running(), stack.history()], [['db'], ['deploy healthy']]);
+});
+
+test('a detached deploy has its services and its revision at the first wait, also when it renames one', async (t) => {
+  const stack = await Stack.start(t);
+  const held = { volume: 'data', port: 5432 };
+  await stack.mustDeploy(chain(service('db', 'v1', held), service('api', 'v1')));
+  stack.onTick = () => assert.ok(!stack.running().includes('db') || !stack.running().includes('postgres'));
+  stack.replaceLeaderAtEachStep();
+  const web = service('web', 'v1', { port: 80 });
+  const desired = {
+    ...chain(service('cache', 'v1'), service('postgres', 'v1', held), service('api', 'v2'), web),
+    prune: true,
+  };
+  const number = await stack.submit({ desired, options: { detach: true } });
+  await stack.until(() => stack.status(number).waiting);
+  assert.deepEqual([stack.services().length, stack.status(number).revision], [5, 2]);
+  await stack.change({ action: 'UPDATE', object: { service: { id: 'web', spec: { ...web, replicas: 2 } } } });
+  await stack.until(() => stack.running().includes('web'));
+  assert.ok(stack.running().includes('postgres') && stack.specs().includes('api v2'));
+  assert.partialDeepStrictEqual(await stack.ended(number), { state: 'DEPLOYMENT_SUCCEEDED', revision: 2 });
+  assert.deepEqual(stack.running(), ['api', 'cache', 'postgres', 'web', 'web']);
+  await stack.mustDeploy({ services: [service('api', 'v3')] });
+  await stack.ended(await stack.submit({ rollbackTo: 2 }));
+  assert.deepEqual(stack.specs(), ['api v2', 'cache v1', 'postgres v1 5432', 'web v1 80']);
+});
+
+test('a detached deploy that has written nothing yet has a revision, and a rollback undoes only that', async (t) => {
+  const stack = await Stack.start(t);
+  const services = (image: string): ServiceSpecInput[] => [service('job', 'v1'), service('web', image)];
+  for (const image of ['v1', 'v2']) await stack.mustDeploy({ services: services(image) });
+  const groups = [{ services: ['web'], dependencies: [{ name: 'job', until: 'UNTIL_COMPLETED' as const }] }];
+  const number = await stack.submit({ desired: { services: services('v3'), groups }, options: { detach: true } });
+  await stack.until(() => stack.status(number).waiting);
+  assert.equal(stack.status(number).revision, 3);
+  const { rollback } = await stack.ended(await stack.submit({ rollbackTo: 0 }));
+  assert.deepEqual([rollback?.revision, stack.specs()], [2, ['job v1', 'web v2']]);
 });
 
 test('a network that is being removed is waited for, even with the same subnet', async (t) => {

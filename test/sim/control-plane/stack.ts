@@ -12,6 +12,7 @@ import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/Deployment
 import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { formatVersion } from '../../../proto/model/format.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
@@ -75,7 +76,7 @@ export class Stack {
   static async start(t: TestContext): Promise<Stack> {
     const cluster = await SimulatedCluster.start({ seed: 1, nodes: 2 });
     t.after(() => cluster.stop());
-    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 3 }));
+    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
     cluster.fate = ({ spec }) => (spec.container.image === 'bad' ? 'FAILED' : 'RUNNING');
     return new Stack(cluster);
   }

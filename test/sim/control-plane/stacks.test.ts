@@ -3,6 +3,7 @@ import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Report } from '../../../cli/commands/stack/report.ts';
 import { servicesOfStack } from '../../../manager/api/stack-history.ts';
+import { formatVersion } from '../../../proto/model/format.ts';
 import { startCliCluster, type CliCluster } from './cli-cluster.ts';
 import type { SimulatedCluster } from './cluster.ts';
 
@@ -13,7 +14,8 @@ const web = (image: string, content = image): object => ({
 
 // Below version 3, tsctl takes the steps itself.
 describe('tsctl stack against the control plane', { concurrency: true }, () => {
-  for (const version of [2, 3]) describe(`of version ${version}`, { concurrency: true }, () => testStacks(version));
+  for (const version of [2, formatVersion])
+    describe(`of version ${version}`, { concurrency: true }, () => testStacks(version));
 });
 
 function testStacks(version: number): void {
@@ -157,6 +159,28 @@ function testStacks(version: number): void {
     assert.deepEqual(imagesOf('f'), ['1 bad', '1 v1']);
   });
 
+  it("undoes only the scaling of a service with Swarm's behaviour, and says so", async () => {
+    const deploy = { labels: { 'tallship.behavior': 'swarm' } };
+    for (const image of ['v1', 'v2'])
+      await check('deployed 0', 'deploy undo', { services: { web: { image, deploy } } });
+    for (const command of ['service rollback undo_web', 'service update --rollback undo_web', 'stack rollback undo']) {
+      for (const count of [0, 3]) {
+        await tsctl(`service scale undo_web=${count}`);
+        const { code, out, err } = await tsctl(command);
+        assert.deepEqual([code, imagesOf('undo')], [0, ['1 v2']], `${command}: ${err}`);
+        assert.match(out + err, new RegExp(`replicas: ${count} -> 1`));
+      }
+    }
+  });
+
+  it('reports a rejected deploy as failed', async () => {
+    const file = { services: { web: { image: 'v1', ports: ['8123:80'] } } };
+    await check('deployed 0', 'deploy holder', file);
+    await check('failed 2', 'deploy holder', { services: { web: { image: 'v1', deploy: { mode: 'global' } } } });
+    await check('failed 1', 'deploy taker', file);
+    assert.deepEqual(imagesOf('taker'), []);
+  });
+
   if (version < 3) {
     it('has no deployment to wait for', () =>
       check('error 1', 'wait a').then(({ error }) => assert.match(error ?? '', /too old/)));
@@ -180,9 +204,10 @@ function testStacks(version: number): void {
 
   it('honours depends_on with --detach, and verifies the revision afterwards', async () => {
     const services = { db: { image: 'bad' }, web: { image: 'v1', depends_on: ['db'] } };
-    await check('submitted 0', 'deploy -d h', { services });
+    assert.equal((await check('submitted 0', 'deploy -d h', { services })).revision, 1);
+    assert.deepEqual(imagesOf('h'), ['1 bad', '1 v1']);
     await check('failed 1', 'wait h');
-    assert.deepEqual(imagesOf('h'), ['1 bad']);
+    assert.deepEqual(cluster.tasks(cluster.store.view().byName('SERVICE', 'h_web')?.id ?? assert.fail()), []);
     await check('submitted 0', 'deploy -d h', { services: { ...services, db: { image: 'db' } } });
     await check('deployed 0', 'wait h');
     assert.deepEqual(await historyOf('h'), ['1 deploy failed', '2 deploy healthy']);

@@ -41,7 +41,7 @@ export interface DeploymentStatusInput {
    */
   'progress'?: (_tallship_v1_WaitProgressInput)[];
   /**
-   * Never stored: the current step waits for something that has yet to happen.
+   * Never stored: the current step waits for something that has yet to happen, and a detached client may return.
    */
   'waiting'?: (boolean);
 }
@@ -80,7 +80,7 @@ export interface DeploymentStatus {
    */
   'progress': (_tallship_v1_WaitProgress)[];
   /**
-   * Never stored: the current step waits for something that has yet to happen.
+   * Never stored: the current step waits for something that has yet to happen, and a detached client may return.
    */
   'waiting': (boolean);
 }

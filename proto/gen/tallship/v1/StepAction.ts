@@ -29,9 +29,13 @@ export const StepAction = {
    */
   STEP_STOP: 'STEP_STOP',
   /**
-   * Removes that mark, and replaces the tasks in `task_ids`.
+   * Removes that mark from `ids` and `services`, and replaces the tasks in `task_ids`.
    */
   STEP_START: 'STEP_START',
+  /**
+   * Creates `services` with that mark.
+   */
+  STEP_CREATE_STOPPED: 'STEP_CREATE_STOPPED',
 } as const;
 
 export type StepActionInput =
@@ -70,9 +74,14 @@ export type StepActionInput =
   | 'STEP_STOP'
   | 30
   /**
-   * Removes that mark, and replaces the tasks in `task_ids`.
+   * Removes that mark from `ids` and `services`, and replaces the tasks in `task_ids`.
    */
   | 'STEP_START'
   | 31
+  /**
+   * Creates `services` with that mark.
+   */
+  | 'STEP_CREATE_STOPPED'
+  | 32
 
 export type StepAction = typeof StepAction[keyof typeof StepAction]

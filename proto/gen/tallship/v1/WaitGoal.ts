@@ -15,6 +15,10 @@ export const WaitGoal = {
   UNTIL_STOPPED: 'UNTIL_STOPPED',
   UNTIL_REMOVED: 'UNTIL_REMOVED',
   UNTIL_NETWORK_REMOVED: 'UNTIL_NETWORK_REMOVED',
+  /**
+   * At least one task runs, if any should. A failure of this wait counts as a timeout and rolls nothing back.
+   */
+  UNTIL_ANY_RUNNING: 'UNTIL_ANY_RUNNING',
 } as const;
 
 export type WaitGoalInput =
@@ -38,5 +42,10 @@ export type WaitGoalInput =
   | 5
   | 'UNTIL_NETWORK_REMOVED'
   | 6
+  /**
+   * At least one task runs, if any should. A failure of this wait counts as a timeout and rolls nothing back.
+   */
+  | 'UNTIL_ANY_RUNNING'
+  | 7
 
 export type WaitGoal = typeof WaitGoal[keyof typeof WaitGoal]
