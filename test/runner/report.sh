@@ -1,4 +1,4 @@
-# Sourced by test/run: collects the results of its jobs in $logs/results, and prints them.
+# Sourced by test/run and .ci/run: collects the results of jobs in $logs/results, and prints them.
 
 # count FIELD LOG: a total from the closing lines of Node's test runner
 count() { sed -n "s/^\(ℹ\|#\) $1 \([0-9]*\)$/\2/p" "$2" | awk '{ sum += $1 } END { print sum + 0 }'; }
@@ -10,7 +10,6 @@ record() {
   # The runner's own count leaves out skipped suites, but it marks them like skipped tests.
   skipped=$(grep -c '^ *﹣ ' "$log")
   sed -n "s/^ *﹣ /  $name: /p" "$log" >>"$logs/skipped"
-  [ "$skipped" = 0 ] || [ -z "${CI:-}" ] || [ "$code" != 0 ] || code=1
   [ "$all" -gt 0 ] || all=1 passed=$((code == 0))
   [ "$code" = 0 ] || [ "$failed" -gt 0 ] || failed=1
   echo "$name $all $passed $failed $skipped $3" >>"$logs/results"
@@ -19,7 +18,7 @@ record() {
   return 1
 }
 
-# only_timed_out NAME: whether every failure that test/failure-kinds.ts recorded for the job is a timeout
+# only_timed_out NAME: whether every failure that test/runner/failure-kinds.ts recorded for the job is a timeout
 only_timed_out() { [ "$(sort -u "$logs/$1.failures")" = timeout ]; }
 
 flaky=()
@@ -34,6 +33,13 @@ save_host_logs() {
     [ -d "$directory" ] || continue
     mkdir -p "$logs/$1" && cp -r "$directory" "$logs/$1/$(basename "${directory%/log}")"
   done
+}
+
+# print_totals RESULTS-FILE…
+print_totals() {
+  awk -v seconds=$SECONDS '{ passed += $3; failed += $4; skipped += $5 } END {
+    printf "%d skipped; took %d min %d s\n%d passed, %d failed\n", skipped, seconds / 60, seconds % 60, passed, failed
+  }' "$@"
 }
 
 # Failures come last, because CI systems keep the end of the output. The totals have the form of Node's own.
@@ -54,5 +60,7 @@ summarize() {
     printf "\nℹ tests %d\nℹ suites 0\nℹ pass %d\nℹ fail %d\nℹ cancelled 0\nℹ skipped %d\nℹ todo 0\nℹ duration_ms %d\n", all, passed, failed, skipped, ms
   }' "$logs/results"
   [ ${#flaky[@]} = 0 ] || echo "FLAKY, timed out and passed on a second run: ${flaky[*]}"
-  [ -z "$failures" ] || { echo "failed: $failures (full output in $logs)"; return 1; }
+  [ -z "$failures" ] || echo "failed: $failures (full output in $logs)"
+  print_totals "$logs/results"
+  [ -z "$failures" ]
 }

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { listFiles, projectDirectory } from './tidy/sources.ts';
+import { listFiles, projectDirectory } from '../tidy/sources.ts';
 
 const files = listFiles().filter((path) => /^(?!cli\/dashboard\/web\/|proto\/gen\/).*(?<!\.d)\.ts$/.test(path));
 const imports = files.map((path) => `import ${JSON.stringify(pathToFileURL(join(projectDirectory, path)))};`);

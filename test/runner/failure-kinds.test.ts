@@ -26,8 +26,8 @@ for (const [name, isRepeated, source] of files) {
     const logs = await mkdtemp(join(tmpdir(), 'tallship-kinds-'));
     t.after(() => rm(logs, { recursive: true }));
     await writeFile(join(logs, 'a.mjs'), imports + source);
-    const script = `source test/report.sh
-      "$0" --test --test-reporter=./test/failure-kinds.ts $logs/a.mjs >$logs/a.failures && echo passed
+    const script = `source test/runner/report.sh
+      "$0" --test --test-reporter=./test/runner/failure-kinds.ts $logs/a.mjs >$logs/a.failures && echo passed
       only_timed_out a && echo true || echo false`;
     const env = { logs, PATH: process.env['PATH'] ?? '' };
     const { stdout } = await runResult('bash', ['-c', script, process.execPath], { cwd: project, env });

@@ -1,0 +1,123 @@
+import assert from 'node:assert/strict';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import { runResult, type RunResult } from '../../deploy/lab/run.ts';
+import { findImports, listFiles, projectDirectory } from '../tidy/sources.ts';
+import { kindOf, type Sources } from './kinds.ts';
+import { affectedJobs, allJobs, mainClusterTest, selects, shortSimulation } from './select.ts';
+
+function sourcesOf(files: Readonly<Record<string, string>>): Sources {
+  return new Map(Object.entries(files).map(([path, text]) => [path, { path, text, imports: findImports(path, text) }]));
+}
+
+describe('the kind of a test file', () => {
+  const others = {
+    'agent/native.ts': "import koffi from 'koffi';",
+    'agent/testing/hooks.ts': 'afterEach(reset);',
+    'agent/testing/spawn.ts': "import { spawn } from 'node:child_process';",
+  };
+  for (const [text, kind] of [
+    ["before(start);\nit('a', async () => {\n  await process.env['SEED'];\n});", 'pure'],
+    ["import type { A } from './native.ts';", 'pure'],
+    ["import { a } from './native.ts';", 'unit'],
+    ["process.env['TZ'] = 'UTC';", 'unit'],
+    ["process.env['TZ'] ??= 'UTC';", 'unit'],
+    ["delete process.env['TZ'];", 'unit'],
+    ['t.mock.timers.enable();', 'unit'],
+    ['const a = await load();', 'unit'],
+    ["import protobuf from 'protobufjs';", 'unit'],
+    ['server.listen(0);', 'unit'],
+    ["import './testing/hooks.ts';", 'unit'],
+    ["import './testing/spawn.ts';", 'integration'],
+  ] as const) {
+    it(`is ${kind} with ${JSON.stringify(text)}`, () => {
+      assert.equal(kindOf('agent/a.test.ts', sourcesOf({ ...others, 'agent/a.test.ts': text })), kind);
+    });
+  }
+
+  it('must be declared for a new directory of tests', () => {
+    assert.throws(() => kindOf('test/new/a.test.ts', new Map()), /has no kind/);
+  });
+});
+
+describe('the selection', () => {
+  const sources = sourcesOf({
+    'cli/a.ts': '',
+    'cli/b.ts': "import './a.ts';",
+    'cli/b.test.ts': "import './b.ts';",
+    'agent/c.test.ts': "read('../deploy/agent.yaml');",
+    'test/e2e/helper.ts': "import '../../cli/a.ts';",
+    'test/e2e/d.test.ts': "import './helper.ts';",
+    [mainClusterTest]: '',
+  });
+  const jobs = allJobs(sources);
+
+  for (const [changed, expected] of [
+    ['cli/a.ts', ['cli/b.test.ts', mainClusterTest]],
+    ['test/e2e/helper.ts', ['test/e2e/d.test.ts']],
+    ['deploy/agent.yaml', ['agent/c.test.ts', mainClusterTest]],
+    ['cli/testing/fixture.json', ['cli/b.test.ts']],
+    ['proto/a.proto', ['agent/c.test.ts', 'cli/b.test.ts', mainClusterTest]],
+    ['cli/README.md', []],
+  ] as const) {
+    it(`follows a change to ${changed}`, () => {
+      const names = affectedJobs([changed], jobs, sources).map(({ name }) => name);
+      assert.deepEqual(names, ['types', 'lint', 'format', ...expected]);
+    });
+  }
+
+  it('takes kinds, files and directories', () => {
+    const names = (word: string): string[] => jobs.filter((job) => selects(word, job)).map(({ name }) => name);
+    assert.deepEqual(names('unit'), ['agent/c.test.ts', 'cli/b.test.ts']);
+    assert.deepEqual(names('e2e'), ['test/e2e/d.test.ts', mainClusterTest]);
+    assert.deepEqual(names('cli/b.test.ts'), ['cli/b.test.ts']);
+    assert.deepEqual(names('cl'), []);
+  });
+
+  it("puts each of the project's test files into either the quick or the full run", async () => {
+    const list = async (word: string): Promise<string[]> =>
+      (await runResult(join(projectDirectory, 'test/run'), ['--list', word])).stdout.match(/\S+\.test\.ts/g) ?? [];
+    const quick = await list('quick');
+    const files = listFiles().filter((path) => path.endsWith('.test.ts') && !path.startsWith('test/firewalls/'));
+    assert.deepEqual([...quick, ...(await list('full'))].sort(), files.sort());
+    assert.ok(quick.includes(mainClusterTest) && quick.some((path) => shortSimulation.test(path)));
+  });
+});
+
+describe('files that share a process', () => {
+  async function summaryOf(...files: string[]): Promise<RunResult> {
+    using logs = mkdtempDisposableSync(join(tmpdir(), 'tallship-shared-'));
+    const imports = `import { beforeEach, describe, it } from 'node:test';
+      import { skipUnless } from '${projectDirectory}/proto/testing/requirements.ts';`;
+    for (const [index, text] of files.entries()) writeFileSync(join(logs.path, `${index}.mjs`), imports + text);
+    const script = `source test/runner/report.sh
+      "$0" --test-reporter=spec --test-force-exit test/runner/shared-process.ts $logs/*.mjs >$logs/a.log
+      record a $? 0; summarize`;
+    const env = { logs: logs.path, CI: 'true', PATH: process.env['PATH'] ?? '' };
+    return await runResult('bash', ['-c', script, process.execPath], { cwd: projectDirectory, env });
+  }
+  const passing = "it('passes', () => new Promise((resolve) => setTimeout(resolve, 20)));";
+
+  it('keep their hooks to themselves', async () => {
+    const { code, stdout } = await summaryOf(`beforeEach(() => { throw new Error(); }); ${passing}`, passing, passing);
+    assert.match(stdout, /\n2 passed, 1 failed\n$/);
+    assert.equal(code, 1);
+  });
+
+  it('fail the run if one cannot be loaded', async () => {
+    const { code, stdout } = await summaryOf("throw new Error('broken file');", passing);
+    assert.match(stdout, /broken file.*\n1 passed, 1 failed\n$/s);
+    assert.equal(code, 1);
+  });
+
+  it('pass and list what they skipped, even with CI set', async () => {
+    const { code, stdout } = await summaryOf(
+      "describe('b', { skip: skipUnless(false, 'needs c') }, () => {});",
+      passing,
+    );
+    assert.match(stdout, /--- skipped\n {2}a: b .*needs c\n.*\n1 passed, 0 failed\n$/s);
+    assert.equal(code, 0);
+  });
+});

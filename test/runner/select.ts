@@ -1,0 +1,66 @@
+import { basename, dirname } from 'node:path';
+import { isTestCode, kindOf, loadedBy, type Kind, type Sources } from './kinds.ts';
+
+export interface Job {
+  readonly kind: Kind | 'check';
+  /** The path of a test file, or the name of a check. */
+  readonly name: string;
+}
+
+const checks = ['types', 'lint', 'format'];
+/** Sets up three hosts, and deploys, updates and backs up an app with a database. */
+export const mainClusterTest = 'test/e2e/getting-started.test.ts';
+export const shortSimulation = /^test\/sim\/(core|raft|cluster)\/chaos\.test\.ts$/;
+/** Every program reads or depends on these without importing them. */
+const globalInputs = /^package(-lock)?\.json$|\.proto$/;
+
+export function allJobs(sources: Sources): Job[] {
+  const files = [...sources.keys()].filter((path) => path.endsWith('.test.ts')).sort();
+  return [
+    ...checks.map((name): Job => ({ kind: 'check', name })),
+    ...files.map((name) => ({ kind: kindOf(name, sources), name })).filter(({ kind }) => kind !== 'manual'),
+  ];
+}
+
+function isQuick({ kind, name }: Job): boolean {
+  return ['check', 'static', 'pure', 'unit'].includes(kind) || name === mainClusterTest || shortSimulation.test(name);
+}
+
+/** Whether an argument of `test/run` selects a job. */
+export function selects(word: string, job: Job): boolean {
+  if (word === 'quick') return isQuick(job);
+  if (word === 'full') return !isQuick(job);
+  if (word === job.kind || (word === 'unit' && job.kind === 'pure')) return true;
+  return [word, `test/${word}`].some((path) => `${job.name}/`.startsWith(`${path}/`));
+}
+
+/** The jobs that a change to these files can affect. README.md gives the rules. */
+export function affectedJobs(changed: readonly string[], jobs: readonly Job[], sources: Sources): Job[] {
+  const runsBundle = ({ kind }: Job): boolean => kind === 'lab' || kind === 'alone';
+  const inputs = jobs.map((job) => ({ job, files: loadedBy(job.name, sources) }));
+  const usersOf = (path: string): Job[] => {
+    if (globalInputs.test(path)) return jobs.filter((job) => !runsBundle(job));
+    const importers = inputs.filter(({ files }) => files.some((file) => file.path === path));
+    const isProduct = /^(proto|manager|agent|cli)\//.test(path) && !isTestCode(path);
+    if (importers.length > 0) return importers.map(({ job }) => job).filter((job) => !(isProduct && runsBundle(job)));
+    const endings = ["'", '`', ' '].map((end) => `/${basename(path)}${end}`).concat(`'${basename(path)}'`);
+    const naming = inputs.filter(({ files }) =>
+      files.some((file) => isTestCode(file.path) && endings.some((ending) => file.text.includes(ending))),
+    );
+    return [...naming.map(({ job }) => job), ...(path.endsWith('.md') ? [] : nearestJobs(dirname(path), jobs))];
+  };
+  const affected = new Set(changed.flatMap(usersOf));
+  const changesBundle = changed.some((path) => !isTestCode(path) && !path.endsWith('.md'));
+  return jobs.filter(
+    (job) =>
+      affected.has(job) ||
+      job.kind === 'check' ||
+      selects('tidy', job) ||
+      (changesBundle && job.name === mainClusterTest),
+  );
+}
+
+function nearestJobs(directory: string, jobs: readonly Job[]): Job[] {
+  const found = jobs.filter(({ name }) => dirname(name) === directory);
+  return found.length > 0 || directory === '.' ? found : nearestJobs(dirname(directory), jobs);
+}
