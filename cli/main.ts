@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import process from 'node:process';
 import { setProcessName } from '../proto/base/process-name.ts';
 import { settingsOf } from './client/settings.ts';
@@ -7,6 +8,8 @@ import type { Io } from './base/io.ts';
 import { earlyLoginFlags } from './early-login.ts';
 
 setProcessName('tsctl');
+// A command adds a listener to its signal or output for each container, task or node. Node.js would report the eleventh as a leak.
+setMaxListeners(0);
 
 const interrupted = new AbortController();
 const interrupt = (): void => interrupted.abort();

@@ -9,7 +9,7 @@ export interface Clock {
 }
 
 /** `setTimeout` counts in 32 bits and fires at once beyond. */
-const delayMsMax = 2 ** 31 - 1;
+export const delayMsMax = 2 ** 31 - 1;
 
 export const systemClock: Clock = {
   now: () => Date.now(),

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 function runWithLog(statements: string, stderr: number | 'pipe' = 'pipe') {
   const script = `import { createLog } from '${import.meta.resolve('./log.ts')}';
     const log = createLog({ component: 'test' }); ${statements}; console.log('alive');`;
-  const result = spawnSync(process.execPath, ['--no-warnings', '--input-type=module', '-e', script], {
+  const result = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', stderr],
   });

@@ -8,9 +8,11 @@ import { parse } from 'yaml';
 import { commandTable } from '../../cli/commands/command-table.ts';
 import { splitWords } from '../../cli/values/words.ts';
 import { allCommands } from '../../cli/reference/all-commands.ts';
-import { registryAddress } from '../../deploy/lab/index.ts';
+import { execResult, registryAddress } from '../../deploy/lab/index.ts';
+import { outputOf } from '../../deploy/lab/run.ts';
+import { oldestNodes } from '../../proto/testing/oldest-nodes.ts';
 import { skipUnless } from '../../proto/testing/requirements.ts';
-import { closeCluster, eventually, onHost, openCluster, waitLimitMs, tryTsctl, type Cluster } from './cluster.ts';
+import { closeCluster, eventually, openCluster, waitLimitMs, tryTsctl, type Cluster } from './cluster.ts';
 
 /** The bundle loads commands and output formats lazily, so one that it breaks shows only when it is run. */
 
@@ -173,18 +175,22 @@ it('has a step for every top-level command', () => {
   );
 });
 
-const skip = skipUnless(process.env['TALLSHIP_TEST_BUNDLE'], 'TALLSHIP_TEST_BUNDLE is not set; use test/run e2e');
+const bundle = process.env['TALLSHIP_TEST_BUNDLE'];
+const skip = skipUnless(bundle, 'TALLSHIP_TEST_BUNDLE is not set; use test/run');
 
 describe('the bundled tsctl', { skip }, () => {
   let cluster: Cluster;
   let directory: string;
 
-  function run(line: string): Promise<string> {
+  async function run(line: string, program: readonly string[] = ['tsctl']): Promise<string> {
     const words = splitWords(
       line.replaceAll('$DIR', directory).replaceAll('$IMAGE', cluster.image).replaceAll('$REGISTRY', registryAddress),
     );
-    const script = 'cd "$0" && echo password | DOCKER_CONFIG="$0" COMPOSE_PROJECT_NAME=all tsctl "$@"';
-    return onHost(cluster, 'h1', ['sh', '-c', script, directory, ...(words ?? [])], { timeoutMs: waitLimitMs });
+    const script = 'cd "$0" && echo password | DOCKER_CONFIG="$0" COMPOSE_PROJECT_NAME=all nice -n 15 "$@"';
+    const command = ['sh', '-c', script, directory, ...program, ...(words ?? [])];
+    const result = await execResult(cluster.lab, 'h1', command, { timeoutMs: waitLimitMs });
+    assert.doesNotMatch(result.stderr, /^\(node:\d+\)/m);
+    return outputOf(`${program.join(' ')} ${line}`, result);
   }
 
   before(async () => {
@@ -204,7 +210,7 @@ describe('the bundled tsctl', { skip }, () => {
     await closeCluster(cluster);
   });
 
-  it('prints every output format, and runs every command that has one', async () => {
+  async function checkFormats(program?: readonly string[]): Promise<void> {
     // `container ls` and the like repeat a top-level command.
     const distinct = new Map([...(await allCommands())].map((entry) => [entry[1].description(), entry]));
     const seen = new Set<string>();
@@ -216,7 +222,7 @@ describe('the bundled tsctl', { skip }, () => {
         .map((one) => samples[one.name()] ?? 'all');
       const check = async (format: string): Promise<void> => {
         const line = [path, format, ...args, extraArguments[path] ?? extraArguments[command.name()] ?? ''].join(' ');
-        const out = await run(line);
+        const out = await run(line, program);
         assert.ok(formatChecks[format]?.(out), `tsctl ${line}:\n${out}`);
       };
       // Commands with the same set of formats share their printer, so only the first runs them all.
@@ -224,7 +230,15 @@ describe('the bundled tsctl', { skip }, () => {
       await Promise.all((seen.has(formats.join()) ? formats.slice(-1) : formats).map(check));
       seen.add(formats.join());
     }
-  });
+  }
+
+  it('prints every output format, and runs every command that has one', () => checkFormats());
+
+  for (const node of oldestNodes.slice(0, 1)) {
+    it(`does the same from the npm package on Node.js ${node.version}`, { skip: node.skip }, () =>
+      checkFormats([`${node.directory}/node`, '--', `${bundle}/tsctl-npm.js`]),
+    );
+  }
 
   it('runs every top-level command', async (t) => {
     for (const [line, output] of steps) await t.test(line, async () => assert.match(await run(line), output));

@@ -76,7 +76,8 @@ test('the root CA is rotated while a manager and a worker are off and the leader
     for (const host of off) await powerOff(cluster.lab, host);
     await shell(`${docker} -H unix:///run/tallship/agent.sock swarm ca --rotate --detach`);
     await killAgent(cluster, leader);
-    const root = (await tsctl(cluster, ['cluster', 'ca', '--rotate'])).trim();
+    // This timeout is longer than a Node.js timer can count.
+    const root = (await tsctl(cluster, ['cluster', 'ca', '--rotate', '--timeout', '1000h'])).trim();
 
     await Promise.all(off.map((host) => powerOn(cluster.lab, host, 'agent')));
     await allReady(cluster);

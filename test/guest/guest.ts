@@ -21,7 +21,7 @@ export async function runInGuest(args: readonly string[], signal: AbortSignal): 
   using work = mkdtempDisposableSync(join(tmpdir(), 'ts-guest-'));
   const file = (name: string): string => join(work.path, name);
   const read = (name: string): string => (existsSync(file(name)) ? readFileSync(file(name), 'utf8') : '');
-  const command = [process.execPath, '--disable-warning=ExperimentalWarning', ...args].map(quote).join(' ');
+  const command = [process.execPath, ...args].map(quote).join(' ');
   const root = quote(resolve(import.meta.dirname, '../..'));
   // conmon needs a writable /tmp, which may hide the checkout until that is mounted again.
   const prepare = `cd ${root} && mount -t tmpfs tmpfs /tmp && mkdir -p ${root} && mount -c --bind . ${root} && cd ${root}`;
