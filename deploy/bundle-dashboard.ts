@@ -1,15 +1,14 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { bundledPackages, joinNotices, noticeOf } from './bundle-licences.ts';
 
-/** The libraries that the page contains, with their licence files. */
-const licences = { preact: 'LICENSE', cytoscape: 'LICENSE', uplot: 'LICENSE' };
-
-/** Builds the files that `tsctl dashboard` serves. */
-export async function bundleDashboard(project: string, target: string): Promise<void> {
-  const modules = join(project, 'node_modules');
-  await build({
-    absWorkingDir: join(project, 'cli/dashboard/web'),
+/** Builds the files that `tsctl dashboard` serves. Returns the licence notices of the libraries in them. */
+export async function bundleDashboard(project: string, target: string): Promise<string[]> {
+  const sources = join(project, 'cli/dashboard/web');
+  const { metafile } = await build({
+    absWorkingDir: sources,
+    metafile: true,
     entryPoints: ['main.tsx', 'style.css', 'index.html', 'icon.svg'],
     loader: { '.html': 'copy', '.svg': 'copy' },
     outdir: target,
@@ -22,15 +21,7 @@ export async function bundleDashboard(project: string, target: string): Promise<
     jsxImportSource: 'preact',
     logLevel: 'warning',
   });
-  const notices = Object.entries(licences).map(([name, file]) => noticeOf(join(modules, name), file));
-  await writeFile(join(target, 'licenses.txt'), (await Promise.all(notices)).join(`\n${'-'.repeat(80)}\n\n`));
-}
-
-async function noticeOf(directory: string, licenceFile: string): Promise<string> {
-  const { name, version, repository } = JSON.parse(await readFile(join(directory, 'package.json'), 'utf8')) as {
-    name: string;
-    version: string;
-    repository: { url: string };
-  };
-  return `${name} ${version}\nSource code: ${repository.url}\n\n${await readFile(join(directory, licenceFile), 'utf8')}`;
+  const notices = bundledPackages(metafile, sources).map((directory) => noticeOf(directory));
+  await writeFile(join(target, 'licenses.txt'), joinNotices(notices));
+  return notices;
 }

@@ -11,6 +11,7 @@ import { build } from 'esbuild';
 import { sourceCommit } from './bundle-commit.ts';
 import { bundleDashboard } from './bundle-dashboard.ts';
 import { dropRepeatedImports } from './bundle-imports.ts';
+import { bundledPackages, joinNotices, noticeOf } from './bundle-licences.ts';
 import { dynamicPackages, lazyBuiltins, parsedProtos } from './bundle-plugins.ts';
 
 const { portable, dashboard } = parseArgs({
@@ -37,7 +38,7 @@ if (dashboard !== undefined) {
 }
 
 if (portable === undefined) await rm(target, { recursive: true, force: true });
-await build({
+const { metafile } = await build({
   absWorkingDir: project,
   entryPoints,
   outdir: programs,
@@ -54,7 +55,8 @@ await build({
   minifySyntax: true,
   minifyWhitespace: true,
   lineLimit: 120,
-  legalComments: 'none',
+  legalComments: 'eof',
+  metafile: true,
   define: { TALLSHIP_COMMIT: JSON.stringify(sourceCommit(project)) ?? 'undefined' },
   external: ['koffi'],
   plugins: [lazyBuiltins, dynamicPackages, parsedProtos],
@@ -69,7 +71,8 @@ await shortenImports();
 for (const name of ['cli/tsctl', 'agent/tsagent', 'manager/tsmanager', 'deploy/lab/boot']) {
   await copyFile(join(project, name), join(programs, basename(name)));
 }
-await bundleDashboard(project, join(target, 'dashboard'));
+const dashboardNotices = await bundleDashboard(project, join(target, 'dashboard'));
+await writeFile(join(target, 'LICENSE.third-party'), joinNotices([...dashboardNotices, ...(await programNotices())]));
 await copy('proto/tallship', 'tallship');
 await copy('node_modules/koffi', 'bin/node_modules/koffi', /koffi[/\\](vendor|doc|lib)$|\.(cc|hh|inc|S|asm)$/);
 for (const name of ['LICENSE', 'README.md', 'deploy/docs']) await copy(name, name);
@@ -105,6 +108,18 @@ async function shortenImports(): Promise<void> {
     if (name.endsWith('.js')) files.set(name, await readFile(join(programs, name), 'utf8'));
   }
   await Promise.all([...dropRepeatedImports(files)].map(([name, text]) => writeFile(join(programs, name), text)));
+}
+
+/** esbuild does not see koffi, the libraries in its native code, or what cli/schema/validate.ts was generated from. */
+async function programNotices(): Promise<string[]> {
+  const modules = join(project, 'node_modules');
+  const packages = [...bundledPackages(metafile, project), join(modules, 'koffi'), join(modules, 'ajv')];
+  const vendor = join(modules, 'koffi/vendor');
+  return [
+    ...packages.map((directory) => noticeOf(directory)),
+    ...(await readdir(vendor)).map((name) => noticeOf(join(vendor, name), `${name}, in koffi`)),
+    noticeOf(join(project, 'cli/schema'), 'compose-spec schema'),
+  ];
 }
 
 function copy(from: string, to: string, exclude?: RegExp): Promise<void> {

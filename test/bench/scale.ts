@@ -1,7 +1,6 @@
-import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { run as runProgram } from '../../deploy/lab/run.ts';
+import { releasePrograms } from '../e2e/bundles.ts';
 import { ScaleCluster } from './scale/cluster.ts';
 import { Scenario, type Size } from './scale/scenario.ts';
 
@@ -51,26 +50,8 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
           .join(' ')}`,
       );
       const own = await measure('current', current, size);
-      if (baseline !== 'none') compare(own, await measure(baseline, await bundleOf(baseline), size), baseline);
+      if (baseline !== 'none') compare(own, await measure(baseline, await releasePrograms(baseline), size), baseline);
     }
-  }
-}
-
-/** Builds a commit once, and returns the directory of its programs. */
-async function bundleOf(commit: string): Promise<string> {
-  const cache = join(project, 'dist/baselines');
-  const bundle = join(cache, (await runProgram('git', ['-C', project, 'rev-parse', '--verify', commit])).trim());
-  if (existsSync(bundle)) return join(bundle, 'bin');
-  await mkdir(cache, { recursive: true });
-  const work = await mkdtemp(`${bundle}-`);
-  try {
-    const build =
-      'git -C "$1" archive "$2" | tar -x; ln -s "$1/node_modules" .; node_modules/.bin/node deploy/bundle.ts';
-    await runProgram('env', ['-C', work, 'sh', '-ec', build, 'sh', project, commit]);
-    await rename(join(work, 'dist/tallship'), bundle);
-    return join(bundle, 'bin');
-  } finally {
-    await rm(work, { recursive: true, force: true });
   }
 }
 

@@ -7,6 +7,7 @@ import { run } from '../../../deploy/lab/run.ts';
 import { version } from '../../../proto/base/version.ts';
 import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts';
 import { projectDirectory } from '../../tidy/sources.ts';
+import { expectNotices } from './notices.ts';
 import { OverlayHost } from './overlay-host.ts';
 
 const skip = skipUnless(findProgram('systemctl'), 'the package systemd is not installed');
@@ -68,6 +69,15 @@ describe('host packages', { skip }, () => {
     t.after(() => shell(`for file in ${hidden}; do mv $file.hidden $file; done`));
     assert.match(await shell('! /mnt/tallship/install 2>&1'), /lacks:\n {2}conmon .*\n {2}rsync .*\nInstall/);
     await shell('test ! -e /usr/lib/tallship');
+  });
+
+  it('both packages contain the licence notices of their libraries and of Node.js', async () => {
+    const copyright = 'dpkg-deb --fsys-tarfile /mnt/tallship.deb | tar -xO ./usr/share/doc/tallship/copyright';
+    for (const script of ['cat /mnt/tallship/LICENSE.*', copyright]) {
+      const notices = await shell(script);
+      expectNotices(notices);
+      assert.ok(notices.includes('Copyright Node.js contributors'));
+    }
   });
 
   it('the tarball installs and uninstalls', async () => {

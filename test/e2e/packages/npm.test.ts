@@ -6,6 +6,7 @@ import { after, before, it } from 'node:test';
 import { run } from '../../../deploy/lab/run.ts';
 import { version } from '../../../proto/base/version.ts';
 import { listFiles, projectDirectory } from '../../tidy/sources.ts';
+import { expectNotices } from './notices.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'tallship-npm-'));
 const labName = `${process.env['TALLSHIP_TEST_LAB'] ?? 'e2e'}-npm`;
@@ -39,6 +40,7 @@ async function expectWorkingClient(tsctl: string): Promise<void> {
     [],
   );
   assert.match(readFileSync(manual, 'utf8'), /^# Tallship\n/);
+  expectNotices(readFileSync(join(dirname(manual), 'LICENSE.third-party'), 'utf8'));
 }
 
 before(async () => {
