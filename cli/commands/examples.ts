@@ -31,6 +31,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'machine add': ['admin@vm2 admin@vm3', '--role manager admin@vm4 admin@vm5'],
   'machine ssh': ['vm2', 'vm2 sudo journalctl -u tsagent'],
   'machine upgrade': ['--monitor 1m', 'vm2'],
+  'machine reboot': ['vm2', "--all --if-required --update-command 'apt-get update && apt-get -y dist-upgrade'"],
   'machine rm': ['vm3'],
   'machine create': ['--image debian.qcow2 vm1 vm2 vm3'],
   'machine cloud-init': ['--url https://files.example.org/tallship.tar.gz --save-archive tallship.tar.gz'],

@@ -8,7 +8,6 @@ import { Host, type Login } from './host.ts';
 export type Report = (status: string) => void;
 
 const parallelHostsMax = 8;
-const pollMs = 500;
 
 /** The hosts of one command. Disposing of it closes their connections. */
 export class Fleet {
@@ -79,10 +78,16 @@ export async function withProgress<Item extends { readonly name: string }>(
   throwFailures(failures);
 }
 
+interface WaitOptions {
+  readonly timeoutMs: number;
+  readonly stableMs?: number;
+  readonly pollMs?: number | undefined;
+}
+
 /** Polls until `findProblem` has returned nothing for `stableMs`. An error counts as a problem. Throws `timeout` with the last one. */
 export async function waitUntilClear(
   { signal }: Io,
-  { timeoutMs, stableMs = 0 }: { readonly timeoutMs: number; readonly stableMs?: number },
+  { timeoutMs, stableMs = 0, pollMs = 500 }: WaitOptions,
   findProblem: () => Promise<string | undefined>,
 ): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs;

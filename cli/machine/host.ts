@@ -56,7 +56,9 @@ export class Host {
     if (this.login !== undefined)
       this.#sshOptions = await withDefaultTimeouts(this.#io, this.login.endpoint, this.login.sshOptions, aliveCountMax);
     // Not os.tmpdir(): on macOS it is too long for a socket path. OpenSSH for Windows cannot share connections.
-    if (this.login !== undefined && process.platform !== 'win32') this.#controlDirectory = mkdtempSync('/tmp/tsctl-');
+    if (this.login !== undefined && process.platform !== 'win32') this.#controlDirectory ??= mkdtempSync('/tmp/tsctl-');
+    // A repeated call must find out about the user again, not about root.
+    [this.#sudo, this.#password] = [[], undefined];
     const answer = await this.run(`id -un
       if [ "$(id -u)" = 0 ]; then echo root
       elif ! command -v sudo >/dev/null; then echo none

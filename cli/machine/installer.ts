@@ -10,6 +10,9 @@ import { architectureOf, digestFile, type Facts } from './facts.ts';
 import type { Report } from './fleet.ts';
 import type { Host } from './host.ts';
 
+/** Held on a host while packages are installed there. */
+export const machineLock = '/run/tallship-machine.lock';
+
 export interface Archive {
   readonly path: string;
   readonly digest: string;
@@ -87,6 +90,6 @@ trap '' HUP
 tar --no-same-owner -xzf - -C "$upload"
 "$upload/tallship/bin/node" --version >/dev/null || { echo "the tarball's programs do not run on this host" >&2; exit 1; }
 log=/var/log/tallship-install.log
-flock -o /run/tallship-machine.lock bash -c 'bash "$0" </dev/null >"$1" 2>&1 && echo ${digest} >${digestFile}' "$upload/tallship/install" $log ||
+flock -o ${machineLock} bash -c 'bash "$0" </dev/null >"$1" 2>&1 && echo ${digest} >${digestFile}' "$upload/tallship/install" $log ||
   { echo "the installation failed; $log ends with:"; tail -n 20 $log; exit 1; } >&2`;
 }

@@ -1,68 +1,37 @@
-import type { Node, Task } from '../../proto/model/index.ts';
-import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import type { Io } from '../base/io.ts';
-import { waitUntilClear, withProgress, type Report } from './fleet.ts';
-import { nodeProblem, taskProblem } from './health.ts';
+import type { Report } from './fleet.ts';
+import { servingSlots } from './health.ts';
+import { HealthGate, inRollingOrder, inTurn } from './rolling.ts';
+import type { RollingCluster, RollingOptions, RollingTarget } from './rolling.ts';
 
-export interface UpgradeCluster {
-  nodes(): Promise<Node[]>;
-  tasks(): Promise<Task[]>;
-  /** Reaches the agent through its session. A node also counts as ready for a while without one. */
-  ping(nodeId: string): Promise<unknown>;
+export interface UpgradeCluster extends RollingCluster {
   snapshot(file: string): Promise<unknown>;
 }
 
-export interface UpgradeTarget {
-  readonly name: string;
-  readonly node: Node;
+export interface UpgradeTarget extends RollingTarget {
   install(report: Report): Promise<void>;
 }
 
-export interface UpgradeOptions {
-  readonly snapshotFile: string;
-  readonly timeoutMs: number;
-  readonly stableMs: number;
-}
-
-/** Takes a snapshot, then upgrades followers, the leader and workers, one at a time. Stops at the first failure. */
+/** Takes a snapshot, then upgrades one host at a time. Stops at the first failure. */
 export async function upgradeInTurn(
   io: Io,
   cluster: UpgradeCluster,
   targets: readonly UpgradeTarget[],
-  options: UpgradeOptions,
+  options: RollingOptions & { readonly snapshotFile: string },
 ): Promise<void> {
-  const rank = ({ node: { manager } }: UpgradeTarget): number => (manager === undefined ? 2 : Number(manager.leader));
-  const ordered = targets.toSorted((a, b) => rank(a) - rank(b));
-  const isWatched = ({ id, spec }: Node): boolean =>
-    spec.role === 'MANAGER' || targets.some(({ node }) => node.id === id);
-  const clusterProblem = async (exceptId?: string): Promise<string | undefined> =>
-    (await cluster.nodes())
-      .filter((node) => isWatched(node) && node.id !== exceptId)
-      .map(nodeProblem)
-      .find(Boolean);
-  // Upgrading a broken host by itself is how it is repaired.
-  const problem = await clusterProblem(targets.length === 1 ? targets[0]?.node.id : undefined);
+  const gate = new HealthGate(cluster, targets);
+  const problem = await gate.obstacle();
   if (problem !== undefined) throw new AppError('failedPrecondition', `${problem}; no host was upgraded`);
   await cluster.snapshot(options.snapshotFile);
-  for (const [at, target] of ordered.entries()) {
-    await withProgress(io, [target], async ({ node }, report) => {
-      const before = (await cluster.tasks()).filter(({ nodeId }) => nodeId === node.id);
-      await target.install(report);
-      report('checking health');
-      await waitUntilClear(io, options, async () => {
-        await cluster.ping(node.id);
-        return (await clusterProblem()) ?? taskProblem(before, await cluster.tasks());
-      });
-      report('upgraded');
-    }).catch((error: unknown) => {
-      const { code, message } = toAppError(error);
-      const rest = ordered.slice(at + 1).map(({ name }) => name);
-      const untouched = rest.length === 0 ? '' : ` Not upgraded: ${rest.join(', ')}.`;
-      throw new AppError(
-        code,
-        `${message}\nThe upgrade has stopped.${untouched} The snapshot is ${options.snapshotFile}`,
-        error,
-      );
-    });
-  }
+  const upgrade = async (target: UpgradeTarget, report: Report): Promise<void> => {
+    const slots = servingSlots(target.node, await cluster.tasks());
+    await target.install(report);
+    report('checking health');
+    await gate.waitForRecovery(io, target.node, slots, options);
+    report('upgraded');
+  };
+  const explainStop = (remaining: string): string =>
+    `The upgrade has stopped.${remaining && ` Not upgraded: ${remaining}.`} The snapshot is ${options.snapshotFile}`;
+  await inTurn(io, inRollingOrder(targets), upgrade, explainStop);
 }

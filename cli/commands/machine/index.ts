@@ -8,6 +8,7 @@ import { addCommand } from './add.ts';
 import { cloudInitCommand } from './cloud-init.ts';
 import { initCommand } from './init.ts';
 import { listCommand } from './list.ts';
+import { rebootCommand } from './reboot.ts';
 import { removeCommand } from './remove.ts';
 import { upgradeCommand } from './upgrade.ts';
 import { createCommand, destroyCommand, startCommand, stopCommand } from './vm.ts';
@@ -20,6 +21,7 @@ export function machineCommand(context: Context): Command {
     listCommand,
     sshCommand,
     upgradeCommand,
+    rebootCommand,
     removeCommand,
     cloudInitCommand,
   ]) {

@@ -41,6 +41,7 @@ for (const line of [
   'machine init --timeout 1s --archive archive vm1',
   'machine add --timeout 1s --archive archive vm1',
   'machine upgrade --archive archive vm1',
+  'machine reboot vm1',
   'machine rm vm1',
   'doctor vm1',
 ]) {

@@ -10,6 +10,10 @@ export function durationOption(name: string, description: string, fallback: stri
   return new Option(`${name} <duration>`, description).argParser(parse).default(parse(fallback), fallback);
 }
 
+export function monitorOption(): Option {
+  return durationOption('--monitor', 'time that a machine must stay healthy before the next one starts', '10s');
+}
+
 export function identityOption(): Option {
   return new Option('-i, --identity <file>', 'SSH private key (default: your SSH configuration and agent)');
 }

@@ -13,10 +13,10 @@ import { sshContextOf, withManager } from './endpoints.ts';
 import { collectFacts, nodeIdOf, requireUnlocked } from '../../machine/facts.ts';
 import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
-import { destinationOf, type Host } from '../../machine/host.ts';
+import type { Host } from '../../machine/host.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { editNode, localNodeId } from '../shared/nodes.ts';
-import { requireCluster } from './add.ts';
+import { findNode } from './nodes.ts';
 import { durationOption } from './options.ts';
 
 interface RemoveFlags {
@@ -44,8 +44,7 @@ export function removeCommand(context: Context): Command {
 async function remove(context: Context, reference: string, flags: RemoveFlags): Promise<void> {
   const { io } = context;
   const logins = new LoginStore(io);
-  const saved = logins.inContext(context.target.name).find((login) => destinationOf(login) === reference);
-  const node = await (await requireCluster(context)).get('NODE', saved?.nodeId ?? reference);
+  const node = await findNode(context, reference);
   const name = node.description.hostname;
   const successors = await otherManagers(context, node);
   let data = await checkData(context, node, flags);

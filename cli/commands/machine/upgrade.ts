@@ -14,15 +14,13 @@ import { nodeProblem } from '../../machine/health.ts';
 import type { Host, Login } from '../../machine/host.ts';
 import { Installer } from '../../machine/installer.ts';
 import { resolveLogin } from '../../machine/destination.ts';
-import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { tsctlLine } from '../../machine/provision.ts';
 import { upgradeInTurn, type UpgradeCluster, type UpgradeTarget } from '../../machine/rolling-upgrade.ts';
 import { backupSecret, withKeyFlags, type KeyFlags } from '../shared/backup-key.ts';
 import { fetchSnapshot, saveSnapshot } from '../cluster/backup.ts';
-import { fetchUnlockKey } from '../cluster/lock.ts';
-import { localNodeId } from '../shared/nodes.ts';
 import { requireCluster } from './add.ts';
-import { archiveOption, durationOption, identityOption } from './options.ts';
+import { clusterOf, withLogins } from './nodes.ts';
+import { archiveOption, durationOption, identityOption, monitorOption } from './options.ts';
 
 interface UpgradeFlags extends KeyFlags {
   readonly archive?: string;
@@ -35,13 +33,13 @@ interface UpgradeFlags extends KeyFlags {
 
 export function upgradeCommand(context: Context): Command {
   return withKeyFlags(new Command('upgrade'), 'encrypt')
-    .description('Take a snapshot, then upgrade machines one at a time while containers keep running')
+    .description('Take a cluster snapshot, then upgrade machines one at a time while containers keep running')
     .argument('[machine...]', 'hostnames or SSH destinations (default: all nodes)')
     .addOption(archiveOption())
     .addOption(identityOption())
-    .option('--snapshot <file>', 'where to save the snapshot (default: in the client configuration directory)')
+    .option('--snapshot <file>', 'where to save the cluster snapshot (default: in the client configuration directory)')
     .option('--reinstall', 'include machines that already have this build')
-    .addOption(durationOption('--monitor', 'time that a machine must stay healthy before the next one starts', '10s'))
+    .addOption(monitorOption())
     .addOption(durationOption('--timeout', 'time to wait for a machine to become healthy', '5m'))
     .action((references: string[], flags: UpgradeFlags) => upgrade(context, references, flags));
 }
@@ -101,17 +99,11 @@ async function loginsOf(
   references: readonly string[],
   { identity }: UpgradeFlags,
 ): Promise<(Login | undefined)[]> {
-  const logins = new LoginStore(context.io);
   if (references.length > 0)
     return references.map((reference) => resolveLogin(context.io, context.target.name, reference, identity));
   if (identity !== undefined) throw new AppError('invalid', '--identity requires a list of machines');
   const nodes = await (await requireCluster(context)).list('NODE');
-  const localId = context.isRemote ? undefined : await localNodeId(context);
-  const unknown = nodes.filter(({ id }) => id !== localId && logins.get(id) === undefined);
-  if (unknown.length > 0) throw new AppError('failedPrecondition', unknown.map(noLoginFor).join('\n'));
-  return nodes
-    .toSorted((a, b) => a.description.hostname.localeCompare(b.description.hostname))
-    .map(({ id }) => logins.get(id));
+  return (await withLogins(context, nodes)).map(({ login }) => login);
 }
 
 function nodeOf(host: Host, facts: Facts, nodes: readonly Node[], { archive }: UpgradeFlags): Node {
@@ -139,15 +131,11 @@ function unlockKeyAsSecret(io: Io, unlockKey: string): Buffer | undefined {
 
 async function throughContext(context: Context, secret: Buffer | undefined): Promise<UpgradeCluster> {
   const { io } = context;
-  const control = await requireCluster(context);
-  const unlockKey = async (): Promise<string> =>
-    (await control.list('CLUSTER'))[0]?.spec.autolock ? fetchUnlockKey(await context.managerEngine()) : '';
+  const cluster = await clusterOf(context);
   return {
-    nodes: () => control.list('NODE'),
-    tasks: () => control.list('TASK'),
-    ping: async (nodeId) => (await context.engine(nodeId)).json('GET', '/version'),
+    ...cluster,
     snapshot: async (file) =>
-      saveSnapshot(io, file, fetchSnapshot(context), secret ?? unlockKeyAsSecret(io, await unlockKey())),
+      saveSnapshot(io, file, fetchSnapshot(context), secret ?? unlockKeyAsSecret(io, await cluster.unlockKey())),
   };
 }
 

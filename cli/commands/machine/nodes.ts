@@ -1,0 +1,45 @@
+/** How commands reach the machines that are nodes of the current cluster. */
+import type { Node } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Context } from '../../context.ts';
+import { callOrRefuse } from '../../legacy/managers.ts';
+import { destinationOf, type Login } from '../../machine/host.ts';
+import { LoginStore, noLoginFor } from '../../machine/logins.ts';
+import type { RebootCluster } from '../../machine/rolling-reboot.ts';
+import { fetchUnlockKey } from '../cluster/lock.ts';
+import { localNodeId } from '../shared/nodes.ts';
+import { requireCluster } from './add.ts';
+
+/** By hostname, node ID or recorded SSH destination. */
+export async function findNode(context: Context, reference: string): Promise<Node> {
+  const logins = new LoginStore(context.io).inContext(context.target.name);
+  const saved = logins.find((login) => destinationOf(login) === reference);
+  return (await requireCluster(context)).get('NODE', saved?.nodeId ?? reference);
+}
+
+/** Sorted by hostname. Only the local host needs no login. */
+export async function withLogins(
+  context: Context,
+  nodes: readonly Node[],
+): Promise<{ node: Node; login: Login | undefined }[]> {
+  const logins = new LoginStore(context.io);
+  const unrecorded = nodes.filter(({ id }) => logins.get(id) === undefined);
+  const localId = context.isRemote || unrecorded.length === 0 ? undefined : await localNodeId(context);
+  const unknown = unrecorded.filter(({ id }) => id !== localId);
+  if (unknown.length > 0) throw new AppError('failedPrecondition', unknown.map(noLoginFor).join('\n'));
+  return nodes
+    .toSorted((a, b) => a.description.hostname.localeCompare(b.description.hostname))
+    .map((node) => ({ node, login: logins.get(node.id) }));
+}
+
+export async function clusterOf(context: Context): Promise<RebootCluster> {
+  const control = await requireCluster(context);
+  return {
+    nodes: () => control.list('NODE'),
+    tasks: () => control.list('TASK'),
+    ping: async (nodeId) => (await context.engine(nodeId)).json('GET', '/version'),
+    copies: async () => (await callOrRefuse(control, 'listVolumes', {})).copies,
+    unlockKey: async () =>
+      (await control.list('CLUSTER'))[0]?.spec.autolock ? fetchUnlockKey(await context.managerEngine()) : '',
+  };
+}
