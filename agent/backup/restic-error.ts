@@ -1,6 +1,9 @@
+import { tellsOfOutage, TransientError } from '../../proto/http/retry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 
 const messageCharactersMax = 500;
+/** As restic words it for S3, SFTP, REST and a directory. A server may also say that an access key or a user "does not exist". */
+const missing = /(specified key|bucket|\bfile|repository|<config\/\w*>) does not exist|config: no such file/;
 
 /** Before 0.17, only restic's text tells its failures apart. */
 export function resticError(code: number | null, stderr: string, target: string): AppError {
@@ -17,9 +20,9 @@ export function resticError(code: number | null, stderr: string, target: string)
   if (/Host key verification failed/.test(stderr))
     return new AppError('failedPrecondition', `the server of ${target} does not have the pinned host key`);
   if (/unable to open (config file|repo)|repository does not exist/.test(stderr)) {
-    return /does not exist|no such file/.test(stderr)
-      ? new AppError('notFound', `there is no repository at ${target}`)
-      : new AppError('unavailable', `cannot open ${target}: ${detail}`);
+    if (missing.test(stderr)) return new AppError('notFound', `there is no repository at ${target}`);
+    const message = `cannot open ${target}: ${detail}`;
+    return tellsOfOutage(stderr) ? new TransientError(message) : new AppError('unavailable', message);
   }
   return new AppError('failedPrecondition', `restic failed on ${target}: ${detail}`);
 }

@@ -2,6 +2,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
+import { TransientError, withRetry } from '../../proto/http/retry.ts';
 import { describeTarget, type RepositoryKeys } from '../../proto/model/backups.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { runStreaming, type ByteStreams } from '../host/index.ts';
@@ -53,8 +54,16 @@ export class Restic {
 
   /** Any exit code but 0 throws, including the 3 of an incomplete snapshot. */
   async run(args: readonly string[], call: ResticCall = {}): Promise<void> {
-    const { code, stderr } = await this.#execute(args, call);
-    if (code !== 0) throw this.#failure(code, stderr);
+    await this.#retryOpening(call, async () => {
+      const { code, stderr } = await this.#execute(args, call);
+      if (code !== 0) throw this.#failure(code, stderr);
+    });
+  }
+
+  /** restic retries requests to an open repository by itself. Before that it has done nothing, except perhaps read its input. */
+  #retryOpening<T>({ input, signal: own }: ResticCall, work: () => Promise<T>): Promise<T> {
+    const signal = AbortSignal.any([this.#options.signal, ...(own === undefined ? [] : [own])]);
+    return withRetry({ signal, isRetryable: (error) => input === undefined && error instanceof TransientError }, work);
   }
 
   #failure(code: number | null, stderr: string): AppError {
@@ -82,7 +91,11 @@ export class Restic {
   }
 
   /** Opens the repository without writing to it. */
-  async repositoryId(): Promise<string> {
+  repositoryId(): Promise<string> {
+    return this.#retryOpening({}, () => this.#readId());
+  }
+
+  async #readId(): Promise<string> {
     // From 0.17 on, restic retries even a missing bucket or a wrong signature for a quarter of an hour.
     const retrying = new AbortController();
     let output = '';

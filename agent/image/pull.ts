@@ -1,3 +1,4 @@
+import { withRetry } from '../../proto/http/retry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { chainIds, shortDigest } from './digest.ts';
 import type { Digest } from './digest.ts';
@@ -8,7 +9,6 @@ import type { Location, Reference } from './reference.ts';
 import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
 import type { RegistryAccess, RemoteManifest } from './registry/client.ts';
-import { withRetry } from './registry/retry.ts';
 import { digestOf, hostPlatform, platformText, readBody } from '../host/index.ts';
 import { ensureLayer } from './store/ensure-layer.ts';
 import type { LayerRecord } from './store/layers.ts';
@@ -76,8 +76,8 @@ async function pullPinned(pull: Pull): Promise<Image> {
 }
 
 async function fetchManifest({ store, client, location, options }: Pull, reference: string): Promise<RemoteManifest> {
-  const { signal } = options;
-  return await withRetry({ attempts: attemptsMax, signal, clock: store.clock }, () =>
+  const { signal, isOptional } = options;
+  return await withRetry({ attempts: attemptsMax, signal, isOptional, clock: store.clock }, () =>
     client.fetchManifest(location.repository, reference, signal),
   );
 }
@@ -101,8 +101,8 @@ async function fetchConfig({ store, client, location, options, pin }: Pull, conf
   if (store.blobs.has(config.digest)) return store.blobs.read(config.digest);
   if (config.size > configBytesMax)
     throw new AppError('invalid', `its configuration is too large (${config.size} bytes)`);
-  const { signal } = options;
-  return await withRetry({ attempts: attemptsMax, signal, clock: store.clock }, async () => {
+  const { signal, isOptional } = options;
+  return await withRetry({ attempts: attemptsMax, signal, isOptional, clock: store.clock }, async () => {
     const { body } = await client.openBlob(location.repository, config.digest, 0, signal);
     const data = await readBody(body, configBytesMax);
     if (digestOf(data) === config.digest) return data;

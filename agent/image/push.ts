@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
+import { withRetry } from '../../proto/http/retry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { shortDigest } from './digest.ts';
 import type { Descriptor } from './manifest.ts';
@@ -7,7 +8,6 @@ import { defaultRegistryOf, defaultTag, locate, nameOf, parseReference, taggedNa
 import type { Location, Reference } from './reference.ts';
 import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
-import { withRetry } from './registry/retry.ts';
 import { compressLayers, exportedImageOf } from './exported-image.ts';
 import { withErrorContext } from './store/context.ts';
 import type { StoreContext, Pin } from './store/context.ts';

@@ -1,10 +1,10 @@
+import { withRetry } from '../../proto/http/retry.ts';
 import { canonicalRegistry, dockerHub, findByRegistry } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { choosePlatform, parseConfig, parseManifest, type Index, type Manifest } from './manifest.ts';
 import { defaultRegistryOf, defaultTag, locate, normalize, parseReference } from './reference.ts';
 import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
-import { withRetry } from './registry/retry.ts';
 import { hostPlatform, readBody } from '../host/index.ts';
 import { withErrorContext, type StoreContext } from './store/context.ts';
 import type {
@@ -18,15 +18,14 @@ import type {
 } from './types.ts';
 
 /** Runs a read-only query against a registry, with retries. */
-
 async function withClient<T>(
   { registries, clock }: StoreContext,
   registry: string,
-  { auth, signal }: TransferOptions,
+  { auth, signal, isOptional }: TransferOptions,
   work: (client: RegistryClient) => Promise<T>,
 ): Promise<T> {
   using client = new RegistryClient(await accessTo(registries, registry, auth));
-  return await withRetry({ attempts: 3, signal, clock }, () => work(client));
+  return await withRetry({ attempts: 3, signal, clock, isOptional }, () => work(client));
 }
 
 function chosenRegistry(settings: RegistrySettings, registry: string): string {
@@ -80,7 +79,8 @@ export async function describeRemote(
   const reference = normalize(parseReference(text), store.registries);
   const { registry, repository } = locate(reference, store.registries);
   return await withErrorContext(`cannot look up "${text}":`, () =>
-    withClient(store, registry, options, async (client) => {
+    // Clients deploy by tag if the lookup fails, but they cannot do without a configuration.
+    withClient(store, registry, { ...options, isOptional: options.withConfig !== true }, async (client) => {
       const wanted = reference.digest || reference.tag || defaultTag;
       const { body, digest, mediaType } = await client.fetchManifest(repository, wanted, options.signal);
       const manifest = parseManifest(body, 'its manifest');

@@ -113,6 +113,8 @@ export interface Progress {
 }
 
 export interface TransferOptions {
+  /** The caller can do without the registry, so an outage fails the request soon. */
+  readonly isOptional?: boolean;
   readonly auth?: RegistryAuth | undefined;
   readonly onProgress?: (progress: Progress) => void;
   readonly signal?: AbortSignal | undefined;

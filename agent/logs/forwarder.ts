@@ -22,11 +22,14 @@ export class Forwarder {
   readonly #positionPath: string;
   readonly #clock: Clock;
   readonly #sink: LogSink;
+  readonly #onError: (error: unknown) => void;
   readonly #abort = new AbortController();
   /** Settles when everything has been sent, or the forwarder was stopped. */
   readonly finished: Promise<void>;
 
-  constructor(live: LiveLog, sink: LogSink, clock: Clock) {
+  /** `onError` is called once for each outage. */
+  constructor(live: LiveLog, sink: LogSink, clock: Clock, onError: (error: unknown) => void) {
+    this.#onError = onError;
     this.#positionPath = join(live.directory, 'forwarded.json');
     this.#clock = clock;
     this.#sink = sink;
@@ -60,7 +63,8 @@ export class Forwarder {
     for (let failures = 0; !signal.aborted; failures++) {
       try {
         return await this.#sink.send(line);
-      } catch {
+      } catch (error) {
+        if (failures === 0) this.#onError(error);
         await sleep(this.#clock, backoffMs(sendBackoff, failures), signal).catch(() => undefined);
       }
     }

@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { describeCause } from '../../proto/base/cause.ts';
 import type { Clock } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { settlesWithin } from '../host/index.ts';
@@ -76,7 +77,12 @@ class Logs implements ContainerLogs {
     const retention = retentionOf(target.driver, target.options);
     const live = await LiveLog.open({ ...target, retention, clock: this.#options.clock, onError });
     const sink = sinks[target.driver]?.(target);
-    const forwarder = sink === undefined ? undefined : new Forwarder(live, sink, this.#options.clock);
+    const onSinkError = (error: unknown): void =>
+      this.#options.log.warn(
+        { id: target.id, driver: target.driver, error: describeCause(error) },
+        'cannot forward logs; retrying',
+      );
+    const forwarder = sink === undefined ? undefined : new Forwarder(live, sink, this.#options.clock, onSinkError);
     this.#running.set(target.id, { live, forwarder });
     return `k8s-file:${join(target.directory, currentName)}`;
   }

@@ -61,7 +61,9 @@ test('a stored digest is pulled again only for another platform', async () => {
 
 test('the stored image is used when the registry is down, unless the policy is always', async () => {
   const down = [new AppError('unavailable', 'registry is down')];
-  await setUp(pulled, down).fetcher.fetch('web:1', undefined, signal);
+  const { fetcher, pulls } = setUp(pulled, down);
+  await fetcher.fetch('web:1', undefined, signal);
+  assert.equal(pulls[0]?.isOptional, true);
   await assert.rejects(
     setUp(pulled, down).fetcher.fetch('web:1', undefined, signal, { pullPolicy: 'always' }),
     /is down/,

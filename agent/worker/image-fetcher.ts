@@ -57,8 +57,10 @@ export class ImageFetcher {
         `image ${image} is not on this node and pull_policy is "never": load it here, or change the policy`,
       );
     }
+    // A registry's outage must not delay a task that can start from the stored image.
+    const wanted = stored === undefined || policy.pullPolicy === 'always' ? options : { ...options, isOptional: true };
     try {
-      await untilAborted(this.#sharedPull(reference, options, policy.pullPolicy === 'always' ? 0 : freshMs), signal);
+      await untilAborted(this.#sharedPull(reference, wanted, policy.pullPolicy === 'always' ? 0 : freshMs), signal);
     } catch (error) {
       if (signal.aborted || policy.pullPolicy === 'always' || this.#stored(reference, options) === undefined)
         throw error;
@@ -76,7 +78,7 @@ export class ImageFetcher {
 
   /** Takes no signal: stopping one task must not cancel the pull for the others. */
   #sharedPull(reference: string, options: PullOptions, reuseMs: number): Promise<void> {
-    const key = JSON.stringify([reference, options, reuseMs]);
+    const key = JSON.stringify([reference, options.auth, options.platform, reuseMs]);
     const known = this.#pulls.get(key);
     if (known !== undefined) return known;
     const pull = forCluster(() => this.#pull(reference, options)).finally(() => {

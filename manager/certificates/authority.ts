@@ -1,7 +1,9 @@
 /** Connects acme-client to an ACME server (RFC 8555). */
 import type * as Acme from 'acme-client';
+import { codesOf, describeCause, isCertificateCode } from '../../proto/base/cause.ts';
 import { SerialQueue, type Clock } from '../../proto/base/index.ts';
 import type { IngressSpec } from '../../proto/gen/tallship/v1/IngressSpec.ts';
+import { errorText } from '../../proto/http/error-text.ts';
 import { readBody, Transport } from '../../proto/http/transport.ts';
 import { acmeDirectoryOf } from '../../proto/model/ingress-settings.ts';
 import type { Store } from '../store/index.ts';
@@ -104,9 +106,10 @@ export class Authority {
         signal: AbortSignal.any([signal, timeout.signal]),
         ...(data && { headers: { 'content-type': 'application/jose+json' }, body: Buffer.from(JSON.stringify(data)) }),
       });
+      const isJson = headers['content-type']?.includes('json') === true;
+      if (status >= 400 && !isJson) return { status, headers, data: { detail: await errorText(body) } };
       const text = String(await readBody(body, responseBytesMax));
-      const isJson = text !== '' && headers['content-type']?.includes('json') === true;
-      return { status, headers, data: isJson ? JSON.parse(text) : text };
+      return { status, headers, data: isJson && text !== '' ? JSON.parse(text) : text };
     } catch (error) {
       const cause = timeout.signal.aborted ? 'it did not respond in time' : describeError(error);
       throw new AuthorityError({ text: `cannot reach ${this.directory}: ${cause}`, isRefusal: false });
@@ -151,8 +154,11 @@ export function parseRetryAfter(header: string | undefined, nowMs: number): numb
 }
 
 function describeError(error: unknown): string {
-  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  if (/CERT|_VERIFY_/.test(code))
-    return `its certificate is not trusted (${code}); give its root to \`tsctl ingress configure --acme-ca-file\``;
-  return (error instanceof Error && error.message) || code;
+  const code = codesOf(error).find(isCertificateCode);
+  if (code === undefined) return describeCause(error);
+  // A root does not help with an expired certificate, or one for another name.
+  const advice = /EXPIRED|NOT_YET|ALTNAME/.test(code)
+    ? describeCause(error)
+    : 'give its root to `tsctl ingress configure --acme-ca-file`';
+  return `its certificate is not trusted (${code}); ${advice}`;
 }

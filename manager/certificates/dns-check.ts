@@ -1,8 +1,10 @@
 /** Does what the authority will do: resolves a domain, and asks its addresses for a challenge. */
 import { lookup, Resolver } from 'node:dns/promises';
 import type { IncomingMessage } from 'node:http';
+import { codesOf, describeCause } from '../../proto/base/cause.ts';
 import type { Clock } from '../../proto/base/index.ts';
 import type { HttpChallenge } from '../../proto/gen/tallship/v1/HttpChallenge.ts';
+import { isTransientStatus } from '../../proto/http/retry.ts';
 import { readBody } from '../../proto/http/transport.ts';
 import { judgeProbes, type DnsVerdict, type Probe } from './dns-verdict.ts';
 
@@ -34,10 +36,11 @@ export async function checkDns(options: DnsCheckOptions): Promise<DnsVerdict> {
   const cancel = (): void => [resolver, nameServers].forEach((one) => one.cancel());
   signal.addEventListener('abort', cancel);
   try {
-    const found = await addressesOf(resolver, host);
-    const listed = usesHostsFile && !found?.length ? await lookup(host, { all: true }).catch(() => []) : [];
+    const { addresses: found, failure } = await addressesOf(resolver, host);
+    const listed = usesHostsFile && found.length === 0 ? await lookup(host, { all: true }).catch(() => []) : [];
     const addresses = listed.length > 0 ? listed.map(({ address }) => address) : found;
-    if (addresses === undefined) return { isWrong: false, doubt: `the leader's DNS server cannot resolve ${host}` };
+    if (addresses.length === 0 && failure !== undefined)
+      return { isWrong: false, doubt: `the leader's DNS server cannot resolve ${host} (${failure})` };
     const verdict = await probeAll(addresses, options);
     if (verdict.doubt === '' || signal.aborted) return verdict;
     // A cache keeps a corrected record, or its absence, for up to hours. The authority asks the zone's own servers.
@@ -48,14 +51,15 @@ export async function checkDns(options: DnsCheckOptions): Promise<DnsVerdict> {
   }
 }
 
-/** Undefined if DNS itself fails. */
-async function addressesOf(resolver: Resolver, host: string): Promise<string[] | undefined> {
+/** `failure` is the error code if DNS itself fails. */
+async function addressesOf(
+  resolver: Resolver,
+  host: string,
+): Promise<{ addresses: string[]; failure: string | undefined }> {
   const answers = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)]);
   const addresses = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value.toSorted() : []));
-  const isCertain = answers.every(
-    (one) => one.status === 'fulfilled' || ['ENOTFOUND', 'ENODATA'].includes(codeOf(one.reason)),
-  );
-  return addresses.length > 0 || isCertain ? addresses : undefined;
+  const codes = answers.flatMap((one) => (one.status === 'rejected' ? codesOf(one.reason) : []));
+  return { addresses, failure: codes.find((code) => !['ENOTFOUND', 'ENODATA'].includes(code)) };
 }
 
 async function authoritativeAddresses(resolver: Resolver, nameServers: Resolver, host: string): Promise<string[]> {
@@ -65,7 +69,7 @@ async function authoritativeAddresses(resolver: Resolver, nameServers: Resolver,
     const servers = await Promise.all(names.slice(0, 2).map((name) => resolver.resolve4(name).catch(() => [])));
     if (servers.flat().length === 0) break;
     nameServers.setServers(servers.flat().slice(0, 2));
-    return (await addressesOf(nameServers, host)) ?? [];
+    return (await addressesOf(nameServers, host)).addresses;
   }
   return [];
 }
@@ -84,8 +88,9 @@ async function probe(address: string, options: DnsCheckOptions): Promise<Pick<Pr
   const timeout = new AbortController();
   const cancel = clock.after(probeMsMax, () => timeout.abort());
   const signal = AbortSignal.any([options.signal, timeout.signal]);
+  const headers = { host, 'user-agent': 'tallship', accept: '*/*' };
   // Not through an HTTP proxy, which would choose the address. Authorities do not verify certificates here either.
-  const request = { host: address, servername: host, headers: { host }, path, signal, rejectUnauthorized: false };
+  const request = { host: address, servername: host, headers, path, signal, rejectUnauthorized: false };
   const get = (module: 'node:http' | 'node:https'): Promise<IncomingMessage> =>
     new Promise((resolve, reject) => {
       process
@@ -102,9 +107,13 @@ async function probe(address: string, options: DnsCheckOptions): Promise<Pick<Pr
     }
     const body = String(await readBody(response, 1024).catch(() => ''));
     const isServed = response.statusCode === 200 && body.trim() === challenge.response;
+    // A firewall or a load balancer in front of the cluster may refuse the leader, and still admit the authority.
+    const { statusCode: status = 0 } = response;
+    if (options.nodeAt(address) === undefined && ([401, 403, 406].includes(status) || isTransientStatus(status)))
+      return { outcome: 'untested', detail: `HTTP ${status}` };
     return { outcome: isServed ? 'served' : 'other', detail: `HTTP ${response.statusCode}` };
   } catch (error) {
-    const code = codeOf(error);
+    const [code = describeCause(error)] = codesOf(error);
     if (['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes(code))
       return { outcome: 'untested', detail: 'network unreachable' };
     // The leader may be among the trusted proxies, which must send a PROXY header. The authority is not.
@@ -115,8 +124,4 @@ async function probe(address: string, options: DnsCheckOptions): Promise<Pick<Pr
     cancel();
     timeout.abort();
   }
-}
-
-function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
 }

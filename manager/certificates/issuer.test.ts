@@ -116,9 +116,14 @@ describe('the issuer, with Pebble', { skip }, () => {
     for (const name of Object.keys(cases)) await leader.certificate(`${name}.shop.test`);
   });
 
-  it('gets through a load balancer, NAT, a dead node and a hung one', async (t) => {
+  it('gets through a load balancer, a firewall, NAT, a dead node and a hung one', async (t) => {
     const leader = await Leader.start(t, internet);
-    await listen(t, '127.0.0.10', leader.proxy);
+    await listen(t, '127.0.0.10', (request, response) =>
+      request.headers['user-agent'] ? leader.proxy(request, response) : response.writeHead(400).end(),
+    );
+    await listen(t, '127.0.0.19', (request, response) =>
+      request.headers['user-agent'] === 'tallship' ? response.writeHead(403).end() : leader.proxy(request, response),
+    );
     await listen(t, '127.0.0.11', ({ url, headers }, response) =>
       response.writeHead(301, { location: `https://${headers.host}:443${url}` }).end(),
     );
@@ -128,6 +133,7 @@ describe('the issuer, with Pebble', { skip }, () => {
     const records = {
       balanced: ['127.0.0.10'],
       redirected: ['127.0.0.11'],
+      firewalled: ['127.0.0.19'],
       nat: ['127.0.0.12'],
       half: ['127.0.0.2', '127.0.0.3', '2001:db8::1'],
     };

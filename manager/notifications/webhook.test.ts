@@ -116,6 +116,7 @@ test('a redirect is not followed, and no error quotes the URL', async () => {
     receiver.received.map(({ line }) => line),
     ['GET /302', 'GET /404'],
   );
+  assert.equal(await get(`${receiver.url}/410`), 'HTTP 410 Gone: channel_is_archived');
   assert.equal(await get(receiver.url.replace('http', 'https')), 'TLS handshake failed');
   assert.equal(await get(receiver.url.replace('//', '//user:p%40ss@')), undefined);
   assert.equal(receiver.received.at(-1)?.headers.authorization, `Basic ${btoa('user:p@ss')}`);

@@ -1,4 +1,7 @@
+import { unescape } from 'node:querystring';
+import { codesOf, isCertificateCode } from '../../proto/base/cause.ts';
 import { systemClock, untilAborted, type Clock } from '../../proto/base/index.ts';
+import { errorText } from '../../proto/http/error-text.ts';
 import { proxyFor } from '../../proto/http/proxy.ts';
 import { Transport } from '../../proto/http/transport.ts';
 import { AppError } from '../../proto/rpc/index.ts';
@@ -12,6 +15,7 @@ const timeoutMs = 10_000;
 const reasons: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   ECONNRESET: 'connection reset',
+  ETIMEDOUT: 'connection timed out',
   EHOSTUNREACH: 'no route to host',
   ENETUNREACH: 'network unreachable',
   ENOTFOUND: 'host name not found',
@@ -35,9 +39,9 @@ export async function sendWebhook(
     if (proxyFor(request.url, process.env) !== undefined) route = ' (through the proxy)';
     const sent = transport.send(body === undefined ? request : { ...request, body: Buffer.from(body) });
     const { status, body: response } = await untilAborted(sent, either);
-    // Servers quote the path in their error pages, so the body is never read.
-    response.destroy();
-    return status >= 200 && status < 300 ? undefined : describeStatus(status) + route;
+    if (status >= 200 && status < 300) return void response.destroy();
+    const said = await errorText(response);
+    return describeStatus(status) + (said === '' || quotesRequest(said, { url, headers }) ? '' : `: ${said}`) + route;
   } catch (error) {
     signal.throwIfAborted();
     return (timeout.signal.aborted ? `no response within ${timeoutMs / 1000}s` : describeError(error)) + route;
@@ -55,7 +59,19 @@ function describeStatus(status: number): string {
 /** Node's messages name the host, so only the code is used. */
 function describeError(error: unknown): string {
   if (error instanceof AppError) return error.code === 'timeout' ? 'connection timed out' : error.message;
-  const code = error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
-  if (/CERT|_VERIFY_/.test(code)) return `the server's certificate is not trusted (${code})`;
-  return reasons[code] ?? `request failed (${code})`;
+  return codesOf(error).map(describeCode).join('; ') || 'request failed';
+}
+
+function describeCode(code: string): string {
+  return isCertificateCode(code)
+    ? `the server's certificate is not trusted (${code})`
+    : (reasons[code] ?? `request failed (${code})`);
+}
+
+/** Servers quote the request in their errors, and its URL and headers hold secrets. */
+function quotesRequest(text: string, { url, headers }: Pick<WebhookRequest, 'url' | 'headers'>): boolean {
+  const { username, password } = new URL(url);
+  const login = Buffer.from(unescape(`${username}:${password}`)).toString('base64');
+  const parts = [url, unescape(url), login, ...Object.values(headers)].join(' ').match(/[a-z\d]{3,}/gi) ?? [];
+  return parts.some((part) => text.includes(part));
 }

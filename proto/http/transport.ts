@@ -1,6 +1,8 @@
 import type { Agent, IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { SecureContext } from 'node:tls';
+import { describeCause } from '../base/cause.ts';
+import { allowSlowConnections } from '../base/slow-connections.ts';
 import { AppError } from '../rpc/error.ts';
 import { proxyFor } from './proxy.ts';
 
@@ -54,6 +56,7 @@ export class Transport {
   readonly #verify: boolean;
 
   constructor(setting: Certificates, verify: boolean) {
+    allowSlowConnections();
     this.#setting = setting;
     this.#verify = verify;
   }
@@ -134,7 +137,7 @@ function namingProxy(error: Error, proxy: URL): Error {
   if (error.name === 'AbortError') return error;
   const hide = (text: string): string => text.replaceAll(proxy.href, proxy.origin);
   return Object.assign(error, {
-    message: `${hide(error.message)} (through the proxy ${proxy.host})`,
+    message: `${hide(describeCause(error))} (through the proxy ${proxy.host})`,
     stack: hide(error.stack ?? ''),
   });
 }

@@ -1,5 +1,7 @@
 import { connect as connectPlain, type Socket } from 'node:net';
 import { connect } from 'node:tls';
+import { describeCause } from '../base/cause.ts';
+import { allowSlowConnections } from '../base/slow-connections.ts';
 import { directProtocol, endpointOf, keepAlive, splitAddress } from './direct.ts';
 import { decodeFailure, encodeFrame, encodeOpening, FrameReader } from './direct-frames.ts';
 import { AppError } from './error.ts';
@@ -26,6 +28,7 @@ export interface DirectCall extends AsyncIterable<object, undefined> {
 }
 
 function dial({ address, credentials }: DirectTarget): Socket {
+  allowSlowConnections();
   if (credentials === undefined) return connectPlain(endpointOf(address));
   return connect({
     ...splitAddress(address),
@@ -64,7 +67,7 @@ export function callDirectly(method: Method, target: DirectTarget): DirectCall {
       finish(new AppError('unavailable', 'malformed response', error));
     }
   });
-  socket.on('error', (error) => finish(new AppError('unavailable', error.message, error)));
+  socket.on('error', (error) => finish(new AppError('unavailable', describeCause(error), error)));
   socket.on('close', () => {
     signal?.removeEventListener('abort', onAbort);
     finish(new AppError('unavailable', 'the connection was closed'));

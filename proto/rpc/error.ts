@@ -1,3 +1,5 @@
+import { describeCause } from '../base/cause.ts';
+
 /**
  * The closed set of outcomes that may cross a boundary between programs. Each maps to one gRPC status and one HTTP status of
  * the Docker Engine API, so that a message keeps its meaning whichever way it leaves.
@@ -61,10 +63,10 @@ export class AppError extends Error {
   }
 }
 
-/** Anything thrown as an `AppError`: foreign errors become `internal` and keep their text only as the cause's. */
+/** Anything thrown as an `AppError`: foreign errors become `internal` and keep the text of their causes. */
 export function toAppError(error: unknown): AppError {
   if (error instanceof AppError) return error;
-  return new AppError('internal', error instanceof Error ? error.message : String(error), error);
+  return new AppError('internal', describeCause(error), error);
 }
 
 /** The server's certificate was rejected. Retrying does not help. */

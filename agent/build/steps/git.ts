@@ -1,5 +1,6 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { tellsOfOutage, withRetry } from '../../../proto/http/retry.ts';
 import { realPathInside, runOrThrow } from '../../host/index.ts';
 import { scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
@@ -65,8 +66,11 @@ export async function cloneRepository(
   const { url, reference, directory, checksum = '', keepGitDirectory, submodules } = parseSource(text, options);
   const cwd = scratchDirectory(workspace);
   const env = { ...process.env, GIT_TERMINAL_PROMPT: '0', LC_ALL: 'C' };
+  const { signal } = workspace;
   const git = (...args: readonly string[]): Promise<unknown> =>
-    runOrThrow('git', args, { cwd, signal: workspace.signal, env });
+    withRetry({ signal, isRetryable: (error) => tellsOfOutage(String(error)) }, () =>
+      runOrThrow('git', args, { cwd, signal, env }),
+    );
   await git('init', '--quiet');
   // Relative URLs of submodules are resolved against the remote.
   await git('config', 'remote.origin.url', url);

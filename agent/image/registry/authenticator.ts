@@ -1,9 +1,10 @@
 import { untilAborted } from '../../../proto/base/abort.ts';
+import { errorText } from '../../../proto/http/error-text.ts';
+import { isTransientStatus, TransientError } from '../../../proto/http/retry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { RegistryAuth } from '../types.ts';
 import { parseChallenge } from './challenge.ts';
 import type { Challenge } from './challenge.ts';
-import { isTransientStatus, TransientError } from './retry.ts';
 import { parseJsonIfValid, readBody } from '../../host/index.ts';
 import type { HttpRequest, Transport } from '../../host/index.ts';
 
@@ -70,20 +71,13 @@ export class Authenticator {
     const response = await this.#transport.send(
       this.#auth.token === undefined ? this.#simpleRequest(realm, query) : this.#refresh(realm, query),
     );
-    const body = await readBody(response.body, responseBytesMax);
-    if (isTransientStatus(response.status)) {
-      throw new TransientError(
-        `token server ${realm.host} returned HTTP ${response.status}`,
-        response.headers['retry-after'],
-      );
-    }
-    if (response.status !== 200) {
-      throw new AppError(
-        'unauthenticated',
-        `${realm.host} rejected the token request (HTTP ${response.status}): check the username and password`,
-      );
-    }
-    return `Bearer ${tokenOf(body, realm.host)}`;
+    const { status, headers, body } = response;
+    if (status === 200) return `Bearer ${tokenOf(await readBody(body, responseBytesMax), realm.host)}`;
+    const answer = [`HTTP ${status}`, await errorText(body)].filter(Boolean).join(': ');
+    if (isTransientStatus(status))
+      throw new TransientError(`token server ${realm.host} returned ${answer}`, headers['retry-after']);
+    const advice = status === 401 ? ': check the username and password' : '';
+    throw new AppError('unauthenticated', `${realm.host} rejected the token request (${answer})${advice}`);
   }
 
   #simpleRequest(realm: URL, query: URLSearchParams): HttpRequest {

@@ -1,9 +1,10 @@
 import type { Readable } from 'node:stream';
+import { errorText } from '../../../proto/http/error-text.ts';
+import { isTransient, isTransientStatus, TransientError } from '../../../proto/http/retry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { RegistryAuth, RegistrySetting } from '../types.ts';
 import { Endpoint } from './endpoint.ts';
 import type { EndpointRequest } from './endpoint.ts';
-import { isTransient, isTransientStatus, TransientError } from './retry.ts';
 import { digestOf, readBody } from '../../host/index.ts';
 import type { HttpResponse } from '../../host/index.ts';
 
@@ -148,7 +149,7 @@ export class RegistryClient implements Disposable {
     const response = await this.#send(this.#main, { method: 'GET', path: '/v2/', scope: '' }, signal);
     if (response.status === 401) {
       const text = `login attempt to ${this.#registry} failed with status: 401 Unauthorized`;
-      throw new AppError('unauthenticated', text);
+      throw new AppError('unauthenticated', [text, await errorText(response.body)].filter(Boolean).join(': '));
     }
     if (response.status !== 200) throw await this.#responseError(response, '');
     response.body.resume();
@@ -234,7 +235,7 @@ export class RegistryClient implements Disposable {
 
   /** Combines the registry's error with the phrases that Docker clients match. `suffix` is `:TAG` or `@DIGEST`. */
   async #responseError(response: HttpResponse, repository: string, suffix = ''): Promise<AppError> {
-    const text = errorText(await readBody(response.body, manifestBytesMax).catch(() => Buffer.alloc(0)));
+    const text = (await errorText(response.body)) || 'no reason given';
     const name = `${this.#registry}/${repository}`;
     switch (response.status) {
       case 401:
@@ -262,16 +263,4 @@ function pullScope(repository: string): string {
 
 function pushScope(repository: string): string {
   return `repository:${repository}:pull,push`;
-}
-
-/** `code: message` of the first error in a registry's answer. */
-function errorText(body: Buffer): string {
-  try {
-    const [first]: unknown[] = Object(JSON.parse(body.toString('utf8'))).errors;
-    const { code, message } = Object(first);
-    const kind = String(code).toLowerCase().replaceAll('_', ' ');
-    return String(message).toLowerCase() === kind ? kind : `${kind}: ${String(message)}`;
-  } catch {
-    return body.toString('utf8', 0, 200).trim() || 'no reason given';
-  }
 }

@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream';
+import { codesOf } from '../../../proto/base/cause.ts';
 import type { RegistryAuth, RegistrySetting } from '../types.ts';
 import { Authenticator } from './authenticator.ts';
 import { Transport } from '../../host/index.ts';
@@ -93,7 +94,8 @@ export class Endpoint {
         // TLS servers answer 400 to plain HTTP.
         if (status !== 400) return base;
       } catch (error) {
-        failure ??= error;
+        // A server without TLS always fails the handshake, so the error of plain HTTP says more.
+        if (failure === undefined || codesOf(failure).includes('EPROTO')) failure = error;
       }
     }
     throw failure ?? new Error('the server does not implement the registry API');

@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test, type TestContext } from 'node:test';
 import { systemClock, VirtualClock } from '../../../proto/base/index.ts';
+import { TransientError, waitToRetry } from '../../../proto/http/retry.ts';
 import { dockerHub, familiarName } from '../../../proto/model/registry.ts';
 import { openImageStore, type ImageStore, type RegistrySettings } from '../index.ts';
 import { imageOf, tarOf } from '../testing/images.ts';
 import { startScriptedRegistry, type Script, type ScriptedRegistry } from '../testing/scripted-registry.ts';
 import { accessTo } from './access.ts';
 import { parseRegistryAuths } from './docker-auth.ts';
-import { TransientError, waitToRetry } from './retry.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'registry-test-'));
 after(() => rmSync(directory, { recursive: true, force: true }));

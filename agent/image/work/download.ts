@@ -1,7 +1,7 @@
 import type { Clock } from '../../../proto/base/index.ts';
+import { waitToRetry, outageAttempts } from '../../../proto/http/retry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { RegistryClient } from '../registry/client.ts';
-import { waitToRetry } from '../registry/retry.ts';
 
 export interface DownloadRequest {
   readonly client: RegistryClient;
@@ -11,9 +11,6 @@ export interface DownloadRequest {
   readonly signal: AbortSignal;
   readonly clock: Clock;
 }
-
-/** Attempts in a row without a single new byte. */
-const stalledAttemptsMax = 5;
 
 /** Downloads a blob, and resumes with a range request after a lost connection. The length is checked here, and the digest by the caller. */
 export async function* download(request: DownloadRequest): AsyncGenerator<Buffer> {
@@ -31,7 +28,7 @@ export async function* download(request: DownloadRequest): AsyncGenerator<Buffer
       if (received < size) throw new AppError('unavailable', `blob ${digest} ended after ${received} of ${size} bytes`);
     } catch (error) {
       if (received > before) attempt = 1;
-      await waitToRetry(error, attempt, { attempts: stalledAttemptsMax, signal, clock });
+      await waitToRetry(error, attempt, { attempts: outageAttempts, signal, clock });
     }
   }
 }

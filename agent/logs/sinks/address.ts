@@ -3,8 +3,11 @@ import { connect as connectStream } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { readFileSync } from 'node:fs';
+import { allowSlowConnections } from '../../../proto/base/slow-connections.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { connectDatagrams } from '../../host/index.ts';
+
+const connectMsMax = 10_000;
 
 export interface Address {
   readonly protocol: 'udp' | 'tcp' | 'tcp+tls' | 'unix' | 'unixgram';
@@ -40,6 +43,7 @@ export interface TlsOptions {
 }
 
 export function openConnection(address: Address, tls: TlsOptions = {}): Connection {
+  allowSlowConnections();
   switch (address.protocol) {
     case 'udp':
       return datagramConnection(address);
@@ -70,7 +74,8 @@ function datagramConnection({ host, port }: Address): Connection {
 
 function connected(socket: Socket, event: string): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    socket.once('error', reject).once(event, () => resolve(socket));
+    socket.setTimeout(connectMsMax, () => socket.destroy(new Error('connection timed out')));
+    socket.once('error', reject).once(event, () => resolve(socket.setTimeout(0)));
   });
 }
 

@@ -1,6 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type TLSSocket } from 'node:tls';
+import { describeCause } from '../../../proto/base/cause.ts';
+import { allowSlowConnections } from '../../../proto/base/slow-connections.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { identityOf, secureContextOf, serverName } from '../../../proto/rpc/identity.ts';
 import { applyTrustUpdates, splitRoots, trustDigest } from '../../../proto/rpc/trust.ts';
@@ -61,11 +63,12 @@ async function dial(
   signal: AbortSignal,
 ): Promise<TLSSocket> {
   const security = { ...secureContextOf(credential), servername: serverName, rejectUnauthorized: true };
+  allowSlowConnections();
   const socket = connect({ host, port, ...security, ALPNProtocols: ['h2'] }).on('error', () => socket.destroy());
   socket.setTimeout(connectTimeoutMs, () => socket.destroy(new Error('connection timed out')));
   await once(socket, 'secureConnect', { signal }).catch((error: NodeJS.ErrnoException) => {
     socket.destroy();
-    if (!socket.authorizationError) throw new AppError('unavailable', error.message || String(error.code), error);
+    if (!socket.authorizationError) throw new AppError('unavailable', describeCause(error), error);
     throw new AppError(
       'unauthenticated',
       `cannot verify that this is a manager of the cluster that issued credential ${credential.name}: ${error.message}`,

@@ -25,7 +25,10 @@ export async function startReceiver(): Promise<Receiver> {
       received.push({ line: `${method} ${url}`, headers, body });
       server.emit('received');
       const status = Number(/\/(\d{3})$/.exec(url)?.[1] ?? 200);
-      if (url !== '/hang') response.writeHead(status, { location: '/elsewhere' }).end(`response to ${url}`);
+      if (url !== '/hang')
+        response
+          .writeHead(status, { location: '/elsewhere' })
+          .end(status === 410 ? 'channel_is_archived' : `response to ${url}`);
     });
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
