@@ -1,4 +1,5 @@
 import { familiarName, registryOf } from '../../proto/model/registry.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import type { BuildProgress } from '../build/types.ts';
 import { forCluster, parseRegistryAuths } from '../image/index.ts';
 import { BuildExtras } from './build-extras.ts';
@@ -34,6 +35,8 @@ export function buildRoutes(context: ApiContext): Routes {
 
 /** The request body is the context's archive, and the response is the progress as JSON lines. */
 async function buildClassic(context: ApiContext, extras: BuildExtras, exchange: Exchange): Promise<void> {
+  if (!['', 'null', '[]'].includes(exchange.text('outputs')))
+    throw new AppError('invalid', 'outputs is not supported by the classic builder: use BuildKit (version=2)');
   const quiet = exchange.flag('q');
   const remote = exchange.text('remote');
   const auths = parseRegistryAuths(exchange.header('x-registry-config'));

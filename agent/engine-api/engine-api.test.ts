@@ -67,6 +67,84 @@ if (inOwnMounts(import.meta.filename)) {
     await engine.volumes.remove('reserved', { mustExist: true });
   });
 
+  test('a commit merges the request into the settings of the container, and skips zero values', async () => {
+    const settings = { User: 'root', Env: ['A=1', 'B=1'], StopSignal: 'SIGINT', ExposedPorts: { '80/tcp': {} } };
+    const container = await docker.createContainer({ Image: 'box', ...settings });
+    const added = { Volumes: { '/v': {} }, OnBuild: ['USER 1'], Shell: ['ash'], Healthcheck: { Test: ['NONE'] } };
+    const body = {
+      Image: '',
+      User: '',
+      StopSignal: '',
+      Cmd: null,
+      Env: ['B=2'],
+      ExposedPorts: { '81/tcp': {} },
+      ...added,
+    };
+    assert.equal((await call('POST', `/commit?container=${container.id}&repo=merged`, body)).status, 201);
+    assert.partialDeepStrictEqual((await docker.getImage('merged').inspect()).Config, {
+      ...settings,
+      ...added,
+      Cmd: ['sh'],
+      Env: ['B=2', 'A=1', 'PATH=/bin'],
+      ExposedPorts: { '80/tcp': {}, '81/tcp': {} },
+    });
+    await container.remove();
+    await docker.getImage('merged').remove();
+  });
+
+  test('an image is shown, saved, loaded and removed only for its own platform', async () => {
+    await docker.getImage('box').tag({ repo: 'native' });
+    const { Architecture } = await docker.getImage('native').inspect();
+    const [own = '', other = ''] = [Architecture, 's390x'].map((architecture) =>
+      JSON.stringify({ os: 'linux', architecture }),
+    );
+    const archive = await buffer(await docker.getImage('native').get());
+    const load = async (platform: string): Promise<string> =>
+      text(await docker.loadImage(Readable.from([archive]), { platform }));
+    await assert.rejects(load(other), /contains no image for linux\/s390x/);
+    assert.match(await load(own), /Loaded image: native:latest/);
+    assert.equal((await call('GET', `/images/native/get?platform=${other}`)).status, 404);
+    assert.equal((await call('GET', '/images/native/json?platform={')).status, 400);
+    for (const [method, path] of [
+      ['GET', '/json?platform'],
+      ['GET', '/history?platform'],
+      ['DELETE', '?platforms'],
+    ] as const) {
+      assert.equal((await call(method, `/images/native${path}=${other}`)).status, 404);
+      assert.equal((await call(method, `/images/native${path}=${own}`)).status, 200);
+    }
+  });
+
+  test("a container's Shell runs its health check, and an exec has the size that it was created with", async () => {
+    const Healthcheck = { Test: ['CMD-SHELL', 'probe'], Interval: 1e8 };
+    const container = await docker.createContainer({
+      Image: 'box',
+      Cmd: ['sleep', '999'],
+      Healthcheck,
+      Shell: ['echo', 'via'],
+    });
+    await container.start();
+    const Cmd = ['sh', '-c', 'read line; stty size'];
+    const exec = await container.exec({ Cmd, Tty: true, AttachStdin: true, AttachStdout: true, ConsoleSize: [21, 31] });
+    const stream = await exec.start({ hijack: true, stdin: true, Tty: true });
+    stream.write('\n');
+    assert.match(await text(stream), /21 31/);
+    let probe;
+    while (probe === undefined) probe = (await container.inspect()).State.Health?.Log?.[0];
+    assert.equal(probe.Output, 'via probe\n');
+    await container.remove({ force: true });
+  });
+
+  test('a field is refused where the rest of the request leaves it without effect', async () => {
+    const Mounts = [{ Type: 'bind', Source: '/tmp', Target: '/t', VolumeOptions: { Subpath: 'a' } }];
+    for (const [path, body, message] of [
+      ['/containers/create', { Image: 'box', HostConfig: { Mounts } }, /Subpath applies only to volumes/],
+      ['/networks/create', { Name: 'n', IPAM: { Config: [{ Gateway: '10.9.0.1' }] } }, /requires a Subnet/],
+      ['/build?outputs=[{"Type":"local"}]', {}, /use BuildKit/],
+    ] as const)
+      assert.match((await call('POST', path, body)).message, message);
+  });
+
   test('a prune succeeds when its containers are removed while it runs', async (context) => {
     const create = (): Promise<Docker.Container> => docker.createContainer({ Image: 'box', Labels: { pruned: '' } });
     const [first, second] = [await create(), await create()];
@@ -135,7 +213,11 @@ if (inOwnMounts(import.meta.filename)) {
       [create({ Image: 'box', HostConfig: { Memory: 100 } }), 400, /Minimum memory limit allowed is 6MB/],
       [create({ Image: 'box', HostConfig: { Binds: ['a b:/x'] } }), 400, /invalid characters for a local volume name/],
       [create({ Image: 'box', HostConfig: { RestartPolicy: { Name: 'maybe' } } }), 400, /unknown policy 'maybe'/],
-      [create({ Image: 'box', NetworkingConfig: endpoint }), 400, /^IPAMConfig.LinkLocalIPs is not supported/],
+      [
+        create({ Image: 'box', NetworkingConfig: endpoint }),
+        400,
+        /^NetworkingConfig.EndpointsConfig.\*.IPAMConfig.LinkLocalIPs is not supported/,
+      ],
       [create({ Image: 'box', HostConfig: { NetworkMode: 'bridge', CapAdd: ['FLY'] } }), 201, /^$/],
       [call('POST', '/images/create?fromImage=127.0.0.1:1/x&tag=1'), 500, /cannot reach registry 127.0.0.1:1/],
       [call('POST', '/build/prune?min-free-space=much'), 400, /parsing "much"/],

@@ -6,24 +6,8 @@ import type { Filters } from './filters.ts';
 import { parseTimestamp, zeroTime } from './times.ts';
 import { atLeast } from './version.ts';
 
-const allowed = [
-  'config',
-  'container',
-  'daemon',
-  'event',
-  'image',
-  'label',
-  'network',
-  'node',
-  'plugin',
-  'scope',
-  'secret',
-  'service',
-  'type',
-  'volume',
-];
-
-const actorTypes = ['container', 'volume', 'network', 'service', 'node', 'secret', 'config'];
+const actorTypes = ['container', 'volume', 'network', 'service', 'node', 'secret', 'config', 'daemon', 'plugin'];
+const allowed = [...actorTypes, 'event', 'image', 'label', 'scope', 'type'];
 
 /** Streams the events since one time, and then new ones, until another time or until the client disconnects. */
 export async function streamEvents(

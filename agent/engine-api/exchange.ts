@@ -7,7 +7,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { parseFilters } from './filters.ts';
 import type { Filters } from './filters.ts';
 import { inShape } from './known-case.ts';
-import { refuseKeys } from './refuse.ts';
+import { refuseFields } from './mapping/unhonoured.ts';
 import { guarded } from './streams.ts';
 
 const bodyBytesMax = 16 << 20;
@@ -30,6 +30,7 @@ export class Exchange {
   readonly query: URLSearchParams;
   readonly headers: IncomingMessage['headers'];
   readonly body: Readable;
+  readonly #operation: string;
   readonly #signal: () => AbortSignal;
   readonly #responder: Responder;
 
@@ -40,6 +41,8 @@ export class Exchange {
       readonly signal: () => AbortSignal;
     },
     target: {
+      /** The route's method and pattern. */
+      readonly operation: string;
       readonly version: string;
       readonly parameters: Readonly<Record<string, string>>;
       readonly query: URLSearchParams;
@@ -49,6 +52,7 @@ export class Exchange {
     this.headers = request.headers;
     this.body = guarded(request.body);
     this.#signal = request.signal;
+    this.#operation = target.operation;
     this.version = target.version;
     this.parameters = target.parameters;
     this.query = target.query;
@@ -103,8 +107,8 @@ export class Exchange {
     return parseFilters(this.text('filters'), allowed);
   }
 
-  /** The body as JSON of the given shape; an empty one counts as an empty object. `refused`: see `refuseKeys`. */
-  async json<T>(schema: ZodType<T>, refused: Readonly<Record<string, string>> = {}): Promise<T> {
+  /** The body as JSON of the given shape; an empty one counts as an empty object. Throws `invalid` for a refused field. */
+  async json<T>(schema: ZodType<T>): Promise<T> {
     const text = await this.#readText();
     if (text !== '') this.#expectJson();
     let value: unknown;
@@ -113,7 +117,7 @@ export class Exchange {
     } catch (error) {
       throw new AppError('invalid', `invalid JSON: ${error instanceof Error ? error.message : 'broken'}`);
     }
-    refuseKeys(value, refused);
+    refuseFields(this.#operation, value);
     return inShape(schema, value);
   }
 

@@ -5,7 +5,7 @@ import { isGatewayName, type NetworkInfo } from '../network/index.ts';
 import { describeNetwork, driverOf, type NetworkName } from './resource-events.ts';
 import { isIn } from './containers/list.ts';
 import type { ApiContext } from './context.ts';
-import { defined } from './defined.ts';
+import { defined, isEmpty } from './defined.ts';
 import type { Exchange } from './exchange.ts';
 import type { Filters } from './filters.ts';
 import { toAttachment } from './mapping/network.ts';
@@ -21,7 +21,6 @@ export const createBody = z.object({
   Internal: flag,
   Attachable: flag,
   Ingress: flag,
-  EnableIPv4: flag,
   EnableIPv6: flag,
   Options: map,
   Labels: map,
@@ -158,22 +157,16 @@ function fits(network: NetworkInfo, filters: Filters): boolean {
   );
 }
 
-const refused = {
-  Ingress: 'the ingress network is built in',
-  ConfigOnly: '',
-  'ConfigFrom.Network': '',
-  'IPAM.Options': '',
-};
-
 /** Throws for what neither a host's nor a cluster's networks can do. */
-function checkNetwork({ IPAM, EnableIPv4 }: NetworkBody): void {
+function checkNetwork({ IPAM }: NetworkBody): void {
   const driver = IPAM?.Driver ?? '';
   if (!['', 'default'].includes(driver)) throw new AppError('notFound', `plugin "${driver}" not found`);
-  if (EnableIPv4 === false) throw new AppError('invalid', 'EnableIPv4 must be true: every network has IPv4');
+  if (IPAM?.Config?.some(({ Subnet, ...others }) => !Subnet && !Object.values(others).every(isEmpty)))
+    throw new AppError('invalid', 'IPAM.Config: a gateway, an IP range or an auxiliary address requires a Subnet');
 }
 
 async function create(context: ApiContext, exchange: Exchange, cluster?: ClusterNetworks): Promise<void> {
-  const body = await exchange.json(createBody, refused);
+  const body = await exchange.json(createBody);
   checkNetwork(body);
   if (cluster !== undefined && (body.Driver === 'overlay' || body.Scope === 'swarm')) {
     return exchange.send(201, { Id: await cluster.create(body), Warning: '' });

@@ -94,7 +94,7 @@ async function openServer(
   };
 }
 
-function engineRoutes(context: ApiContext): Route<Handler>[] {
+export function engineRoutes(context: ApiContext): Route<Handler>[] {
   return [
     ...systemRoutes(context),
     ...bindRoutes(context, { 'GET /events read-only': streamEvents }),

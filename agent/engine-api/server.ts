@@ -69,7 +69,8 @@ async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promi
     const match = router.match(request.method ?? 'GET', path);
     if (match === undefined) throw new AppError('unknownRoute', 'page not found');
     if (isReadOnly(request.headers) && match?.role !== 'read-only') throw deniedToReadOnly(`${request.method} ${path}`);
-    const target = { version, query: url.searchParams, parameters: match.parameters };
+    const operation = `${match.method} ${match.pattern}`;
+    const target = { operation, version, query: url.searchParams, parameters: match.parameters };
     const exchange = new Exchange(call, target, responder);
     await withActor(request.headers, () => match.handler(exchange));
   } catch (error) {

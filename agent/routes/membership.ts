@@ -6,13 +6,7 @@ import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../../proto/model/i
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import type { StateEncryption } from '../encryption/index.ts';
 import { flag, integer, nil, text, texts, type Exchange } from '../engine-api/index.ts';
-import {
-  refusedSwarmKeys,
-  setAvailability,
-  swarmSpec,
-  toClusterSpec,
-  type ClusterOptions,
-} from '../engine-api/swarm/index.ts';
+import { setAvailability, swarmSpec, toClusterSpec, type ClusterOptions } from '../engine-api/swarm/index.ts';
 import type { Membership } from '../membership/index.ts';
 import { route, type AgentRoute } from './route.ts';
 
@@ -40,10 +34,6 @@ const initRequest = z.object({
   SnapshotKey: text,
 });
 const joinRequest = z.object({ ...addresses, RemoteAddrs: texts, JoinToken: text });
-
-const refusedInitKeys = Object.fromEntries(
-  Object.entries(refusedSwarmKeys).map(([key, hint]) => [`Spec.${key}`, hint]),
-);
 
 const defaultSubnetSize = 24;
 
@@ -97,7 +87,7 @@ function refuseLocked({ encryption: { lockReason } }: MembershipParts): void {
 
 async function init(exchange: Exchange, parts: MembershipParts): Promise<void> {
   const { membership, encryption } = parts;
-  const request = await exchange.json(initRequest, refusedInitKeys);
+  const request = await exchange.json(initRequest);
   refuseLocked(parts);
   if (request.ForceNewCluster === true) {
     refuseSettings(request);

@@ -33,6 +33,8 @@ export interface ContainerConfig extends SpecFields {
   /** An empty list removes the image's entrypoint. Setting it also drops the image's command. */
   readonly entrypoint?: readonly string[];
   readonly command?: readonly string[];
+  /** Runs a `CMD-SHELL` health check; `/bin/sh -c` by default. */
+  readonly shell?: readonly string[];
   /** The terminal's size when the process starts. */
   readonly terminalSize?: { readonly columns: number; readonly rows: number };
   /** Closes stdin when the first attached client disconnects. */

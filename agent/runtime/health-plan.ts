@@ -15,11 +15,14 @@ const logEntriesMax = 5;
 const earlyProbeMsMin = 1000;
 
 /** Docker's defaults for what is 0 or absent; undefined when the container has no check. */
-export function probePlan(check: HealthCheck | undefined): ProbePlan | undefined {
+export function probePlan(
+  check: HealthCheck | undefined,
+  shell: readonly string[] = ['/bin/sh', '-c'],
+): ProbePlan | undefined {
   const [kind = 'NONE', ...rest] = check?.test ?? [];
   if (check === undefined || kind === 'NONE') return undefined;
   return {
-    command: kind === 'CMD-SHELL' ? ['/bin/sh', '-c', ...rest] : rest,
+    command: kind === 'CMD-SHELL' ? [...shell, ...rest] : rest,
     intervalMs: check.intervalMs || 30_000,
     timeoutMs: check.timeoutMs || 30_000,
     startPeriodMs: check.startPeriodMs ?? 0,

@@ -16,7 +16,7 @@ export async function monitorHealth(
   onStatusChange?: () => void,
   countOomKills?: () => Promise<number>,
 ): Promise<void> {
-  const plan = probePlan(entry.container.config.healthcheck);
+  const plan = probePlan(entry.container.config.healthcheck, entry.container.config.shell);
   if (plan === undefined) return;
   const { command, timeoutMs } = plan;
   const current = () => entry.container.health ?? startingHealth;

@@ -1,4 +1,5 @@
 /** The containers of one host: OCI bundles that crun runs, each under its own conmon. */
+export { mergeImage } from './merge-image.ts';
 export { makeName } from './names.ts';
 export { openRuntime } from './open-runtime.ts';
 export type { RuntimeOptions } from './open-runtime.ts';

@@ -34,6 +34,8 @@ export interface ExecConfig {
   readonly attachStdout?: boolean;
   readonly attachStderr?: boolean;
   readonly detachKeys?: string;
+  /** Rows and columns, for a client that gives none when it starts the command. */
+  readonly consoleSize?: readonly number[];
 }
 
 export interface Exec {

@@ -103,6 +103,7 @@ if (inOwnMounts(import.meta.filename)) {
         await client(`cp in/./ ${id}:/`);
         await client(`cp file ${id}:/conf`);
         assert.equal(await sh(`ls ${path}; ls ${path}/part`), 'part file new own');
+        assert.equal(await client(`run --rm --volumes-from ${id} box ls /conf`), 'file new own');
         await client(`cp ${id}:/ to`);
         await client(`cp ${id}:/conf to/alone`);
         for (const copy of ['to/conf', 'to/alone'])

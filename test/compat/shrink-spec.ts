@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 
 /**
  * `node test/compat/shrink-spec.ts engine-api.yaml >test/compat/engine-api.json`: what the Engine API's reference (Swagger 2, moby/moby
- * `api/docs`, Apache-2.0) says of the shape of every answer, as JSON schemas, without its texts.
+ * `api/docs`, Apache-2.0) says of the shape of every request and answer, as JSON schemas, without its texts.
  */
 
 type Tree = Readonly<Record<string, unknown>>;
@@ -37,13 +37,26 @@ function mapValues(tree: Tree, change: (value: unknown) => unknown): Tree {
 
 const methods = ['get', 'head', 'post', 'put', 'delete'];
 
+/** Query parameters are named `?all`, and headers `X-Registry-Auth:`. The reference lists filters only in their description. */
+function requestOf(list: unknown): Tree {
+  const all = (Array.isArray(list) ? list : []).map(treeOf);
+  const parameters = all.flatMap(({ in: place, name, type, description }) => {
+    if (place === 'header') return [[`${String(name)}:`, type]];
+    if (place !== 'query') return [];
+    if (name !== 'filters') return [[`?${String(name)}`, type]];
+    return [...String(description).matchAll(/^\s*- `([\w.-]+)/gm)].map(([, filter]) => [`?filters.${filter}`, type]);
+  });
+  const body = all.find((one) => one['in'] === 'body');
+  return { parameters: Object.fromEntries(parameters), body: body && shrink(body['schema']) };
+}
+
 function operationsOf(path: string, operations: unknown): [string, Tree][] {
   return Object.entries(treeOf(operations))
     .filter(([method]) => methods.includes(method))
     .map(([method, operation]) => {
-      const { responses, produces = spec['produces'] } = treeOf(operation);
+      const { parameters, responses, produces = spec['produces'] } = treeOf(operation);
       const schemas = mapValues(treeOf(responses), (one) => shrink(treeOf(one)['schema']));
-      return [`${method.toUpperCase()} ${path}`, { produces, schemas }];
+      return [`${method.toUpperCase()} ${path}`, { produces, schemas, ...requestOf(parameters) }];
     });
 }
 

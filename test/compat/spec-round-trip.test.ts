@@ -4,13 +4,8 @@ import { describe, it } from 'node:test';
 import { fc } from '../../proto/testing/fast-check.ts';
 import { dataSpec, nodeSpec } from '../../agent/engine-api/mapping/cluster.ts';
 import { overlay, type Json } from '../../agent/engine-api/mapping/mapping.ts';
-import { refuseKeys } from '../../agent/engine-api/refuse.ts';
-import {
-  refusedKeys,
-  showServiceSpec,
-  toServiceSpec,
-  updateServiceSpec,
-} from '../../agent/engine-api/swarm/service-spec.ts';
+import { refuseFields } from '../../agent/engine-api/mapping/unhonoured.ts';
+import { showServiceSpec, toServiceSpec, updateServiceSpec } from '../../agent/engine-api/swarm/service-spec.ts';
 import { showClusterSpec, toClusterSpec } from '../../agent/engine-api/swarm/swarm-spec.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { arbitraryMessage } from './spec-arbitrary.ts';
@@ -79,7 +74,7 @@ describe('a spec that a Go client reads and writes back', () => {
     it(`is unchanged for any service, with API ${version}`, () => {
       const property = fc.property(services, fc.boolean(), (spec, insertDefaults) => {
         const body = throughGo(showServiceSpec(spec, { nameOf }, insertDefaults), 'ServiceSpec', unknown);
-        refuseKeys(body, refusedKeys);
+        refuseFields('POST /services/{id}/update', body);
         assert.deepEqual(updateServiceSpec(spec, body, { nameOf, version }), spec);
       });
       fc.assert(property, { numRuns: 200 });

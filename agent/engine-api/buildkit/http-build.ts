@@ -64,7 +64,13 @@ export class HttpBuilds {
     const session = exchange.text('session');
     const files = await this.#filesOf(exchange, signal);
     const attributes = { ...attributesOf(exchange), ...files.attributes };
-    const request = { session, archive: files.archive, attributes, limits: limitsOf(exchange) };
+    const request = {
+      session,
+      archive: files.archive,
+      attributes,
+      limits: limitsOf(exchange),
+      squash: exchange.flag('squash'),
+    };
     const quiet = exchange.flag('q');
     await streamProgress(exchange, async (write) => {
       const tell = (status: Draft<'Status'>): void => {

@@ -10,4 +10,5 @@ export interface SolveOptions {
   readonly archive?: Readable | undefined;
   /** Resource limits for RUN steps. Limits in the attributes take precedence. */
   readonly limits?: StepSettings['limits'];
+  readonly squash?: boolean;
 }

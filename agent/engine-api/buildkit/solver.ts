@@ -21,6 +21,7 @@ export async function solve(
   const { stepSettings, ...described } = readAttributes(options.attributes);
   const id = await builder.buildImage({
     ...described,
+    squash: options.squash ?? false,
     stepSettings: { ...stepSettings, limits: { ...options.limits, ...stepSettings?.limits } },
     ...filesOf(options, sessions, trace, signal),
     ...(session === undefined ? {} : servicesOf(session)),

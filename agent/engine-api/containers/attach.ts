@@ -1,3 +1,4 @@
+import type { Writable } from 'node:stream';
 import { sleep } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { extraFields } from '../../logs/index.ts';
@@ -7,7 +8,7 @@ import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
 import { bindRoutes, type Routes } from '../routes.ts';
-import { GatheredOutput, contentTypeOf, frame, frameHead, join, writeAll } from '../streams.ts';
+import { GatheredOutput, contentTypeOf, frame, frameHead, join, writeAll, type StreamSelection } from '../streams.ts';
 import { parseTimestamp } from '../times.ts';
 import { atLeast } from '../version.ts';
 
@@ -49,9 +50,7 @@ async function attach(context: ApiContext, exchange: Exchange): Promise<void> {
   const client = exchange.hijack(streamType(exchange, tty));
   if (exchange.flag('logs')) {
     await sleep(context.clock, headMs);
-    for await (const record of context.runtime.logs(container.id, { streams: streamsOf(wanted) })) {
-      if (!(await writeAll(client, tty ? record.data : frame(record)))) break;
-    }
+    await replayLogs(context, container.id, client, wanted);
   }
   if (process === undefined) client.end();
   else await join(client, process, wanted);
@@ -60,13 +59,13 @@ async function attach(context: ApiContext, exchange: Exchange): Promise<void> {
 /** For browsers: the bytes as they are, both streams in one. */
 async function attachWebSocket(context: ApiContext, exchange: Exchange): Promise<void> {
   const container = context.runtime.get(exchange.parameter('id'));
-  const process = await context.runtime.attach(container.id);
+  const process = exchange.flag('stream', true) ? await context.runtime.attach(container.id) : undefined;
   const client = await exchange.webSocket().catch((error: unknown) => {
-    process.close();
+    process?.close();
     throw error;
   });
   const every = ['stdin', 'stdout', 'stderr'].every((name) => !exchange.flag(name));
-  await join(client, process, {
+  const wanted = {
     tty: true,
     raw: true,
     stdin: (every || exchange.flag('stdin')) && container.config.openStdin === true,
@@ -74,7 +73,21 @@ async function attachWebSocket(context: ApiContext, exchange: Exchange): Promise
     stderr: every || exchange.flag('stderr'),
     detachKeys: exchange.text('detachKeys'),
     onDetach: () => context.events.emitContainer(container, 'detach'),
-  });
+  };
+  if (exchange.flag('logs')) await replayLogs(context, container.id, client, wanted);
+  if (process === undefined) client.end();
+  else await join(client, process, wanted);
+}
+
+async function replayLogs(
+  { runtime }: ApiContext,
+  id: string,
+  client: Writable,
+  wanted: StreamSelection,
+): Promise<void> {
+  for await (const record of runtime.logs(id, { streams: streamsOf(wanted) })) {
+    if (!(await writeAll(client, wanted.raw ? record.data : frame(record)))) break;
+  }
 }
 
 function streamsOf(wanted: { readonly stdout: boolean; readonly stderr: boolean }): OutputChunk['stream'][] {

@@ -9,10 +9,13 @@ import { command, flag, nil, text, texts } from '../schema.ts';
 import { frame, join } from '../streams.ts';
 import { streamType } from './attach.ts';
 
+const consoleSize = nil(z.array(z.number()));
+
 const createBody = z.object({
   AttachStdin: flag,
   AttachStdout: flag,
   AttachStderr: flag,
+  ConsoleSize: consoleSize,
   DetachKeys: text,
   Tty: flag,
   Env: texts,
@@ -22,7 +25,7 @@ const createBody = z.object({
   WorkingDir: text,
 });
 
-const startBody = z.object({ Detach: flag, Tty: flag, ConsoleSize: nil(z.array(z.number())) });
+const startBody = z.object({ Detach: flag, Tty: flag, ConsoleSize: consoleSize });
 
 export function execRoutes(context: ApiContext): Routes {
   return bindRoutes(context, {
@@ -57,6 +60,7 @@ async function create(context: ApiContext, exchange: Exchange): Promise<void> {
       attachStdout: body.AttachStdout,
       attachStderr: body.AttachStderr,
       detachKeys: body.DetachKeys,
+      consoleSize: body.ConsoleSize,
     }),
   );
   exchange.send(201, { Id: exec.id });
@@ -84,7 +88,7 @@ async function start(context: ApiContext, exchange: Exchange): Promise<void> {
     exchange.hijack(streamType(exchange, raw)).end(raw ? data : frame({ stream: 'stdout', data }));
     return;
   }
-  const [rows = 0, columns = 0] = body.ConsoleSize ?? [];
+  const [rows = 0, columns = 0] = body.ConsoleSize ?? config.consoleSize ?? [];
   if (tty && rows > 0) await context.runtime.resizeExec(id, { rows, columns }).catch(() => undefined);
   const client = exchange.hijack(streamType(exchange, raw));
   const wanted = {

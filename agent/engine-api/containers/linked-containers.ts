@@ -1,6 +1,7 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import { makeName, type ContainerConfig, type MountPoint, type MountSpec } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
+import { defined } from '../defined.ts';
 import { linkTo, withoutCopiedVariables } from './links.ts';
 import { parseLink, showNetworkMode } from '../mapping/network.ts';
 
@@ -40,11 +41,18 @@ function mountsOf({ runtime }: ApiContext, text: string): MountSpec[] {
   const container = runtime.find(name);
   // Not "notFound": clients would take that for a missing image.
   if (container === undefined) throw new AppError('invalid', `No such container: ${name}`);
-  return container.mounts.flatMap((point) => toMount(point, point.readOnly || mode === 'ro'));
+  return container.mounts.flatMap((point, index) =>
+    toMount(point, container.config.mounts?.[index], point.readOnly || mode === 'ro'),
+  );
 }
 
-function toMount({ type, name, source, destination }: MountPoint, readOnly: boolean): MountSpec[] {
+function toMount(
+  { type, name, source, destination }: MountPoint,
+  request: MountSpec | undefined,
+  readOnly: boolean,
+): MountSpec[] {
   if (type === 'tmpfs') return [];
   if (type === 'bind') return [{ type, source, target: destination, readOnly, taken: true }];
-  return [{ type, source: name, target: destination, readOnly, noCopy: true, taken: true }];
+  const subpath = request?.type === type ? request.subpath : undefined;
+  return [{ type, source: name, target: destination, readOnly, noCopy: true, taken: true, ...defined({ subpath }) }];
 }

@@ -91,12 +91,8 @@ function stopOptions(exchange: Exchange): StopOptions {
   });
 }
 
-const refused = {
-  'HostConfig.Mounts.BindOptions.ReadOnlyNonRecursive': 'read-only bind mounts are always recursive',
-};
-
 async function create(context: ApiContext, exchange: Exchange): Promise<void> {
-  const body = await exchange.json(object, refused);
+  const body = await exchange.json(object);
   const request = toContainerConfig(exchange.text('name'), exchange.text('platform'), body);
   // Older clients count on it that others can join a container's IPC namespace.
   const usual = atLeast(exchange.version, '1.40') ? {} : { ipc: 'shareable' as const };

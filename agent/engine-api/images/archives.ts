@@ -4,7 +4,7 @@ import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
 import { streamProgress } from '../progress.ts';
-import { changesOf, emitImage, platformOf, referenceOf } from './request.ts';
+import { changesOf, checkPlatform, emitImage, platformOf, referenceOf } from './request.ts';
 
 export async function importImage(context: ApiContext, exchange: Exchange): Promise<void> {
   const source = exchange.text('fromSrc');
@@ -36,6 +36,7 @@ export async function load(context: ApiContext, exchange: Exchange): Promise<voi
 
 export async function save(context: ApiContext, exchange: Exchange, names: readonly string[]): Promise<void> {
   const images = context.images.imagesToSave(names);
+  for (const image of images) checkPlatform(exchange, image);
   await exchange.pipeFrom((archive) => context.images.save(names, archive), 'application/x-tar');
   for (const image of images) emitImage(context, 'save', image);
 }

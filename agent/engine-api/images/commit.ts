@@ -1,14 +1,14 @@
-import * as z from 'zod';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { applyInstructions } from '../../build/index.ts';
 import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
-import { commitBody, toDefaults } from './defaults.ts';
+import { nil, object } from '../schema.ts';
+import { committedDefaults } from './defaults.ts';
 import { changesOf, referenceOf } from './request.ts';
 
 export async function commit(context: ApiContext, exchange: Exchange): Promise<void> {
-  const body = await exchange.json(z.union([commitBody, z.null().transform(() => undefined)]));
+  const body = (await exchange.json(nil(object))) ?? {};
   const container = context.runtime.get(exchange.text('container'));
   const { id, config, status } = container;
   const pauses = exchange.flag('pause', true) && status === 'running' && (await pause(context, id));
@@ -20,7 +20,7 @@ export async function commit(context: ApiContext, exchange: Exchange): Promise<v
         reference,
         author: exchange.text('author') || undefined,
         message: comment || undefined,
-        config: applyInstructions(toDefaults(config, body), changesOf(exchange)),
+        config: applyInstructions(committedDefaults(config, body), changesOf(exchange)),
       }),
     );
     context.events.emitContainer(container, 'commit', { comment, imageID: image.id, imageRef: reference ?? '' });

@@ -6,7 +6,7 @@ import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
 import { progressLine, streamProgress } from '../progress.ts';
-import { nameOf, platformOf } from './request.ts';
+import { checkPlatform, nameOf, platformOf } from './request.ts';
 
 /** What a registry answers. When it cannot be reached, Docker's clients expect 500: 503 tells them of a host without a swarm. */
 export async function fromRegistry<T>(answer: Promise<T>): Promise<T> {
@@ -86,6 +86,7 @@ export async function push(context: ApiContext, exchange: Exchange): Promise<voi
       ? context.images.list().flatMap(({ repoTags }) => repoTags.filter((one) => one.startsWith(prefix)))
       : [`${name}:${tag}`];
   if (names.length === 0) throw new AppError('notFound', `An image does not exist locally with the tag: ${name}`);
+  for (const image of names.flatMap((one) => context.images.resolve(one) ?? [])) checkPlatform(exchange, image);
   const auth = parseRegistryAuth(exchange.header('x-registry-auth'));
   await streamProgress(exchange, async (write) => {
     for (const reference of names) {

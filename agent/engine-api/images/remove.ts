@@ -3,7 +3,7 @@ import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Prune } from '../prune.ts';
 import { zeroTime } from '../times.ts';
-import { emitImage, nameOf } from './request.ts';
+import { checkPlatform, emitImage, nameOf } from './request.ts';
 
 export async function remove(context: ApiContext, exchange: Exchange): Promise<void> {
   const { runtime } = context;
@@ -14,6 +14,7 @@ export async function remove(context: ApiContext, exchange: Exchange): Promise<v
     isRunning: (root: string) => runtime.find(root.split('-', 1)[0] ?? '')?.pid !== 0,
   };
   const image = context.images.inspect(nameOf(exchange));
+  checkPlatform(exchange, image, 'platforms');
   const removed = await context.images.remove(nameOf(exchange), options);
   for (const one of removed) {
     if ('untagged' in one) emitImage(context, 'untag', image);

@@ -1,8 +1,12 @@
+import * as z from 'zod';
 import { familiarName } from '../../../proto/model/registry.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import { parsePlatform } from '../../build/index.ts';
-import type { Image, Platform } from '../../image/index.ts';
+import { parseJsonIfValid, platformText } from '../../host/index.ts';
+import { platformDistance, type Image, type Platform } from '../../image/index.ts';
 import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
+import { inShape } from '../known-case.ts';
 
 export function nameOf(exchange: Exchange): string {
   return familiarName(exchange.parameter('name'));
@@ -26,7 +30,26 @@ export function changesOf(exchange: Exchange): string[] {
 /** Undefined for the host's own. */
 export function platformOf(exchange: Exchange): Platform | undefined {
   const text = exchange.text('platform');
-  return text === '' ? undefined : parsePlatform(text);
+  return text === '' ? undefined : readPlatform(text);
+}
+
+const ociPlatform = z.object({ os: z.string(), architecture: z.string(), variant: z.string().optional() });
+
+/** Older endpoints take `linux/arm64`, and newer ones an OCI platform as JSON. */
+function readPlatform(text: string): Platform {
+  if (!text.startsWith('{')) return parsePlatform(text);
+  const { os, architecture, variant } = inShape(ociPlatform, parseJsonIfValid(Buffer.from(text)), ['platform']);
+  return parsePlatform(`${os}/${architecture}${variant ? `/${variant}` : ''}`);
+}
+
+/** Throws `notFound` if the request names platforms, and the image is for none of them. */
+export function checkPlatform(exchange: Exchange, { config }: Image, parameter = 'platform'): void {
+  const wanted = exchange.query.getAll(parameter).filter(Boolean).map(readPlatform);
+  if (wanted.length === 0 || wanted.some((platform) => platformDistance(config, platform) !== undefined)) return;
+  throw new AppError(
+    'notFound',
+    `image was found but does not match the specified platform: wanted ${wanted.map(platformText).join(', ')}, actual: ${platformText(config)}`,
+  );
 }
 
 /** Emits a `tag` event for each name of a new image. */

@@ -8,7 +8,7 @@ import { commit } from './commit.ts';
 import { listImages } from './list.ts';
 import { pull, push, search } from './registry.ts';
 import { pruneUnused, remove } from './remove.ts';
-import { emitTags, nameOf, referenceOf } from './request.ts';
+import { checkPlatform, emitTags, nameOf, referenceOf } from './request.ts';
 import { showImage } from './show.ts';
 
 /** Everything under `/images`, and `/commit`. Names contain slashes, so exact paths come first. */
@@ -39,10 +39,13 @@ function inspect(context: ApiContext, exchange: Exchange): void {
   // `docker-compose` 1 speaks the newest version, but reads what ended with 1.44: it recreates no container without it.
   const isOldCompose = exchange.header('user-agent').startsWith('docker-compose/1.');
   const version = isOldCompose ? '1.44' : exchange.version;
-  exchange.send(200, showImage(context.images.inspect(nameOf(exchange)), context.host.storageDriver, version));
+  const image = context.images.inspect(nameOf(exchange));
+  checkPlatform(exchange, image);
+  exchange.send(200, showImage(image, context.host.storageDriver, version));
 }
 
 function history(context: ApiContext, exchange: Exchange): void {
+  checkPlatform(exchange, context.images.inspect(nameOf(exchange)));
   const lines = context.images.history(nameOf(exchange));
   exchange.send(
     200,

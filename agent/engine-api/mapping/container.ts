@@ -74,7 +74,7 @@ export const containerSpec = fields<ContainerSpec>(
     postStart: 'unmapped',
     preStop: 'unmapped',
   },
-  task.isolation,
+  { read: () => ({}), write: () => ({ Isolation: 'default' }) },
 );
 
 /** The body of `POST /containers/create`, and `Config` and `HostConfig` in `docker inspect`. */
@@ -95,10 +95,11 @@ export const containerConfig = fields<ContainerConfig>(
     entrypoint: sparse('Entrypoint', host.entrypoint, null),
     clearEntrypoint: 'computed',
     healthcheck: key('Healthcheck', host.healthCheck(host.probeTime)),
+    shell: sparse('Shell', host.command),
     declaredVolumes: sparse('Volumes', set, null),
     workingDir: key('WorkingDir', text, ''),
     labels: key('Labels', map, {}),
-    stopSignal: key('StopSignal', text),
+    stopSignal: key('StopSignal', word),
     stopTimeoutMs: key('StopTimeout', host.seconds),
     groups: key('HostConfig.GroupAdd', texts, null),
     terminalSize: key('HostConfig.ConsoleSize', host.consoleSize, [0, 0]),

@@ -81,6 +81,8 @@ function checkMount(mount: UncheckedMount): MountSpec {
   if (target === '') throw invalid('field Target must not be empty');
   if (!isPropagation(propagation)) throw invalid(`invalid propagation mode: ${propagation}`);
   if (source === '' && (type === 'bind' || type === 'image')) throw invalid('field Source must not be empty');
+  if (mount.subpath !== undefined && (type === 'bind' || type === 'tmpfs'))
+    throw invalid('field Subpath applies only to volumes and images');
   if (['bind', 'volume', 'tmpfs', 'image'].includes(type)) return mount as MountSpec;
   throw new AppError('invalid', `invalid mount config: mount type unknown: "${type}"`);
 }

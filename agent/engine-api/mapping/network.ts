@@ -2,7 +2,6 @@ import type { AttachmentRequest } from '../../network/types.ts';
 import type { NetworkConfig } from '../../runtime/index.ts';
 import { portMap, showBindings, toBindings } from '../containers/ports.ts';
 import { defined } from '../defined.ts';
-import { refuseKeys } from '../refuse.ts';
 import * as schema from '../schema.ts';
 import { convert, fields, key, sparse, withDefault, type Context } from './mapping.ts';
 import { flag, map, number, plain, set, texts, word } from './values.ts';
@@ -32,7 +31,6 @@ export const endpointSettings = fields<Omit<AttachmentRequest, 'network' | 'endp
 });
 
 export function toAttachment(network: string, endpoint: unknown): AttachmentRequest {
-  refuseKeys(endpoint, { 'IPAMConfig.LinkLocalIPs': 'set IPv4Address or IPv6Address' });
   return { network, ...endpointSettings.read(endpoint ?? {}, { path: ['EndpointsConfig', network] }) };
 }
 

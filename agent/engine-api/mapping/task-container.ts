@@ -1,9 +1,8 @@
 import { familiarName } from '../../../proto/model/registry.ts';
-import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { DnsConfig } from '../../../proto/gen/tallship/v1/DnsConfig.ts';
 import type { FileReference } from '../../../proto/gen/tallship/v1/FileReference.ts';
 import { splitSecurityOption } from '../../runtime/security-options.ts';
-import { convert, fields, key, list, since, sparse, type Computed, type Mapping } from './mapping.ts';
+import { convert, fields, key, list, since, sparse, type Mapping } from './mapping.ts';
 import { choice, flag, invalid, text, texts, uint32, word } from './values.ts';
 
 /** The parts of a service's `ContainerSpec` that need more than a new name. */
@@ -58,14 +57,6 @@ export function files(kind: 'Secret' | 'Config'): Mapping<FileReference[]> {
   );
   return list(file, ['source']);
 }
-
-export const isolation: Computed<ContainerSpec> = {
-  read(json, context) {
-    key('Isolation', choice({ default: 'default' })).read(json, context);
-    return {};
-  },
-  write: () => ({ Isolation: 'default' }),
-};
 
 const profile = fields<{ mode?: 'default' | 'unconfined' | 'custom'; base64?: string }>({
   mode: key('Mode', choice({ default: 'default', unconfined: 'unconfined', custom: 'custom' })),

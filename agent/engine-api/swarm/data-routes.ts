@@ -14,11 +14,6 @@ import { showMeta } from './shape.ts';
 type DataKind = 'SECRET' | 'CONFIG';
 type Context = { readonly cluster: Cluster; readonly kind: DataKind };
 
-const refused = {
-  Driver: 'secrets are stored by the managers',
-  'Templating.Options': 'the golang driver has no options',
-};
-
 export function dataRoutes(cluster: Cluster, kind: DataKind): Routes {
   const path = kind === 'SECRET' ? '/secrets' : '/configs';
   const context = { cluster, kind };
@@ -61,7 +56,7 @@ function fits({ id, spec }: Secret | Config, filters: Filters): boolean {
 
 async function create({ cluster, kind }: Context, exchange: Exchange): Promise<void> {
   await cluster.ready();
-  const spec = dataSpec.read(await exchange.json(object, refused), {});
+  const spec = dataSpec.read(await exchange.json(object), {});
   const { id } = await cluster.change<DataKind>(kind, spec.name, { action: 'CREATE', object: wrap(kind, { spec }) });
   // The reference has `Id`, Docker's own clients read `ID`.
   exchange.send(201, { ID: id, Id: id });
@@ -74,7 +69,7 @@ function wrap<T>(kind: DataKind, object: T): { secret: T } | { config: T } {
 async function update({ cluster, kind }: Context, exchange: Exchange): Promise<void> {
   const { id, spec: present } = await cluster.find<DataKind>(kind, exchange.parameter('id'));
   const version = versionOf(exchange, kind.toLowerCase());
-  const written: Partial<typeof present> = dataSpec.read(await exchange.json(object, refused), {});
+  const written: Partial<typeof present> = dataSpec.read(await exchange.json(object), {});
   const spec = { ...present, labels: {}, ...written };
   if (spec.templateDriver !== present.templateDriver)
     throw new AppError('invalid', 'only updates to Labels are allowed');

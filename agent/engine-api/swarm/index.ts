@@ -1,5 +1,6 @@
 import type { Availability } from '../../../proto/gen/tallship/v1/Availability.ts';
 import type { StateEncryption } from '../../encryption/index.ts';
+import type { ApiContext } from '../context.ts';
 import { networkRoutes } from '../networks.ts';
 import type { OwnApi } from '../open-engine-api.ts';
 import type { Routes } from '../routes.ts';
@@ -15,12 +16,16 @@ import { taskRoutes } from './task-routes.ts';
 
 export type { ClusterOptions, SwarmMember } from './cluster.ts';
 export { object as swarmSpec } from '../schema.ts';
-export { refusedSwarmKeys, toClusterSpec } from './swarm-spec.ts';
+export { toClusterSpec } from './swarm-spec.ts';
 
 /** The swarm half of the Docker Engine API, over the cluster that this host is a manager of. */
 export function openSwarmApi(options: ClusterOptions, own: OwnApi, encryption: StateEncryption): Routes {
   const cluster = new Cluster(options);
   publishEvents(cluster, own);
+  return clusterRoutes(cluster, own.context, encryption);
+}
+
+export function clusterRoutes(cluster: Cluster, context: ApiContext, encryption: StateEncryption): Routes {
   return [
     ...swarmRoutes(cluster, encryption),
     ...nodeRoutes(cluster),
@@ -28,8 +33,8 @@ export function openSwarmApi(options: ClusterOptions, own: OwnApi, encryption: S
     ...taskRoutes(cluster),
     ...dataRoutes(cluster, 'SECRET'),
     ...dataRoutes(cluster, 'CONFIG'),
-    ...networkRoutes(own.context, clusterNetworks(cluster)),
-    ...infoRoutes(cluster, own.context),
+    ...networkRoutes(context, clusterNetworks(cluster)),
+    ...infoRoutes(cluster, context),
   ];
 }
 

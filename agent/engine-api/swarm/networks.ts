@@ -1,10 +1,10 @@
 import { extendsBridge, extendsBridgeLabel } from '../../../proto/model/attachable.ts';
 import type { Network } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { isEmpty } from '../defined.ts';
 import type { Filters } from '../filters.ts';
 import { subnetsOf, type ClusterNetworks, type NetworkBody } from '../networks.ts';
 import type { Prune } from '../prune.ts';
-import { refuseKeys } from '../refuse.ts';
 import type { Cluster } from './cluster.ts';
 import { ingressNetwork } from './ingress.ts';
 import { showClusterNetwork } from './network-object.ts';
@@ -80,7 +80,11 @@ function fits(network: Network, filters: Filters, used: ReadonlySet<string>): bo
 
 async function create(cluster: Cluster, body: NetworkBody): Promise<string> {
   await cluster.ready();
-  refuseKeys(body, { 'IPAM.Config.AuxiliaryAddresses': 'exclude the addresses from IPRange instead' });
+  if (subnetsOf(body).some(({ reserved }) => !isEmpty(reserved)))
+    throw new AppError(
+      'invalid',
+      'IPAM.Config.AuxiliaryAddresses is not supported: exclude the addresses from IPRange instead',
+    );
   const name = body.Name ?? '';
   const spec = {
     name,
@@ -102,8 +106,8 @@ async function removeNetwork(cluster: Cluster, { id, spec }: Network): Promise<v
 }
 
 async function pruneUnused(cluster: Cluster, filters: Filters, prune: Prune): Promise<string[]> {
-  // Nothing is pruned by age, or while the managers do not answer.
-  if (filters.has('until')) return [];
+  const before = filters.moment('until', cluster.clock.now()) ?? Infinity;
+  // Nothing is pruned while the managers do not answer.
   const listed = Promise.all([
     cluster.list('NETWORK', {}, brief),
     cluster.list('ENDPOINT', {}, brief),
@@ -118,7 +122,7 @@ async function pruneUnused(cluster: Cluster, filters: Filters, prune: Prune): Pr
   const removed: string[] = [];
   for (const network of networks) {
     if (!isShown(network) || used.has(network.id) || !filters.labels(network.spec.labels)) continue;
-    if (!prune.select(network.id, network.spec.name)) continue;
+    if (network.createdAtMs >= before || !prune.select(network.id, network.spec.name)) continue;
     const isRemoved = await removeNetwork(cluster, network).then(
       () => true,
       () => false,

@@ -12,7 +12,6 @@ import { nodeText } from './texts.ts';
 import { describeRoot, type TlsInfo } from './trust.ts';
 
 const kinds = ['NODE', 'CLUSTER'] as const;
-const refused = { Name: 'a node is named by its hostname' };
 
 export function nodeRoutes(cluster: Cluster): Routes {
   return bindRoutes(cluster, {
@@ -56,7 +55,7 @@ function fits({ id, spec, description }: Node, filters: Filters): boolean {
 async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
   const { id, description } = await cluster.find('NODE', exchange.parameter('id'));
   const version = versionOf(exchange, 'node');
-  const spec = nodeSpec.read(await exchange.json(object, refused), {});
+  const spec = nodeSpec.read(await exchange.json(object), {});
   await cluster.change('NODE', description.hostname, { action: 'UPDATE', object: { node: { id, version, spec } } });
   exchange.send(200);
 }

@@ -13,7 +13,7 @@ import { contextKinds, contextOf } from './context.ts';
 import { sendLogs } from './logs.ts';
 import { credentialsOf, versionOf } from './request.ts';
 import { showTaskCounts } from './service-object.ts';
-import { refusedKeys, toServiceSpec, updateServiceSpec } from './service-spec.ts';
+import { toServiceSpec, updateServiceSpec } from './service-spec.ts';
 import { serviceText } from './texts.ts';
 
 const kinds = ['SERVICE', ...contextKinds] as const;
@@ -70,7 +70,7 @@ async function inspect(cluster: Cluster, exchange: Exchange): Promise<void> {
 
 async function create(cluster: Cluster, exchange: Exchange): Promise<void> {
   await cluster.ready();
-  const wanted = withCredentials(toServiceSpec(await exchange.json(object, refusedKeys)), credentialsOf(exchange));
+  const wanted = withCredentials(toServiceSpec(await exchange.json(object)), credentialsOf(exchange));
   const spec = { ...wanted, name: wanted.name === '' ? `service-${randomInt(2 ** 40).toString(36)}` : wanted.name };
   const { object: service, warnings } = await cluster.changeWithWarnings('SERVICE', spec.name, {
     action: 'CREATE',
@@ -96,7 +96,7 @@ async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
   if (!['', 'spec', 'previous-spec'].includes(authFrom)) {
     throw new AppError('invalid', `unsupported registryAuthFrom value: ${authFrom}`);
   }
-  const body = await exchange.json(object, refusedKeys);
+  const body = await exchange.json(object);
   const networkIdOf = (name: string): string | undefined =>
     networks.values().find(({ spec, removing }) => spec.name === name && !removing)?.id;
   const applyTo = (spec: ServiceSpec): ServiceSpec =>

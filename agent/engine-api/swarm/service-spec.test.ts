@@ -3,13 +3,13 @@ import { describe, it } from 'node:test';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { overlay, type Json } from '../mapping/mapping.ts';
-import { refuseKeys } from '../refuse.ts';
-import { refusedKeys, showServiceSpec, toServiceSpec, updateServiceSpec } from './service-spec.ts';
+import { refuseFields } from '../mapping/unhonoured.ts';
+import { showServiceSpec, toServiceSpec, updateServiceSpec } from './service-spec.ts';
 
 const context = { nameOf: (id: string): string => `name-of-${id}` };
 
 function read(body: object): ReturnType<typeof toServiceSpec> {
-  refuseKeys(body, refusedKeys);
+  refuseFields('POST /services/create', body);
   return toServiceSpec(body);
 }
 

@@ -15,25 +15,6 @@ import { set } from '../schema.ts';
 /** Creates, shows and updates a service spec through Docker's JSON. */
 
 const withCount = z.object({ Mode: z.object({ Replicated: z.object({ Replicas: z.number() }) }) });
-const container = 'TaskTemplate.ContainerSpec';
-
-/** Unsupported keys, each with a reason or an alternative. */
-export const refusedKeys: Readonly<Record<string, string>> = {
-  'TaskTemplate.PluginSpec': 'services can only run containers',
-  'TaskTemplate.NetworkAttachmentSpec': 'services can only run containers',
-  'TaskTemplate.Resources.Limits.GenericResources': 'use Reservations.GenericResources',
-  'TaskTemplate.Resources.SwapBytes': '',
-  'TaskTemplate.Resources.MemorySwappiness': '',
-  [`${container}.Privileges.CredentialSpec`]: 'it applies only to Windows',
-  [`${container}.Privileges.SELinuxContext.User`]: '',
-  [`${container}.Privileges.SELinuxContext.Role`]: '',
-  [`${container}.Privileges.SELinuxContext.Type`]: '',
-  [`${container}.Privileges.SELinuxContext.Level`]: '',
-  [`${container}.Configs.Runtime`]: 'it applies only to Windows',
-  [`${container}.Mounts.ClusterOptions`]: 'CSI volumes are not available',
-  [`${container}.Mounts.BindOptions.ReadOnlyNonRecursive`]: '',
-  [`${container}.Mounts.BindOptions.ReadOnlyForceRecursive`]: '',
-};
 
 const monitorMsDefault = 5000;
 

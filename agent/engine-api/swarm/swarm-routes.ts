@@ -6,7 +6,7 @@ import { bindRoutes, type Routes } from '../routes.ts';
 import { object, text } from '../schema.ts';
 import type { Cluster } from './cluster.ts';
 import { versionOf } from './request.ts';
-import { refusedSwarmKeys, showCluster, toClusterSpec } from './swarm-spec.ts';
+import { showCluster, toClusterSpec } from './swarm-spec.ts';
 import { describeRoot } from './trust.ts';
 
 const metricsTimeoutMs = 5000;
@@ -44,7 +44,7 @@ export function swarmRoutes(cluster: Cluster, encryption: StateEncryption): Rout
 async function update(cluster: Cluster, encryption: StateEncryption, exchange: Exchange): Promise<void> {
   const { id, spec: present } = await cluster.find('CLUSTER', '');
   const version = versionOf(exchange, 'swarm');
-  const spec = toClusterSpec(await exchange.json(object, refusedSwarmKeys), present);
+  const spec = toClusterSpec(await exchange.json(object), present);
   const unlockKey = exchange.flag('rotateManagerUnlockKey');
   if (unlockKey && !spec.autolock)
     throw new AppError('invalid', 'cannot rotate the unlock key: autolock is not turned on');

@@ -1,10 +1,10 @@
 import { openSync, readSync } from 'node:fs';
 import * as z from 'zod';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { Descriptor, digestOf, hostPlatform, parseJsonIfValid } from '../../host/index.ts';
+import { Descriptor, digestOf, hostPlatform, parseJsonIfValid, platformText } from '../../host/index.ts';
 import { blobName, chainIds } from '../digest.ts';
 import type { Digest } from '../digest.ts';
-import { choosePlatform, parseConfig, parseManifest } from '../manifest.ts';
+import { choosePlatform, parseConfig, parseManifest, platformDistance } from '../manifest.ts';
 import type { Manifest } from '../manifest.ts';
 import { layerTypeOf } from '../exported-image.ts';
 import { ensureLayer } from '../store/ensure-layer.ts';
@@ -80,9 +80,18 @@ export async function loadImages(
     const packed = archive.has('manifest.json') ? dockerImages(archive) : ociImages(archive, platform ?? hostPlatform);
     if (packed.length === 0) throw new AppError('invalid', 'contains no image');
     const names: string[] = [];
-    for (const image of packed) names.push(...(await loadImage(store, archive, image)));
+    for (const image of platform === undefined ? packed : imagesFor(platform, packed))
+      names.push(...(await loadImage(store, archive, image)));
     return names;
   });
+}
+
+function imagesFor(platform: Platform, images: readonly ArchivedImage[]): ArchivedImage[] {
+  const matching = images.filter(
+    ({ config }) => platformDistance(parseConfig(config, 'an image configuration'), platform) !== undefined,
+  );
+  if (matching.length === 0) throw new AppError('notFound', `contains no image for ${platformText(platform)}`);
+  return matching;
 }
 
 const dockerManifest = z.array(
