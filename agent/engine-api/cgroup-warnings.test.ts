@@ -30,6 +30,9 @@ if (inOwnMounts(import.meta.filename)) {
     const unset = { MemorySwappiness: -1, OomKillDisable: false };
     assert.equal(await warningsOf('/containers/create', { Image: 'box', HostConfig: unset }), '');
     const Labels = { 'tallship.allow-from': 'web' };
-    assert.match(await warningsOf('/containers/create', { Image: 'box', Labels }), /protect only services/);
+    assert.match(
+      await warningsOf('/containers/create', { Image: 'box', Labels }),
+      /has no effect on a container; put it on the service/,
+    );
   });
 }

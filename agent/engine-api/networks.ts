@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { extendsBridge } from '../../proto/model/attachable.ts';
+import { checkLabels, errorsOf } from '../../proto/model/labels/check.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { isGatewayName, type NetworkInfo } from '../network/index.ts';
 import { describeNetwork, driverOf, type NetworkName } from './resource-events.ts';
@@ -171,6 +172,8 @@ async function create(context: ApiContext, exchange: Exchange, cluster?: Cluster
   if (cluster !== undefined && (body.Driver === 'overlay' || body.Scope === 'swarm')) {
     return exchange.send(201, { Id: await cluster.create(body), Warning: '' });
   }
+  const [problem] = errorsOf(checkLabels('network', body.Labels ?? {}));
+  if (problem !== undefined) throw new AppError('invalid', problem);
   const subnets = subnetsOf(body);
   const network = await context.networks.createNetwork(
     defined({

@@ -1,5 +1,5 @@
 import { v1LimitWarnings } from '../../../proto/model/cgroup-limits.ts';
-import { isPolicyLabel } from '../../../proto/model/policy-labels.ts';
+import { checkLabels } from '../../../proto/model/labels/check.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Container, Limits, StopOptions } from '../../runtime/index.ts';
 import { defined, isEmpty } from '../defined.ts';
@@ -101,10 +101,7 @@ async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   const container = await context.runtime.create(withLinkedContainers(context, config));
   const lost = config.network?.mode === 'host' && !isEmpty(config.network.ports);
   const warnings = lost ? ['Published ports are discarded when using host network mode'] : [];
-  if (Object.keys(config.labels ?? {}).some(isPolicyLabel))
-    warnings.push(
-      'Network policy labels protect only services, not this container. Deploy it with tsctl stack deploy.',
-    );
+  warnings.push(...checkLabels('container', config.labels ?? {}).map(({ message }) => message));
   exchange.send(201, {
     Id: container.id,
     Warnings: [...warnings, ...limitWarnings(context, config.limits, container)],
