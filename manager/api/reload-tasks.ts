@@ -32,12 +32,18 @@ export function reloadTasks(tx: Transaction, service: Service, spec: ServiceSpec
     // A completed task with an outdated spec would run again.
     if (isFinal(task.status.state) && task.status.state !== 'COMPLETE') continue;
     const replacements = replacementsOf(tx, task, spec);
-    const signal = readLabel(spec.labels, label.reloadSignal) ?? requested ?? signalOfVersions(replacements);
+    const signal = signalOfLabel(spec) ?? requested ?? signalOfVersions(replacements);
     if (replacements.length === 0 || signal === 'none' || outdated.some(({ id }) => id === task.nodeId)) continue;
     const next = { ...task.spec, container: { ...task.spec.container, secrets, configs } };
     if (!isUpToDate({ ...task, spec: next }, { ...service, spec, specVersion })) continue;
     tx.patch('TASK', task.id, { spec: next, specVersion, reload: nextReload(task, signal) });
   }
+}
+
+/** An earlier release may have stored an invalid signal, which counts as absent. */
+function signalOfLabel({ labels }: ServiceSpec): string | undefined {
+  const signal = readLabel(labels, label.reloadSignal);
+  return signal !== undefined && problemsOfSignal(signal).length === 0 ? signal : undefined;
 }
 
 function nextReload({ reload }: Task, signal: string): NonNullable<Task['reload']> {

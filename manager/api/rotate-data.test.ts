@@ -9,7 +9,8 @@ import { decode, encode } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
 import { planChanges } from './change.ts';
-import { parseChange } from './object-change.ts';
+import { checkChangedLabels } from './labels.ts';
+import { parseChange, refuse } from './object-change.ts';
 import { find } from '../../proto/rpc/find.ts';
 import { startVersionCollector } from './version-collector.ts';
 
@@ -30,9 +31,9 @@ const names = (): string[] =>
     .toSorted();
 
 async function change(input: ChangeInput): Promise<void> {
-  await store.update((tx) =>
-    planChanges(tx, [parseChange(decode('Change', encode('Change', input)))], {} as RaftStatus),
-  );
+  const changes = [parseChange(decode('Change', encode('Change', input)))];
+  refuse(checkChangedLabels(store.view(), changes).errors);
+  await store.update((tx) => planChanges(tx, changes, {} as RaftStatus));
 }
 
 function createSecret(name: string, text: string): Promise<void> {
