@@ -1,9 +1,9 @@
-import { sleep, type Clock } from '../proto/base/index.ts';
+import { Reconciler, sleep, type Clock } from '../proto/base/index.ts';
 import type { ShutdownStep } from '../proto/gen/tallship/v1/ShutdownStep.ts';
 import { toAppError } from '../proto/rpc/index.ts';
 import { settlesWithin } from './host/index.ts';
 import type { DispatcherClient } from './session/index.ts';
-import type { Worker } from './worker/index.ts';
+import { stopMsMaxOf, type Worker } from './worker/index.ts';
 
 export interface HandOverOptions {
   /** Undefined unless the node serves domains. */
@@ -16,13 +16,15 @@ export interface HandOverOptions {
 interface HandOverPorts extends HandOverOptions {
   /** Undefined while the agent has no session. */
   readonly leader: () => Pick<DispatcherClient, 'shutDown'> | undefined;
-  readonly worker: Pick<Worker, 'tasks' | 'stopTasks'>;
+  readonly worker: Pick<Worker, 'tasks' | 'stopTasks' | 'stopExpiringTasks'>;
   readonly clock: Clock;
 }
 
 const stepMsMax = 60_000;
 /** Longer than an election. A node that has had no leader for this long continues alone. */
 const leaderMsMax = 10_000;
+/** A transfer of the leadership takes less than this. */
+const reconnectMsMax = 3000;
 const pollMs = 200;
 
 /** Takes the node out of service for a shutdown of its host. Every step has a deadline. See manager/shutdowns/README.md. */
@@ -38,6 +40,20 @@ export class HandOver {
   }
 
   async run(): Promise<void> {
+    const { clock } = this.#ports;
+    const onError = (error: unknown): void => this.#report(toAppError(error).message);
+    const watch = new Reconciler({ reconcile: () => this.#watchLeader(), periodMs: pollMs, onError, clock });
+    watch.markDirty();
+    await this.#takeSteps().finally(() => watch.stop());
+  }
+
+  #watchLeader(): undefined {
+    const { leader, worker, clock } = this.#ports;
+    if (leader() !== undefined) this.#hadLeaderAtMs = clock.now();
+    else if (clock.now() - this.#hadLeaderAtMs > reconnectMsMax) worker.stopExpiringTasks();
+  }
+
+  async #takeSteps(): Promise<void> {
     const { proxy, balancerDelayMs, worker, clock } = this.#ports;
     const withdrawn =
       proxy && this.#attempt('failing the health check', proxy.failHealthCheck()).then(() => clock.now());
@@ -49,10 +65,8 @@ export class HandOver {
       await this.#attempt('finishing open requests', proxy.close());
     }
     await this.#step('SHUTDOWN_STOP_TASKS');
-    // Only tasks that the leader could not stop are left. At worst they stop one after another, and each hook takes a grace period too.
-    const graceMs = worker
-      .tasks()
-      .reduce((sum, { spec: { container } }) => sum + (container.stopGraceMs ?? 0) * (1 + container.preStop.length), 0);
+    // Only tasks that the leader could not stop are left. At worst they stop one after another.
+    const graceMs = worker.tasks().reduce((sum, task) => sum + stopMsMaxOf(task), 0);
     await this.#attempt('stopping the remaining tasks', worker.stopTasks(), stepMsMax + graceMs);
     await this.#step('SHUTDOWN_COPY_VOLUMES');
     this.#report('the node is out of service');
@@ -74,7 +88,6 @@ export class HandOver {
       this.#report(isAlone ? 'continuing without a leader' : 'waiting for a leader');
       return isAlone;
     }
-    this.#hadLeaderAtMs = clock.now();
     try {
       const { waitingFor, isLastNode } = await leader.shutDown({ step }, { timeoutMs: leaderMsMax });
       this.#isLastNode = isLastNode;

@@ -34,6 +34,10 @@ export class Fence {
     return deadlineMs > 0 && deadlineMs <= uptimeMs();
   }
 
+  get remainingMs(): number {
+    return readDeadline(this.leaseFile) - uptimeMs();
+  }
+
   /** Starts renewing the lease, and resolves at the first grant. */
   hold(onRefusal: (reason: string) => void): Promise<void> {
     const granted = Promise.withResolvers<void>();

@@ -28,6 +28,11 @@ export async function execHooks(
   }
 }
 
+/** The longest that a task's `pre_stop` hooks and its stop can take together. */
+export function stopMsMaxOf({ spec: { container } }: Task): number {
+  return (container.stopGraceMs || defaultStopGraceMs) * (1 + container.preStop.length);
+}
+
 interface InitPorts {
   readonly runtime: HookRuntime;
   readonly prepare: (task: Task) => Promise<ContainerConfig>;

@@ -6,3 +6,4 @@ export { NodeStorage, type NodeStorageOptions } from './storage/node-storage.ts'
 export { MoveSteps, type MoveStepsOptions } from './move/steps.ts';
 export { ReplicaSteps, type ReplicaStepsOptions } from './replica/steps.ts';
 export { followLeftovers, showLeftovers } from './replica/leftovers.ts';
+export { stopMsMaxOf } from './hooks.ts';

@@ -13,6 +13,7 @@ import type { ContainerConfig, Runtime, WriterVolumes } from '../runtime/index.t
 import { containerConfigOf, containerNameOf, type TaskContext } from './container-config.ts';
 import { LogShipper, type LogShipperPorts } from './log-shipper.ts';
 import { Fence, type FenceOptions } from './fence.ts';
+import { stopMsMaxOf } from './hooks.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import type { NetworkSync } from './network-sync.ts';
 import { OneOffClients } from './one-off-clients.ts';
@@ -112,6 +113,12 @@ export class Worker {
       await Promise.all(next.map(async ({ id }) => this.#runners.get(id)?.stop()));
       left = left.filter((task) => !next.includes(task));
     }
+  }
+
+  /** Stops the fenced tasks whose lease leaves them just enough time to stop cleanly. */
+  stopExpiringTasks(): void {
+    for (const task of this.tasks().filter(needsLease))
+      if (new Fence(task.id, this.#options).remainingMs <= stopMsMaxOf(task)) void this.#runners.get(task.id)?.stop();
   }
 
   /** Removes all tasks after the node has left the cluster. */

@@ -1,6 +1,7 @@
 import { pastTime } from '../../proto/base/index.ts';
 import { isGlobal, isJob, isWanted, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { hasFailed, isFailingCheck } from '../../proto/model/task-status.ts';
+import { mayOverlap } from '../../proto/model/shutdown.ts';
 import { Plan } from './action.ts';
 import { isCanary, planCanary, promoteCanaries, startIn, withdrawCanaries, type CanaryContext } from './canary.ts';
 import { dirtyCheck, type IsDirty } from './dirty.ts';
@@ -177,7 +178,9 @@ function removeSlot(slot: Slot, desiredState: 'SHUTDOWN' | 'REMOVE', plan: Plan)
 function reconcileSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
   const { plan, rollout, isDirty } = context;
   // An outdated task keeps the order of its update, because two versions may not be able to run side by side.
-  if (!rollout.startFirst && slot.runners.some((task) => isEvacuated(task, context.findNode) && !isDirty(task)))
+  const overlaps = (task: Task): boolean =>
+    isEvacuated(task, context.findNode) && !isDirty(task) && mayOverlap(task, context.service);
+  if (!rollout.startFirst && slot.runners.some(overlaps))
     return reconcileSlot(slot, mayUpdate, { ...context, rollout: { ...rollout, startFirst: true } });
   const mayStay = slot.runners.find((task) => !isDirty(task) && !isDrained(task, context.findNode));
   const current = mayStay ?? currentTask(slot, isDirty);

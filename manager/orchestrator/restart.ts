@@ -57,7 +57,8 @@ export function restartTime(slot: Slot, policy: RestartPolicy, crashes: number):
  */
 export function attemptsUntil(task: Task, { maxAttempts, windowMs }: RestartPolicy): number[] {
   if (maxAttempts === 0) return [];
-  const own = isFinal(task.status.state) && isWanted(task) ? [task.status.atMs] : [];
+  const own =
+    isFinal(task.status.state) && isWanted(task) && task.status.state !== 'SHUTDOWN' ? [task.status.atMs] : [];
   const sinceMs = windowMs === 0 ? 0 : task.status.atMs - windowMs;
   return [...task.attemptsAtMs, ...own].filter((atMs) => atMs >= sinceMs).slice(-attemptsMax);
 }

@@ -41,7 +41,7 @@ export function isDrained(task: Task, findNode: FindNode): boolean {
   return task.nodeId !== '' && (findNode(task.nodeId)?.spec.availability === 'DRAIN' || isEvacuated(task, findNode));
 }
 
-/** The task's host is shutting down, and the task serves until its replacement is healthy. */
+/** The task's host is shutting down, and the task is marked to move before that. */
 export function isEvacuated(task: Task, findNode: FindNode): boolean {
   return task.leaving && isShuttingDown(findNode(task.nodeId));
 }

@@ -6,7 +6,7 @@ import { acceptsTasks, isShuttingDown, mayOverlap, nextToStop } from '../../prot
 import { hasFailed, isServing } from '../../proto/model/task-status.ts';
 import { tryPlacement } from '../scheduler/index.ts';
 import { dependenciesOf, type Transaction, type View } from '../store/index.ts';
-import { finishCopies, handOverVolumes, reasonsToStay, unfinishedTasks } from '../volumes/index.ts';
+import { finishCopies, handOverVolumes, isStandbyOf, reasonsToStay, unfinishedTasks } from '../volumes/index.ts';
 
 export const steps: Readonly<Record<ShutdownStep, (tx: Transaction, node: Node) => string[]>> = {
   SHUTDOWN_REPLACE_TASKS: replaceTasks,
@@ -60,10 +60,10 @@ function copyVolumes(tx: Transaction, node: Node): string[] {
       status: { ...status, shutdown: { ...status.shutdown, stoppedAtMs: Math.floor(tx.nowMs) } },
     });
   const own = finishCopies(tx, node);
-  if (own.length > 0 || !endsQuorum(node, view)) return own;
-  // The other hosts need a leader to renew the leases of their stopping tasks, and to copy their volumes.
+  if (own.length > 0) return own;
+  // The other hosts need a leader to renew the leases of their stopping tasks, and their standby nodes for the last copies.
   return hostsShuttingDown(view)
-    .filter(({ id }) => id !== node.id)
+    .filter((other) => other.id !== node.id && (endsQuorum(node, view) || isStandbyOf(node, other, view)))
     .filter((other) => runningOn(other, view).length > 0 || finishCopies(tx, other).length > 0)
     .map(({ description }) => `the shutdown of ${description.hostname}`);
 }

@@ -8,7 +8,7 @@ export { reasonsToStay } from './placement.ts';
 export { followProjectData, keepProjectData } from './project-data.ts';
 export { changeWarnings, DataPreview } from './preview.ts';
 export { anonymousHolders, retainedVolumes } from './retention.ts';
-export { finishCopies, handOverVolumes } from './shutdown.ts';
+export { finishCopies, handOverVolumes, isStandbyOf } from './shutdown.ts';
 export { unfinishedTasks } from './tasks.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './upcoming.ts';

@@ -1,4 +1,4 @@
-/** What a host that shuts down does with its replicated volumes. Both functions return what the host still has to wait for. */
+/** What a host that shuts down does with its replicated volumes. Each step returns what the host still has to wait for. */
 import { newId } from '../../proto/base/id.ts';
 import type { Node, VolumeMove } from '../../proto/model/index.ts';
 import { acceptsTasks } from '../../proto/model/shutdown.ts';
@@ -8,7 +8,7 @@ import { beginMove } from './move/begin.ts';
 import { isActive, isReady } from './move/state.ts';
 import { failMove } from './move/transitions.ts';
 import { chooseTarget, explainPartial } from './replication/failover.ts';
-import { explainBusy, groupOf, isMeantToRun, stoppedAtMsOf, type Group } from './replication/group.ts';
+import { explainBusy, groupOf, isMeantToRun, standbyNodesOf, stoppedAtMsOf, type Group } from './replication/group.ts';
 import { standbysOf } from './replication/standbys.ts';
 import { hostnameOf } from './replication/state.ts';
 
@@ -47,6 +47,10 @@ export function finishCopies(tx: Transaction, node: Node): string[] {
       .map(({ nodeId }) => `the last copy of volume ${group.sources.join(', ')} on ${hostnameOf(view, nodeId)}`),
   );
   return [...moves.map(describeMove), ...copies];
+}
+
+export function isStandbyOf({ id }: Node, owner: Node, view: View): boolean {
+  return groupsOn(owner, view).some((group) => standbyNodesOf(group).includes(id));
 }
 
 /** The node's healthy groups that no other operation is working on. */

@@ -97,8 +97,9 @@ export class Proxy {
       this.#phase = 'closed';
       const running = await this.#runningWorker();
       if (running === undefined) return;
-      // Only a worker that is being replaced tells its HTTP/2 clients to reconnect.
-      await this.#startWorker(running.pid);
+      // Only a worker that is being replaced tells its HTTP/2 clients to reconnect. After an error, the files may not load.
+      if (this.#status.error === '')
+        await this.#startWorker(running.pid).catch((err: unknown) => this.#options.log.warn({ err }, 'cannot reload'));
       this.#master?.stopListening();
       await sleep(this.#options.clock, closing.handshakeMs);
       this.#targets = new Set();

@@ -148,3 +148,23 @@ for (const hasLeader of [true, false]) {
     );
   });
 }
+
+test('a standby on a worker stays up for the last copy of an owner that shuts down with it', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: rarely, managers: 0 });
+  const before = cluster.record().standbys[0]?.snapshot?.id;
+  cluster.write(1, 'b');
+  await shutDown(cluster, [2, 1]);
+  assert.notEqual(cluster.record().standbys[0]?.snapshot?.id, before);
+});
+
+test('without a quorum, a fenced task is stopped before its lease runs out', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  await cluster.sim.abdicate();
+  await cluster.wait(21);
+  let [ticks, lastRunning] = [0, 0];
+  await shutDown(cluster, [1], () => {
+    ticks += 1;
+    if (cluster.nodesOf('db').length > 0) lastRunning = ticks;
+  });
+  assert.ok(lastRunning > 0 && lastRunning * tickSeconds < 5, String(lastRunning));
+});
