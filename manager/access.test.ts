@@ -104,6 +104,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Dispatcher.ReplicateContent': ['manager'],
   'Dispatcher.RenewLease': nodes,
   'Dispatcher.FindAttachableNetwork': nodes,
+  'Dispatcher.ShutDown': nodes,
   'Dispatcher.Leave': nodes,
 };
 

@@ -22,7 +22,8 @@ const socketsOrThreadsImport = /^node:(net|https?|http2|tls|dgram|worker_threads
 const schemaImport = /^(protobufjs|proto\/rpc\/schema\.ts)$/;
 const serverCall = /\b(serve|listen)\w*\(/;
 /** Any use of these objects, except reading an environment variable. */
-const processWideState = /\b(process\b(?!\.env\[''\](?! \W{0,2}(?<![=!])= ))|delete process|mock\b|globalThis\b|prototype\b)/;
+const processWideState =
+  /\b(process\b(?!\.env\[''\](?! \W{0,2}(?<![=!])= ))|delete process|mock\b|globalThis\b|prototype\b)/;
 const topLevelAwait = /^(?!\s)(?:(?!async).)*\bawait\b/m;
 /** A helper is evaluated once per process, so files would share its variables, and only the first file would get its hooks. */
 const helperState = /^(export let|let|before|after)/m;
