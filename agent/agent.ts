@@ -6,6 +6,7 @@ import { Notifier, type Clock, type Log } from '../proto/base/index.ts';
 import { connect } from '../proto/rpc/index.ts';
 import { Attachments } from './worker/attachments/index.ts';
 import { openBuilder, type Builder } from './build/index.ts';
+import { watchCapabilities } from './capabilities.ts';
 import { ClusterNode, type ClusterNodeOptions } from './cluster-node.ts';
 import type { AgentConfig } from './config.ts';
 import { Content } from './content/index.ts';
@@ -150,7 +151,7 @@ async function openMembership(
 ): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'node' | 'stop'>> {
   const directory = join(options.stateDirectory, 'agent');
   let node: ClusterNode | undefined;
-  const capabilities = await probeCapabilities();
+  const capabilities = await watchCapabilities(probeCapabilities, options.clock);
   const hostFacts = watchHostFacts(options.clock);
   const addresses = new Notifier();
   options.network.onUplinksChange(() => addresses.notify());
@@ -166,8 +167,16 @@ async function openMembership(
       // The same node at another address: its containers keep running.
       await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
       if (member === undefined) return showLeftovers(options);
-      const inputs = [hostFacts, addresses, membership.renewals];
-      node = new ClusterNode(member, { ...options, membership, keyring, capabilities, inputs });
+      const inputs = [hostFacts, capabilities, addresses, membership.renewals];
+      node = new ClusterNode(member, {
+        ...options,
+        membership,
+        keyring,
+        inputs,
+        get capabilities() {
+          return capabilities.current();
+        },
+      });
       await node.start();
     },
     onCopyLeaves() {
@@ -194,7 +203,7 @@ async function openMembership(
     node: () => node,
     async stop() {
       encryption.stop();
-      await hostFacts.stop();
+      await Promise.all([hostFacts.stop(), capabilities.stop()]);
       await node?.stop();
       await membership.close();
     },
