@@ -14,6 +14,7 @@ import { clusterRoutes } from './routes/index.ts';
 import { scheduleSnapshots } from './scheduled-snapshots.ts';
 import { stopContainers } from './shutdown.ts';
 import { repairSocketMounts, socketPaths } from './socket-mounts.ts';
+import { waitForStateDisks, watchStateDisks } from './state-disks.ts';
 import { claimStateDirectory } from './state-format.ts';
 
 /** `tsagent [--config FILE]`: runs this host's containers. SIGTERM ends the agent, not the containers. */
@@ -67,6 +68,7 @@ if (values['hand-over'] === true) {
   process.exit(0);
 }
 
+if (values['stop-containers'] !== true) await waitForStateDisks(config, clock, log).catch(fail);
 await claimStateDirectory(config.stateDirectory).catch(fail);
 
 if (values['stop-containers'] === true) {
@@ -86,7 +88,9 @@ for (const [name, value] of Object.entries(config.proxies)) {
   process.env[`${name}_proxy`] = value;
 }
 const { agent: socketPath, tasks: taskSocketPath } = socketPaths(config);
+const checkStateDisks = watchStateDisks(config.stateDirectory, clock, fail);
 const agent = await openAgent(config, socketPath, clock, log).catch(fail);
+checkStateDisks();
 const cluster = { member: () => agent.membership.member, managerSocket: agent.membership.managerSocket, clock };
 const api = await openEngineApi({
   ...agent,
@@ -112,6 +116,7 @@ setInterval(returnFreeMemory, returnMemoryPeriodMs).unref();
 for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   process.once(signal, () => {
     const stop = async (): Promise<void> => {
+      checkStateDisks();
       await api.close();
       await agent.stop();
     };

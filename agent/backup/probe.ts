@@ -2,10 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { BackupReply, BackupStep } from '../../proto/model/backup-steps.ts';
-import { isWithin } from '../../proto/model/content.ts';
-import { normalizeSource } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { readTextIfReadable } from '../host/index.ts';
 import type { StorageDriver } from '../volume/index.ts';
 
 const markPrefix = '.tallship-probe-';
@@ -20,7 +17,9 @@ export async function probeDirectory(
   if (mode === 'remove') await rm(mark, { force: true });
   if (mode === 'remove' || !['empty', 'filled'].includes(driver.contentOf(path))) return { directory: 'missing' };
   if (mode === 'write') {
-    requireMounted(driver.resolve(path), readTextIfReadable('/etc/fstab') ?? '', driver);
+    // What is written below a bare mount point fills the root disk, and disappears behind the mount.
+    const unmounted = driver.requestMountFor?.(path);
+    if (unmounted !== undefined) throw new AppError('failedPrecondition', unmounted);
     const others = driver.list(path).filter((name) => name !== 'lost+found' && !name.startsWith(markPrefix));
     if (others.length > 0 && !others.includes('config'))
       throw new AppError('failedPrecondition', `${path} holds other files; use an empty directory`);
@@ -28,14 +27,4 @@ export async function probeDirectory(
   }
   const isOnStateDisk = statSync(path).dev === statSync(stateDirectory).dev;
   return { directory: existsSync(mark) ? 'marked' : 'separate', isOnStateDisk };
-}
-
-/** What is written below a bare mount point fills the root disk, and disappears behind the mount. */
-export function requireMounted(path: string, fstab: string, driver: Pick<StorageDriver, 'mounts'>): void {
-  const mounted = new Set(driver.mounts().map(({ mountPoint }) => mountPoint));
-  const unmounted = [...fstab.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S+)/gm)]
-    .map(([, mountPoint = '']) => normalizeSource(mountPoint.replaceAll('\\040', ' ')))
-    .find((mountPoint) => isWithin(path, mountPoint) && !mounted.has(mountPoint));
-  if (unmounted !== undefined)
-    throw new AppError('failedPrecondition', `${unmounted} is in /etc/fstab, but is not mounted; mount it first`);
 }

@@ -17,7 +17,6 @@ import { killGroup, run, runOrThrow, spawnProcess, type Child } from '../host/in
 import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { serveDirectory } from './directory-server.ts';
 import { forget, verify } from './maintenance.ts';
-import { requireMounted } from './probe.ts';
 import { listRuns, listSnapshots, saveManifest, saveStream, saveTree } from './repository.ts';
 import { withRestic, type Restic, type ResticOptions } from './restic.ts';
 import { extract, readState } from './restore/read.ts';
@@ -266,15 +265,5 @@ if (inOwnMounts(import.meta.filename))
         open(target, (restic) => restic.run(['version'], call)),
         /install the package restic/,
       );
-    });
-
-    it('is not created below a mount point that is not mounted', () => {
-      const fstab = '# /dev/sdc /srv ext4\nUUID=1 / ext4 defaults\nLABEL=usb /mnt/my\\040usb/ ext4 nofail\n';
-      const mounted = (...points: string[]) => ({
-        mounts: () => points.map((mountPoint) => ({ mountPoint, type: 'ext4' })),
-      });
-      assert.throws(() => requireMounted('/mnt/my usb/backups', fstab, mounted('/')), /is not mounted/);
-      requireMounted('/mnt/my usb/backups', fstab, mounted('/', '/mnt/my usb'));
-      requireMounted('/srv', fstab, mounted('/'));
     });
   });

@@ -106,6 +106,6 @@ function parseLine(line: string): MountEntry {
 }
 
 /** The kernel writes space, tab, newline and backslash as `\040` and so on; other bytes are the path's own. */
-function unescapeOctal(text: string): string {
+export function unescapeOctal(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8)));
 }

@@ -13,6 +13,8 @@ export interface InternalState {
   readonly pidTicks: string;
   /** Set from a host shutdown until the next agent handles the exit: conmon's exit file does not survive a reboot. */
   readonly shutdownExit?: Pick<Container, 'exitCode' | 'finishedAt'> | undefined;
+  /** The host's mount points that held its data at the last start. Its restart policy waits for them. */
+  readonly mountPoints?: readonly string[];
   readonly anonymousVolumes: readonly string[];
   /** The last addresses on each network, which the next run asks for. */
   readonly addresses?: SandboxRequest['previous'];
@@ -30,6 +32,8 @@ export class ContainerEntry {
   /** Set while a restart is scheduled. */
   cancelRestart: (() => void) | undefined;
   readonly restartBackoff = new Backoff(restartBackoff);
+  /** Until then, its restart policy repeats a start that fails for any reason. */
+  retriesUntilMs = 0;
   /** Set during a manual restart, which suspends `autoRemove`. */
   isRestarting = false;
   /** Set while a run is being set up, during which the container already counts as a writer of its mounts. */

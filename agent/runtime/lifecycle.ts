@@ -6,6 +6,7 @@ import { handleExit } from './handle-exit.ts';
 import { thaw } from './freeze.ts';
 import type { Execs } from './execs.ts';
 import { monitorHealth } from './health.ts';
+import { explainMissingDisk, mountPointsOf } from './host-disks.ts';
 import { monitorEnd } from './liveness.ts';
 import { probePlan, startingHealth } from './health-plan.ts';
 import { saveState, saveDesiredState } from './records.ts';
@@ -15,7 +16,9 @@ import { sendSignal, stopSignalOf, stopContainer } from './stop.ts';
 import type { StopOptions } from './stop.ts';
 import type { ContainerEntry } from './container-entry.ts';
 
-const networkRetryMs = 1000;
+const retryMs = 1000;
+/** After a boot, a host address, a device, DNS or an NFS server that a container needs may be this late. */
+const bootRetriesMs = 600_000;
 
 /** Runs a change under the container's lock. Throws `notFound` if the container was removed meanwhile. */
 export function withContainerLock<T>(context: Context, entry: ContainerEntry, change: () => Promise<T>): Promise<T> {
@@ -49,8 +52,10 @@ export class Lifecycle {
       }
       if (entry.alive) return;
       entry.restartBackoff.reset();
-      entry.change({ restartCount: 0 });
+      entry.change({ restartCount: 0 }, { mountPoints: [] });
       try {
+        const missingDisk = explainMissingDisk(this.#context, entry);
+        if (missingDisk !== undefined) throw new AppError('failedPrecondition', missingDisk);
         await this.#startNow(entry);
       } catch (error) {
         if (entry.container.config.autoRemove === true) await this.#removeNow(entry, true);
@@ -62,7 +67,9 @@ export class Lifecycle {
   async #startNow(entry: ContainerEntry): Promise<void> {
     entry.cancelRestart?.();
     if (probePlan(entry.container.config.healthcheck) !== undefined) entry.change({ health: startingHealth });
+    if (!entry.container.config.taskId) entry.change({}, { mountPoints: mountPointsOf(this.#context, entry) });
     await startContainer(this.#context, entry);
+    entry.retriesUntilMs = 0;
     this.watch(entry);
   }
 
@@ -134,23 +141,34 @@ export class Lifecycle {
 
   async #restartNow(entry: ContainerEntry): Promise<void> {
     if (entry.container.status !== 'restarting') return;
+    const { clock, log } = this.#context;
+    const missingDisk = explainMissingDisk(this.#context, entry);
+    if (missingDisk !== undefined) {
+      if (missingDisk !== entry.container.error) log.warn({ id: entry.id }, `a container is waiting: ${missingDisk}`);
+      entry.change({ error: missingDisk });
+      if (!this.#isClosed) this.#restartLater(entry, retryMs);
+      return;
+    }
     entry.change({ restartCount: entry.container.restartCount + 1 });
     try {
       await this.#startNow(entry);
     } catch (error) {
-      // Docker gives up on a container that cannot be started at all: its image or configuration must change first.
-      this.#context.log.warn({ id: entry.id, error }, 'failed to restart a container');
+      log.warn({ id: entry.id, error }, 'failed to restart a container');
       // The leader, which allocates overlay addresses, may still be starting, and another container may give an address up.
       const { reason } = toAppError(error);
-      if (reason !== 'noLeader' && reason !== 'addressUnavailable') return;
+      const isTemporary = reason === 'noLeader' || reason === 'addressUnavailable';
+      // Docker gives up on a container that cannot be started at all: its image or configuration must change first.
+      if (!isTemporary && clock.now() >= entry.retriesUntilMs) return;
       entry.change({ status: 'restarting', restartCount: entry.container.restartCount - 1 });
       await saveState(this.#context, entry);
-      if (!this.#isClosed) this.#restartLater(entry, networkRetryMs);
+      if (!this.#isClosed) this.#restartLater(entry, isTemporary ? retryMs : entry.restartBackoff.next());
     }
   }
 
   /** Restarts a container that the agent found stopped, as its policy requires. */
   restartByPolicy(entry: ContainerEntry): void {
+    entry.cancelRestart?.();
+    entry.retriesUntilMs = this.#context.clock.now() + bootRetriesMs;
     entry.change({ status: 'restarting' });
     this.#restartLater(entry, 0);
   }

@@ -1,7 +1,15 @@
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { exchangePaths, mountInfo, run, runOrThrow, runStreaming, type ByteStreams } from '../host/index.ts';
+import {
+  exchangePaths,
+  mountInfo,
+  requestMountFor,
+  run,
+  runOrThrow,
+  runStreaming,
+  type ByteStreams,
+} from '../host/index.ts';
 import { isMounted } from './device.ts';
 import type { Measurement, StorageDriver } from './driver.ts';
 import * as rsync from './rsync.ts';
@@ -18,6 +26,7 @@ export const directoryDriver: StorageDriver = {
   readStart,
   resolve,
   mounts: mountInfo,
+  requestMountFor,
   async sizeBytes(path) {
     // The exit code is ignored, because files may vanish meanwhile.
     const { stdout } = await run('du', ['-s', '--apparent-size', '--block-size=1', path]);

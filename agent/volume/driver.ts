@@ -32,6 +32,8 @@ export interface StorageDriver {
   /** Follows symbolic links in the part of the path that exists. */
   resolve(path: string): string;
   mounts(): readonly Pick<MountEntry, 'mountPoint' | 'type'>[];
+  /** Why the path's file system is missing, if the host declares one that is not mounted. */
+  requestMountFor?(path: string): string | undefined;
   sizeBytes(path: string): Promise<number>;
   measure(path: string, streams: ByteStreams): Promise<Measurement>;
   /** Of the file system that has the path, or would have it; undefined if that is unknown. */

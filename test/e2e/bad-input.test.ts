@@ -9,7 +9,6 @@ import {
   closeCluster,
   converged,
   eventually,
-  killAgent,
   listNodes,
   listServices,
   listTasks,
@@ -98,11 +97,17 @@ async function spoilNewestLayer(folder: string): Promise<void> {
 
 test('an image that does not fit on the disk is refused, and can be had once there is room', async () => {
   const images = '/var/lib/tallship/images';
-  await onHost(cluster, 'h5', ['mount', '-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', images]);
-  await killAgent(cluster, 'h5');
+  /** The agent restarts by itself when a disk comes or goes. */
+  const changeDisk = async (command: string[]): Promise<void> => {
+    const pid = (): Promise<string> => onHost(cluster, 'h5', ['cat', '/run/lab/agent.pid']);
+    const previous = await pid();
+    await onHost(cluster, 'h5', command);
+    await eventually('the agent restarts', async () => (await pid()) !== previous);
+    await eventually('it answers', async () => (await tryTsctl(cluster, ['images'], { on: 'h5' })).code === 0);
+  };
+  await changeDisk(['mount', '-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', images]);
   const refused = await tryTsctl(cluster, ['pull', cluster.image], { on: 'h5' });
-  await onHost(cluster, 'h5', ['umount', '--lazy', images]);
-  await killAgent(cluster, 'h5');
+  await changeDisk(['umount', '--lazy', images]);
   assert.match(refused.stderr, /test\/box.*no space left on device/);
   await tsctl(cluster, ['pull', cluster.image], { on: 'h5' });
 });

@@ -5,6 +5,7 @@ export const realTimeFiles: Readonly<Record<string, string>> = {
   'agent/main.ts': "creates the agent's clock",
   'agent/image/work/thread.ts': 'is the entry point of a worker thread, to which no clock can be passed',
   'agent/host/run.ts': 'limits the run time of child processes',
+  'agent/host/late-mounts.ts': "limits the rate of requests to the host's systemd",
   'agent/host/run-streaming.ts': "lets a child process's small writes collect in its pipe",
   'agent/host/spawn.ts': 'polls for child processes whose SIGCHLD was lost',
   'agent/host/burst.ts': 'paces real packets and measures their round trip',

@@ -4,7 +4,7 @@ import type { Space } from '../../../proto/base/free-space.ts';
 import { Notifier, Reconciler, SerialQueue, type Clock, type Log } from '../../../proto/base/index.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { isBtrfs, mountInfo, readTextIfReadable, run, runOrThrow } from '../../host/index.ts';
+import { isBtrfs, mountInfo, readTextIfReadable, requestMountFor, run, runOrThrow } from '../../host/index.ts';
 import {
   checkPeriodMs,
   checkPeriodMsOf,
@@ -74,7 +74,7 @@ export class PoolSpace {
   }
 
   async open(): Promise<void> {
-    if (!this.hasFile && !this.isMounted && !this.#options.isNeeded()) return;
+    if (!this.hasFile && !this.isMounted && !this.#isAwaited()) return;
     // The reconciler logs a failure, and tries again.
     await this.#checks.run().catch(() => undefined);
   }
@@ -91,6 +91,8 @@ export class PoolSpace {
     const { directory, isConfigured } = this.#options;
     if ((await run('btrfs', ['--version']).catch(() => undefined))?.code !== 0)
       return 'cannot run btrfs; install btrfs-progs on this node';
+    const unmounted = requestMountFor(directory);
+    if (unmounted !== undefined) return unmounted;
     if (isConfigured && !(existsSync(directory) && isBtrfs(directory)))
       return `the volumePool ${directory} is not a directory on a mounted btrfs file system`;
     if (hasBtrfs()) return undefined;
@@ -148,10 +150,10 @@ export class PoolSpace {
 
   /** Returns the delay before the next check. */
   async #check(): Promise<number | undefined> {
-    const { clock, isNeeded } = this.#options;
+    const { clock } = this.#options;
     if (this.isMounted ? !this.#isSetUp : this.hasFile) await this.#mount();
     this.#isSetUp = this.isMounted;
-    if (!this.isMounted) return isNeeded() ? checkPeriodMs.max : undefined;
+    if (!this.isMounted) return this.#isAwaited() ? checkPeriodMs.max : undefined;
     if (clock.now() - this.#usedAtMs > emptyMsMax) {
       this.#usedAtMs = clock.now();
       const isEmpty = [this.volumeRoot, this.snapshotRoot].every((root) => readdirSync(root).length === 0);
@@ -160,6 +162,11 @@ export class PoolSpace {
     }
     await this.#grow(0).finally(() => this.#noteFull());
     return this.hasFile ? checkPeriodMsOf(capacityOf(this.volumeRoot), this.#host()) : checkPeriodMs.max;
+  }
+
+  #isAwaited(): boolean {
+    const { directory, isConfigured, isNeeded } = this.#options;
+    return (isConfigured && requestMountFor(directory) !== undefined) || isNeeded();
   }
 
   #noteFull(): void {

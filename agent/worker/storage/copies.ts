@@ -1,9 +1,10 @@
 import type { Clock } from '../../../proto/base/index.ts';
 import type { CopyMark } from '../../../proto/gen/tallship/v1/CopyMark.ts';
 import type { StorageState as SourceState } from '../../../proto/gen/tallship/v1/StorageState.ts';
+import { boundDirectoryOf } from '../../../proto/model/bound-directory.ts';
 import { isBindSource } from '../../../proto/model/index.ts';
 import { databaseIn, type VolumeStore } from '../../volume/index.ts';
-import { boundDirectoryOf, type StorageInspector } from './inspect.ts';
+import type { StorageInspector } from './inspect.ts';
 import type { CopyRecord, StorageState } from './state.ts';
 
 export interface CopiesOptions {

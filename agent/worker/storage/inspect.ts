@@ -1,12 +1,8 @@
 import type { StorageState } from '../../../proto/gen/tallship/v1/StorageState.ts';
-import { ancestorsOf, isDisposable, isNetworkFileSystem, normalizeSource } from '../../../proto/model/index.ts';
+import { boundDirectoryOf } from '../../../proto/model/bound-directory.ts';
+import { ancestorsOf, isDisposable, isNetworkFileSystem } from '../../../proto/model/index.ts';
 import type { StorageDriver, Volume } from '../../volume/index.ts';
 import type { TrackedPath } from './state.ts';
-
-/** The host directory of a volume with the `bind` option. */
-export function boundDirectoryOf({ options: { device = '', o = '' } }: Volume): string | undefined {
-  return device.startsWith('/') && /(?:^|,)r?bind(?:,|$)/.test(o) ? normalizeSource(device) : undefined;
-}
 
 /** Classifies host paths and volumes. It avoids touching network file systems, where a system call can hang. */
 export class StorageInspector {
@@ -54,6 +50,7 @@ export class StorageInspector {
   pathState(path: string, tracked: TrackedPath | undefined): StorageState {
     const mountPoint = this.mountPointOf(path);
     if (this.#isNetwork(path, mountPoint)) return 'STORAGE_SHARED';
+    if (this.#driver.requestMountFor?.(path) !== undefined) return 'STORAGE_UNMOUNTED';
     const content = this.#driver.contentOf(path);
     if (content === 'file') return tracked?.isProjectData === true ? 'STORAGE_USED' : 'STORAGE_SHARED';
     if (tracked === undefined) {
@@ -78,6 +75,8 @@ export class StorageInspector {
     const { path, options } = volume;
     const unpinned = this.unpinnedState(volume);
     if (unpinned !== undefined) return unpinned;
+    const bound = boundDirectoryOf(volume);
+    if (bound !== undefined && this.#driver.requestMountFor?.(bound) !== undefined) return 'STORAGE_UNMOUNTED';
     if (!this.#driver.exists(path)) return 'STORAGE_ABSENT';
     // A volume with options shows its content only while it is mounted.
     const hasData = Object.keys(options).length > 0 || isUsed() || this.#driver.contentOf(path) === 'filled';
