@@ -25,7 +25,7 @@ import { startRejoinCleanup } from './rejoin-cleanup.ts';
 import { startScheduler, tryPlacement } from './scheduler/index.ts';
 import { Shutdowns } from './shutdowns/index.ts';
 import type { Store } from './store/index.ts';
-import { standbyNeeds, startMover, startReplicator, trackVolumes } from './volumes/index.ts';
+import { markRolledBack, standbyNeeds, startMover, startReplicator, trackVolumes } from './volumes/index.ts';
 import { startSettingsFollower } from './volumes/settings/index.ts';
 
 export interface LeadingOptions {
@@ -80,6 +80,7 @@ export function startLeading({
     followsOutage,
     shutdowns,
     standbyNeeds,
+    markRolledBack,
   });
   const floating = new FloatingLeases({ ...common('floating'), confirmTerm });
   const allocator: Allocator = startAllocator({

@@ -2,9 +2,11 @@ import { flushCompileCache } from 'node:module';
 import { parseArgs } from 'node:util';
 import { createLog } from '../proto/base/index.ts';
 import { setProcessName } from '../proto/base/process-name.ts';
+import { logLostExitCode } from '../proto/model/manager-exit.ts';
 import { readConfig } from './config.ts';
 import { startManager } from './manager.ts';
 import { dropPrivileges, withRealPaths } from './privileges.ts';
+import { LogLostError } from './state.ts';
 
 /** `tsmanager --config FILE`: started by the agent of a manager node. Prints `ready` once the API answers. */
 
@@ -14,7 +16,7 @@ const log = createLog({ component: 'manager' });
 function fail(error: unknown): never {
   if (error instanceof Error) Reflect.set(error, 'message', withRealPaths(error.message));
   log.fatal({ err: error }, 'tsmanager is exiting after a fatal error');
-  process.exit(1);
+  process.exit(error instanceof LogLostError ? logLostExitCode : 1);
 }
 
 process.on('uncaughtException', fail);

@@ -92,7 +92,11 @@ export function createServices({
     Backups: backupsService({ store, raft, leader, backups }),
     VolumeReplication: volumeReplication(store, leader),
     Restores: restoresService({ store, raft, leader, restores }),
-    Dispatcher: dispatcherService({ dispatcher, leader: () => raft.status().leader?.address }),
+    Dispatcher: dispatcherService({
+      dispatcher,
+      view: () => store.view(),
+      leader: () => raft.status().leader?.address,
+    }),
     CertificateAuthority: createAuthority({
       store,
       now: Date.now,

@@ -17,6 +17,8 @@ export interface StateOptions {
   readonly onFailure: (error: Error) => void;
 }
 
+export class LogLostError extends Error {}
+
 export interface State {
   readonly store: Store;
   readonly raft: RaftNode;
@@ -66,6 +68,10 @@ export async function openState(options: StateOptions): Promise<State> {
     credentials,
     log,
     onFailure,
+    onLogLost() {
+      // An older leader cannot take this host back.
+      if (clusterVersion(store.view()) >= 4) onFailure(new LogLostError('the Raft log was rolled back'));
+    },
     metrics,
   });
   const lease = new ReadLease({ raft, isHonored: () => clusterVersion(store.view()) >= 3 });

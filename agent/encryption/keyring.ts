@@ -74,7 +74,7 @@ export class Keyring {
     return this.#lock.run('', async () => {
       if (this.#keys === undefined) await this.load();
       const keys = this.#keys ?? { generation: 0, unlockKey: '', dataKeys: [createKey()], earlierUnlockKeys: [] };
-      if (this.#keys === undefined) await this.#save(keys);
+      if (!existsSync(this.#path)) await this.#save(keys);
       return keys.dataKeys;
     });
   }

@@ -82,7 +82,7 @@ export async function trackAddresses(before: MembershipRecord, host: HostAddress
   return { record, hasMoved, lost };
 }
 
-function findAssigned({ assigned }: HostAddresses, wanted: string): AddressOrigin | undefined {
+export function findAssigned({ assigned }: HostAddresses, wanted: string): AddressOrigin | undefined {
   const text = canonical(wanted);
   return assigned.find(({ address }) => address === text);
 }

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import { Notifier, SerialQueue } from '../../proto/base/index.ts';
-import { connect, NotLeaderError, toAppError } from '../../proto/rpc/index.ts';
+import { AppError, connect, NotLeaderError, toAppError } from '../../proto/rpc/index.ts';
 import { readJsonIfValid, writeFileAtomic } from '../host/index.ts';
+import { findAssigned, readHostAddresses } from './address-tracking.ts';
 import { readOrCreateId } from './identity-store.ts';
 import type { LocalNode } from './local-node.ts';
 import type { ManagerRoleOptions } from './manager-role.ts';
@@ -102,16 +103,35 @@ export class HostClaim {
     if (objection !== undefined) throw objection;
   }
 
+  /** Resolves with the generation at which this refused host may rejoin, or undefined if it may not. Throws while that is undecided. */
+  async requestRejoin(): Promise<number | undefined> {
+    const record = this.#node.requireRecord();
+    // A copy that has moved is a clone, and one that knows no other manager has nobody to ask.
+    if (this.#stored.address !== '' && this.#stored.address !== ownAddress(record)) return undefined;
+    if (otherManagers(record).length === 0) return undefined;
+    const errors: AppError[] = [];
+    for (const manager of otherManagers(record)) {
+      const answer = await this.check(manager, { rejoin: true }).catch(toAppError);
+      // A leader before format version 4 grants no generation.
+      if (typeof answer === 'number') return answer || undefined;
+      if (answer.reason === 'nodeTaken' || answer.code === 'forbidden') return undefined;
+      errors.push(answer);
+    }
+    throw new AppError('unavailable', [...new Set(errors.map(({ message }) => message))].join('; '));
+  }
+
   /** Asks a manager whether it would accept this host. Resolves with the generation that a takeover needs. */
-  async check(manager: string, { takeOver = false } = {}): Promise<number> {
+  async check(manager: string, { takeOver = false, rejoin = false } = {}): Promise<number> {
     const client = connect('Dispatcher', { address: manager, credentials: this.#node.credentials() });
     try {
-      const request = { claim: this.current, address: this.#node.requireRecord().advertiseAddress, takeOver };
+      const address = this.#node.requireRecord().advertiseAddress;
+      const rejoining = rejoin && { rejoin, hasAddress: findAssigned(readHostAddresses(), address) !== undefined };
+      const request = { claim: this.current, address, takeOver, ...rejoining };
       return (await client.checkClaim(request, { timeoutMs: callTimeoutMs })).generation;
     } catch (error) {
-      const leader = takeOver && error instanceof NotLeaderError ? error.leader : undefined;
+      const leader = (takeOver || rejoin) && error instanceof NotLeaderError ? error.leader : undefined;
       if (leader === undefined || leader === manager) throw error;
-      return await this.check(leader, { takeOver });
+      return await this.check(leader, { takeOver, rejoin });
     } finally {
       client.close();
     }

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { X509Certificate } from 'node:crypto';
@@ -59,6 +60,19 @@ export class IdentityStore {
     // tsmanager reads the separate files: a crash may have come between them and the combined one.
     await this.#writeSeparately(credentials);
     return { record: JSON.parse(text) as MembershipRecord, identity: describe(credentials) };
+  }
+
+  get exists(): boolean {
+    return existsSync(this.path('record')) && existsSync(join(this.#directory, 'credentials.json'));
+  }
+
+  /** The node whose certificate is on disk now; undefined if none can be read. */
+  async nodeId(): Promise<string | undefined> {
+    try {
+      return identityOf(new X509Certificate(await readFile(this.path('certificate'))).raw)?.nodeId;
+    } catch {
+      return undefined;
+    }
   }
 
   /** Works without the keyring, because a worker's credentials are not encrypted. */

@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline';
 import { closeSync } from 'node:fs';
 import * as z from 'zod';
 import { Backoff, sleep, type Clock, type Log } from '../../proto/base/index.ts';
+import { logLostExitCode } from '../../proto/model/manager-exit.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import {
   createPipe,
@@ -54,6 +55,8 @@ export interface ManagerProcessOptions {
   readonly dataKeys?: (() => Promise<readonly string[]>) | undefined;
   /** The node's private key, in place of the contents of `keyFile`. */
   readonly nodeKey?: (() => string) | undefined;
+  /** tsmanager has exited with `logLostExitCode`, and is not restarted. */
+  readonly onLogLost?: () => void;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -163,7 +166,13 @@ export class ManagerProcess {
     const child = spawnProcess('setpriv', args, { descriptors: { 1: output.write, 2: 2 } });
     closeSync(output.write);
     this.#child = child;
-    void child.exited.then(() => (this.#child = undefined));
+    void child.exited.then(({ code }) => {
+      this.#child = undefined;
+      if (code !== logLostExitCode) return;
+      this.#stopping.abort();
+      this.#config = undefined;
+      this.#options.onLogLost?.();
+    });
     await writeFileAtomic(pidFileOf(configFile), String(child.pid));
     const lines = createInterface({ input: streamOf(output.read, 'read') });
     const ready = new Promise<void>((resolve) => {

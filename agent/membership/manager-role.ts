@@ -26,6 +26,12 @@ export interface ManagerRoleOptions {
 
 export type StartRequest = Pick<ManagerConfig, 'mode' | 'join' | 'init'>;
 
+interface ManagerHooks {
+  /** Throws while tsmanager must not run. */
+  readonly beforeStart: () => Promise<void>;
+  readonly onLogLost: () => void;
+}
+
 const retryMs = 1000;
 
 /** Runs tsmanager while the node is a manager, and follows promotions and demotions. Call its methods from the node's queue. */
@@ -37,8 +43,7 @@ export class ManagerRole {
   readonly #options: ManagerRoleOptions;
   readonly #beforeStart: () => Promise<void>;
 
-  /** `beforeStart` throws while tsmanager must not run. */
-  constructor(node: LocalNode, beforeStart: () => Promise<void>, options: ManagerRoleOptions) {
+  constructor(node: LocalNode, options: ManagerRoleOptions, { beforeStart, onLogLost }: ManagerHooks) {
     const { stateDirectory, runDirectory, clock, log } = options;
     this.#node = node;
     this.#options = options;
@@ -52,6 +57,7 @@ export class ManagerRole {
       command: options.managerCommand,
       configFile: join(runDirectory, 'manager.json'),
       dataKeys: async () => options.keyring?.dataKeys() ?? [],
+      onLogLost,
       nodeKey: () => node.credentials().key,
       clock,
       log,

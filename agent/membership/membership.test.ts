@@ -151,6 +151,7 @@ describe('a node that is a manager', () => {
   it('stays out once it is refused as a copy, also after a restart, until a forced recovery', async () => {
     const before = open(runs);
     before.noteRefused(await before.init({ ...addresses, spec: {} }), new AppError('nodeTaken', 'a copy'));
+    await until('state/agent/host-claim.json', /a copy/);
     await before.close();
     const starts = await read('starts');
     const membership = open(runs);
@@ -161,6 +162,32 @@ describe('a node that is a manager', () => {
     await membership.recover({ ...addresses, force: true });
     assert.equal(membership.member?.role, 'manager');
     assert.notEqual(await read('starts'), starts);
+  });
+
+  it('neither overwrites nor deletes a cluster that appears on its disk', async () => {
+    await mkdir(join(folder, 'other', 'agent'), { recursive: true });
+    const [owner, other] = [open(runs), open(runs, 'other')];
+    for (const membership of [owner, other]) {
+      await membership.init({ ...addresses, spec: {} });
+      await membership.close();
+    }
+    await mkdir(join(folder, 'state/manager/raft'));
+    const credentials = await read('state/agent/credentials.json');
+    await cp(join(folder, 'state'), join(folder, 'other'), { recursive: true });
+    await assert.rejects(other.leave(true), /has not loaded/);
+
+    const late = open('exit 1');
+    const request = { ...addresses, spec: {}, managers: [], token: '', availability: 'ACTIVE' } as const;
+    for (const reason of [/has not loaded/, /identity is missing/]) {
+      await assert.rejects(late.init(request), reason);
+      await assert.rejects(late.init({ ...request, snapshotFile: join(folder, 'snapshot') }), reason);
+      await assert.rejects(late.join(request), reason);
+      await rm(join(folder, 'state/agent/membership.json'), { force: true });
+    }
+    for (const disk of ['state', 'other']) {
+      assert.equal(await read(`${disk}/agent/credentials.json`), credentials);
+      assert.ok(existsSync(join(folder, disk, 'manager/raft')));
+    }
   });
 
   it('never has a part of its log only', async () => {

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { Notifier, Reconciler, sleep, type Input } from '../../proto/base/index.ts';
@@ -52,6 +53,9 @@ const settleMs = 500;
 const checkTiming = { periodMs: 60_000, backoff: { firstMs: 500, maxMs: 4500 }, strictBackoff: true };
 /** A recovery cannot ask for the recorded generation, so it skips more than the disk can have missed. */
 const recoveryGenerations = 1_000_000;
+const rejoiningMessage =
+  "this host's disk is older than the cluster's record of it; waiting for the leader to let it rejoin";
+const logLostMessage = 'this manager has lost a part of its Raft log; run `tsctl cluster leave` and join again';
 
 /** The commands that change this host's cluster membership, and the loops that maintain it. */
 export class Membership {
@@ -64,6 +68,9 @@ export class Membership {
   /** The node has joined, lost its session, or heard of new roots. */
   readonly #changes = new Notifier();
   readonly #checks: readonly Reconciler[];
+  readonly #rejoins: Reconciler;
+  /** The refusal that takes effect unless this host may rejoin. */
+  #pendingRefusal = '';
 
   constructor(options: MembershipOptions) {
     const { stateDirectory, clock, log } = options;
@@ -71,7 +78,16 @@ export class Membership {
     this.#node = new LocalNode(stateDirectory, options.keyring);
     this.#pendingJoin = new PendingJoin(join(stateDirectory, 'agent'));
     this.claim = new HostClaim(this.#node, options);
-    this.#role = new ManagerRole(this.#node, () => this.#verifyClaim(), options);
+    this.#role = new ManagerRole(this.#node, options, {
+      beforeStart: () => this.#verifyClaim(),
+      onLogLost: () => this.noteRefused(this.member?.nodeId ?? '', new AppError('nodeTaken', logLostMessage)),
+    });
+    this.#rejoins = new Reconciler({
+      reconcile: () => this.#node.queue.run(() => this.#rejoin()),
+      backoff: { firstMs: 500, maxMs: 2000 },
+      onError: (error) => log.warn({ err: error }, 'cannot rejoin the cluster yet; retrying'),
+      clock,
+    });
     this.certificates = new CertificateRenewer(this.#node, this.#role, clock);
     const check = (message: string, run: () => Promise<void>): Reconciler =>
       new Reconciler({
@@ -82,6 +98,7 @@ export class Membership {
         clock,
       });
     this.#checks = [
+      this.#rejoins,
       check("cannot update this node's address; retrying", () => this.#node.queue.run(() => this.#followAddresses())),
       check('certificate renewal failed; retrying', () => this.certificates.renewIfDue()),
     ];
@@ -309,20 +326,37 @@ export class Membership {
     this.#changes.notify();
   }
 
-  /** The leader refused this host as a copy of `nodeId`. Its tasks, overlay networks and manager stop; its volumes stay. */
+  /** The leader refused this host as a copy of `nodeId`. Its tasks and overlay networks stop; its volumes stay. */
   noteRefused(nodeId: string, { message }: AppError): void {
     const { log, onChange } = this.#options;
     const withdraw = async (): Promise<void> => {
       if (this.member?.nodeId !== nodeId) return;
-      log.error(message);
-      this.claim.setRefusal(message);
-      await Promise.all([this.#role.process.stop(), onChange(undefined)]);
-      // Last, so that after a crash the host is refused again and finishes the cleanup.
-      await this.claim.saveRefusal();
+      this.#pendingRefusal = message;
+      this.claim.setRefusal(rejoiningMessage);
+      await onChange(undefined).finally(() => this.#rejoins.markDirty());
     };
     this.#node.queue
       .run(withdraw)
       .catch((error: unknown) => log.warn({ err: error }, 'failed to clean up a refused host'));
+  }
+
+  /** Takes a host that was restored from its own snapshot back into the cluster, and makes the refusal of a clone final. */
+  async #rejoin(): Promise<void> {
+    const { log, onChange } = this.#options;
+    if (this.refusal !== rejoiningMessage) return;
+    const generation = await this.claim.requestRejoin();
+    if (generation === undefined) {
+      log.error(this.#pendingRefusal);
+      await this.#role.process.stop();
+      this.claim.setRefusal(this.#pendingRefusal);
+      // Last, so that after a crash the host is refused again and finishes the cleanup.
+      return this.claim.saveRefusal();
+    }
+    log.warn('this host was restored from an older disk, and rejoins; see `tsctl volume ls --cluster` for its volumes');
+    // The leader has just committed without this manager, which now joins Raft as a learner. A running one is catching up already.
+    if (!this.#role.process.running) await this.#role.discard();
+    await this.claim.takeOver(generation);
+    await onChange(this.member);
   }
 
   /** Managers learned from the leader, kept for the next start. */
@@ -372,12 +406,34 @@ export class Membership {
   }
 
   #refuseMember(): void {
-    if (this.#node.record === undefined) return;
+    if (this.#node.record === undefined) return this.#refuseExistingState();
     const message = this.refusal ?? 'this node is already part of a cluster; run `tsctl cluster leave` first';
     throw new AppError('failedPrecondition', message);
   }
 
+  /** A new membership would overwrite these files, and delete them if it failed. */
+  #refuseExistingState(): void {
+    const { stateDirectory } = this.#options;
+    if (this.#node.store.exists) throw this.#notLoadedError();
+    const manager = this.#role.paths.stateDirectory;
+    if (!existsSync(join(manager, 'raft'))) return;
+    throw new AppError(
+      'failedPrecondition',
+      `${manager} holds the state of a cluster, but the node's identity is missing; restore ${stateDirectory}/agent, ` +
+        `or move ${manager} aside, together with its key ${stateDirectory}/agent/keyring.json`,
+    );
+  }
+
+  #notLoadedError(): AppError {
+    return new AppError(
+      'failedPrecondition',
+      `${this.#options.stateDirectory} belongs to a node of a cluster, which the agent has not loaded yet; wait for the agent, or restart it`,
+    );
+  }
+
   async #adopt(record: MembershipRecord, credentials: Credentials): Promise<void> {
+    // A disk may have been mounted while the certificate was requested.
+    this.#refuseExistingState();
     this.#node.identity = await this.#node.store.saveCredentials(credentials);
     await this.claim.load(this.#node.identity.nodeId);
     await this.#node.store.saveRecord(record);
@@ -395,6 +451,8 @@ export class Membership {
   }
 
   async #forget(): Promise<void> {
+    const [loaded, stored] = [this.#node.identity?.nodeId, await this.#node.store.nodeId()];
+    if (loaded !== undefined && stored !== undefined && loaded !== stored) throw this.#notLoadedError();
     // Notify the leader first, because it may be this host's manager.
     await this.#options.onChange(undefined);
     await this.#role.discard();

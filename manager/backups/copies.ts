@@ -5,7 +5,7 @@ import { optionsOf, type Copy, type Node, type Service, type Volume } from '../.
 import { holdsCopy } from '../../proto/model/restore.ts';
 import { storageOf, type View } from '../store/index.ts';
 import { anonymousMountsOf } from '../volumes/anonymous.ts';
-import { currentNodes, entryOn, isMissing, localSource } from '../volumes/inventory.ts';
+import { currentNodes, entryOn, isMissing, isRolledBack, localSource } from '../volumes/inventory.ts';
 import { slotOfCopy } from '../volumes/marks.ts';
 import { settingsOf } from '../volumes/settings/index.ts';
 import { slotsOf } from '../volumes/users.ts';
@@ -79,6 +79,8 @@ function copyOn(view: View, users: Users, node: Node, source: string, copy: Copy
   };
   if (view.list('RESTORE').some((restore) => holdsCopy(restore, source, node.id)))
     return [{ ...base, error: `${base.hostname} has not yet put back what a failed restore replaced` }];
+  // Its backup would pass for the newest one.
+  if (isRolledBack(copy)) return [{ ...base, error: `the copy on ${base.hostname} is outdated; restore or adopt it` }];
   // An agent that reports no storage is too old, which its step will say.
   if (entry?.state === 'STORAGE_USED' || node.description.storage === undefined) return [base];
   if (entry?.state === 'STORAGE_DISPOSABLE') return [{ ...base, skipped: 'it is disposable or a tmpfs' }];

@@ -16,7 +16,7 @@ import { relayContent } from './content-relay.ts';
 import { ContentReplicator, type ContentReplicatorOptions } from './content-replicator.ts';
 import { Drains } from './drains.ts';
 import { AffectedObjects } from './events.ts';
-import { HostClaims, isSameHost } from './host-claims.ts';
+import { HostClaims, isSameHost, type HostClaimsOptions } from './host-claims.ts';
 import { Leases, type LeaseOptions } from './leases.ts';
 import { Liveness } from './liveness.ts';
 import { NetworkStateCache } from './network-state-cache.ts';
@@ -36,6 +36,7 @@ import { Tunnels, type Endpoint, type NodeTunnel } from './tunnels.ts';
 export interface DispatcherOptions
   extends
     Pick<LeaseOptions, 'confirmTerm'>,
+    Pick<HostClaimsOptions, 'markRolledBack'>,
     Pick<AttachmentOptions, 'attach'>,
     Pick<HeartbeatMonitorOptions, 'ownNodeId' | 'followsOutage'>,
     Pick<ContentReplicatorOptions, 'standbyNeeds'> {
@@ -59,6 +60,7 @@ export class Dispatcher implements Running {
     CheckClaim: async (request, context) => {
       const node = this.#requireNode(nodeIdOf(context));
       if (request.takeOver) return { generation: this.#claims.takeOver(node) };
+      if (request.rejoin) return { generation: await this.#claims.rejoin(node, request, context.address) };
       await this.#claims.check(node, request);
       return {};
     },
@@ -73,7 +75,10 @@ export class Dispatcher implements Running {
       return this.#attachments.findNetwork(reference);
     },
     Leave: (_, context) => this.#leave(nodeIdOf(context)),
-    ShutDown: async ({ step }, context) => (await this.#options.shutdowns?.advance(nodeIdOf(context), step)) ?? {},
+    ShutDown: async ({ step }, context) => {
+      this.#claims.noteShutdown(nodeIdOf(context));
+      return (await this.#options.shutdowns?.advance(nodeIdOf(context), step)) ?? {};
+    },
     RenewLease: ({ taskId }, context) => this.#leases.renew(nodeIdOf(context), taskId),
     FetchContent: (request, context) =>
       relayContent(request, {

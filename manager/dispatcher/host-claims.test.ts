@@ -9,7 +9,7 @@ import type { ManagerMessageInput } from '../../proto/gen/tallship/v1/ManagerMes
 import type { Node } from '../../proto/model/index.ts';
 import { decode, encode, toAppError, type CallContext } from '../../proto/rpc/index.ts';
 import { Store } from '../store/index.ts';
-import { startDispatcher, type Dispatcher } from './index.ts';
+import { dispatcherService, startDispatcher, type Dispatcher } from './index.ts';
 
 const clock = new VirtualClock();
 const peer = { nodeId: 'a', role: 'worker', clusterId: 'c' } as const;
@@ -78,6 +78,19 @@ class Host {
     return new Host(address, this.generation);
   }
 
+  /** `connected`, or why not. */
+  async rejoin({ hasAddress = true, from = '' } = {}): Promise<string> {
+    const request = { claim: this.claim, address: this.address, takeOver: false, rejoin: true, hasAddress };
+    try {
+      const context = { ...contextOf(new AbortController().signal), address: from };
+      this.generation = Number((await dispatcher.service.CheckClaim(request, context)).generation);
+    } catch (error) {
+      for (let turn = 0; turn < 5; turn++) await setImmediate();
+      return toAppError(error).reason ?? toAppError(error).code;
+    }
+    return this.connect();
+  }
+
   async takeOver(): Promise<void> {
     const request = { claim: this.claim, address: this.address, takeOver: true };
     const response = await dispatcher.service.CheckClaim(request, contextOf(new AbortController().signal));
@@ -98,7 +111,7 @@ beforeEach(async () => {
   isHostAlive = false;
   store = new Store({ now: () => clock.now(), proposer: { propose: async (data) => store.apply([{ data }]) } });
   await store.update((tx) => {
-    tx.create('CLUSTER', { id: 'c' });
+    tx.create('CLUSTER', { id: 'c', formatVersion: 4 });
     tx.create('NODE', { id: 'a' });
   });
   lead();
@@ -229,4 +242,57 @@ test('accepts a host whose record an older leader has dropped', async () => {
   await store.update((tx) => tx.update('NODE', dropped));
   assert.equal(await original.reboot(), 'connected');
   assert.deepEqual({ ...node().host }, original.claim);
+});
+
+for (const [place, evidence] of Object.entries({
+  'on an interface': {},
+  'behind NAT': { hasAddress: false, from: '::ffff:10.0.0.1:40000' },
+})) {
+  test(`a restored host rejoins at its own address ${place}, once the old session has ended`, async () => {
+    const restored = original.clone(original.address);
+    await original.reboot();
+    original.advances = 'not';
+    assert.equal(await restored.rejoin(evidence), 'conflict');
+    await original.disconnect();
+    assert.equal(await restored.rejoin(evidence), 'conflict');
+    await clock.advance(10_000);
+    assert.equal(await restored.rejoin(evidence), 'connected');
+    assert.equal(await original.connect(), 'nodeTaken');
+  });
+}
+
+test('a clone rejoins neither beside the original, nor at another address, nor by naming an address that it lacks', async () => {
+  const [twin, elsewhere, behindNat] = [original.clone('10.0.0.1'), original.clone(), original.clone('10.0.0.1')];
+  await original.reboot();
+  assert.deepEqual([await twin.rejoin(), await twin.rejoin(), original.state], ['conflict', 'nodeTaken', 'connected']);
+  await original.disconnect();
+  await clock.advance(60_000);
+  assert.equal(await elsewhere.rejoin(), 'nodeTaken');
+  assert.equal(await behindNat.rejoin({ hasAddress: false, from: '10.0.0.2:40000' }), 'nodeTaken');
+});
+
+test('without a leader, a follower keeps an outdated manager from voting, unless there are only two', async () => {
+  const restored = original.clone(original.address);
+  await original.reboot();
+  const follower = dispatcherService({
+    dispatcher: () => undefined,
+    leader: () => undefined,
+    view: () => store.view(),
+  });
+  const check = async ({ claim, address }: Host) =>
+    follower.CheckClaim({ claim, address, takeOver: false }, contextOf(new AbortController().signal));
+  for (const id of ['x', 'y', 'z']) {
+    await assert.rejects(check(restored), /not the leader/);
+    await store.update((tx) => void tx.create('NODE', { id, spec: { role: 'MANAGER' }, manager: { voter: true } }));
+  }
+  await assert.rejects(check(restored), /disk is outdated/);
+  await assert.rejects(check(original), /not the leader/);
+});
+
+test('a shutdown outdates the snapshots of the running host', async () => {
+  const restored = original.clone(original.address);
+  await dispatcher.service.ShutDown({ step: 'SHUTDOWN_REPLACE_TASKS' }, contextOf(new AbortController().signal));
+  for (let turn = 0; turn < 5; turn++) await setImmediate();
+  await original.disconnect();
+  assert.equal(await restored.connect(), 'nodeTaken');
 });

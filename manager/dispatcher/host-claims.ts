@@ -3,7 +3,7 @@ import type { ClaimRequest } from '../../proto/gen/tallship/v1/ClaimRequest.ts';
 import type { HostClaim } from '../../proto/gen/tallship/v1/HostClaim.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import type { Store } from '../store/index.ts';
+import { clusterVersion, type Store, type Transaction, type View } from '../store/index.ts';
 import { sessionTiming } from './session-timing.ts';
 import type { AgentSession } from './session.ts';
 
@@ -17,6 +17,8 @@ export interface HostClaimsOptions {
   readonly clock: Clock;
   readonly sessionOf: (nodeId: string) => AgentSession | undefined;
   readonly isHostAlive: (address: string) => Promise<boolean>;
+  /** Holds back the data of a node that rejoins from an older disk. */
+  readonly markRolledBack?: (tx: Transaction, nodeId: string) => void;
 }
 
 /**
@@ -28,6 +30,8 @@ export class HostClaims {
   readonly #options: HostClaimsOptions;
   /** By node: since when another host has been waiting. */
   readonly #contestedAtMs = new Map<string, number>();
+  /** By node: the outdated host that asks to rejoin, and the recorded generation when it first asked. */
+  readonly #rejoins = new Map<string, { bootId: string; generation: number; sinceMs: number }>();
 
   constructor(options: HostClaimsOptions) {
     this.#options = options;
@@ -58,7 +62,35 @@ export class HostClaims {
     const waitedMs = Math.abs(clock.now() - (this.#contestedAtMs.get(id) ?? 0)) - 3 * timing.reconnectSpreadMs;
     if (waitedMs >= waitMs.reachable) return;
     if (waitedMs >= waitMs.unreachable && !(await isHostAlive(status.address))) return;
-    throw new AppError('conflict', `waiting to see whether node ${id} is still running at ${status.address}`);
+    throw undecidedError(node);
+  }
+
+  /**
+   * Takes back an outdated host that has the node's address, unless the recorded host is alive. Resolves with its new generation,
+   * and throws as `check` does. `peerAddress` is the source of the connection, which is the only evidence behind 1:1 NAT.
+   */
+  async rejoin(node: Node, { claim, address, hasAddress }: ClaimRequest, peerAddress: string): Promise<number> {
+    const { store, clock, sessionOf, markRolledBack } = this.#options;
+    const { id, status } = node;
+    const generation = node.host?.generation ?? 0;
+    const isThere = hasAddress === true || peerAddress.replace(/^\[?(::ffff:)?|]?:\d+$/g, '') === address;
+    if (claim === undefined || address !== status.address || !isThere || clusterVersion(store.view()) < 4)
+      throw copyError(node);
+    const known = this.#rejoins.get(id);
+    const first = known?.bootId === claim.bootId ? known : { bootId: claim.bootId, generation, sinceMs: clock.now() };
+    this.#rejoins.set(id, first);
+    if (generation > first.generation) throw copyError(node);
+    const session = sessionOf(id);
+    if (session !== undefined) this.#advance(session);
+    const waitedMs = Math.abs(clock.now() - first.sinceMs) - 3 * sessionTiming(store.view()).reconnectSpreadMs;
+    if (session !== undefined || (status.state !== 'DOWN' && waitedMs < waitMs.unreachable)) throw undecidedError(node);
+    await store.update((tx) => {
+      if (tx.get('NODE', id)?.version !== node.version) throw undecidedError(node);
+      tx.patch('NODE', id, { status: { ...status, state: 'DOWN', message: 'it is rejoining from an older disk' } });
+      markRolledBack?.(tx, id);
+    });
+    this.#rejoins.delete(id);
+    return generation + 2;
   }
 
   /** The generation with which a refused host replaces the recorded one. */
@@ -82,6 +114,14 @@ export class HostClaims {
     if (this.#contestedAtMs.delete(before.id) || hasChanged) this.#advance(session);
   }
 
+  /** Outdates the snapshots that were taken while the host ran: a host is often shut down in order to restore one. */
+  noteShutdown(nodeId: string): void {
+    const { store, sessionOf } = this.#options;
+    const session = sessionOf(nodeId);
+    if (session !== undefined && store.view().get('NODE', nodeId)?.status.shutdown === undefined)
+      this.#advance(session);
+  }
+
   noteMessage(session: AgentSession): void {
     session.heardAtMs = this.#options.clock.now();
     if (Math.abs(session.heardAtMs - session.advancedAtMs) >= advancePeriodMs) this.#advance(session);
@@ -97,6 +137,23 @@ export class HostClaims {
 /** True also if no host is recorded. */
 export function isSameHost({ host }: Node, claim: HostClaim | undefined): boolean {
   return host === undefined || host.bootId === '' || host.bootId === claim?.bootId;
+}
+
+/**
+ * Lets a follower keep an outdated manager from starting and voting while there is no leader. One of two managers may vote, because
+ * the other has every committed entry.
+ */
+export function refuseOutdatedVoter(view: View, nodeId: string, { claim, takeOver, rejoin }: ClaimRequest): void {
+  if (takeOver || rejoin === true || view.managers().filter(({ manager }) => manager?.voter).length <= 2) return;
+  if (claim === undefined || claim.generation >= (view.get('NODE', nodeId)?.host?.generation ?? 0)) return;
+  throw new AppError(
+    'conflict',
+    "this manager's disk is outdated, so it waits for the others to elect a leader; if they cannot, run `tsctl cluster recover` on one of them",
+  );
+}
+
+function undecidedError({ id, status }: Node): AppError {
+  return new AppError('conflict', `waiting to see whether node ${id} is still running at ${status.address}`);
 }
 
 /** The refused host may be the original, if a copy was accepted while it was off or cut off. */

@@ -1,5 +1,7 @@
 import { NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
+import type { View } from '../store/index.ts';
 import { Dispatcher, type DispatcherOptions } from './dispatcher.ts';
+import { refuseOutdatedVoter } from './host-claims.ts';
 
 export function startDispatcher(options: DispatcherOptions): Dispatcher {
   return new Dispatcher(options);
@@ -10,10 +12,12 @@ export interface Leadership {
   readonly dispatcher: () => Dispatcher | undefined;
   /** `host:port` of the leader, where known. */
   readonly leader: () => string | undefined;
+  /** This manager's state, which may lag. */
+  readonly view?: () => View;
 }
 
 /** Served by every manager. A follower redirects agents to the leader. */
-export function dispatcherService({ dispatcher, leader }: Leadership): Implementation<'Dispatcher'> {
+export function dispatcherService({ dispatcher, leader, view }: Leadership): Implementation<'Dispatcher'> {
   const current = (): Implementation<'Dispatcher'> => {
     const service = dispatcher()?.service;
     if (service === undefined) throw new NotLeaderError('this manager is not the leader', leader());
@@ -21,7 +25,11 @@ export function dispatcherService({ dispatcher, leader }: Leadership): Implement
   };
   return {
     Session: async (stream, context) => current().Session(stream, context),
-    CheckClaim: async (request, context) => current().CheckClaim(request, context),
+    async CheckClaim(request, context) {
+      if (dispatcher() === undefined && view !== undefined && typeof context.peer === 'object')
+        refuseOutdatedVoter(view(), context.peer.nodeId, request);
+      return current().CheckClaim(request, context);
+    },
     GetNetworkState: async (request, context) => current().GetNetworkState(request, context),
     AcceptTunnel: async (stream, context) => current().AcceptTunnel(stream, context),
     async *FetchContent(request, context) {

@@ -30,7 +30,7 @@ import type { Leadership, RaftClock, RaftNode, RaftOptions, RaftPeer, RaftStatus
 import { Waits } from './waits.ts';
 import { Writer } from './writer.ts';
 
-export interface MemberOptions extends Pick<RaftOptions, 'stateMachine' | 'log' | 'onFailure'> {
+export interface MemberOptions extends Pick<RaftOptions, 'stateMachine' | 'log' | 'onFailure' | 'onLogLost'> {
   readonly self: Self;
   readonly disk: MemberDisk;
   readonly connect: (hooks: TransportHooks) => MemberTransport;
@@ -331,6 +331,7 @@ export class Member implements RaftNode {
   #step(message: Message): StepResult {
     if (this.#ended !== undefined) return 'ignored';
     const result = this.#orFail(() => this.#core.step(message)) ?? 'ignored';
+    if (result === 'beyondLog' && message.type === 'heartbeat') this.#options.onLogLost?.();
     this.#refusal = undefined;
     this.#liveness.noteReceived(message);
     this.#orFail(() => this.#leaderWatch.noteHeard(message));

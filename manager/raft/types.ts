@@ -101,6 +101,8 @@ export interface RaftOptions {
   readonly log: Log;
   /** Called once on a fatal error, such as a disk failure or a state machine exception. The process should restart. */
   readonly onFailure: (error: Error) => void;
+  /** The leader has shown that the log lacks entries that this member acknowledged. It can catch up only under a new Raft ID. */
+  readonly onLogLost?: () => void;
   readonly metrics?: Registry;
   readonly clock?: RaftClock;
   readonly tuning?: RaftTuning;

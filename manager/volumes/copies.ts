@@ -3,7 +3,7 @@ import { describeSource, isBindSource, type Copy, type Node } from '../../proto/
 import { AppError } from '../../proto/rpc/index.ts';
 import { storageOf, type Transaction, type View } from '../store/index.ts';
 import { blocks, involves, isActive, isReady } from './move/state.ts';
-import { isMissing, pinsNothing, stateOn } from './inventory.ts';
+import { isMissing, isRolledBack, pinsNothing, stateOn } from './inventory.ts';
 import { rivalsOf } from './discovery.ts';
 import {
   copyOn,
@@ -82,6 +82,7 @@ function statusOf(view: View, source: string, node: Node | undefined, copy: Copy
   if (copy?.state === 'COPY_STALE') return 'stale';
   if (node?.status.state !== 'READY') return 'unavailable';
   if (isMissing(view, node, source, copy)) return 'missing';
+  if (isRolledBack(copy)) return 'outdated';
   if (copy === undefined) return pinsNothing(stateOn(view, node, source)) ? 'unpinned' : 'unassigned';
   return copy.state === 'COPY_RESERVED' ? 'reserved' : 'active';
 }
@@ -131,6 +132,14 @@ export function adoptCopy(tx: Transaction, source: string, node: Node): void {
     const reason = `${node.description.hostname} is setting its earlier copy of ${describeSource(source)} aside`;
     throw new AppError('failedPrecondition', `${reason}; see \`tsctl volume ls --cluster\``);
   }
+  const own = copyOn(volume, node.id) ?? newCopy(volumes.view, node, source);
+  const { sinceMs: _sinceMs, isRolledBack: _isRolledBack, ...before } = own;
+  const copy: Copy = { ...before, state: 'COPY_PRESENT', isAdopted: true };
+  if (isRolledBack(own)) {
+    // The copy returns to the slots that had it, so other nodes keep theirs.
+    if (volume.ownerNodeId === node.id) noteReplaced(tx, source);
+    return volumes.write(tx, withCopy(volume, copy));
+  }
   if (volume.ownerNodeId !== node.id || replication?.isOwnerBehind) noteReplaced(tx, source);
   const previous = volume.ownerNodeId === node.id ? undefined : copyOn(volume, volume.ownerNodeId);
   if (previous !== undefined) {
@@ -141,12 +150,6 @@ export function adoptCopy(tx: Transaction, source: string, node: Node): void {
     for (const copy of rival.copies) refuseInUse(rival.id, copy, tx.view);
     volumes.write(tx, withoutCurrentCopies(rival));
   }
-  const { sinceMs: _sinceMs, ...before } = copyOn(volume, node.id) ?? newCopy(volumes.view, node, source);
-  const copy: Copy = {
-    ...before,
-    state: 'COPY_PRESENT',
-    isAdopted: true,
-  };
   const claims = volume.claims.map((claim) => ({ ...claim, nodeId: claim.nodeId || node.id }));
   volumes.write(tx, { ...withCopy(volume, copy), claims, ownerNodeId: node.id });
 }

@@ -10,6 +10,7 @@ export { changeWarnings, DataPreview } from './preview.ts';
 export { anonymousHolders, retainedVolumes } from './retention.ts';
 export { finishCopies, handOverVolumes, isStandbyOf } from './shutdown.ts';
 export { unfinishedTasks } from './tasks.ts';
+export { markRolledBack } from './rollback.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './upcoming.ts';
 export { markRestored } from './verify.ts';

@@ -46,6 +46,10 @@ export function isMissing(view: View, node: Node, source: string, copy: Copy | u
   return state === 'STORAGE_UNMOUNTED' || (isGone && copy?.state === 'COPY_PRESENT');
 }
 
+export function isRolledBack(copy: Copy | undefined): boolean {
+  return copy?.state === 'COPY_PRESENT' && copy.isRolledBack === true;
+}
+
 export function hasAnonymousVolumes(view: View, node: Node, serviceId: string): boolean {
   return anonymousOn(view, node).has(serviceId);
 }

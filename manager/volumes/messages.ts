@@ -4,7 +4,7 @@ import { holdsCopy } from '../../proto/model/restore.ts';
 import { isShuttingDown } from '../../proto/model/shutdown.ts';
 import { blocks, hasMember, involves } from './move/state.ts';
 import { rivalsOf } from './discovery.ts';
-import { entryOn, isMissing, localSource, stateOn } from './inventory.ts';
+import { entryOn, isMissing, isRolledBack, localSource, stateOn } from './inventory.ts';
 import { copyOn, type Volumes } from './volumes.ts';
 import { replacedCopyOf, silentNodesOf } from './verify.ts';
 
@@ -112,6 +112,14 @@ export function explainMoving(source: string, nodeId: string, { moves, view }: V
   return isBlocked ? `${describeSource(source)} is being moved` : undefined;
 }
 
+export function explainRolledBack(source: string, nodeId: string, volumes: Volumes): string | undefined {
+  if (!isRolledBack(copyOn(volumes.get(source), nodeId))) return undefined;
+  const hostname = volumes.hostnameOf(nodeId, source);
+  const adopt = `use it as it is with ${command('volume', 'adopt', source, hostname)}`;
+  const choices = [...recoveriesOf(lossOf(source, undefined, volumes)), adopt].join(', or ');
+  return `${describeSource(source)} is an older copy, because ${hostname} was restored from a disk snapshot; ${choices}`;
+}
+
 /** Why a task must not use what a node has under this source; undefined when it may. */
 export function explainUnusable(source: string, node: Node, volumes: Volumes): string | undefined {
   const copy = copyOn(volumes.get(source), node.id);
@@ -119,7 +127,8 @@ export function explainUnusable(source: string, node: Node, volumes: Volumes): s
   const isStale =
     copy === undefined ? entry?.state === 'STORAGE_USED' && entry.mark?.isStale : copy.state === 'COPY_STALE';
   if (isStale) return explainStale(source, node);
-  if (!isMissing(volumes.view, node, source, copy)) return explainMoving(source, node.id, volumes);
+  if (!isMissing(volumes.view, node, source, copy))
+    return explainMoving(source, node.id, volumes) ?? explainRolledBack(source, node.id, volumes);
   const { hostname } = node.description;
   const recoveries = recoveriesOf(lossOf(source, undefined, volumes)).join(', or ') || 'restore it';
   const repair = stateOn(volumes.view, node, source) === 'STORAGE_UNMOUNTED' ? 'mount its file system' : recoveries;

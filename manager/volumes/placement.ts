@@ -8,7 +8,7 @@ import { gatewayWarnings, hostPeersOf, tiesOf, type Assigned } from './host-ties
 import { hasAnonymousVolumes, holdsSlot, pinsNothing, stateOn } from './inventory.ts';
 import { followersOf, isLive } from './tasks.ts';
 import { marksFor } from './marks.ts';
-import { explainMoving } from './messages.ts';
+import { explainMoving, explainRolledBack } from './messages.ts';
 import { isEligible, type DataContext } from './pin.ts';
 import { readOnlyWarnings } from './read-only.ts';
 import { fenceAssignment } from './replication/fence.ts';
@@ -135,8 +135,12 @@ function holdCopy(tx: Transaction, source: string, nodeId: string): void {
   if (volume === undefined || (copyOn(volume, nodeId)?.state ?? 'COPY_STALE') === 'COPY_STALE') {
     throw new AppError('conflict', `${source} is no longer on node ${nodeId}`);
   }
-  const moving = explainMoving(source, nodeId, new Volumes(tx.view)) ?? explainHold(source, tx.view);
-  if (moving !== undefined) throw new AppError('conflict', moving);
+  const volumes = new Volumes(tx.view);
+  const obstacle =
+    explainMoving(source, nodeId, volumes) ??
+    explainRolledBack(source, nodeId, volumes) ??
+    explainHold(source, tx.view);
+  if (obstacle !== undefined) throw new AppError('conflict', obstacle);
   tx.touch('VOLUME', source);
 }
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { rm } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { hostDirectory } from '../../deploy/lab/init.ts';
-import { eventually, listNodes, onHost, openOwnCluster, tryTsctl, tsctl, type Cluster } from './cluster.ts';
+import { converged, eventually, listNodes, onHost, openOwnCluster, tryTsctl, tsctl, type Cluster } from './cluster.ts';
 
 let cluster: Cluster;
 const manager = `${lab.mainAddress('h1')}:2377`;
@@ -36,6 +36,50 @@ async function readyAt(id: string | undefined, host: string): Promise<void> {
     return status?.state === 'READY' && status.address === lab.mainAddress(host);
   });
 }
+
+test('a manager that is restored from a snapshot rejoins under a new Raft ID, and its volume waits for the user', async () => {
+  const voterId = async (host: string): Promise<unknown> => {
+    const node = (await listNodes(cluster)).find(({ description }) => description.hostname === host);
+    return node?.status.state === 'READY' && node.manager?.voter === true && node.manager.raftId;
+  };
+  await tsctl(cluster, ['node', 'promote', 'h2', 'h3']);
+  const flags = ['--constraint', 'node.hostname==h3', '--mount', 'src=rows,dst=/data', '--stop-signal', 'KILL'];
+  const script = 'date >>/data/rows; exec sleep 3600';
+  await tsctl(cluster, ['service', 'create', '-d', '--name', 'db', ...flags, cluster.image, 'sh', '-c', script]);
+  await converged(cluster, 'db', 1);
+  await eventually('three managers vote', async () => Boolean((await voterId('h2')) && (await voterId('h3'))));
+  const disk = join(hostDirectory(cluster.lab, 'h3'), 'lib');
+  // The second snapshot is so recent that only its Raft log gives it away.
+  for (const keepsGeneration of [false, true]) {
+    const previous = await voterId('h3');
+    await lab.powerOff(cluster.lab, 'h3');
+    await onHost(cluster, 'h1', ['cp', '-a', disk, `${disk}.snapshot`]);
+    await lab.powerOn(cluster.lab, 'h3', 'agent');
+    await eventually('h3 has newer entries', async () => {
+      const label = `step=${keepsGeneration}`;
+      return (await tryTsctl(cluster, ['node', 'update', '--label-add', label, 'h1'], { on: 'h3' })).code === 0;
+    });
+    await converged(cluster, 'db', 1);
+    await lab.powerOff(cluster.lab, 'h3');
+    if (keepsGeneration) await rename(`${disk}/agent/host-claim.json`, `${disk}.snapshot/agent/host-claim.json`);
+    await rm(disk, { recursive: true });
+    await rename(`${disk}.snapshot`, disk);
+    await lab.powerOn(cluster.lab, 'h3', 'agent');
+    await eventually('h3 votes again', async () => ![false, previous].includes(await voterId('h3')));
+    await eventually('the task says why it waits', async () =>
+      /older copy.*volume adopt rows h3/.test(await tsctl(cluster, ['service', 'ps', '--no-trunc', 'db'])),
+    );
+    assert.equal((await tsctl(cluster, ['ps', '-q'], { on: 'h3' })).trim(), '');
+    await tsctl(cluster, ['volume', 'adopt', 'rows', 'h3']);
+    await converged(cluster, 'db', 1);
+  }
+  await tsctl(cluster, ['service', 'rm', 'db']);
+  await tsctl(cluster, ['node', 'demote', 'h2', 'h3']);
+  for (const host of ['h2', 'h3']) {
+    const files = (): Promise<string> => onHost(cluster, host, ['ls', '/var/lib/tallship/agent']);
+    await eventually(`${host} is a worker`, async () => !(await files()).includes('keyring.json'));
+  }
+});
 
 test('a copy of the only manager is refused before it starts tsmanager, and can leave', async () => {
   await tsctl(cluster, ['cluster', 'leave'], { on: 'h3' });

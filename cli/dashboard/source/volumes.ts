@@ -13,6 +13,10 @@ const late = { intervals: 3, msMin: 60_000 };
 const states: Readonly<Record<string, Pick<Volume, 'verdict' | 'reasons'>>> = {
   missing: { verdict: failed('Missing'), reasons: ['It was deleted or emptied, or its disk is not mounted'] },
   unavailable: { verdict: failed('Unavailable'), reasons: ['Its host is down or was removed'] },
+  outdated: {
+    verdict: failed('Outdated'),
+    reasons: ['Its host was restored from a disk snapshot; adopt or restore it'],
+  },
   reserved: { verdict: unknown('Being created'), reasons: [] },
   stale: { verdict: unknown('Left over'), reasons: ['It was given up, replaced or moved away; no task uses it'] },
   unpinned: { verdict: unknown('Not managed'), reasons: ['It is on a network file system, or disposable'] },

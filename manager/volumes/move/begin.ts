@@ -5,7 +5,7 @@ import { isBeingRestored } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { copiesOf } from '../copies.ts';
-import { isMissing, stateOn } from '../inventory.ts';
+import { isMissing, isRolledBack, stateOn } from '../inventory.ts';
 import { explainHold, hasCleanupOn, standbyOn } from '../replication/state.ts';
 import { currentTasks, isLive, unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes, newCopy, withCopy } from '../volumes.ts';
@@ -110,6 +110,7 @@ function sourceObstacle(from: Node, { sources, members }: MoveGroup, volumes: Vo
   for (const source of sources) {
     const copy = copyOn(volumes.get(source), from.id);
     if (source.includes('{{')) return `${describeSource(source)} is named after its node`;
+    if (isRolledBack(copy)) return `${describeSource(source)} is outdated; see \`tsctl volume adopt\``;
     if (isMissing(volumes.view, from, source, copy) || copy?.state === 'COPY_RESERVED') {
       return `${describeSource(source)} does not exist on ${from.description.hostname}`;
     }

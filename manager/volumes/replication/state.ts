@@ -4,7 +4,7 @@ import type { ReplicaCleanup } from '../../../proto/gen/tallship/v1/ReplicaClean
 import type { Standby } from '../../../proto/gen/tallship/v1/Standby.ts';
 import { isEqual, type Replication } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
-import { isMissing } from '../inventory.ts';
+import { isMissing, isRolledBack } from '../inventory.ts';
 
 export type OwnerProblem = 'down' | 'removed' | 'missing' | 'behind';
 
@@ -24,7 +24,7 @@ export function ownerProblemOf(source: string, view: View): OwnerProblem | undef
   if (node === undefined) return 'removed';
   if (node.status.state !== 'READY') return 'down';
   const copy = volume.copies.find(({ nodeId }) => nodeId === node.id);
-  if (isMissing(view, node, source, copy)) return 'missing';
+  if (isMissing(view, node, source, copy) || isRolledBack(copy)) return 'missing';
   return view.get('REPLICATION', source)?.isOwnerBehind === true ? 'behind' : undefined;
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { adoptCopy, forgetCopy, markRestored } from '../../../manager/volumes/index.ts';
+import { adoptCopy, forgetCopy, markRestored, markRolledBack } from '../../../manager/volumes/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { ReplicatedCluster } from './replicated-cluster.ts';
 import { stateDirectory } from './disk.ts';
@@ -214,6 +214,28 @@ test('the copy of a missing volume stays, even without the label, and becomes a 
   const kept = /^data-diverged-node2-\S+/m.exec(cluster.copies().join('\n'))?.[0];
   assert.deepEqual([cluster.rows(2, kept), cluster.pool(2).replicas.size], [['a'], 0]);
 });
+
+for (const choice of ['promotes the standby', 'adopts the older copy']) {
+  test(`the volume of a restored host waits, and the newer rows survive when the user ${choice}`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: often });
+    const { store } = cluster.sim;
+    cluster.write(1, 'b');
+    await cluster.wait(10);
+    await cluster.power(1, 'off');
+    const owner = store.view().nodesWithHostname('node1')[0] ?? assert.fail();
+    await store.update((tx) => markRolledBack(tx, owner.id));
+    await cluster.power(1, 'on');
+    cluster.write(1, 'must not be sent');
+    await cluster.wait(30);
+    assert.deepEqual([cluster.nodesOf('db'), cluster.copies()], [[], ['data node1 outdated']]);
+    assert.match(JSON.stringify(store.view().list('TASK')), /older copy.*volume promote.*volume adopt data node1/);
+    const isPromoted = choice === 'promotes the standby';
+    await (isPromoted ? cluster.promote() : store.update((tx) => adoptCopy(tx, 'data', owner)));
+    await cluster.wait(30);
+    const newer = isPromoted ? 'data' : /^data-diverged-node2-\S+/m.exec(cluster.copies().join('\n'))?.[0];
+    assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2, newer)], [[isPromoted ? 2 : 1], ['a', 'b']]);
+  });
+}
 
 test('removing a volume removes its copies, and a new one of that name inherits none', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: often });

@@ -13,6 +13,14 @@ export interface ClaimRequestInput {
    * The host was refused as a copy, and is to replace the original.
    */
   'takeOver'?: (boolean);
+  /**
+   * The host's disk is outdated, and it asks to be taken back as the node restored from a snapshot.
+   */
+  'rejoin'?: (boolean);
+  /**
+   * With `rejoin`: `address` is on one of the host's interfaces.
+   */
+  'hasAddress'?: (boolean);
 }
 
 export interface ClaimRequest {
@@ -25,4 +33,12 @@ export interface ClaimRequest {
    * The host was refused as a copy, and is to replace the original.
    */
   'takeOver': (boolean);
+  /**
+   * The host's disk is outdated, and it asks to be taken back as the node restored from a snapshot.
+   */
+  'rejoin'?: (boolean);
+  /**
+   * With `rejoin`: `address` is on one of the host's interfaces.
+   */
+  'hasAddress'?: (boolean);
 }

@@ -27,6 +27,10 @@ export interface CopyInput {
    * When it became current. Unlike the generation, this also orders copies across a restore. Absent until the next scheduling pass.
    */
   'sinceMs'?: (number | string | Long);
+  /**
+   * With COPY_PRESENT: its host was restored from a disk snapshot, and no user has adopted the copy since.
+   */
+  'isRolledBack'?: (boolean);
 }
 
 export interface Copy {
@@ -52,4 +56,8 @@ export interface Copy {
    * When it became current. Unlike the generation, this also orders copies across a restore. Absent until the next scheduling pass.
    */
   'sinceMs'?: (number);
+  /**
+   * With COPY_PRESENT: its host was restored from a disk snapshot, and no user has adopted the copy since.
+   */
+  'isRolledBack'?: (boolean);
 }

@@ -12,7 +12,7 @@ export interface VolumeCopyInput {
   'nodeId'?: (string);
   'hostname'?: (string);
   /**
-   * `active`, `reserved`, `unassigned`, `unpinned`, `unavailable`, `missing`, `moving` or `stale`.
+   * `active`, `reserved`, `unassigned`, `unpinned`, `unavailable`, `missing`, `outdated`, `moving` or `stale`.
    */
   'status'?: (string);
   /**
@@ -50,7 +50,7 @@ export interface VolumeCopy {
   'nodeId': (string);
   'hostname': (string);
   /**
-   * `active`, `reserved`, `unassigned`, `unpinned`, `unavailable`, `missing`, `moving` or `stale`.
+   * `active`, `reserved`, `unassigned`, `unpinned`, `unavailable`, `missing`, `outdated`, `moving` or `stale`.
    */
   'status': (string);
   /**

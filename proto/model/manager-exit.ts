@@ -1,0 +1,2 @@
+/** tsmanager exits with this code when its log lacks entries that it had acknowledged, which means that its disk was rolled back. */
+export const logLostExitCode = 65;
