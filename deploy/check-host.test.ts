@@ -15,14 +15,16 @@ const readConfig = (path: string): string => execFileSync('xzcat', [join(configs
 interface Differences {
   /** Programs, modules and kernel options. */
   readonly without: readonly string[];
+  /** An option that the configuration does not mention. */
+  readonly omitted?: string;
   readonly agentConfig?: string;
 }
 
 /** Runs the script as on a host with Debian 13's kernel and all programs. */
-function check({ without, agentConfig = '' }: Differences, ...args: string[]): string {
+function check({ without, omitted, agentConfig = '' }: Differences, ...args: string[]): string {
   const input = readConfig('linux-config-6.12/config.amd64_none_cloud-amd64.xz').replaceAll(
     /^(\w+)=.*/gm,
-    (line, option: string) => (without.includes(option) ? `# ${option} is not set` : line),
+    (line, option: string) => (without.includes(option) ? `# ${option} is not set` : option === omitted ? '' : line),
   );
   const host = `mount -t tmpfs tmpfs /sys; mount -t tmpfs tmpfs /etc; mkdir /etc/tallship; cat >/etc/config
     echo "$AGENT_CONFIG" >/etc/tallship/agent.yaml
@@ -44,7 +46,7 @@ describe('the table of requirements', { skip: skipUnless(existsSync(configs), 'r
     assert.equal(files.filter((file) => file.includes('cloud')).length, 4);
     for (const file of files) {
       const enabled = new Set(readConfig(file).match(/^\w+(?==[ym]$)/gm));
-      const unmet = rows.filter((row) => row.match(/CONFIG_\w+/g)?.some((option) => enabled.has(option)) !== true);
+      const unmet = rows.filter((row) => row.match(/(?<!!)CONFIG_\w+/g)?.some((option) => enabled.has(option)) !== true);
       assert.deepEqual(unmet, [], file);
     }
   });
@@ -71,6 +73,13 @@ describe('the table of requirements', { skip: skipUnless(existsSync(configs), 'r
     const after = 'missing-feature without haproxy this host cannot serve domains: install haproxy\n';
     assert.equal(check({ without: [...without, 'tsagent'] }, '--list'), `${before}exit 0`);
     assert.equal(check({ without }, '--list'), `${before}${after}exit 0`);
+  });
+
+  it('takes an omitted option for missing, but needs none for IPv6 on a kernel without it', () => {
+    assert.match(check({ without: [], omitted: 'CONFIG_CFS_BANDWIDTH' }), /^note: without CONFIG_CFS_BANDWIDTH/);
+    const omitted = 'CONFIG_NF_TABLES_IPV6';
+    assert.equal(check({ without: [], omitted }, '--list'), `missing-option ${omitted}\nexit 0`);
+    assert.equal(check({ without: ['CONFIG_IPV6'], omitted }, '--list'), 'exit 0');
   });
 
   it('requires the OCI runtime that the agent will use', () => {
