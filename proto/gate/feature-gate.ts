@@ -54,7 +54,7 @@ export function featuresOfLabels(holder: Holder, labels: Labels): Feature[] {
     const known = findLabel(holder, key);
     const value = known?.wasExact ? known.type.parse(text.trim(), () => undefined, labels) : undefined;
     const plain = typeof value === 'boolean' ? String(value) : text.trim().toLowerCase();
-    if (value !== undefined && text !== plain)
+    if (value !== undefined && !Array.isArray(value) && text !== plain)
       return { name: `${key} spelt ${JSON.stringify(text)}, not "${plain}"`, version: 4 };
     return known?.gate === undefined ? [] : { name: key, version: known.since };
   });

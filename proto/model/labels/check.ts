@@ -1,6 +1,6 @@
 /** Finds the mistakes in an object's labels, and moves a service's labels off its container. */
 import { closestWord } from '../../base/closest-word.ts';
-import { allLabels, findLabel, type Holder, type Label } from './table.ts';
+import { allLabels, findLabel, label, type Holder, type Label } from './table.ts';
 import type { Labels } from './types.ts';
 
 export interface Finding {
@@ -12,7 +12,10 @@ export interface Finding {
 export function checkLabels(holder: Holder, labels: Labels): Finding[] {
   return Object.keys(labels).flatMap((key) => {
     const known = findLabel(holder, key);
-    return known === undefined ? checkStray(holder, key) : checkLabel(known, labels);
+    if (known !== undefined) return checkLabel(known, labels);
+    // Tallship reads no label of these objects, but a user's constraints and filters may.
+    const isWarning = holder === 'node' || holder === 'secret' || holder === 'config';
+    return checkStray(holder, key).map((one) => (isWarning ? { ...one, isWarning } : one));
   });
 }
 
@@ -108,7 +111,9 @@ export function checkServiceLabels(service: Labels, container: Labels): Finding[
   const ofContainer = Object.keys(container).flatMap((key): Finding[] => {
     if (!isServiceLabel(key)) return findLabel('container', key) ? [] : checkStray('service', key);
     const message = `label ${key} has no effect as a container label here; set it on the service`;
-    return service[key] === container[key] ? [] : [{ key, message, isWarning: true }];
+    // These two keep a second writer away from data, so a service must not start without them.
+    const isWarning = key !== label.outagePolicy.key && key !== label.mountAccess.key;
+    return service[key] === container[key] ? [] : [{ key, message, isWarning }];
   });
   return [...checkLabels('service', service), ...ofContainer];
 }

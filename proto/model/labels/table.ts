@@ -148,6 +148,7 @@ export const label = {
     effect: '`audit` reports what the rules do not allow, but lets it pass.',
   }),
   disposableMounts: service('tallship.disposable', 2, types.booleanOrMounts, {
+    wasExact: true,
     default: 'false',
     effect: 'Tasks may move to another node [without this data](volumes.md).',
   }),
@@ -213,6 +214,7 @@ export const label = {
     effect: '`false` leaves the volume out of backups.',
   }),
   disposable: volume('tallship.disposable', 2, boolean, {
+    wasExact: true,
     default: 'false',
     effect: 'Tasks may move to another node without the volume.',
   }),
