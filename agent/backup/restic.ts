@@ -60,7 +60,7 @@ export class Restic {
     });
   }
 
-  /** restic retries requests to an open repository by itself. Before that it has done nothing, except perhaps read its input. */
+  /** Retries a failure to open the repository; restic retries later requests itself. A call with input is not retried, because restic may have read the input. */
   #retryOpening<T>({ input, signal: own }: ResticCall, work: () => Promise<T>): Promise<T> {
     const signal = AbortSignal.any([this.#options.signal, ...(own === undefined ? [] : [own])]);
     return withRetry({ signal, isRetryable: (error) => input === undefined && error instanceof TransientError }, work);

@@ -79,7 +79,7 @@ export async function describeRemote(
   const reference = normalize(parseReference(text), store.registries);
   const { registry, repository } = locate(reference, store.registries);
   return await withErrorContext(`cannot look up "${text}":`, () =>
-    // Clients deploy by tag if the lookup fails, but they cannot do without a configuration.
+    // A digest lookup fails early, because clients then deploy by tag. A request for the configuration has no such fallback.
     withClient(store, registry, { ...options, isOptional: options.withConfig !== true }, async (client) => {
       const wanted = reference.digest || reference.tag || defaultTag;
       const { body, digest, mediaType } = await client.fetchManifest(repository, wanted, options.signal);

@@ -57,6 +57,8 @@ export class Unpacker implements TarSink {
     const path = this.#pathOf(entry.path);
     if (path === this.#target) return;
     const parent = this.#resolve(dirname(path));
+    if (entry.type !== 'directory' && this.#resolve(path).root !== parent.root)
+      throw new AppError('invalid', `cannot replace ${path}: it is a mount point`);
     makeDirectories(parent.root, parent.path);
     using held = this.#hold(path);
     this.#make(entry, held);

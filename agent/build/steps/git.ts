@@ -88,7 +88,8 @@ export async function cloneRepository(
   const [, tag] = /^\w+\t\ttag '(.+?)' of /.exec(fetched) ?? [];
   if (tag !== undefined) await git('update-ref', `refs/tags/${tag}`, 'FETCH_HEAD');
   if (submodules) {
-    const update = ['submodule', '--quiet', 'update', '--init', '--recursive'];
+    // Without --force, a retry skips the checkout of the submodules that the failed attempt had cloned.
+    const update = ['submodule', '--quiet', 'update', '--init', '--recursive', '--force'];
     // Not every server can serve a shallow clone of the recorded commit.
     await git(...update, '--depth', '1').catch(async () => {
       await git('submodule', '--quiet', 'deinit', '--all', '--force');

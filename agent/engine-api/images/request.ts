@@ -45,7 +45,9 @@ function readPlatform(text: string): Platform {
 /** Throws `notFound` if the request names platforms, and the image is for none of them. */
 export function checkPlatform(exchange: Exchange, { config }: Image, parameter = 'platform'): void {
   const wanted = exchange.query.getAll(parameter).filter(Boolean).map(readPlatform);
-  if (wanted.length === 0 || wanted.some((platform) => platformDistance(config, platform) !== undefined)) return;
+  const matches = (platform: Platform): boolean =>
+    platform.architecture === config.architecture && platformDistance(config, platform) !== undefined;
+  if (wanted.length === 0 || wanted.some(matches)) return;
   throw new AppError(
     'notFound',
     `image was found but does not match the specified platform: wanted ${wanted.map(platformText).join(', ')}, actual: ${platformText(config)}`,
