@@ -227,7 +227,8 @@ describe('the bundled tsctl', { skip }, () => {
       };
       // Commands with the same set of formats share their printer, so only the first runs them all.
       const formats = mayBeEmpty.has(path) ? ['-o json'] : formatsOf(command);
-      await Promise.all((seen.has(formats.join()) ? formats.slice(-1) : formats).map(check));
+      // One at a time, because a deploy supersedes another that is still running.
+      for (const format of seen.has(formats.join()) ? formats.slice(-1) : formats) await check(format);
       seen.add(formats.join());
     }
   }
