@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { hostDirectory } from '../../deploy/lab/init.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { converged, eventually, listNodes, onHost, openOwnCluster, tryTsctl, tsctl, type Cluster } from './cluster.ts';
 
 let cluster: Cluster;
@@ -44,8 +45,9 @@ test('a manager that is restored from a snapshot rejoins under a new Raft ID, an
   };
   await tsctl(cluster, ['node', 'promote', 'h2', 'h3']);
   const flags = ['--constraint', 'node.hostname==h3', '--mount', 'src=rows,dst=/data', '--stop-signal', 'KILL'];
-  const script = 'date >>/data/rows; exec sleep 3600';
-  await tsctl(cluster, ['service', 'create', '-d', '--name', 'db', ...flags, cluster.image, 'sh', '-c', script]);
+  const command = ['sh', '-c', 'echo row >>/data/rows; exec sleep 3600'];
+  const image = await pushImage(cluster.lab, { name: 'test/rows:1', programs: [], command });
+  await tsctl(cluster, ['service', 'create', '-d', '--name', 'db', ...flags, image]);
   await converged(cluster, 'db', 1);
   await eventually('three managers vote', async () => Boolean((await voterId('h2')) && (await voterId('h3'))));
   const disk = join(hostDirectory(cluster.lab, 'h3'), 'lib');
