@@ -380,8 +380,9 @@ export class Membership {
   async #verifyClaim(): Promise<void> {
     await this.claim.verify().catch((failure: unknown) => {
       const error = toAppError(failure);
-      if (error.reason === 'nodeTaken') this.noteRefused(this.#node.requireMember().nodeId, error);
-      throw error;
+      if (error.reason !== 'nodeTaken') throw error;
+      this.noteRefused(this.#node.requireMember().nodeId, error);
+      throw new AppError('nodeTaken', rejoiningMessage);
     });
   }
 
