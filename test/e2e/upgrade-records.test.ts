@@ -117,7 +117,7 @@ async function changeRecords(cli: Cli, name: string, revision: number, target: s
   assert.match(expected.volumes, new RegExp(`store_rows ${target} active`));
 }
 
-await describeUpgrade('dd273dc', () => {
+await describeUpgrade('dd273dc', [], () => {
   it('starts with every type of record', async () => {
     await tolerateStalls(cluster);
     await shell(

@@ -10,7 +10,7 @@ import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { formatVersion, versionOf } from '../../proto/model/format.ts';
 import type { StoredObject } from '../../proto/model/index.ts';
 import { readSnapshot } from '../../proto/rpc/snapshot.ts';
-import { skipUnless } from '../../proto/testing/requirements.ts';
+import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import { currentPrograms, releasePrograms } from './bundles.ts';
 import { eventually, listNodes, managers, onHost, openOwnCluster, type Cluster } from './cluster.ts';
 import { registryLogin, secretData } from './find-secrets.ts';
@@ -138,7 +138,10 @@ export async function expectRaisedVersion(): Promise<void> {
   await eventually('the cluster version is raised', async () => (await shell('h1', info)) === `${formatVersion}`);
   await shell('h1', '$new cluster snapshot new.snapshot');
   assert.equal((await readBackup('new.snapshot')).version, formatVersion);
-  await assert.rejects(shell('h1', '$old node promote h4'), /has format version 4, but h4 .* upgrade it first/);
+  await assert.rejects(
+    shell('h1', '$old node promote h4'),
+    new RegExp(`has format version ${formatVersion}, but h4 .* upgrade it first`),
+  );
 }
 
 export async function expectData(): Promise<void> {
@@ -199,9 +202,19 @@ async function start(release: string): Promise<void> {
   containersBefore = await runningContainers();
 }
 
-export async function describeUpgrade(release: string, defineTests: () => void): Promise<void> {
+/** `programs` are those that the tests need beyond a lab's. */
+export async function describeUpgrade(
+  release: string,
+  programs: readonly string[],
+  defineTests: () => void,
+): Promise<void> {
   const hasRelease = (await runResult('git', ['-C', project, 'cat-file', '-e', release])).code === 0;
-  const skip = skipUnless(hasRelease, `commit ${release} is not in this clone; fetch the full history`);
+  const skip =
+    skipUnless(hasRelease, `commit ${release} is not in this clone; fetch the full history`) ||
+    skipUnless(
+      programs.every((name) => findProgram(name)),
+      `one of ${programs.join(', ')} is not installed`,
+    );
   describe(`an upgrade from ${release} under traffic`, { skip }, () => {
     before(() => start(release));
     after(async () => {

@@ -17,7 +17,7 @@ import {
   writeCompose,
 } from './upgrade-scenario.ts';
 
-await describeUpgrade('c87447e', () => {
+await describeUpgrade('c87447e', [], () => {
   it('starts from unencrypted state', async () => {
     await shell('h1', '$old cluster snapshot old.snapshot');
     const secrets = await secretsOf(cluster);
