@@ -1,0 +1,5 @@
+services:
+  app:
+    networks: [absent]
+networks:
+  absent: { external: true }

@@ -1,0 +1,6 @@
+services:
+  gated:
+    image: ${IMAGE}
+    init: true
+    deploy:
+      placement: { constraints: [node.labels.gate==open] }

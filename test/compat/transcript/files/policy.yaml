@@ -1,0 +1,4 @@
+services:
+  app:
+    deploy:
+      labels: { tallship.allow-from: none, tallship.allow-to: 'external:443' }

@@ -1,0 +1,4 @@
+services:
+  app:
+    deploy:
+      labels: { tallship.behavior: swarm }

@@ -1,0 +1,3 @@
+services:
+  app:
+    healthcheck: { test: 'false', interval: 200ms, retries: 1 }
