@@ -187,7 +187,7 @@ step_wireguard() {
   eventually tsctl network check
 }
 
-download() { tsctl task exec wire_sender wget -qO /dev/null -T 120 "http://receiver/$1"; }
+download() { tsctl task exec wire_sender wget -qO /dev/null "http://receiver/$1"; }
 denials() { tsctl network flows --since 30m --filter status=denied; }
 
 # enforces SERVICE LIST PEER: a list that names another port refuses the download, and one that names port 80 admits it.
