@@ -1,5 +1,5 @@
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
-import type { Node, Task } from '../../proto/model/index.ts';
+import { optionsOf, type Node, type Task } from '../../proto/model/index.ts';
 import { volumeOptionsOf } from '../../proto/model/replication-options.ts';
 import { isServing } from '../../proto/model/task-status.ts';
 
@@ -14,8 +14,9 @@ function slotOf({ serviceName, slot, nodeId }: Task): string {
   return `${serviceName}.${slot || nodeId}`;
 }
 
+/** Leaves out one-off jobs, which are never started again. */
 export function servingSlots({ id }: Node, tasks: readonly Task[]): string[] {
-  return tasks.filter((task) => task.nodeId === id && isServing(task)).map(slotOf);
+  return tasks.filter((task) => task.nodeId === id && isServing(task) && !optionsOf(task).oneOff).map(slotOf);
 }
 
 /** Names a slot that was serving, and whose task has neither continued, been replaced, completed nor been removed. */

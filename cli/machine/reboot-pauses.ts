@@ -37,6 +37,7 @@ function stops(reason: string): string {
 
 function pauseOf(task: Task, service: Service, { nodes, volumes }: Workload): string | undefined {
   const { spec } = service;
+  if (optionsOf(service).oneOff) return 'is cancelled: it is a one-off command';
   const data = volumes.copies.filter(({ nodeId, services }) => nodeId === task.nodeId && services.includes(spec.name));
   const single = data.find(({ protection }) => (protection?.standbys.length ?? 0) === 0);
   if (single !== undefined) return stops(`${single.source} has no standby copy`);

@@ -5,9 +5,10 @@ import type { Io } from '../base/io.ts';
 import { replaceFile } from '../base/replace-file.ts';
 import { clientPath } from './client-path.ts';
 
-/** Saved just before a host is told to reboot. */
+/** Saved just before a host is updated, and again before it is told to reboot. */
 export interface BegunReboot {
-  readonly bootId: string;
+  /** Absent while the host is being updated. */
+  readonly bootId?: string;
   /** The slots that served on the node. */
   readonly slots: readonly string[];
 }

@@ -25,6 +25,7 @@ class Cluster {
   off = '';
   local = '';
   isHealthy = true;
+  options = { oneOff: false };
   standby: StandbyStatusInput = { ageMs: 1000 };
   onReboot: (id: string) => unknown = () => undefined;
 
@@ -42,7 +43,7 @@ class Cluster {
   async tasks(): Promise<Task[]> {
     const status = { state: 'RUNNING', healthy: this.isHealthy } as const;
     const task = { serviceName: 'db', slot: 1, nodeId: 'leader', desiredState: 'RUNNING', status } as const;
-    return [decode('Task', encode('Task', task))];
+    return [decode('Task', encode('Task', { ...task, options: this.options }))];
   }
 
   async copies(): Promise<VolumeCopy[]> {
@@ -84,6 +85,7 @@ class Cluster {
       unlock: async (key) => void (key === this.key && this.locked.delete(id)),
       update: async (command) => {
         this.updates.push(id);
+        if (command === `break ${id}`) this.isHealthy = false;
         if (command === `new kernel on ${id}`) this.required.add(id);
       },
       reboot: async () => {
@@ -115,6 +117,21 @@ test('asks whether a reboot is required after the update', async () => {
   await cluster.reboot({ ifRequired: true });
   await cluster.reboot({ ifRequired: true, updateCommand: 'new kernel on leader' });
   assert.deepEqual([cluster.updates, cluster.boots], [all, ['leader']]);
+});
+
+test('stops at an update that breaks a task, although it needs no reboot', async () => {
+  const cluster = new Cluster();
+  const flags = { ifRequired: true, updateCommand: 'break leader' };
+  await assert.rejects(cluster.reboot(flags), /task db.1 is not healthy/);
+  await assert.rejects(cluster.reboot(flags), /task db.1 is not healthy/);
+  assert.deepEqual(cluster.updates, ['follower', 'leader', 'leader']);
+});
+
+test('does not wait for a one-off job to return', async () => {
+  const cluster = Object.assign(new Cluster(), { options: { oneOff: true } });
+  cluster.onReboot = (id) => id === 'leader' && Object.assign(cluster, { isHealthy: false });
+  await cluster.reboot();
+  assert.deepEqual(cluster.boots, all);
 });
 
 test('changes no host while a manager is down', async () => {

@@ -90,13 +90,19 @@ export class RollingReboot {
   async #handle(target: RebootTarget, report: Report): Promise<boolean> {
     const { progress, ifRequired, updateCommand } = this.#options;
     const { node } = target;
-    const saved = progress.get(node.id);
-    if (typeof saved === 'object') {
-      if (await this.#resume(target, saved, report)) return true;
-    } else if (updateCommand !== undefined) {
+    const state = progress.get(node.id);
+    const saved = state === 'done' ? undefined : state;
+    if (saved !== undefined && (await this.#resume(target, saved, report))) return true;
+    const slots = saved?.slots ?? servingSlots(node, await this.#cluster.tasks());
+    if (updateCommand !== undefined && saved?.bootId === undefined) {
+      progress.set(node.id, { slots });
       report('updating');
       await target.update(updateCommand);
-      if (ifRequired && !(await target.needsReboot())) return false;
+      if (ifRequired && !(await target.needsReboot())) {
+        report('checking health');
+        await this.#gate.waitForRecovery(this.#io, node, slots, this.#options);
+        return false;
+      }
     }
     await this.#wait(async () => {
       const problem = (await this.#gate.obstacle()) ?? copyProblem(node, await this.#cluster.copies());
@@ -105,7 +111,7 @@ export class RollingReboot {
     });
     // The key is read first, because the cluster may have no quorum without this manager.
     const key = await this.#cluster.unlockKey();
-    const begun = { bootId: await target.bootId(), slots: servingSlots(node, await this.#cluster.tasks()) };
+    const begun = { bootId: await target.bootId(), slots };
     if (await target.runsThisCommand()) progress.finish();
     else progress.set(node.id, begun);
     report('rebooting');
@@ -119,7 +125,7 @@ export class RollingReboot {
     report('waiting for the host');
     await this.#wait(() => target.connect('optional').then(() => undefined), loginPollMs);
     await target.connect('required');
-    if (await target.isRunningBoot(begun.bootId)) return false;
+    if (begun.bootId === undefined || (await target.isRunningBoot(begun.bootId))) return false;
     await this.#bringBack(target, begun, await this.#cluster.unlockKey(), report);
     return true;
   }

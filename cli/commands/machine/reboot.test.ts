@@ -3,6 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { oneOffLabel } from '../../../proto/model/service-options.ts';
 import { LoginStore } from '../../machine/logins.ts';
 import { quietIo } from '../../machine/testing/quiet-io.ts';
 import { FakeManager } from '../../testing/fake-manager.ts';
@@ -53,6 +54,7 @@ function run(name: string, given: ServiceSpecInput = {}, nodeIds = ['vm1']): voi
 for (const name of ['web', 'db', 'mixed', 'cache']) run(name);
 run('exporter', { mode: 'GLOBAL' }, ['vm1', 'vm2']);
 run('fenced', { labels: { 'tallship.outage-policy': 'fence' } }, ['vm2']);
+run('migrate', { labels: { [oneOffLabel]: 'true' } });
 run('patient', { labels: { 'tallship.outage-policy': 'wait' } });
 run('pinned', { task: { placement: { constraints: ['node.hostname==vm1'] } } });
 
@@ -63,6 +65,7 @@ test('a dry run lists the services that pause', async () => {
     'vm1: db pauses briefly to move rows to a standby',
     'vm1: exporter (1 of 2 tasks) stops until the host is back: it is a global service',
     'vm1: fenced stops until the host is back: its fence needs a quorum',
+    'vm1: migrate is cancelled: it is a one-off command',
     'vm1: mixed stops until the host is back: /srv/files has no standby copy',
     'vm1: patient stops until the host is back: its outage policy is wait',
     'vm1: pinned stops until the host is back: no other node can run it',
