@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { createLog, systemClock, version } from '../proto/base/index.ts';
 import { setProcessName } from '../proto/base/process-name.ts';
 import { openAgent } from './agent.ts';
+import { cleanUp } from './clean-up.ts';
 import { loadConfig, type AgentConfig } from './config.ts';
 import { openEngineApi, type TlsIdentity } from './engine-api/index.ts';
 import { taskSocketRoutes } from './engine-api/task-socket/routes.ts';
@@ -24,13 +25,14 @@ const returnMemoryPeriodMs = 60_000;
 
 setProcessName('tsagent');
 
-const usage = 'usage: tsagent [--config FILE] [--hand-over] [--stop-containers] [--version] [--help]';
+const usage = 'usage: tsagent [--config FILE] [--hand-over] [--stop-containers] [--clean-up] [--version] [--help]';
 const flags = {
   config: { type: 'string', default: '/etc/tallship/agent.yaml' },
   version: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
   'hand-over': { type: 'boolean' },
   'stop-containers': { type: 'boolean' },
+  'clean-up': { type: 'boolean' },
 } as const;
 
 function parseFlags(): ReturnType<typeof parseArgs<{ options: typeof flags }>> {
@@ -55,6 +57,7 @@ if (values.version === true) {
 const config = loadConfig(values.config);
 const log = createLog({ component: 'agent', level: config.logLevel });
 const clock = systemClock;
+const isStopping = values['stop-containers'] === true || values['clean-up'] === true;
 
 function fail(error: unknown): never {
   log.fatal({ err: error }, 'tsagent is exiting; containers keep running');
@@ -68,11 +71,12 @@ if (values['hand-over'] === true) {
   process.exit(0);
 }
 
-if (values['stop-containers'] !== true) await waitForStateDisks(config, clock, log).catch(fail);
+if (!isStopping) await waitForStateDisks(config, clock, log).catch(fail);
 await claimStateDirectory(config.stateDirectory).catch(fail);
 
-if (values['stop-containers'] === true) {
+if (isStopping) {
   await stopContainers(config, clock, log).catch(fail);
+  if (values['clean-up'] === true) await cleanUp(config, clock, log).catch(fail);
   process.exit(0);
 }
 
