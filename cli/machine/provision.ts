@@ -1,6 +1,6 @@
 import type { Node } from '../../proto/model/index.ts';
 import { missingNatsServer } from '../../proto/rpc/nats-server.ts';
-import { AppError } from '../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { quoteForShell } from '../client/ssh-arguments.ts';
 import { note, type Io } from '../base/io.ts';
 import type { Context } from '../context.ts';
@@ -41,7 +41,7 @@ export async function preflight(
     report('checking');
     const facts = await collectFacts(host);
     requireUnlocked(facts);
-    if (facts.hasCertificate && facts.agent === undefined) {
+    if (facts.hasCertificate && facts.agentError !== undefined) {
       throw new AppError(
         'unavailable',
         'the host is in a cluster, but its agent is not responding; see `journalctl -u tsagent` there',
@@ -81,16 +81,22 @@ async function requireNatsServer(candidates: readonly Candidate[]): Promise<void
 
 /**
  * The problems that show only once a host is a node: what the installer could not provide, the proxy's ports, and the tunnels, which
- * nodes accept from members alone. The facts must be from after the join.
+ * nodes accept from members alone. A check that fails does not fail the finished join.
  */
-export async function newNodeWarnings(context: Context, { name, host, facts }: Candidate): Promise<string[]> {
-  const layout = await loadLayout(await context.control());
-  const { findings } = await examine(host, facts, layout, { isManager: false });
-  return [
-    ...findings.filter(({ check }) => check === 'reachability'),
-    ...(await checkDomainPorts(layout, nodeIdOf(facts) ?? '', (nodeId) => context.engine(nodeId))),
-    checkFeatures(facts),
-  ].flatMap(({ check, status, detail }) => (status === 'ok' ? [] : `${name}: warning: ${check}: ${detail}`));
+export async function newNodeWarnings(context: Context, { name, host }: Candidate): Promise<string[]> {
+  try {
+    const facts = await collectFacts(host);
+    const layout = await loadLayout(await context.control());
+    const { findings } = await examine(host, facts, layout, { isManager: false });
+    return [
+      ...findings.filter(({ check }) => check === 'reachability'),
+      ...(await checkDomainPorts(layout, nodeIdOf(facts) ?? '', (nodeId) => context.engine(nodeId))),
+      checkFeatures(facts),
+    ].flatMap(({ check, status, detail }) => (status === 'ok' ? [] : `${name}: warning: ${check}: ${detail}`));
+  } catch (error) {
+    context.io.signal.throwIfAborted();
+    return [`${name}: warning: cannot check the new node; run \`tsctl doctor\`: ${toAppError(error).message}`];
+  }
 }
 
 /** Advice for a cluster that is large enough for three managers, but has one. */
@@ -107,8 +113,11 @@ export function singleManagerNotes(nodes: readonly Node[]): string[] {
   ];
 }
 
-/** Installs Tallship where needed and lets the SSH user use it. Nodes keep their version: that is for `machine upgrade`. */
-export async function prepareHost({ host, facts }: Candidate, installer: Installer, report: Report): Promise<void> {
+/**
+ * Installs Tallship where needed and lets the SSH user use it. Nodes keep their version: that is for `machine upgrade`.
+ * Returns the host's facts, which change if the installation resumes a membership that an uninstallation kept.
+ */
+export async function prepareHost({ host, facts }: Candidate, installer: Installer, report: Report): Promise<Facts> {
   const isManagedElsewhere = facts.isDebianPackage || (!facts.hasSystemd && facts.agent !== undefined);
   if (nodeIdOf(facts) === undefined && !isManagedElsewhere) {
     report('preparing the package');
@@ -117,6 +126,9 @@ export async function prepareHost({ host, facts }: Candidate, installer: Install
   await host.run(`user=${quoteForShell(host.user)}
     group=$(stat -Lc %G /run/tallship/agent.sock)
     [ "$group" = root ] || [ "$user" = root ] || [[ " $(id -Gn "$user") " = *" $group "* ]] || usermod -aG "$group" "$user"`);
+  const prepared = facts.hasCertificate && facts.agent === undefined ? await collectFacts(host) : facts;
+  requireUnlocked(prepared);
+  return prepared;
 }
 
 export function addressArguments({ advertiseAddress, dataPathAddress }: Omit<Examination, 'findings'>): string[] {

@@ -9,6 +9,7 @@ import { sshContextOf, withManager } from './endpoints.ts';
 import { loadLayout } from '../../machine/examine.ts';
 import { collectFacts, nodeIdOf } from '../../machine/facts.ts';
 import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
+import { isFormerNode } from '../../machine/former-node.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import { inboundProbe } from '../../machine/inbound.ts';
 import { Installer } from '../../machine/installer.ts';
@@ -64,19 +65,24 @@ async function add(context: Context, destinations: readonly string[], flags: Add
     isManager: flags.role === 'manager',
     probeInbound: inboundProbe(layout.nodes, (nodeId) => context.engine(nodeId)),
   });
+  const cluster = { id: (await control.list('CLUSTER'))[0]?.id ?? '', nodes: layout.nodes };
+  // A host of another cluster is refused before any host is changed.
+  await Promise.all(candidates.map(({ host, facts }) => isFormerNode(host, facts, cluster)));
   refuseConflicts(candidates, layout.nodes);
   const notes: string[] = [];
   const joined: Candidate[] = [];
   await withProgress(io, candidates, async (candidate, report) => {
     const { name, host, login } = candidate;
-    const isNew = nodeIdOf(candidate.facts) === undefined;
-    await prepareHost(candidate, installer, report);
+    const prepared = await prepareHost(candidate, installer, report);
+    const isFormer = await isFormerNode(host, prepared, cluster);
+    if (isFormer) await host.run('tsctl cluster leave --force');
+    const isNew = isFormer || nodeIdOf(prepared) === undefined;
     if (isNew) {
       report('joining');
       const args = [...addressArguments(candidate), '--availability', flags.availability ?? 'active'];
       await host.run(joinScript(token, layout, args));
     } else notes.push(`${name} was already a node. Its role, availability, addresses and version are unchanged.`);
-    const facts = isNew ? await collectFacts(host) : candidate.facts;
+    const facts = isNew ? await collectFacts(host) : prepared;
     const nodeId = nodeIdOf(facts);
     if (nodeId === undefined)
       throw new AppError('unavailable', 'the agent stopped responding; see `journalctl -u tsagent` there');
@@ -86,7 +92,7 @@ async function add(context: Context, destinations: readonly string[], flags: Add
     const { spec, status } = await control.get('NODE', nodeId);
     const saved = sshContextOf(context);
     if (spec.role === 'MANAGER' && saved !== undefined) new ContextStore(io.env).save(withManager(saved, login));
-    if (isNew) joined.push({ ...candidate, facts });
+    if (isNew) joined.push(candidate);
     report(`ready as ${spec.role.toLowerCase()} ${facts.hostname} (${status.address})`);
   });
   const warnings = await Promise.all(joined.map((candidate) => newNodeWarnings(context, candidate)));
@@ -106,10 +112,6 @@ function refuseConflicts(candidates: readonly Candidate[], nodes: readonly Node[
   }
   for (const { name, facts, advertiseAddress, dataPathAddress = advertiseAddress } of candidates) {
     if (nodes.some(({ id }) => id === nodeIdOf(facts))) continue;
-    if (nodeIdOf(facts) !== undefined) {
-      const problem = `${name} belongs to another cluster, or was removed from this one`;
-      throw new AppError('failedPrecondition', `${problem}; run \`tsctl cluster leave\` on it first`);
-    }
     for (const key of new Set([
       `hostname ${facts.hostname}`,
       `address ${advertiseAddress}`,

@@ -8,7 +8,7 @@ import { reopen, type Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { withManager } from './endpoints.ts';
 import { emptyLayout, type Layout } from '../../machine/examine.ts';
-import { collectFacts, nodeIdOf } from '../../machine/facts.ts';
+import { nodeIdOf } from '../../machine/facts.ts';
 import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import type { Login } from '../../machine/host.ts';
@@ -81,9 +81,10 @@ async function initialize(
   }
   const warnings: string[] = [];
   await withProgress(io, candidates, async (candidate, report) => {
-    const { host, facts } = candidate;
+    const { host } = candidate;
     refuseSecondCluster(candidate, saved);
-    await prepareHost(candidate, installer, report);
+    const facts = await prepareHost(candidate, installer, report);
+    refuseSecondCluster({ ...candidate, facts }, saved);
     if (nodeIdOf(facts) === undefined) report('creating the cluster');
     const output =
       nodeIdOf(facts) ?? (await host.run(tsctlLine('cluster', 'init', ...addressArguments(candidate), ...settings)));
@@ -97,7 +98,7 @@ async function initialize(
     const control = await created.control();
     await control.list('CLUSTER');
     await waitUntilClear(io, { timeoutMs: flags.timeout }, async () => nodeProblem(await control.get('NODE', nodeId)));
-    warnings.push(...(await newNodeWarnings(created, { ...candidate, facts: await collectFacts(host) })));
+    warnings.push(...(await newNodeWarnings(created, candidate)));
     report(`ready as manager ${facts.hostname} (${(await control.get('NODE', nodeId)).status.address})`);
   });
   for (const line of warnings) note(io, line);

@@ -1,0 +1,20 @@
+import type { Node } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { nodeIdOf, type Facts } from './facts.ts';
+import type { Host } from './host.ts';
+
+/** Whether the host was removed from this cluster while it could not be told to leave. Throws if it is in another cluster. */
+export async function isFormerNode(
+  host: Pick<Host, 'name' | 'run'>,
+  facts: Facts,
+  cluster: { readonly id: string; readonly nodes: readonly Node[] },
+): Promise<boolean> {
+  if (nodeIdOf(facts) === undefined || cluster.nodes.some(({ id }) => id === nodeIdOf(facts))) return false;
+  const known = await host.run(String.raw`tsctl info --format '{{json .Swarm.RemoteManagers}}'
+    printf 'GET /tallship/cluster HTTP/1.0\r\n\r\n' | tsctl system dial-stdio || true`);
+  const knows = (value: string): boolean => known.includes(JSON.stringify(value));
+  // A cluster that was restored on other hosts may have the ID of the original, but it has none of its managers.
+  if (knows(cluster.id) && cluster.nodes.some(({ manager }) => manager && knows(manager.address))) return true;
+  const problem = `${host.name} belongs to another cluster, or was removed from this one`;
+  throw new AppError('failedPrecondition', `${problem}; run \`tsctl cluster leave\` on it first`);
+}
