@@ -166,7 +166,8 @@ async function openMembership(
       node = undefined;
       // The same node at another address: its containers keep running.
       await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
-      if (member === undefined) return showLeftovers(options);
+      // A refused host may rejoin, and then its standby copies are no leftovers.
+      if (member === undefined) return membership.refusal === undefined ? showLeftovers(options) : undefined;
       const inputs = [hostFacts, capabilities, addresses, membership.renewals];
       node = new ClusterNode(member, {
         ...options,
@@ -179,7 +180,8 @@ async function openMembership(
       });
       await node.start();
     },
-    onCopyLeaves() {
+    async onCopyLeaves() {
+      await showLeftovers(options);
       const state = new StorageState(join(directory, 'storage.json'), options.log);
       state.nodeIds.clear();
       return state.save();

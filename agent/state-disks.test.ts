@@ -53,6 +53,19 @@ if (inOwnMounts(import.meta.filename)) {
     });
   }
 
+  test('the agent needs neither an entry above its mounted disk nor a share for cluster snapshots', async () => {
+    mountDisk('/mnt/lib/state');
+    for (const setUp of [
+      fstab('/mnt/lib'),
+      fstab('/mnt/lib/state/snapshots'),
+      'ln -s /mnt/gone /mnt/lib/state/snapshots',
+    ]) {
+      shell(setUp);
+      const waiting = waitForStateDisks(config, new VirtualClock(), log);
+      assert.ok(await Promise.race([waiting.then(() => true), setImmediate(false)]), setUp);
+    }
+  });
+
   for (const path of ['/mnt/lib', '/mnt/lib/state', '/mnt/lib/state/volumes']) {
     test(`the agent notices a disk that is mounted on ${path} after its start`, async () => {
       shell('mkdir -p /mnt/lib/state/volumes');

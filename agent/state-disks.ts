@@ -22,6 +22,8 @@ import { socketPaths } from './socket-mounts.ts';
 const pollMs = 1000;
 /** The directories whose content the agent reads only when it starts. */
 const stores = ['', 'agent', 'containers', 'images', 'volumes'];
+/** Scheduled cluster snapshots are often on a network share, and the node runs without them. */
+const optionalDirectory = 'snapshots';
 
 /** Resolves once all of the state directory is mounted. Until then, every API request fails with the reason. */
 export async function waitForStateDisks(config: AgentConfig, clock: Clock, log: Log): Promise<void> {
@@ -52,9 +54,13 @@ function explainMissingDisk(directory: string): string | undefined {
   const explain = (path: string): string | undefined => {
     const isDangling = isLink(path) && !existsSync(path);
     const dangling = isDangling ? `${path} links to ${followLinks(path).at(-1)}, which does not exist` : undefined;
-    return requestMountFor(path, { recursive: true }) ?? dangling;
+    return requestMountFor(path, { recursive: true, except: optionalDirectory }) ?? dangling;
   };
-  const entries = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
+  const entries = existsSync(directory)
+    ? readdirSync(directory)
+        .filter((name) => name !== optionalDirectory)
+        .map((name) => join(directory, name))
+    : [];
   return [directory, ...entries.filter(isLink)].map(explain).find(Boolean);
 }
 

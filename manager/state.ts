@@ -69,8 +69,13 @@ export async function openState(options: StateOptions): Promise<State> {
     log,
     onFailure,
     onLogLost() {
-      // An older leader cannot take this host back.
-      if (clusterVersion(store.view()) >= 4) onFailure(new LogLostError('the Raft log was rolled back'));
+      // An older leader cannot take this host back. Of two voters, the other needs this one, and resends its log after an election.
+      const voters = store
+        .view()
+        .managers()
+        .filter(({ manager }) => manager?.voter);
+      if (clusterVersion(store.view()) >= 4 && voters.length > 2)
+        onFailure(new LogLostError('the Raft log was rolled back'));
     },
     metrics,
   });

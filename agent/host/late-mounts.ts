@@ -19,18 +19,24 @@ const requestedAtMs = new Map<string, number>();
 
 /**
  * Returns why `path` cannot be used yet if it is on a declared file system that is not mounted, and asks systemd to mount that one.
- * With `recursive`, mounts below the path count too.
+ * With `recursive`, mounts below the path count too, apart from those in its subdirectory `except`.
  */
-export function requestMountFor(path: string, { recursive = false } = {}): string | undefined {
+export function requestMountFor(path: string, { recursive = false, except = '' } = {}): string | undefined {
   const declared = declaredMounts();
   if (declared.length === 0) return undefined;
   const names = followLinks(path);
+  const isBelow = (point: string, name: string): boolean =>
+    isWithin(point, name) && (except === '' || !isWithin(point, join(name, except)));
   const needed = declared.filter(({ mountPoint }) =>
-    names.some((name) => isWithin(name, mountPoint) || (recursive && isWithin(mountPoint, name))),
+    names.some((name) => isWithin(name, mountPoint) || (recursive && isBelow(mountPoint, name))),
   );
   if (needed.length === 0) return undefined;
   const mounted = new Set(mountInfo().map(({ mountPoint }) => mountPoint));
-  const missing = needed.find(({ mountPoint }) => !followLinks(mountPoint).some((name) => mounted.has(name)));
+  const holders = [...mounted].filter((point) => names.some((name) => isWithin(name, point)));
+  const missing = needed
+    // A disk that holds the path does not need the entries above it, and mounting one would hide that disk.
+    .filter(({ mountPoint }) => !holders.some((holder) => isWithin(holder, mountPoint)))
+    .find(({ mountPoint }) => !followLinks(mountPoint).some((name) => mounted.has(name)));
   if (missing === undefined) return undefined;
   // The host may have no systemd.
   if (missing.isAutomatic) retryMount(missing.mountPoint).catch(() => undefined);

@@ -353,7 +353,8 @@ export class Membership {
       return this.claim.saveRefusal();
     }
     log.warn('this host was restored from an older disk, and rejoins; see `tsctl volume ls --cluster` for its volumes');
-    // The leader has just committed without this manager, which now joins Raft as a learner. A running one is catching up already.
+    // The leader has just committed without this manager, which now joins Raft as a learner.
+    // A running one started when no manager objected. It has voted with its old log, and the quorum may depend on it.
     if (!this.#role.process.running) await this.#role.discard();
     await this.claim.takeOver(generation);
     await onChange(this.member);
