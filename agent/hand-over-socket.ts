@@ -3,7 +3,7 @@ import { chmod, rm } from 'node:fs/promises';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import type { Log } from '../proto/base/index.ts';
+import { Reconciler, type Log } from '../proto/base/index.ts';
 import type { Agent } from './agent.ts';
 import type { AgentConfig } from './config.ts';
 import { dial } from './session/index.ts';
@@ -15,20 +15,30 @@ function pathOf({ runDirectory }: AgentConfig): string {
   return join(runDirectory, 'hand-over.sock');
 }
 
-export async function serveHandOver(config: AgentConfig, agent: Pick<Agent, 'node'>, log: Log): Promise<void> {
+export async function serveHandOver(
+  config: AgentConfig,
+  agent: Pick<Agent, 'node' | 'clock'>,
+  log: Log,
+): Promise<void> {
   const server = createServer((socket) => {
     // Only a request counts, so that a program which probes sockets stops nothing.
     socket
       .on('error', () => undefined)
       .once('data', (request) => {
         if (request.toString() !== 'hand over\n') return void socket.destroy();
-        const timer = setInterval(() => socket.write('\n'), keepalive.periodMs);
+        const pings = new Reconciler({
+          reconcile: () => void socket.write('\n'),
+          onError: () => undefined,
+          periodMs: keepalive.periodMs,
+          clock: agent.clock,
+        });
+        pings.markDirty();
         const report = (line: string): void => void socket.write(`${line}\n`);
         log.info('the host is shutting down');
         void Promise.resolve(agent.node()?.handOver({ balancerDelayMs: config.balancerDelaySeconds * 1000, report }))
           .catch((err: unknown) => log.error({ err }, 'the hand-over failed'))
           .finally(() => {
-            clearInterval(timer);
+            void pings.stop();
             socket.end();
           });
       });

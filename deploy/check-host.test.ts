@@ -46,7 +46,9 @@ describe('the table of requirements', { skip: skipUnless(existsSync(configs), 'r
     assert.equal(files.filter((file) => file.includes('cloud')).length, 4);
     for (const file of files) {
       const enabled = new Set(readConfig(file).match(/^\w+(?==[ym]$)/gm));
-      const unmet = rows.filter((row) => row.match(/(?<!!)CONFIG_\w+/g)?.some((option) => enabled.has(option)) !== true);
+      const unmet = rows.filter(
+        (row) => row.match(/(?<!!)CONFIG_\w+/g)?.some((option) => enabled.has(option)) !== true,
+      );
       assert.deepEqual(unmet, [], file);
     }
   });
