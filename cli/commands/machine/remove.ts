@@ -16,7 +16,7 @@ import { nodeProblem } from '../../machine/health.ts';
 import type { Host } from '../../machine/host.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { editNode, localNodeId } from '../shared/nodes.ts';
-import { findNode } from './nodes.ts';
+import { clusterOf, findNode } from './nodes.ts';
 import { durationOption } from './options.ts';
 
 interface RemoveFlags {
@@ -44,7 +44,8 @@ export function removeCommand(context: Context): Command {
 async function remove(context: Context, reference: string, flags: RemoveFlags): Promise<void> {
   const { io } = context;
   const logins = new LoginStore(io);
-  const node = await findNode(context, reference);
+  const found = await findNode(context, reference);
+  const node = flags.force ? await whenReachableOrDown(context, found, flags) : found;
   const name = node.description.hostname;
   const successors = await otherManagers(context, node);
   let data = await checkData(context, node, flags);
@@ -85,6 +86,17 @@ async function remove(context: Context, reference: string, flags: RemoveFlags): 
   if (data.length > 0)
     note(io, [`This data remains on ${name}; add the machine again to use it:`, ...data].join('\n  '));
   print(io, name);
+}
+
+/** A node whose agent has just stopped counts as ready for a while, but it cannot be drained. */
+async function whenReachableOrDown(context: Context, node: Node, { timeout }: RemoveFlags): Promise<Node> {
+  let current = node;
+  await waitUntilClear(context.io, { timeoutMs: timeout }, async () => {
+    current = await findNode(context, node.id);
+    if (current.status.state === 'READY') await (await clusterOf(context)).ping(node.id);
+    return undefined;
+  });
+  return current;
 }
 
 async function otherManagers(context: Context, node: Node): Promise<Node[]> {
