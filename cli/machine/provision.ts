@@ -3,7 +3,8 @@ import { missingNatsServer } from '../../proto/rpc/nats-server.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { quoteForShell } from '../client/ssh-arguments.ts';
 import { note, type Io } from '../base/io.ts';
-import type { Context } from '../context.ts';
+import type { EngineOf } from './inbound.ts';
+import type { Control } from '../client/control.ts';
 import { checkFeatures } from './checks.ts';
 import { checkDomainPorts } from './domain-ports.ts';
 import { examine, loadLayout, type Examination, type Intent, type Layout } from './examine.ts';
@@ -83,7 +84,10 @@ async function requireNatsServer(candidates: readonly Candidate[]): Promise<void
  * The problems that show only once a host is a node: what the installer could not provide, the proxy's ports, and the tunnels, which
  * nodes accept from members alone. A check that fails does not fail the finished join.
  */
-export async function newNodeWarnings(context: Context, { name, host }: Candidate): Promise<string[]> {
+export async function newNodeWarnings(
+  context: { readonly io: Io; readonly engine: EngineOf; control(): Promise<Control> },
+  { name, host }: Candidate,
+): Promise<string[]> {
   try {
     const facts = await collectFacts(host);
     const layout = await loadLayout(await context.control());
