@@ -155,7 +155,7 @@ export class Context {
     const control = new Client(
       this.io,
       actor,
-      await openRelay(first, () => remote.dialManager()),
+      await openRelay(first, (isAdditional) => remote.dialManager({ isAdditional })),
       failover && { wantsNodes: failover.wantsNodes, onNodes: (nodes) => failover.learn(remote.clusterId, nodes) },
     );
     try {

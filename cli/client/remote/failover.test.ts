@@ -57,3 +57,7 @@ test('a cluster without a working manager gets no local network by accident', as
 test('a single host without a manager gets a local network', async () => {
   assert.deepEqual(await runTsctl(`-H ${worker} network create web`), { code: 0, out: 'local-bridge\n', err: '' });
 });
+
+test('a command that opens a second connection stays with its manager', async () => {
+  assert.doesNotMatch((await runTsctl(`-H ${working},${worker} network topology`)).err, /not a manager/);
+});

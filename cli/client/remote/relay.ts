@@ -22,15 +22,16 @@ export interface Relay {
 const temporaryPathBytesMax = 80;
 
 /** `first` serves the first connection, and `dial` the later ones. */
-export async function openRelay(first: Promise<Duplex>, dial: () => Promise<Duplex>): Promise<Relay> {
+export async function openRelay(first: Promise<Duplex>, dial: (isAdditional: boolean) => Promise<Duplex>): Promise<Relay> {
   const unused = [first];
   const sockets = new Set<Socket>();
   let failure: AppError | undefined;
   const accept = async (socket: Socket): Promise<void> => {
+    const isAdditional = [...sockets].some(({ writable }) => writable);
     sockets.add(socket);
     socket.on('error', () => socket.destroy()).once('close', () => sockets.delete(socket));
     try {
-      joinStreams(socket, await (unused.pop() ?? dial()));
+      joinStreams(socket, await (unused.pop() ?? dial(isAdditional)));
       failure = undefined;
     } catch (error) {
       failure = toAppError(error);

@@ -62,9 +62,9 @@ export class Remote {
     return this.#sshStarted.promise;
   }
 
-  /** Connects to a manager. A second call means that the first one failed, so it starts with the next endpoint. */
-  dialManager(): Promise<Duplex> {
-    const start = this.#position + Number(this.#hasDialedManager);
+  /** Connects to a manager. A later call starts with the next endpoint, unless it is additional to a connection that still works. */
+  dialManager({ isAdditional = false } = {}): Promise<Duplex> {
+    const start = this.#position + Number(this.#hasDialedManager && !isAdditional);
     this.#hasDialedManager = true;
     return this.#firstWorking(start, async (endpoint) => (await this.#link(endpoint, true)).manager());
   }
