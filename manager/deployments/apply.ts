@@ -119,7 +119,12 @@ export class DeploymentUpdate {
       for (const { id } of written) this.#tx.patch('SERVICE', id, { stopped: true });
     for (const { name } of step.services.filter((spec) => step.action === 'STEP_APPLY' && !keepsScale(spec)))
       declareReplicas(this.#tx, view.byName('SERVICE', name)?.id ?? '');
-    if (step.action === 'STEP_RELEASE' || step.action === 'STEP_CREATE_STOPPED') return this.#expect(written);
+    if (step.action === 'STEP_RELEASE') return this.#expect(written);
+    if (step.action === 'STEP_CREATE_STOPPED') {
+      // A service that only waits for its start may be updated meanwhile.
+      const waiting = this.#deployment.steps.flatMap((one) => (one.action === 'STEP_START' ? one.services : []));
+      return this.#expect(written.filter(({ spec }) => !waiting.some(({ name }) => name === spec.name)));
+    }
     if (step.action !== 'STEP_APPLY')
       return this.#set({ services: this.#deployment.services.filter(({ id }) => !step.ids.includes(id)) });
     const ids = new Map(written.map(({ id, spec }) => [spec.name, id]));
@@ -177,7 +182,7 @@ export class DeploymentUpdate {
       isEarly:
         own.changes.length > 0 &&
         steps[0]?.action === 'STEP_RECORD' &&
-        steps.some(({ action }) => action === 'STEP_APPLY'),
+        steps.some((step) => step.action === 'STEP_APPLY' && changesOfStep(this.#tx.view, own.stack, step).length > 0),
     });
     this.#set({ recorded: status });
     // The verdict stands, whatever happens to the services from now on.

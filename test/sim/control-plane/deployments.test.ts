@@ -258,6 +258,33 @@ test('a detached deploy has its services and its revision at the first wait, als
   assert.deepEqual(stack.specs(), ['api v2', 'cache v1', 'postgres v1 5432', 'web v1 80']);
 });
 
+test('a service that is updated while it waits for a detached deploy starts with the update', async (t) => {
+  const stack = await Stack.start(t);
+  const number = await stack.submit({
+    desired: chain(service('db', 'v1'), service('web', 'v1')),
+    options: { detach: true },
+  });
+  await stack.until(() => stack.status(number).waiting);
+  await stack.change({ action: 'UPDATE', object: { service: { id: 'web', spec: service('web', 'v2') } } });
+  assert.equal((await stack.ended(number)).state, 'DEPLOYMENT_SUCCEEDED');
+  assert.deepEqual(
+    [stack.running(), stack.specs()],
+    [
+      ['db', 'web'],
+      ['db v1', 'web v2'],
+    ],
+  );
+});
+
+test('a detached deploy that only starts a stopped stack adds no revision', async (t) => {
+  const stack = await Stack.start(t);
+  const desired = chain(service('db', 'v1'), service('web', 'v1'));
+  await stack.mustDeploy(desired);
+  await stack.ended(await stack.submit({ lifecycle: { action: 'LIFECYCLE_STOP' } }));
+  await stack.ended(await stack.submit({ desired, options: { detach: true } }));
+  assert.deepEqual([stack.running(), stack.history()], [['db', 'web'], ['deploy healthy']]);
+});
+
 test('a detached deploy that has written nothing yet has a revision, and a rollback undoes only that', async (t) => {
   const stack = await Stack.start(t);
   const services = (image: string): ServiceSpecInput[] => [service('job', 'v1'), service('web', image)];

@@ -14,7 +14,7 @@ const web = (image: string, content = image): object => ({
 
 // Below version 3, tsctl takes the steps itself.
 describe('tsctl stack against the control plane', { concurrency: true }, () => {
-  for (const version of [2, formatVersion])
+  for (const version of [2, 3, formatVersion])
     describe(`of version ${version}`, { concurrency: true }, () => testStacks(version));
 });
 
@@ -204,10 +204,11 @@ function testStacks(version: number): void {
 
   it('honours depends_on with --detach, and verifies the revision afterwards', async () => {
     const services = { db: { image: 'bad' }, web: { image: 'v1', depends_on: ['db'] } };
-    assert.equal((await check('submitted 0', 'deploy -d h', { services })).revision, 1);
-    assert.deepEqual(imagesOf('h'), ['1 bad', '1 v1']);
+    const { revision } = await check('submitted 0', 'deploy -d h', { services });
+    if (version >= 4) assert.deepEqual([revision, imagesOf('h')], [1, ['1 bad', '1 v1']]);
     await check('failed 1', 'wait h');
-    assert.deepEqual(cluster.tasks(cluster.store.view().byName('SERVICE', 'h_web')?.id ?? assert.fail()), []);
+    if (version < 4) assert.deepEqual(imagesOf('h'), ['1 bad']);
+    else assert.deepEqual(cluster.tasks(cluster.store.view().byName('SERVICE', 'h_web')?.id ?? assert.fail()), []);
     await check('submitted 0', 'deploy -d h', { services: { ...services, db: { image: 'db' } } });
     await check('deployed 0', 'wait h');
     assert.deepEqual(await historyOf('h'), ['1 deploy failed', '2 deploy healthy']);
