@@ -44,7 +44,7 @@ export class HandOver {
     const onError = (error: unknown): void => this.#report(toAppError(error).message);
     const watch = new Reconciler({ reconcile: () => this.#watchLeader(), periodMs: pollMs, onError, clock });
     watch.markDirty();
-    await this.#takeSteps().finally(() => watch.stop());
+    await this.#takeSteps().finally(() => void watch.stop());
   }
 
   #watchLeader(): undefined {

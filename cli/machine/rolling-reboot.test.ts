@@ -82,7 +82,9 @@ class Cluster {
       needsReboot: async () => this.required.has(id),
       isRunningBoot: async (old) => (await bootId()) === old,
       isLocked: async () => this.locked.has(id),
-      unlock: async (key) => void (key === this.key && this.locked.delete(id)),
+      unlock: async (key) => {
+        if (key === this.key) this.locked.delete(id);
+      },
       update: async (command) => {
         this.updates.push(id);
         if (command === `break ${id}`) this.isHealthy = false;

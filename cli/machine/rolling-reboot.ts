@@ -111,7 +111,8 @@ export class RollingReboot {
     });
     // The key is read first, because the cluster may have no quorum without this manager.
     const key = await this.#cluster.unlockKey();
-    const begun = { bootId: await target.bootId(), slots };
+    const serving = servingSlots(node, await this.#cluster.tasks());
+    const begun = { bootId: await target.bootId(), slots: [...new Set([...slots, ...serving])] };
     if (await target.runsThisCommand()) progress.finish();
     else progress.set(node.id, begun);
     report('rebooting');

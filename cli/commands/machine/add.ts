@@ -66,7 +66,7 @@ async function add(context: Context, destinations: readonly string[], flags: Add
     probeInbound: inboundProbe(layout.nodes, (nodeId) => context.engine(nodeId)),
   });
   const cluster = { id: (await control.list('CLUSTER'))[0]?.id ?? '', nodes: layout.nodes };
-  // A host of another cluster is refused before any host is changed.
+  // Refuse running nodes of another cluster before any host is changed. An uninstalled host shows its cluster only after the installation.
   await Promise.all(candidates.map(({ host, facts }) => isFormerNode(host, facts, cluster)));
   refuseConflicts(candidates, layout.nodes);
   const notes: string[] = [];
@@ -75,13 +75,19 @@ async function add(context: Context, destinations: readonly string[], flags: Add
     const { name, host, login } = candidate;
     const prepared = await prepareHost(candidate, installer, report);
     const isFormer = await isFormerNode(host, prepared, cluster);
-    if (isFormer) await host.run('tsctl cluster leave --force');
+    if (isFormer) {
+      await host.run('tsctl cluster leave --force');
+      notes.push(`${name} had been removed, and joins as a new node.`);
+    }
     const isNew = isFormer || nodeIdOf(prepared) === undefined;
     if (isNew) {
       report('joining');
       const args = [...addressArguments(candidate), '--availability', flags.availability ?? 'active'];
       await host.run(joinScript(token, layout, args));
-    } else notes.push(`${name} was already a node. Its role, availability, addresses and version are unchanged.`);
+    } else
+      notes.push(
+        `${name} was already a node. Its role, availability${candidate.facts.agent ? ', addresses and version' : ' and addresses'} are unchanged.`,
+      );
     const facts = isNew ? await collectFacts(host) : prepared;
     const nodeId = nodeIdOf(facts);
     if (nodeId === undefined)
