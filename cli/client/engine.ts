@@ -87,7 +87,8 @@ export class Engine {
       host: 'tallship',
       ...actorHeader(this.#actor),
       ...(body === undefined ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }),
-      ...(request.stream === undefined ? {} : { 'content-type': 'application/x-tar' }),
+      // Without keep-alive, an agent that refuses an upload hangs up at once, and a failed write can overtake its response.
+      ...(request.stream === undefined ? {} : { 'content-type': 'application/x-tar', connection: 'keep-alive' }),
       ...request.headers,
       ...extra,
     };
@@ -106,7 +107,11 @@ export class Engine {
         return undefined;
       },
     });
-    sent.on('response', (response) => resolve({ response }));
+    sent.on('response', (response) => {
+      // The client still closes the connection after the response.
+      sent.shouldKeepAlive = false;
+      resolve({ response });
+    });
     sent.on('upgrade', (response, socket, head) => {
       if (head.length > 0) socket.unshift(head);
       resolve({ response, socket });
