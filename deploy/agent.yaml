@@ -70,6 +70,9 @@
 #stateDirectory: /var/lib/tallship
 #runDirectory: /run/tallship
 
+# At shutdown, how long the ingress proxy fails its health check before it refuses connections.
+#balancerDelaySeconds: 10
+
 # Scheduled cluster snapshots on a manager.
 #snapshots: { intervalHours: 6, keep: 12 }
 

@@ -55,7 +55,7 @@ it('follows the requests up and down without flapping', async () => {
 });
 
 it(
-  "keeps the rollback target through Docker's scaling",
+  "a rollback skips Docker's scaling with Compose's behaviour, and undoes it with Swarm's",
   { skip: skipUnless(docker, 'the docker CLI is not installed') },
   async () => {
     const service = (line: string): Promise<string> =>
@@ -66,8 +66,12 @@ it(
         'service',
         ...line.split(' '),
       ]);
-    await service('create -d --no-resolve-image --name idle --constraint node.hostname==none --label v=1 none');
-    for (const line of ['update -d --label-add v=2 idle', 'scale -d idle=3', 'rollback -d idle']) await service(line);
-    assert.equal(await service('inspect -f {{.Spec.Mode.Replicated.Replicas}},{{.Spec.Labels.v}} idle'), '3,1\n');
+    for (const [name, expected] of Object.entries({ compose: '3,1\n', swarm: '1,2\n' })) {
+      const labels = `--label v=1 --label tallship.behavior=${name}`;
+      await service(`create -d --no-resolve-image --name ${name} --constraint node.hostname==none ${labels} none`);
+      for (const line of [`update -d --label-add v=2 ${name}`, `scale -d ${name}=3`, `rollback -d ${name}`])
+        await service(line);
+      assert.equal(await service(`inspect -f {{.Spec.Mode.Replicated.Replicas}},{{.Spec.Labels.v}} ${name}`), expected);
+    }
   },
 );

@@ -136,9 +136,13 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
     await on('h1', 'iptables -I INPUT -p tcp --dport 443 ! -i lo -j REJECT');
     const labels = ['=site.test', '.port=80', '.https=off'].map((label) => `--label tallship.domain${label}`).join(' ');
     await client('network create -d overlay site');
+    // The first domain is refused while an ingress node's port is taken, so h3 becomes an ingress node only afterwards.
+    await client('node update --label-add edge=no h3');
+    await client('ingress configure --constraint node.labels.edge!=no');
     await client(
       `service create -d --name site --replicas 0 --network site ${labels} ${lab.registryAddress}/test/idle:1`,
     );
+    await client('node update --label-rm edge h3');
     await eventually('the proxies have started', async () =>
       /serving.*serving.*failed/s.test(await client('ingress nodes')),
     );
