@@ -22,7 +22,10 @@ export interface Relay {
 const temporaryPathBytesMax = 80;
 
 /** `first` serves the first connection, and `dial` the later ones. */
-export async function openRelay(first: Promise<Duplex>, dial: (isAdditional: boolean) => Promise<Duplex>): Promise<Relay> {
+export async function openRelay(
+  first: Promise<Duplex>,
+  dial: (isAdditional: boolean) => Promise<Duplex>,
+): Promise<Relay> {
   const unused = [first];
   const sockets = new Set<Socket>();
   let failure: AppError | undefined;
