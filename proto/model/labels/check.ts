@@ -102,8 +102,15 @@ export function relocateLabels(service: Labels, container: Labels, stored: Label
   return {
     service: { ...moved, ...service },
     container: pickLabels(container, (key) => !isMoved(key)),
-    conflicts: Object.keys(moved).filter((key) => key in service && service[key] !== moved[key]),
+    conflicts: Object.keys(moved).filter((key) => key in service && !haveSameValue(key, service, moved)),
   };
+}
+
+/** Spellings such as `no` and `false` are one value. */
+function haveSameValue(key: string, ...places: [Labels, Labels]): boolean {
+  const type = findLabel('service', key)?.type;
+  const [first, second] = places.map((labels) => type?.parse(labels[key]?.trim() ?? '', () => undefined, labels));
+  return places[0][key] === places[1][key] || (first !== undefined && first === second);
 }
 
 /** For the labels of a service and of its container, after `relocateLabels`. */
