@@ -143,7 +143,11 @@ export class Control {
     return this.#withRetries(async (attempt) => {
       const changes = await plan(attempt > 0);
       if (changes.length === 0) return [];
-      await requireUpgraded(changes, () => this.list('NODE'));
+      await requireUpgraded(
+        changes,
+        () => this.list('NODE'),
+        (names) => this.list('SERVICE', { names }),
+      );
       const { objects, warnings } = await this.api.change({ changes }, { signal: this.signal });
       for (const warning of warnings) note(this.#io, `warning: ${warning}`);
       this.#isNodeListDue ||= changes.some(({ object }) => object?.node !== undefined);

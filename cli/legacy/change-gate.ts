@@ -1,16 +1,22 @@
 import { featuresOfChange, upgradeRefusal } from '../../proto/gate/feature-gate.ts';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
-import type { Node } from '../../proto/model/index.ts';
+import type { Node, Service } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 
 /** Refuses changes that a manager would store incompletely. Managers check this too, but not for fields that are newer than they are. */
 export async function requireUpgraded(
   changes: readonly ChangeInput[],
   listNodes: () => Promise<Node[]>,
+  listServices: (names: string[]) => Promise<Service[]>,
 ): Promise<void> {
   const gated = changes.filter((change) => featuresOfChange(change).length > 0);
   if (gated.length === 0) return;
   const nodes = await listNodes();
-  const refusal = gated.map((change) => upgradeRefusal(change, nodes, () => false)).find(Boolean);
-  if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
+  for (const change of gated.filter((one) => upgradeRefusal(one, nodes, () => false) !== undefined)) {
+    const name = change.object?.service?.spec?.name;
+    const present =
+      name === undefined ? undefined : (await listServices([name])).find(({ spec }) => spec.name === name);
+    const refusal = upgradeRefusal(change, nodes, () => false, present?.spec);
+    if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
+  }
 }

@@ -14,6 +14,7 @@ async function clusterWithOld(role: 'MANAGER' | 'WORKER') {
       description: { hostname: 'new', capabilities: formatCapabilities },
     });
     tx.create('NODE', { id: 'old', spec: { role }, description: { hostname: 'old', capabilities: ['vxlan'] } });
+    tx.create('SERVICE', service('cache', { labels: { 'tallship.backup': 'no' } }).service);
     tx.create('TASK', { serviceName: 'db', nodeId: 'old', status: { state: 'RUNNING' } });
   });
   return (object: ObjectInput) => () => requireUpgraded(store.view(), [decode('Change', encode('Change', { object }))]);
@@ -33,4 +34,15 @@ test('an old worker holds up only its own services and cluster-wide settings', a
   assert.doesNotThrow(change(service('web', { clearEntrypoint: true })));
   assert.throws(change(service('db', { clearEntrypoint: true })), /upgrade old first/);
   assert.throws(change({ config: { spec: { templateDriver: 'golang' } } }), /upgrade old first/);
+});
+
+test('the spelling of a label holds up a change only if the service does not have it yet', async () => {
+  const change = await clusterWithOld('MANAGER');
+  const labels = { 'tallship.backup': 'no' };
+  assert.doesNotThrow(change(service('cache', { image: 'next', labels })));
+  assert.throws(change(service('web', { labels })), /tallship.backup spelt "no"/);
+  assert.throws(
+    change(service('cache', { labels: { ...labels, 'tallship.disposable': 'yes' } })),
+    /\(tallship.disposable spelt/,
+  );
 });

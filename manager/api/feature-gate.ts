@@ -14,7 +14,8 @@ export function requireUpgraded(view: View, changes: readonly Change[]): void {
       name === undefined
         ? status.state !== 'DOWN'
         : view.tasksOfNode(id).some((task) => task.serviceName === name && isOnNode(task));
-    const refusal = upgradeRefusal(change, view.list('NODE'), isAffected);
+    const present = name === undefined ? undefined : view.byName('SERVICE', name)?.spec;
+    const refusal = upgradeRefusal(change, view.list('NODE'), isAffected, present);
     if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
   }
 }

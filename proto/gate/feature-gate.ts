@@ -1,4 +1,5 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
+import type { ServiceSpecInput } from '../gen/tallship/v1/ServiceSpec.ts';
 import { parseEncryptedOption } from '../model/encryption.ts';
 import { isOlderThan, versionOf } from '../model/format.ts';
 import { findLabel, type Holder } from '../model/labels/table.ts';
@@ -34,28 +35,39 @@ export function missingFeature(node: Node, task: Task): string | undefined {
   return missing.length > 0 ? "for the service's settings" : undefined;
 }
 
-/** Only specs count: the rest of an object is written by managers and agents, and a client merely sends it back. */
-export function featuresOfChange({ object, ...change }: ChangeInput): Feature[] {
+/**
+ * Only specs count: the rest of an object is written by managers and agents, and a client merely sends it back. A label's spelling that
+ * the `present` spec of the service already has does not count either, because an earlier release has stored it.
+ */
+export function featuresOfChange({ object, ...change }: ChangeInput, present?: ServiceSpecInput): Feature[] {
   const specs = Object.entries(object ?? {}).map(([kind, stored]) => [kind, stored && { spec: stored.spec }]);
   const features = featuresOf('Change', { ...change, object: Object.fromEntries(specs) });
   const isCreated = change.action !== 'UPDATE' && change.action !== 'DELETE';
   // Labels and driver options have no mark.
   const spec = change.action === 'DELETE' ? undefined : object?.service?.spec;
-  const container = spec?.task?.container;
-  for (const { volumeLabels } of container?.mounts ?? [])
-    features.push(...featuresOfLabels('volume', volumeLabels ?? {}));
-  features.push(...featuresOfLabels('service', { ...container?.labels, ...spec?.labels }));
+  const spellings = labelFeaturesOf(present).flatMap(({ name, isSpelling }) => (isSpelling ? name : []));
+  features.push(...labelFeaturesOf(spec).filter(({ name }) => !spellings.includes(name)));
   const isEncrypted = isCreated && parseEncryptedOption(object?.network?.spec?.driverOptions) === true;
   return isEncrypted ? [{ name: 'encrypted networks', version: 2 }, ...features] : features;
 }
 
-export function featuresOfLabels(holder: Holder, labels: Labels): Feature[] {
+type LabelFeature = Feature & { readonly isSpelling?: boolean };
+
+function labelFeaturesOf(spec: ServiceSpecInput | undefined): LabelFeature[] {
+  const container = spec?.task?.container;
+  return [
+    ...(container?.mounts ?? []).flatMap(({ volumeLabels }) => featuresOfLabels('volume', volumeLabels ?? {})),
+    ...featuresOfLabels('service', { ...container?.labels, ...spec?.labels }),
+  ];
+}
+
+export function featuresOfLabels(holder: Holder, labels: Labels): LabelFeature[] {
   return Object.entries(labels).flatMap(([key, text]) => {
     const known = findLabel(holder, key);
     const value = known?.wasExact ? known.type.parse(text.trim(), () => undefined, labels) : undefined;
     const plain = typeof value === 'boolean' ? String(value) : text.trim().toLowerCase();
     if (value !== undefined && !Array.isArray(value) && text !== plain)
-      return { name: `${key} spelt ${JSON.stringify(text)}, not "${plain}"`, version: 4 };
+      return { name: `${key} spelt ${JSON.stringify(text)}, not "${plain}"`, version: 4, isSpelling: true };
     return known?.gate === undefined ? [] : { name: key, version: known.since };
   });
 }
@@ -68,8 +80,9 @@ export function upgradeRefusal(
   change: ChangeInput,
   nodes: readonly Node[],
   isAffected: (worker: Node) => boolean,
+  present?: ServiceSpecInput,
 ): string | undefined {
-  const features = featuresOfChange(change);
+  const features = featuresOfChange(change, present);
   const newest = (some: readonly Feature[]): number => Math.max(...new Set(some.map(({ version }) => version)));
   const onManagers = newest(features);
   const onWorkers = newest(features.filter(({ name }) => findLabel('service', name)?.gate !== 'managers'));
