@@ -105,3 +105,14 @@ test('a failed update says that the previous version still runs', () => {
     'web has 0 of 2 tasks running the new version, and 1 the previous one; update paused: no image',
   );
 });
+
+test('the progress of a job tells running tasks from completed ones, and a scheduled job has no count', () => {
+  const spec = { name: 'job', mode: 'REPLICATED_JOB', replicas: 2, task: { container: { image: 'a' } } } as const;
+  const lineOf = (tasks: Task[], job = service({ spec })): string => progressLine(job.spec, judge(job, tasks, job));
+  const complete = { status: { state: 'COMPLETE' } } as const;
+  assert.equal(lineOf([task(1)]), 'job: 1/2 running');
+  assert.equal(lineOf([task(1, complete), task(2)]), 'job: 1/2 running, 1/2 completed');
+  assert.equal(lineOf([task(1, complete), task(2, complete)]), 'job: 2/2 completed');
+  assert.equal(lineOf([], service({ spec, waits: true })), 'job: scheduled');
+  assert.equal(progressLine(service().spec, judge(service(), [task(1)], service(), 'completed')), 'web: 1/2 running');
+});

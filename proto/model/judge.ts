@@ -13,6 +13,10 @@ export interface Progress {
   readonly wanted: number;
   /** The status of the task that is waiting or has failed. */
   readonly detail: string;
+  /** Set if the tasks are meant to exit, in which case `running` counts those that have completed. These are still running. */
+  readonly unfinished?: number;
+  /** Why no task is expected to run. */
+  readonly idle?: 'scheduled' | 'stopped';
   /** The tasks of an earlier spec that still run. */
   readonly outdated?: number;
   /** The update was rolled back: `running` counts the previous version, and `outdated` the one that failed. */
@@ -47,7 +51,8 @@ export function judge(
 ): Progress {
   const { mode, replicas } = service.spec;
   // Its schedule, or `stack start`, decides when it runs.
-  if (service.waits || service.stopped) return { state: 'done', running: 0, wanted: replicas, detail: '' };
+  if (service.waits || service.stopped)
+    return { state: 'done', running: 0, wanted: replicas, detail: '', idle: service.stopped ? 'stopped' : 'scheduled' };
   const goal = isJob(mode) ? 'completed' : until;
   const own = tasks.filter((task) => task.serviceId === service.id);
   const live = own.filter(isActive);
@@ -80,7 +85,16 @@ export function judge(
     failedReload(current);
   const outdated = live.filter((task) => task.status.state === 'RUNNING' && !isUpToDate(task, service)).length;
   const hasUnhealthy = goal === 'healthy' && current.some((task) => isGood(task, 'started') && !task.status.healthy);
-  const counts = { running, wanted, ...(outdated > 0 && { outdated }), ...(hasUnhealthy && { hasUnhealthy }) };
+  const exits = (goal === 'completed' || (ended.length > 0 && good.length === 0)) && {
+    unfinished: current.filter((task) => isGood(task, 'started')).length,
+  };
+  const counts = {
+    running,
+    wanted,
+    ...exits,
+    ...(outdated > 0 && { outdated }),
+    ...(hasUnhealthy && { hasUnhealthy }),
+  };
   const back = isRolledBack(service, before.specVersion) && { isBack: true };
   if (failure !== undefined)
     return { state: 'failed', ...counts, ...back, detail: failure, ...(failedTask && { failedTask }) };
@@ -200,20 +214,23 @@ function waitingFor(waiting: Task): string {
 export const stuckMs = 15_000;
 
 /** `shop_web: 1/2 running` */
-export function progressLine(
-  { name, mode }: ServiceSpec,
-  { running, wanted, outdated, canary, isBack }: Progress,
-): string {
+export function progressLine({ name }: ServiceSpec, progress: Progress): string {
+  const { outdated, canary, isBack, idle } = progress;
   const previous = outdated === undefined ? '' : `, and ${outdated} of the ${isBack ? 'failed' : 'previous'} version`;
-  return `${name}: ${running}/${wanted} ${isJob(mode) ? 'completed' : 'running'}${previous}${canary ? `; ${canary}` : ''}`;
+  return `${name}: ${idle ?? countsOf(progress)}${previous}${canary ? `; ${canary}` : ''}`;
+}
+
+function countsOf({ running, wanted, unfinished }: Progress): string {
+  if (unfinished === undefined || running === 0) return `${unfinished ?? running}/${wanted} running`;
+  return `${unfinished === 0 ? '' : `${unfinished}/${wanted} running, `}${running}/${wanted} completed`;
 }
 
 /** Why a service is not done. */
 export function progressProblem(
   { name }: ServiceSpec,
-  { running, wanted, outdated, hasUnhealthy, detail, isBack }: Progress,
+  { running, wanted, outdated, hasUnhealthy, unfinished, detail, isBack }: Progress,
 ): string {
-  const [state, on] = hasUnhealthy ? ['healthy', 'on '] : ['running', ''];
+  const [state, on] = hasUnhealthy ? ['healthy', 'on '] : [unfinished === undefined ? 'running' : 'completed', ''];
   const why = detail && `; ${detail}`;
   if (isBack) return `${name} has ${running} of ${wanted} tasks ${state} ${on}the previous version${why}`;
   const previous = outdated === undefined ? '' : ` ${on}the new version, and ${outdated} ${on}the previous one`;

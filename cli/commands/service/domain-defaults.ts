@@ -35,7 +35,7 @@ export async function applyDomainDefaults(context: Context, spec: ServiceSpec, o
   if (!lacksPort && unordered.length === 0) return;
   const image = await readImage(context, spec, options).catch((error: unknown) => {
     if (context.io.signal.aborted) throw error;
-    return standInFor(context, spec, options, toAppError(error).message);
+    return standInFor(context, spec, { ...options, lacksPort }, toAppError(error).message);
   });
   if (lacksPort) spec.labels[domainPortLabel] = String(onlyPort(spec, image));
   if (image === undefined || !canRunTwice(spec, Object.keys(image.Volumes ?? {}))) return;
@@ -91,7 +91,7 @@ async function readImage(context: Context, { task }: ServiceSpec, { resolveImage
 function standInFor(
   { io }: Context,
   { name, task }: ServiceSpec,
-  { deployed, isUnbuilt = false }: DomainDefaults,
+  { deployed, isUnbuilt = false, lacksPort }: DomainDefaults & { readonly lacksPort: boolean },
   reason: string,
 ): ImageConfig | undefined {
   const nameOf = (image: string): string => image.split('@', 1).join('');
@@ -99,7 +99,8 @@ function standInFor(
   if (deployed && port !== undefined && nameOf(deployed.task.container.image) === nameOf(task.container.image))
     return { ExposedPorts: { [port]: {} }, Volumes: deployed.update.order === 'START_FIRST' ? {} : { '/': {} } };
   if (isUnbuilt) {
-    note(io, `note: service ${name}: its image is not built yet, so the plan assumes that it exposes port 80`);
+    if (lacksPort)
+      note(io, `note: service ${name}: its image is not built yet, so the plan assumes that it exposes port 80`);
     return { ExposedPorts: { 80: {} } };
   }
   note(

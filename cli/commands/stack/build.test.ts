@@ -72,6 +72,19 @@ describe('the build section of a service', () => {
     assert.equal(String(await forwarded.promise), 'identities');
   });
 
+  it('has its port assumed by a plan only if no label gives it', async () => {
+    const plan = async (labels: object): Promise<string> => {
+      const app = { build: '.', labels: { 'tallship.domain': 'shop.example.org', ...labels } };
+      await writeFile(join(manager.directory, 'compose.yaml'), JSON.stringify({ services: { app } }));
+      const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket };
+      const { code, err } = await runTsctl('stack diff --no-resolve-image plan', { env, cwd: manager.directory });
+      assert.equal(code, 0, err);
+      return err;
+    };
+    assert.match(await plan({}), /assumes that it exposes port 80/);
+    assert.doesNotMatch(await plan({ 'tallship.domain.port': '3000' }), /assumes/);
+  });
+
   const invalid: readonly (readonly [object, RegExp])[] = [
     [{ context: 'absent' }, /build context .*absent does not exist/],
     [{ secrets: ['other'] }, /'other' must be a top-level secret/],

@@ -104,7 +104,8 @@ export const label = {
   https: service('tallship.domain.https', 3, httpsMode, {
     needs,
     default: 'redirect',
-    effect: '`optional` serves HTTP too. `off` serves only HTTP, and orders no certificate.',
+    effect:
+      '`optional` serves HTTP too. `off` serves only HTTP, and orders no certificate. A boolean works too: `true` is `redirect`, and `false` is `off`.',
   }),
   sticky: service('tallship.domain.sticky', 3, boolean, {
     needs,
