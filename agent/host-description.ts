@@ -3,7 +3,7 @@ import { version } from '../proto/base/index.ts';
 import { canonicalRegistry, dockerHub } from '../proto/model/registry.ts';
 import type { AgentConfig } from './config.ts';
 import type { HostDescription } from './engine-api/index.ts';
-import { hostFacts } from './host/index.ts';
+import { cgroupControllers, hostFacts } from './host/index.ts';
 import { readOrCreateId } from './membership/index.ts';
 import { findAppArmor } from './runtime/index.ts';
 
@@ -24,6 +24,7 @@ export async function describeHost(config: AgentConfig): Promise<HostDescription
     genericResources: config.genericResources,
     hasAppArmor: findAppArmor() !== undefined,
     cgroupVersion: hostFacts().cgroupMode === 'v2' ? '2' : '1',
+    cgroupControllers: cgroupControllers(),
     ...(canonicalRegistry(config.defaultRegistry ?? dockerHub.name) === dockerHub.name
       ? { indexServer: dockerHub.credentialsKey }
       : {}),

@@ -1,6 +1,7 @@
 import type { Clock } from '../../proto/base/index.ts';
 import type { Attachments } from '../worker/attachments/index.ts';
 import type { Builder } from '../build/types.ts';
+import type { CgroupController } from '../host/index.ts';
 import type { ImageStore } from '../image/index.ts';
 import type { HostNetwork } from '../network/index.ts';
 import type { Runtime } from '../runtime/index.ts';
@@ -31,6 +32,7 @@ export interface HostDescription {
   /** `crun`. */
   readonly runtime: string;
   readonly cgroupVersion: '1' | '2';
+  readonly cgroupControllers: readonly CgroupController[];
   readonly hasAppArmor?: boolean;
   /** Docker Hub's credentials key; absent when another registry is the default. */
   readonly indexServer?: string;

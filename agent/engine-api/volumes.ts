@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { checkLabels } from '../../proto/model/labels/check.ts';
 import { problemsOfVolumeLabels } from '../../proto/model/replication-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Volume } from '../volume/index.ts';
@@ -65,13 +66,16 @@ async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   const body = await exchange.json(createBody);
   const name = body.Name ?? '';
   const known = context.volumes.list().some((volume) => volume.name === name);
-  const [problem] = known ? [] : problemsOfVolumeLabels(body.Labels ?? {}, { options: body.DriverOpts ?? {} });
+  const labels = body.Labels ?? {};
+  // The response has no place for a warning. tsctl prints its own.
+  const idle = exchange.isOwnClient ? [] : checkLabels('volume', labels).map(({ message }) => message);
+  const [problem] = known ? [] : [...problemsOfVolumeLabels(labels, { options: body.DriverOpts ?? {} }), ...idle];
   if (problem !== undefined) throw new AppError('invalid', problem);
   const volume = await context.volumes.ensure({
     name,
     driver: body.Driver || 'local',
     driverOptions: body.DriverOpts ?? {},
-    labels: body.Labels ?? {},
+    labels,
   });
   if (!known) context.events.emit('volume', 'create', volume.name, { driver: volume.driver });
   exchange.send(201, showVolume(volume));

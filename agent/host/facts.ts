@@ -10,6 +10,11 @@ import type { MountEntry } from './mount.ts';
  */
 export type CgroupMode = 'v1' | 'hybrid' | 'v2' | 'none';
 
+const limitControllers = ['memory', 'cpu', 'cpuset', 'pids', 'io'] as const;
+
+/** A controller that limits need, by its name in cgroup v2. */
+export type CgroupController = (typeof limitControllers)[number];
+
 export interface HostFacts {
   readonly kernelRelease: string;
   readonly cgroupMode: CgroupMode;
@@ -27,6 +32,14 @@ export function hostFacts(): HostFacts {
     hasSeccomp: /^Seccomp:/m.test(readFileSync('/proc/self/status', 'utf8')),
     hasBlockWeights: hasBlockWeights(readFileSync('/proc/self/cgroup', 'utf8')),
   };
+}
+
+export function cgroupControllers(root = '/sys/fs/cgroup'): CgroupController[] {
+  const list = join(root, 'cgroup.controllers');
+  const unified = existsSync(list) ? readFileSync(list, 'utf8').split(/\s+/) : undefined;
+  return limitControllers.filter(
+    (name) => unified?.includes(name) ?? existsSync(join(root, name === 'io' ? 'blkio' : name, 'cgroup.procs')),
+  );
 }
 
 /** The control files exist in every cgroup except the root. */

@@ -1,11 +1,20 @@
 import assert from 'node:assert/strict';
-import { lstatSync, mkdtempSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  existsSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { getAttribute, listAttributes, makeNode, setAttribute, writeFileAtomic } from './files.ts';
 import { mount, mountFlags, mountInfo, parseMountInfo, unmount } from './mount.ts';
-import { hostFacts } from './facts.ts';
+import { cgroupControllers, hostFacts } from './facts.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'ts-host-'));
 after(() => rmSync(directory, { recursive: true, force: true }));
@@ -78,4 +87,13 @@ test('a line of the mount table is taken apart', () => {
 
 test('the cgroup mode matches what is mounted', () => {
   assert.equal(hostFacts().cgroupMode === 'v2', existsSync('/sys/fs/cgroup/cgroup.controllers'));
+});
+
+test('the cgroup controllers are the mounted hierarchies of v1, or those that v2 lists', () => {
+  const root = join(directory, 'cgroup');
+  for (const name of ['cpu', 'blkio', 'memory']) mkdirSync(join(root, name), { recursive: true });
+  for (const name of ['cpu', 'blkio']) writeFileSync(join(root, name, 'cgroup.procs'), '');
+  assert.deepEqual(cgroupControllers(root), ['cpu', 'io']);
+  writeFileSync(join(root, 'cgroup.controllers'), 'cpuset io pids\n');
+  assert.deepEqual(cgroupControllers(root), ['cpuset', 'pids', 'io']);
 });

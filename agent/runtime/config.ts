@@ -124,6 +124,8 @@ export interface BindMount extends BaseMount {
   readonly createSource?: boolean;
   /** Leaves mounts below the source out. */
   readonly nonRecursive?: boolean;
+  /** Refuses a read-only mount unless the kernel makes the mounts below the source read-only too. */
+  readonly forceRecursive?: boolean;
 }
 
 export interface VolumeMount extends BaseMount {

@@ -18,15 +18,20 @@ export interface FileView extends AsyncDisposable {
   readonly subpaths: Map<MountPoint, Descriptor>;
 }
 
-/** A running container's view includes its mounts. A stopped container's layer is mounted until the view is disposed. */
+/** A running container's view includes its mounts. A stopped container's layer and volumes are mounted until the view is disposed. */
 export async function viewFiles(context: Context, entry: ContainerEntry): Promise<FileView> {
-  const { pid } = entry.container;
+  const { pid, mounts } = entry.container;
   const { path, leave } =
     pid > 0 ? { path: `/proc/${pid}/root`, leave: undefined } : await context.images.visitRoot(entry.id);
+  const names = pid > 0 ? [] : mounts.filter(({ type }) => type === 'volume').map(({ name }) => name);
+  const volumes = await context.volumes.hold(names).catch(async (error: unknown) => {
+    await leave?.();
+    throw error;
+  });
   const held: Disposable[] = [];
   const dispose = async (): Promise<void> => {
     for (const directory of held.splice(0)) directory[Symbol.dispose]();
-    await leave?.();
+    await Promise.all([volumes[Symbol.asyncDispose](), leave?.()]);
   };
   return { root: path, held, subpaths: new Map(), [Symbol.asyncDispose]: dispose };
 }
@@ -45,7 +50,7 @@ export interface ResolvedPath {
   readonly inside: string;
 }
 
-/** A stopped container's volumes are not mounted, so paths below them are resolved at their source. */
+/** A stopped container's volumes are not mounted inside it, so paths below them are resolved at their source. */
 export function resolveContainerPath(entry: ContainerEntry, view: FileView, request: string): ResolvedPath {
   const inside = normalize(join('/', request.replace(/\/\.$/, '/')));
   const usual = { root: view.root, path: inside, inside };

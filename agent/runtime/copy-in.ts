@@ -31,11 +31,11 @@ export async function copyIn(
   const resolved = resolveContainerPath(entry, view, directory);
   const target = resolved.path.replace(/(.)\/$/, '$1');
   holdPath({ ...resolved, path: `${target}/` }, shown)[Symbol.dispose]();
-  checkWritable(entry, directory);
+  checkWritable(context, entry, directory);
   const { user = '' } = entry.container.config;
   const owner = options.copyUidGid === true && user !== '' ? userIn(view.root, user) : undefined;
   const resolveWritable = (parent: string): ResolvedPath => {
-    checkWritable(entry, parent);
+    checkWritable(context, entry, parent);
     return resolveContainerPath(entry, view, parent);
   };
   const unpacker = new Unpacker(resolveWritable, directory, {
@@ -58,10 +58,15 @@ export async function copyIn(
   }
 }
 
-function checkWritable(entry: ContainerEntry, path: string): void {
-  const { config, mounts } = entry.container;
+function checkWritable({ volumes }: Context, entry: ContainerEntry, path: string): void {
+  const { config, mounts, pid } = entry.container;
   const mount = mountContaining(mounts, path);
   if (mount?.readOnly === true) throw new AppError('forbidden', 'mounted volume is marked read-only');
+  if (pid === 0 && mount?.type === 'volume' && volumes.find(mount.name)?.options['type'] === 'tmpfs')
+    throw new AppError(
+      'conflict',
+      `volume ${mount.name} is a tmpfs, which would lose the files; start the container first`,
+    );
   if (mount === undefined && config.readonlyRootfs === true) {
     throw new AppError('forbidden', 'container rootfs is marked read-only');
   }

@@ -15,6 +15,7 @@ import { checkBandwidth, possibleLimits } from './update.ts';
 import { mergeImage } from './merge-image.ts';
 import { rootsOf, resolveMounts } from './mounts.ts';
 import { makeName } from './names.ts';
+import { checkForcedReadOnly } from './read-only-mounts.ts';
 import { createStateDirectory, removeStateDirectory, saveRecord } from './records.ts';
 import { logTarget, removeBundle } from './start.ts';
 import { ContainerEntry } from './container-entry.ts';
@@ -22,6 +23,7 @@ import { idMapOf, withUserNamespace } from './user-namespace.ts';
 
 /** Creates a container. A failure leaves nothing behind. */
 export async function createContainer(context: Context, request: ContainerConfig): Promise<ContainerEntry> {
+  await checkForcedReadOnly(context, request.mounts);
   const image = context.images.inspect(request.image);
   checkRequest(request, image);
   checkBandwidth(request);

@@ -18,6 +18,11 @@ else if (inOwnMounts(import.meta.filename)) {
   const runtime = await host.open();
   after(() => host.destroy(runtime));
 
+  test('a mount that must be recursively read-only is refused', async () => {
+    const mounts = [{ type: 'bind', source: programs, target: '/host', readOnly: true, forceRecursive: true }] as const;
+    await assert.rejects(runtime.create({ name: '', image: 'busybox', mounts }), /ReadOnlyForceRecursive needs/);
+  });
+
   test('an exec, as health checks use it, reports its exit code', async () => {
     assert.match(host.complaints.join(), /crun 0\.17/);
     const { id } = await runtime.create({ name: '', image: 'busybox', command: ['sleep', '1000'] });

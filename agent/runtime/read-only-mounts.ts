@@ -1,6 +1,8 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { AppError } from '../../proto/rpc/error.ts';
 import { mountInfo, run } from '../host/index.ts';
+import type { MountSpec } from './config.ts';
 import type { Context } from './context.ts';
 import type { OciMount } from './oci/spec.ts';
 import { hasRecursiveReadOnly } from './safe-versions.ts';
@@ -9,15 +11,26 @@ import { hasRecursiveReadOnly } from './safe-versions.ts';
 const restrictions = new Set(['nosuid', 'nodev', 'noexec']);
 const versionsByRuntime = new Map<string, string>();
 
+/** Throws `invalid` if a mount insists on the `rro` option, and it does not work on this host. */
+export async function checkForcedReadOnly(context: Context, mounts: readonly MountSpec[] = []): Promise<void> {
+  const forced = mounts.find((mount) => mount.type === 'bind' && mount.readOnly && mount.forceRecursive);
+  if (forced === undefined || (await supportsRro(context))) return;
+  throw new AppError(
+    'invalid',
+    `invalid mount config for ${forced.target}: ReadOnlyForceRecursive needs Linux 5.12, and crun 1.4 or runc 1.1`,
+  );
+}
+
 /** Where the `rro` option does not work, replaces it with a read-only bind of each mount below the source. */
-export async function adaptReadOnlyMounts(
-  { tools, facts }: Context,
-  mounts: readonly OciMount[],
-): Promise<readonly OciMount[]> {
+export async function adaptReadOnlyMounts(context: Context, mounts: readonly OciMount[]): Promise<readonly OciMount[]> {
   if (!mounts.some(({ options }) => options?.includes('rro'))) return mounts;
+  return (await supportsRro(context)) ? mounts : mounts.flatMap((mount) => expand(mount, mounts));
+}
+
+async function supportsRro({ tools, facts }: Context): Promise<boolean> {
   const version = versionsByRuntime.get(tools.runtime) ?? (await run(tools.runtime, ['--version'])).stdout;
   versionsByRuntime.set(tools.runtime, version);
-  return hasRecursiveReadOnly(version, facts.kernelRelease) ? mounts : mounts.flatMap((mount) => expand(mount, mounts));
+  return hasRecursiveReadOnly(version, facts.kernelRelease);
 }
 
 function expand(mount: OciMount, all: readonly OciMount[]): OciMount[] {

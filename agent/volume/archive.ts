@@ -114,11 +114,6 @@ async function withPath(volumes: VolumeStore, source: string, work: (path: strin
   if (isBindSource(source)) return work(driver.resolve(source));
   const volume = volumes.find(source);
   if (volume === undefined) return work(join(volumes.directoryOf(source), '_data'));
-  // Being a user also keeps the volume from being removed.
-  const user = `archive-${randomUUID()}`;
-  try {
-    await work(driver.resolve(await volumes.mount(source, user)));
-  } finally {
-    await volumes.release(user);
-  }
+  await using _held = await volumes.hold([source]);
+  await work(driver.resolve(volume.path));
 }

@@ -5,8 +5,10 @@ import { isMounted, mountDevice, unmountDevice } from './device.ts';
 import { deviceOf } from './options.ts';
 import type { Volume } from './types.ts';
 
-/** Begins the name under which a backup uses a volume. The other users are containers. */
+/** Begins the name under which a backup uses a volume. */
 export const backupUserPrefix = 'backup-';
+/** The same for a copy of files, which ends with the agent. The other users are containers. */
+export const archiveUserPrefix = 'archive-';
 
 /**
  * Which containers have which volumes mounted. A volume on a device is mounted for its first user and unmounted after its last;
@@ -28,7 +30,8 @@ export class VolumeMounts {
   /** Reads the volume's users after an agent restart. After a reboot it has none. */
   restore(volume: Volume, directory: string): void {
     if (deviceOf(volume) === undefined || !isMounted(volume.path)) return;
-    this.#users.set(volume.name, new Set(readJsonIfValid<string[]>(join(directory, 'users.json'))));
+    const users = readJsonIfValid<string[]>(join(directory, 'users.json')) ?? [];
+    this.#users.set(volume.name, new Set(users.filter((user) => !user.startsWith(archiveUserPrefix))));
   }
 
   async mount(volume: Volume, directory: string, containerId: string): Promise<void> {

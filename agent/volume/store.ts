@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { checkLabel, errorsOf } from '../../proto/model/labels/check.ts';
@@ -10,7 +10,7 @@ import { databaseIn } from './databases.ts';
 import { unmountDevice } from './device.ts';
 import { directoryDriver } from './directory-driver.ts';
 import type { StorageDriver } from './driver.ts';
-import { backupUserPrefix, VolumeMounts } from './mounts.ts';
+import { archiveUserPrefix, backupUserPrefix, VolumeMounts } from './mounts.ts';
 import { checkName, checkOptions, deviceOf, differs, diskOf, limitOf } from './options.ts';
 import type { Pool } from './pool/port.ts';
 import { Staging } from './staging.ts';
@@ -158,6 +158,17 @@ class LocalVolumes implements VolumeStore {
       await this.#mounts.mount(volume, this.#directory(name), containerId);
       return volume.path;
     });
+  }
+
+  async hold(names: readonly string[]): Promise<AsyncDisposable> {
+    const user = archiveUserPrefix + randomUUID();
+    try {
+      for (const name of names) await this.mount(name, user);
+    } catch (error) {
+      await this.release(user);
+      throw error;
+    }
+    return { [Symbol.asyncDispose]: () => this.release(user) };
   }
 
   async release(containerId: string): Promise<void> {

@@ -78,6 +78,8 @@ export interface VolumeStore {
   mount(name: string, containerId: string): Promise<string>;
   /** Unmounts a container's volumes. The container need not exist any more. */
   release(containerId: string): Promise<void>;
+  /** Mounts volumes for a copy of files, and keeps them from being removed, until the result is disposed. */
+  hold(names: readonly string[]): Promise<AsyncDisposable>;
   /** Throws `conflict` while a container has it. A volume that is missing is an error only with `mustExist`. */
   remove(name: string, options?: { readonly mustExist?: boolean }): Promise<void>;
   markUsedByTask(name: string): Promise<void>;

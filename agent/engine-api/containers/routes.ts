@@ -12,6 +12,7 @@ import { atLeast } from '../version.ts';
 import { pruneVolumes } from '../volumes.ts';
 import { archiveRoutes } from './archive.ts';
 import { attachRoutes } from './attach.ts';
+import { availableLimits } from './available-limits.ts';
 import { execRoutes, sizeOf } from './exec.ts';
 import { checkRestartPolicy, toContainerConfig, toLimits } from './from-request.ts';
 import { showContainer } from './inspect.ts';
@@ -96,15 +97,19 @@ async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   const request = toContainerConfig(exchange.text('name'), exchange.text('platform'), body);
   // Older clients count on it that others can join a container's IPC namespace.
   const usual = atLeast(exchange.version, '1.40') ? {} : { ipc: 'shareable' as const };
-  const config = { ...request, namespaces: { ...usual, ...request.namespaces } };
+  const available = availableLimits(request.limits ?? {}, context.host.cgroupControllers);
+  const config = { ...request, limits: available.limits, namespaces: { ...usual, ...request.namespaces } };
   checkRuntime(context, config.runtime ?? '');
   const container = await context.runtime.create(withLinkedContainers(context, config));
   const lost = config.network?.mode === 'host' && !isEmpty(config.network.ports);
   const warnings = lost ? ['Published ports are discarded when using host network mode'] : [];
-  warnings.push(...checkLabels('container', config.labels ?? {}).map(({ message }) => message));
+  const ofVolumes = (config.mounts ?? []).flatMap((mount) =>
+    mount.type === 'volume' ? checkLabels('volume', mount.labels ?? {}) : [],
+  );
+  warnings.push(...[...checkLabels('container', config.labels ?? {}), ...ofVolumes].map(({ message }) => message));
   exchange.send(201, {
     Id: container.id,
-    Warnings: [...warnings, ...limitWarnings(context, config.limits, container)],
+    Warnings: [...warnings, ...available.warnings, ...limitWarnings(context, config.limits, container)],
   });
 }
 
@@ -166,17 +171,18 @@ async function update(context: ApiContext, exchange: Exchange): Promise<void> {
   const body = await exchange.json(object);
   const id = exchange.parameter('id');
   // Clients send every field, with 0 for "leave it"; only for processes and bandwidth it means "no limit".
-  const limits = Object.fromEntries(
+  const requested = Object.fromEntries(
     Object.entries(toLimits(body, context.runtime.get(id).config.limits)).filter(
       ([name, value]) => name === 'pids' || name.endsWith('BitsPerSecond') || !isEmpty(value),
     ),
   );
+  const { limits, warnings: dropped } = availableLimits(requested, context.host.cgroupControllers);
   const hasPolicy = key('RestartPolicy.Name', word).read(body, {}) !== undefined;
   const restart = hasPolicy ? key('RestartPolicy', restartPolicy).read(body, {}) : undefined;
   if (restart !== undefined) checkRestartPolicy(restart);
   const change = defined({ restart, limits: isEmpty(limits) ? undefined : limits });
   await context.runtime.update(id, change);
-  const warnings = limitWarnings(context, limits, context.runtime.get(id));
+  const warnings = [...dropped, ...limitWarnings(context, limits, context.runtime.get(id))];
   exchange.send(200, { Warnings: warnings.length === 0 ? null : warnings });
 }
 

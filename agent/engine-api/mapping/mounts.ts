@@ -59,6 +59,7 @@ const unchecked = fields<UncheckedMount>(
     type: withDefault('', key('Type', text)),
     ...common,
     consistency: sparse('Consistency', word),
+    forceRecursive: since('1.44', sparse('BindOptions.ReadOnlyForceRecursive', flag)),
     createSource: ofService.createHostPath,
     driver: ofService.volumeDriver,
     driverOptions: ofService.volumeOptions,

@@ -32,7 +32,7 @@ const desktop = 'it applies only to Docker Desktop';
 const asInDocker = noEffect('Docker ignores it too');
 const noCsi = 'CSI volumes are not available';
 const noPlugins = 'there are no plugins';
-const recursive = 'read-only bind mounts are always recursive';
+const recursive = 'read-only bind mounts are recursive wherever the host allows it';
 
 /** Clients send back these values, which they were shown. */
 export const raftTicks = { ElectionTick: 10, HeartbeatTick: 1 } as const;
@@ -60,7 +60,6 @@ const hostConfig = {
   'DeviceRequests.Options': onlyReported('CDI devices have no options'),
   'Mounts.Consistency': onlyReported(desktop),
   'Mounts.BindOptions.ReadOnlyNonRecursive': refused(recursive),
-  'Mounts.BindOptions.ReadOnlyForceRecursive': noEffect(recursive),
 };
 
 const service = below('TaskTemplate', {
@@ -76,7 +75,10 @@ const service = below('TaskTemplate', {
     ...below('Privileges.SELinuxContext', each('User Role Type Level', refused('containers get no SELinux labels'))),
     'Mounts.Consistency': noEffect(desktop),
     'Mounts.ClusterOptions': refused(noCsi),
-    ...below('Mounts.BindOptions', each('ReadOnlyNonRecursive ReadOnlyForceRecursive', refused(recursive))),
+    ...below('Mounts.BindOptions', {
+      ReadOnlyNonRecursive: refused(recursive),
+      ReadOnlyForceRecursive: refused('it cannot be guaranteed on every node'),
+    }),
   }),
 });
 

@@ -6,6 +6,7 @@ import { Readable } from 'node:stream';
 import { systemClock } from '../../../proto/base/index.ts';
 import { openBuilder } from '../../build/index.ts';
 import { createNameServers } from '../../dns/index.ts';
+import { cgroupControllers } from '../../host/index.ts';
 import { openImageStore, TarReader } from '../../image/index.ts';
 import { openLogs } from '../../logs/index.ts';
 import { openNetwork } from '../../network/index.ts';
@@ -30,7 +31,10 @@ const applets =
   );
 
 /** A whole agent for clients of the API, with one image, `box`. Needs namespaces of its own. */
-export async function startEngine(cgroupVersion: '1' | '2' = '1'): Promise<TestEngine> {
+export async function startEngine(
+  cgroupVersion: '1' | '2' = '1',
+  controllers = cgroupControllers(),
+): Promise<TestEngine> {
   const directory = mkdtempSync(join(tmpdir(), 'ts-engine-'));
   const cgroupParent = `/${basename(directory)}`;
   const at = (name: string): string => join(directory, name);
@@ -81,7 +85,7 @@ export async function startEngine(cgroupVersion: '1' | '2' = '1'): Promise<TestE
     pruneGuard: { keptVolumes: async () => kept, keptImages: async () => kept },
     networks: network,
     builder,
-    host: description(directory, cgroupVersion),
+    host: { ...description(directory, cgroupVersion), cgroupControllers: controllers },
     socketPath,
     clock: systemClock,
     log,

@@ -187,7 +187,7 @@ const context = {
     emit: () => undefined,
     emitContainer: () => undefined,
   }),
-  host: { runtime: 'crun', runDirectory: '/run' },
+  host: { runtime: 'crun', runDirectory: '/run', cgroupControllers: ['memory', 'cpu', 'cpuset', 'pids', 'io'] },
 } as unknown as ApiContext;
 
 const objects = new Objects();
