@@ -152,6 +152,8 @@ function startDeploy(
   const isPartial = desired.omittedServices
     .flatMap((name) => view.byName('SERVICE', name) ?? [])
     .some(({ spec, stopped }) => unverified.includes(spec.name) && !stopped && !isScaledToZero(spec));
+  for (const { id } of clusterVersion(view) >= 4 ? services : [])
+    if (view.get('SERVICE', id)?.stopped) tx.patch('SERVICE', id, { awaitedDeployment: nextNumber(view, stack) });
   tx.create('DEPLOYMENT', {
     ...common,
     status: { ...common.status, changes: changesFor(withStarts(plan, view.list('SERVICE')), desired.prune) },
@@ -229,13 +231,17 @@ function takeOver(
   return recordRevision(tx, { stack, action: 'untracked', keep, ...unknown }, '');
 }
 
+function nextNumber(view: View, stack: string): number {
+  return (deploymentsOf(view, stack).at(-1)?.status.number ?? 0) + 1;
+}
+
 function newDeployment(
   { view, nowMs }: Transaction,
   { stack, requestId, options, desired }: SubmitDeploymentRequest,
   actor: string,
 ): NewObject<'DEPLOYMENT'> {
   const last = deploymentsOf(view, stack).at(-1);
-  const number = (last?.status.number ?? 0) + 1;
+  const number = nextNumber(view, stack);
   const replaced = new Set(desired?.services.map(({ name }) => name));
   const kept = (last?.dependencies ?? []).filter(
     ({ service }) => !replaced.has(service) && view.byName('SERVICE', service),

@@ -2,6 +2,7 @@ import type { RecordStackRevisionRequest } from '../../proto/gen/tallship/v1/Rec
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { StackHistory } from '../../proto/gen/tallship/v1/StackHistory.ts';
 import { isEqual, optionsOf, type Service } from '../../proto/model/index.ts';
+import { isVerified } from '../../proto/model/revisions.ts';
 import { stackLabel, withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { namesIn, type RecordOptions } from '../deployments/index.ts';
@@ -45,34 +46,48 @@ export function recordRevision(
   tx: Transaction,
   request: RecordStackRevisionRequest,
   actor: string,
-  { amends = 0, isEarly = false }: RecordOptions = {},
+  { amends = 0, isEarly = false, awaitsUnchanged = false }: RecordOptions = {},
 ): Revision[] {
   const { stack, keep } = request;
   const records = revisionsOf(tx.view, stack);
   const last = records.at(-1);
-  const summary = summaryOf(tx, request, actor, last);
+  const summary = { ...summaryOf(tx, request, actor, last), ...(awaitsUnchanged && { awaitsUnchanged }) };
   const live = liveSpecs(tx.view, stack);
   if (live.services.length === 0) return records;
   const remaining = (): Revision[] => records.flatMap(({ id }) => tx.get('REVISION', id) ?? []);
-  const { status, error } = summary;
   if (last?.summary.status === 'unverified' && last.summary.revision === amends) {
-    tx.patch('REVISION', last.id, { ...live, summary: { ...last.summary, status, error } });
+    tx.patch('REVISION', last.id, { ...live, summary: withOutcome(last, summary) });
     return remaining();
   }
   if (last !== undefined && !isEarly && matches(last, live)) {
     if (summary.action === 'untracked' && !isEqual(live.scaledReplicas, last.scaledReplicas))
       tx.patch('REVISION', last.id, { scaledReplicas: live.scaledReplicas });
     if (!isNewOutcome(summary, last.summary)) {
-      if (last.summary.status === 'unverified' && status === 'healthy')
-        tx.patch('REVISION', last.id, { summary: { ...last.summary, status, error } });
+      if (last.summary.status === 'unverified' && (summary.status === 'healthy' || awaitsUnchanged))
+        tx.patch('REVISION', last.id, { summary: withOutcome(last, summary) });
       return remaining();
     }
   }
   const added = tx.create('REVISION', { id: `${stack}/${summary.revision}`, stack, summary, ...live });
-  const healthy = [...records, added].filter((one) => one.summary.status === 'healthy').slice(-healthyRevisionsMin);
+  const healthy = [...records, added].filter((one) => isVerified(one.summary)).slice(-healthyRevisionsMin);
   const expendable = records.filter((one) => !healthy.includes(one) && one.summary.revision !== keep);
   for (const old of expendable.slice(0, Math.max(0, records.length + 1 - revisionsMax))) tx.remove('REVISION', old.id);
   return [...remaining(), added];
+}
+
+/** Gives the outcome of its deploy to a revision that awaits the unchanged services. `error` is empty after a success. */
+export function concludeRevision(tx: Transaction, stack: string, revision: number, error: string): void {
+  const record = tx.get('REVISION', `${stack}/${revision}`);
+  if (record?.summary.awaitsUnchanged !== true) return;
+  const outcome = error === '' ? { status: 'healthy', error } : { ...record.summary, error: oneLine(error) };
+  tx.patch('REVISION', record.id, { summary: withOutcome(record, outcome) });
+}
+
+function withOutcome(
+  { summary: { awaitsUnchanged: _, ...rest } }: Revision,
+  { status, error, awaitsUnchanged }: Pick<Summary, 'status' | 'error' | 'awaitsUnchanged'>,
+): Revision['summary'] {
+  return { ...rest, status, error, ...(awaitsUnchanged && { awaitsUnchanged }) };
 }
 
 export function isAtRest({ update }: Service): boolean {
@@ -81,8 +96,8 @@ export function isAtRest({ update }: Service): boolean {
 
 /** The services whose present spec was neither part of a healthy revision nor has been seen to work since. */
 export function unverifiedServices(view: View, stack: string, nowMs: number): string[] {
-  const healthy = revisionsOf(view, stack).findLast(({ summary }) => summary.status === 'healthy');
-  const isVerified = (service: Service): boolean => {
+  const healthy = revisionsOf(view, stack).findLast(({ summary }) => isVerified(summary));
+  const isKnownToWork = (service: Service): boolean => {
     const { spec, specVersion } = service;
     if (specVersion <= (healthy?.version ?? 0) && healthy?.summary.optionalServices.includes(spec.name) === false)
       return true;
@@ -90,7 +105,7 @@ export function unverifiedServices(view: View, stack: string, nowMs: number): st
     if (optionsOf(spec).schedule !== undefined) return true;
     return isAtRest(service) && hasWorked(view, service, nowMs);
   };
-  return servicesOfStack(view, stack).flatMap((service) => (isVerified(service) ? [] : [service.spec.name]));
+  return servicesOfStack(view, stack).flatMap((service) => (isKnownToWork(service) ? [] : [service.spec.name]));
 }
 
 /** Deletes the history of each stack that loses its last service. `changed` are the transaction's services, as it leaves them. */

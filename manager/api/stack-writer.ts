@@ -6,7 +6,7 @@ import type { Transaction } from '../store/index.ts';
 import { planChanges } from './change.ts';
 import { parseDeployedChange } from './object-change.ts';
 import { rehearse } from './rehearse.ts';
-import { recordRevision, servicesOfStack, unverifiedServices } from './stack-history.ts';
+import { concludeRevision, recordRevision, servicesOfStack, unverifiedServices } from './stack-history.ts';
 import { restoreRevision } from './stack-restore.ts';
 
 export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
@@ -23,6 +23,7 @@ export function stackWriter(raft: Pick<RaftNode, 'status'>): StackWriter {
     change,
     restore,
     record: recordRevision,
+    conclude: concludeRevision,
     unverified: unverifiedServices,
     checkRollback(view, { stack, summary }, steps) {
       const builds = steps

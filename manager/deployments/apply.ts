@@ -59,7 +59,7 @@ export class DeploymentUpdate {
         return this.#warn(decision.warnings);
       case 'fail':
         this.#setStatus({ progress: [...decision.progress] });
-        return this.#fail(decision.error);
+        return decision.blamesUnchanged ? this.#halt(decision.error) : this.#fail(decision.error);
       case 'superseded':
         return this.#abandon(decision.message);
       case 'finish':
@@ -115,8 +115,9 @@ export class DeploymentUpdate {
     if (step.action === 'STEP_START') return this.#expect(performLifecycle(this.#tx, step));
     const { view } = this.#tx;
     const written = this.#writer.change(this.#tx, changesOfStep(view, this.#deployment.status.stack, step));
+    const awaitedDeployment = this.#deployment.status.number;
     if (step.action === 'STEP_CREATE_STOPPED')
-      for (const { id } of written) this.#tx.patch('SERVICE', id, { stopped: true });
+      for (const { id } of written) this.#tx.patch('SERVICE', id, { stopped: true, awaitedDeployment });
     for (const { name } of step.services.filter((spec) => step.action === 'STEP_APPLY' && !keepsScale(spec)))
       declareReplicas(this.#tx, view.byName('SERVICE', name)?.id ?? '');
     if (step.action === 'STEP_RELEASE') return this.#expect(written);
@@ -166,18 +167,20 @@ export class DeploymentUpdate {
 
   #record(status: string, error = '', keep = 0): Revision[] {
     const { targetRevision: restored, optionalServices, options, recorded, steps, status: own } = this.#deployment;
+    const awaitsUnchanged = status === 'healthy' && steps.some(isRunningCheck);
     const request = {
       stack: own.stack,
       action: restored === 0 ? 'deploy' : 'rollback',
       // The message describes the deploy, not its rollback.
       message: restored !== 0 && own.error !== undefined ? '' : options.message,
-      status,
+      status: awaitsUnchanged ? 'unverified' : status,
       error,
       restored,
       optionalServices,
       keep: keep || lastWorkingOf(this.#tx.view.lookup('REVISION', 'stack', own.stack))?.summary.revision || 0,
     };
     const history = this.#writer.record(this.#tx, request, own.actor, {
+      awaitsUnchanged,
       amends: recorded === 'unverified' ? own.revision : 0,
       isEarly:
         own.changes.length > 0 &&
@@ -189,6 +192,13 @@ export class DeploymentUpdate {
     if (status === 'healthy') this.#set({ services: [] });
     this.#setStatus({ revision: history.at(-1)?.summary.revision ?? 0 });
     return history;
+  }
+
+  /** Ends a deploy that waited in vain for an unchanged dependency. A rollback could not repair that service. */
+  #halt(error: DeploymentError): void {
+    this.#setError(error);
+    this.#record('unverified', error.message);
+    this.#end('DEPLOYMENT_FAILED');
   }
 
   #fail(error: DeploymentError): void {
@@ -242,6 +252,9 @@ export class DeploymentUpdate {
   }
 
   #end(state: DeploymentState): void {
+    const { recorded, status } = this.#deployment;
+    if (recorded === 'healthy' && status.rollback === undefined)
+      this.#writer.conclude(this.#tx, status.stack, status.revision, status.error?.message ?? '');
     this.#set({ steps: [], services: [] });
     this.#setStatus({ state });
   }

@@ -163,7 +163,7 @@ export function performLifecycle(tx: Transaction, step: DeploymentStep): Service
   const ids = [...step.ids, ...services.flatMap(({ name }) => tx.view.byName('SERVICE', name)?.id ?? [])];
   for (const id of ids) {
     if (action === 'STEP_START') resume(tx, id);
-    else if (tx.get('SERVICE', id) !== undefined) tx.patch('SERVICE', id, { stopped: true });
+    else stop(tx, id);
   }
   for (const task of taskIds.flatMap((id) => tx.get('TASK', id) ?? [])) {
     // No agent would report that a task without a node has stopped.
@@ -179,11 +179,18 @@ export function performLifecycle(tx: Transaction, step: DeploymentStep): Service
   return ids.flatMap((id) => tx.get('SERVICE', id) ?? []);
 }
 
+function stop(tx: Transaction, id: string): void {
+  const stored = tx.get('SERVICE', id);
+  if (stored === undefined) return;
+  const { awaitedDeployment: _, ...service } = stored;
+  tx.update('SERVICE', { ...service, stopped: true });
+}
+
 /** Lets a stopped service run again. Scheduled times that it has missed are skipped. */
 export function resume(tx: Transaction, id: string): void {
   const stored = tx.get('SERVICE', id);
   if (stored?.stopped !== true) return;
-  const { stopped: _, ...service } = stored;
+  const { stopped: _, awaitedDeployment: __, ...service } = stored;
   tx.update('SERVICE', { ...service, scheduledAtMs: tx.nowMs });
 }
 

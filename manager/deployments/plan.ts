@@ -32,7 +32,13 @@ export type Decision =
   | { readonly type: 'perform'; readonly step: DeploymentStep }
   | { readonly type: 'pass'; readonly warnings: readonly string[]; readonly progress: readonly WaitProgress[] }
   | { readonly type: 'skipOptional'; readonly names: readonly string[]; readonly warnings: readonly string[] }
-  | { readonly type: 'fail'; readonly error: DeploymentError; readonly progress: readonly WaitProgress[] }
+  | {
+      readonly type: 'fail';
+      readonly error: DeploymentError;
+      readonly progress: readonly WaitProgress[];
+      /** Only dependencies that the deploy did not change have failed. */
+      readonly blamesUnchanged?: boolean;
+    }
   | { readonly type: 'superseded'; readonly message: string }
   | { readonly type: 'finish' };
 
@@ -64,8 +70,15 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   const open = all.filter(isOpen);
   const progress = all.map(({ shown }) => shown);
   const failed = open.filter(({ state }) => state === 'failed');
+  const isChanged = (one: Assessment): boolean => isRequired(one) && !isUnchangedDependency(deployment, one);
   const failureCode = isRunningCheck(step) ? 'timeout' : 'failedPrecondition';
-  if (failed.length > 0) return giveUp([failed.find(isRequired) ?? failed].flat(), failureCode, progress);
+  if (failed.length > 0)
+    return giveUp(
+      deployment,
+      [failed.find(isChanged) ?? failed.find(isRequired) ?? failed].flat(),
+      failureCode,
+      progress,
+    );
   const key = JSON.stringify([
     deployment.stepStartedAtMs,
     deployment.steps.length,
@@ -87,11 +100,11 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   const isDefault = [0, defaultTimeoutMs].includes(deployment.options.timeoutMs);
   const extendedMs = preparingAtMs === undefined || !isDefault ? 0 : preparingAtMs + defaultTimeoutMs;
   const deadlineMs = Math.max(deadlineOf(deployment, moment.leaderSinceMs), extendedMs);
-  if (nowMs >= deadlineMs) return giveUp(open, 'timeout', progress);
+  if (nowMs >= deadlineMs) return giveUp(deployment, open, 'timeout', progress);
   if (!open.every(({ isUnplaced }) => isUnplaced)) return { type: 'wait', untilMs: deadlineMs, stable };
   if (nowMs < stable.sinceMs + stuckMs)
     return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
-  if (!isStopping(view, deployment.status.stack)) return giveUp(open, failureCode, progress);
+  if (!isStopping(view, deployment.status.stack)) return giveUp(deployment, open, failureCode, progress);
   return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
 }
 
@@ -99,7 +112,13 @@ function isRequired({ condition }: Assessment): boolean {
   return !condition.optional;
 }
 
+/** The final wait for health lists which services are unchanged. Only waits for other goals than a dependency's have an ID. */
+function isUnchangedDependency({ steps }: Deployment, { condition: { id, name } }: Assessment): boolean {
+  return id === '' && steps.some(({ conditions }) => conditions.some((one) => one.name === name && one.unchanged));
+}
+
 function giveUp(
+  deployment: Deployment,
   open: readonly Assessment[],
   code: 'timeout' | 'failedPrecondition',
   progress: readonly WaitProgress[],
@@ -110,9 +129,15 @@ function giveUp(
     const warnings = open.map(({ problem }) => `optional dependency failed: ${prefix}${problem}`);
     return { type: 'skipOptional', names: open.map(({ condition }) => condition.name), warnings };
   }
-  const error = errorOf(code, prefix + required.map(({ problem }) => problem).join('; '));
+  const blamesUnchanged = required.every((one) => isUnchangedDependency(deployment, one));
+  const error = errorOf(blamesUnchanged ? 'timeout' : code, prefix + required.map(({ problem }) => problem).join('; '));
   const task = required.find(({ state }) => state === 'failed')?.failedTask;
-  return { type: 'fail', progress, error: task ? { ...error, taskId: task.id, serviceName: task.serviceName } : error };
+  return {
+    type: 'fail',
+    progress,
+    blamesUnchanged,
+    error: task ? { ...error, taskId: task.id, serviceName: task.serviceName } : error,
+  };
 }
 
 /** A task of the stack that is still stopping may hold the place, port or volume that an unplaced one needs. */

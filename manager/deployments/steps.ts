@@ -24,6 +24,7 @@ import { decode, encode } from '../../proto/rpc/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { Handovers, stopped as stoppedSpec, type Handover } from './handover.ts';
+import { startOrder, type Batch, type StartOrder } from './start-order.ts';
 import { storedStack, type ViewedStack } from './stored-stack.ts';
 
 /** Even a program that exits immediately is briefly running. */
@@ -71,12 +72,14 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   const judged = new Set([...changed, ...options.unverified]);
   const verify = verifyStep(desired.services, judged, optionalServices);
   const unchanged = desired.services
-    .filter(({ name, mode }) => !judged.has(name) && !optionalServices.includes(name) && !isJob(mode))
+    .filter(({ name, mode }) => !judged.has(name) && !isJob(mode))
     .flatMap(({ name }) => view.byName('SERVICE', name) ?? []);
   const handovers = new Handovers(view, [...stored.services, ...stored.removing], specs.services, prunedIds);
-  const writes = groupSteps(desired, written, handovers);
   // Any manager may have to resume the steps, so all of them must know each kind of step.
   const isUpgraded = clusterVersion(view) >= 4;
+  const order = startOrder(view, desired, written, new Set(isUpgraded ? unchanged.map(({ spec }) => spec.name) : []));
+  const writes = writeSteps(order, handovers, (some) => verifyStep(some, judged, optionalServices));
+  const required = unchanged.filter(({ spec }) => !optionalServices.includes(spec.name));
   const prune = pruneSteps(prunedIds);
   const steps = [
     ...networkSteps(view, plan.networks),
@@ -86,7 +89,7 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
     ...removalSteps(stored, prunedIds),
     ...pruneSteps(desired.prune ? extrasOf(plan.networks) : []),
     { action: 'STEP_CLEAN_UP', ids: extrasOf([...plan.secrets, ...plan.configs]) } as const,
-    ...(isUpgraded ? runningSteps(view, unchanged) : []),
+    ...(isUpgraded ? runningSteps(view, required) : []),
   ];
   const data = changesOf({ ...nothing, secrets: plan.secrets, configs: plan.configs }).map(completeChange);
   return { plan, data, steps: steps.map(completeStep), optionalServices };
@@ -241,26 +244,19 @@ function blockingNetworks(view: View, created: readonly NetworkSpec[]): WaitCond
     .map(({ id, spec }) => ({ id, name: spec.name, until: 'UNTIL_NETWORK_REMOVED' }));
 }
 
-function groupSteps(
-  { groups }: DesiredStack,
-  written: readonly ServiceSpec[],
+/** The other services are verified before the held ones wait, so that a broken release of theirs still fails as usual. */
+function writeSteps(
+  { first, held }: StartOrder,
   handovers: Handovers,
+  verify: (specs: readonly ServiceSpec[]) => DeploymentStepInput,
 ): DeploymentStepInput[] {
-  const indexes = new Map(groups.flatMap(({ services }, index) => services.map((name) => [name, index] as const)));
-  const byGroup = Map.groupBy(written, ({ name }) => indexes.get(name) ?? -1);
-  return [...byGroup]
-    .toSorted(([a], [b]) => a - b)
-    .flatMap(([index, services]): DeploymentStepInput[] => {
-      const dependencies = groups[index]?.dependencies ?? [];
-      const distinct = new Map(
-        dependencies.map(({ name, until, optional }) => [`${name} ${until} ${optional}`, { name, until, optional }]),
-      );
-      return [
-        ...waitSteps([...distinct.values()]),
-        ...handoverSteps(handovers.before(services)),
-        { action: 'STEP_APPLY', services },
-      ];
-    });
+  const stepsOf = ({ services, conditions }: Batch): DeploymentStepInput[] => [
+    ...waitSteps(conditions),
+    ...handoverSteps(handovers.before(services)),
+    { action: 'STEP_APPLY', services: [...services] },
+  ];
+  const others = held.length === 0 ? [] : first.flatMap(({ services }) => services);
+  return [...first.flatMap(stepsOf), ...(others.length === 0 ? [] : [verify(others)]), ...held.flatMap(stepsOf)];
 }
 
 function handoverSteps({ specs, conditions }: Handover): DeploymentStepInput[] {

@@ -10,6 +10,8 @@ export interface RecordOptions {
   readonly amends?: number;
   /** The deployment has yet to write some of its changes, so it needs a revision even if the specs are still those of the last one. */
   readonly isEarly?: boolean;
+  /** As in StackRevision. */
+  readonly awaitsUnchanged?: boolean;
 }
 
 /** The control API's operations on stacks. A deployment writes through them, and so passes the checks of any other change. */
@@ -24,6 +26,8 @@ export interface StackWriter {
   ): { readonly services: readonly Service[]; readonly warnings: readonly string[] };
   /** Returns the new history. */
   record(tx: Transaction, request: RecordStackRevisionRequest, actor: string, options: RecordOptions): Revision[];
+  /** Gives the outcome of its deploy to a revision that awaits the unchanged services. */
+  conclude(tx: Transaction, stack: string, revision: number, error: string): void;
   /** The names of the services whose present spec has not been seen to work. */
   unverified(view: View, stack: string, nowMs: number): string[];
   /** Throws what one of these steps would be refused with. */

@@ -3,12 +3,14 @@ import type { StackRevision } from '../gen/tallship/v1/StackRevision.ts';
 /** Oldest first. */
 export type Revisions = readonly StackRevision[];
 
-/** The newest healthy revision, or else the newest that is not known to have failed. */
+/** Whether the services that the revision changed were seen to be healthy. */
+export function isVerified({ status, awaitsUnchanged }: StackRevision): boolean {
+  return status === 'healthy' || awaitsUnchanged === true;
+}
+
+/** The newest verified revision, or else the newest that is not known to have failed. */
 export function lastWorking(revisions: Revisions): StackRevision | undefined {
-  return (
-    revisions.findLast(({ status }) => status === 'healthy') ??
-    revisions.findLast(({ status }) => status === 'unverified')
-  );
+  return revisions.findLast(isVerified) ?? revisions.findLast(({ status }) => status === 'unverified');
 }
 
 /** What `stack rollback` restores by default. The last revision describes the stack as it is. */

@@ -23,6 +23,14 @@ export async function submit(context: Context, request: SubmitDeploymentRequestI
   return (await context.control()).call((api, options) => api.submitDeployment(identified, options));
 }
 
+/** Throws `notFound` if the stack has had no deployment. */
+export async function latestDeployment(context: Context, stack: string): Promise<DeploymentStatus> {
+  return (await context.control()).call(async (api, options) => {
+    for await (const first of api.watchDeployment({ stack }, options)) return first;
+    throw new AppError('unavailable', 'the manager closed the connection');
+  });
+}
+
 /** Shows a deployment until it has ended, fills in the report, and throws unless it succeeded. `detach` returns at its first wait. */
 export async function followDeployment(
   context: Context,
@@ -111,6 +119,8 @@ class Display {
   readonly #io: Io;
   readonly #isQuiet: boolean;
   readonly #shown = new Set<string>();
+  /** The line that a log got last for each service. */
+  readonly #logged = new Map<string, string>();
   #lines: LiveLines;
   #names = '';
 
@@ -129,6 +139,7 @@ class Display {
       if (rollback !== undefined) note(this.#io, `the deploy failed: ${error.message}`);
     }
     if (rollback?.restored && this.#isNew('restored')) {
+      this.#logged.clear();
       print(this.#io, `stack ${stack}: rolling back to revision ${rollback.revision}`);
       for (const line of rollback.plan) print(this.#io, line);
     }
@@ -141,14 +152,19 @@ class Display {
 
   #showProgress({ progress }: DeploymentStatus): void {
     if (this.#isQuiet || progress.length === 0) return;
+    if (!this.#lines.isLive) return this.#logProgress(progress);
     const names = progress.map(({ name }) => name).join(' ');
     if (names !== this.#names) this.#lines = new LiveLines(this.#io);
     this.#names = names;
-    // Logs get a line when the task count changes. Terminals also show intermediate states.
-    const { isLive } = this.#lines;
-    this.#lines.show(
-      progress.map(({ summary, detail }) => (isLive && detail !== '' ? `${summary} (${detail})` : summary)),
-    );
+    this.#lines.show(progress.map(({ summary, detail }) => (detail === '' ? summary : `${summary} (${detail})`)));
+  }
+
+  /** A log gets a line when a task count changes, but not again for each wait that includes the service. */
+  #logProgress(progress: DeploymentStatus['progress']): void {
+    for (const { name, summary } of progress) {
+      if (this.#logged.get(name) !== summary) note(this.#io, summary);
+      this.#logged.set(name, summary);
+    }
   }
 
   async #showLog({ taskId, serviceName }: DeploymentError): Promise<void> {
@@ -159,7 +175,7 @@ class Display {
     if (this.#shown.has(key)) return false;
     this.#shown.add(key);
     // A terminal's progress lines start again below the message.
-    if (this.#lines.isLive) this.#names = '';
+    this.#names = '';
     return true;
   }
 }

@@ -1,3 +1,4 @@
+import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
 import { formatRoute } from '../../../proto/model/domain-name.ts';
 import {
@@ -60,6 +61,8 @@ export interface StackView {
   readonly flag: string;
   readonly nodes: ReadonlyMap<string, Node>;
   readonly nowMs: number;
+  /** The deployment that is running. It is only looked up if a service is stopped. */
+  readonly deployment?: DeploymentStatus | undefined;
 }
 
 /** For how long a failure is shown after its task has been replaced. */
@@ -95,7 +98,7 @@ function verdictOf(service: Service, tasks: readonly Task[], desired: number, vi
   const name = shortName(view.stack, spec.name);
   const command = (verb: string, rest = ` ${name}`): string => `tsctl stack ${verb}${view.flag}${rest}`;
   const fine = (health: Verdict['health']): Verdict => ({ health, cause: '', next: '' });
-  if (service.stopped) return { health: 'stopped', cause: 'it was stopped', next: command('start') };
+  if (service.stopped) return stoppedVerdict(service, view, command);
   if (!isGlobal(spec.mode) && desired === 0) return fine('stopped');
   const serving = new Set(tasks.filter(isServing).map(slotOf));
   const impaired = (health: Verdict['health']): Verdict['health'] => (serving.size > 0 ? 'degraded' : health);
@@ -125,6 +128,21 @@ function verdictOf(service: Service, tasks: readonly Task[], desired: number, vi
   if (last === undefined) return fine(health);
   const cause = `a task failed ${ago(last.atMs, view.nowMs)}: ${last.error || last.message}`;
   return { health, cause, next: command('ps', ` --service ${name}`) };
+}
+
+/** `stack start` is refused during a deploy, so it is suggested only when no deployment is running. */
+function stoppedVerdict(
+  { awaitedDeployment }: Service,
+  { stack, deployment }: StackView,
+  command: (verb: string, rest?: string) => string,
+): Verdict {
+  const wait = deployment && command('wait', '');
+  if (awaitedDeployment === undefined)
+    return { health: 'stopped', cause: 'it was stopped', next: wait ?? command('start') };
+  if (awaitedDeployment !== deployment?.number)
+    return { health: 'stopped', cause: 'its deploy ended before starting it', next: wait ?? command('deploy', '') };
+  const names = deployment.waiting ? distinct(deployment.progress.map(({ name }) => shortName(stack, name))) : [];
+  return { health: 'pending', cause: `it waits for ${names.join(', ') || 'the deploy'}`, next: command('wait', '') };
 }
 
 /** Why a slot does not serve. Its tasks are sorted newest first. Undefined while it only starts. */

@@ -1,9 +1,11 @@
 import { Command } from 'commander';
+import { ifFound } from '../../base/if-found.ts';
 import { columnsOf, note, printVerbatim } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { listLines, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { listSome } from '../../output/units.ts';
 import { findPortProblems } from '../service/listeners.ts';
+import { latestDeployment } from './follow.ts';
 import { listRevisions } from './revisions.ts';
 import { hasProjectFlags, selectServices, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 import { statusOf, type ServiceStatus } from './service-status.ts';
@@ -42,10 +44,11 @@ export function statusCommand(context: Context): Command {
       const { io } = context;
       const { stack, services } = await selectServices(context, flags, [], given);
       const control = await context.control();
-      const [tasks, nodes, revisions] = await Promise.all([
+      const [tasks, nodes, revisions, latest] = await Promise.all([
         control.list('TASK', { serviceIds: services.map(({ id }) => id) }),
         control.list('NODE'),
         listRevisions(context, stack),
+        services.some(({ stopped }) => stopped) ? ifFound(latestDeployment(context, stack)) : undefined,
       ]);
       const isImplied = given === undefined && !hasProjectFlags(flags);
       const view = {
@@ -53,6 +56,7 @@ export function statusCommand(context: Context): Command {
         flag: isImplied ? '' : ` -p ${stack}`,
         nodes: new Map(nodes.map((node) => [node.id, node])),
         nowMs: Date.now(),
+        deployment: latest?.state === 'DEPLOYMENT_RUNNING' ? latest : undefined,
       };
       const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
       const ports = await findPortProblems(context, services, tasks, true);

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { followDeployment, type FollowFlags } from './follow.ts';
+import { followDeployment, latestDeployment, type FollowFlags } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
 import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
@@ -23,10 +23,5 @@ export function waitCommand(context: Context): Command {
 async function wait(context: Context, stack: string, flags: FollowFlags, report: Report): Promise<void> {
   if (!(await runsDeployments(context)))
     throw new AppError('failedPrecondition', 'the managers are too old to carry out deploys; upgrade all of them');
-  const control = await context.control();
-  const status = await control.call(async (api, options) => {
-    for await (const first of api.watchDeployment({ stack }, options)) return first;
-    throw new AppError('unavailable', 'the manager closed the connection');
-  });
-  await followDeployment(context, status, flags, report);
+  await followDeployment(context, await latestDeployment(context, stack), flags, report);
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { deploymentsOf } from '../../../manager/api/deployments.ts';
 import { retainedContainers } from '../../../manager/store/index.ts';
 import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
@@ -408,4 +408,65 @@ test('after a day, only the last deployment of a stack that still exists is kept
       .map(({ id }) => id),
     ['other/1', 's/2'],
   );
+});
+
+/** Deploys the services, of which `db` then fails for good. */
+async function withDownDatabase(t: TestContext, desired: DesiredStackInput): Promise<Stack> {
+  const stack = await Stack.start(t);
+  const { cluster } = stack;
+  await stack.mustDeploy(desired);
+  cluster.fate = ({ serviceName, spec }) =>
+    serviceName === 'db' || spec.container.image === 'bad' ? 'FAILED' : 'RUNNING';
+  const db = cluster.store.view().byName('SERVICE', 'db')?.id ?? '';
+  await cluster.store.update((tx) => {
+    for (const { id } of cluster.tasks(db)) tx.patch('TASK', id, { desiredState: 'SHUTDOWN' });
+  });
+  await cluster.clock.advance(60_000);
+  return stack;
+}
+
+test('a deploy that fails for an unchanged service is unverified until a deploy succeeds, but is a rollback target', async (t) => {
+  const desired = (image: string): DesiredStackInput => ({ services: [service('db', 'v1'), service('web', image)] });
+  const stack = await withDownDatabase(t, desired('v1'));
+  for (let attempt = 0; attempt < 2; attempt += 1) {
+    const { error } = await stack.deploy(desired('v2'));
+    assert.deepEqual([error?.code, stack.history()], ['timeout', ['deploy healthy', 'deploy unverified']]);
+    assert.equal(stack.cluster.store.view().get('REVISION', 's/2')?.summary.error, error?.message);
+  }
+  const { rollback } = await stack.deploy(desired('bad'), { rollbackOnFailure: true });
+  assert.deepEqual([rollback?.revision, stack.specs()], [2, ['db v1', 'web v2']]);
+  await stack.deploy(desired('v3'));
+  assert.equal(stack.history().at(-1), 'deploy unverified');
+  stack.cluster.fate = () => 'RUNNING';
+  await stack.mustDeploy(desired('v3'));
+  assert.deepEqual(stack.history().slice(3), ['rollback healthy', 'deploy healthy']);
+});
+
+test('an unchanged service that is down holds up only what needs it to be healthy, and causes no rollback', async (t) => {
+  const dependencies = [
+    { service: 'web', on: { name: 'db', until: 'UNTIL_STARTED' } },
+    { service: 'api', on: { name: 'db', until: 'UNTIL_HEALTHY' } },
+    { service: 'front', on: { name: 'api', until: 'UNTIL_STARTED' } },
+    { service: 'cache', on: { name: 'web', until: 'UNTIL_HEALTHY' } },
+  ] as const;
+  const groups = [['db'], ['web', 'api'], ['front', 'cache']].map((services) => ({
+    services,
+    dependencies: dependencies.filter((one) => services.includes(one.service)).map(({ on }) => on),
+  }));
+  const desired = (image: string): DesiredStackInput => ({
+    services: [service('db', 'v1'), ...dependencies.map((one) => service(one.service, image))],
+    groups,
+    dependencies: [...dependencies],
+  });
+  const stack = await withDownDatabase(t, desired('v1'));
+  const { error, rollback } = await stack.deploy(desired('v2'), { rollbackOnFailure: true });
+  assert.deepEqual([error?.code, error?.serviceName, rollback], ['timeout', 'db', undefined]);
+  assert.deepEqual(stack.specs(), ['api v1', 'cache v2', 'db v1', 'front v1', 'web v2']);
+  assert.deepEqual(stack.history(), ['deploy healthy', 'deploy unverified']);
+
+  const broken = await stack.deploy(desired('bad'), { rollbackOnFailure: true });
+  assert.deepEqual([broken.error?.serviceName, broken.rollback?.restored], ['web', true]);
+  stack.cluster.fate = () => 'RUNNING';
+  await stack.mustDeploy(desired('v2'));
+  assert.deepEqual(stack.specs(), ['api v2', 'cache v2', 'db v1', 'front v2', 'web v2']);
 });

@@ -3,6 +3,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceStatus } from '../../../cli/commands/stack/service-status.ts';
+import { formatVersion } from '../../../proto/model/format.ts';
 import { isFinal, type Task } from '../../../proto/model/index.ts';
 import { isServing } from '../../../proto/model/task-status.ts';
 import { startCliCluster, type CliCluster } from './cli-cluster.ts';
@@ -293,6 +294,32 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     await shop.write({ db: { image: 'bad', restart: 'no' } });
     assert.match(await shop.run(deploy, 1), /the next step, run: tsctl stack status shop\n/);
     assert.equal(await shop.run('compose kill'), '');
+  });
+
+  it('says what a detached deploy has yet to start, and the next deploy starts it', async (t) => {
+    const shop = new Shop(await startCliCluster(formatVersion));
+    t.after(() => shop.cli.stop());
+    shop.cli.cluster.fate = ({ spec }) => (spec.container.image === 'once' ? 'COMPLETE' : 'RUNNING');
+    const verdict = async (): Promise<unknown> => {
+      const { health, cause, next } = (await shop.status('web')) ?? assert.fail();
+      return [health, cause, next];
+    };
+    await shop.write({ db, migrate: { ...migrate, image: 'endless' }, web });
+    // The second deploy supersedes the first.
+    for (let attempt = 0; attempt < 2; attempt += 1) {
+      await shop.run(`${deploy} -d --timeout 24h`);
+      while ((await shop.status('web'))?.cause !== 'it waits for migrate')
+        await sleep(10, undefined, { signal: t.signal });
+      assert.deepEqual(await verdict(), ['pending', 'it waits for migrate', 'tsctl stack wait']);
+    }
+    await shop.run(`${deploy} --timeout 5s`, 5);
+    assert.deepEqual(await verdict(), ['stopped', 'its deploy ended before starting it', 'tsctl stack deploy']);
+    await shop.write({ db, migrate, web });
+    const output = await shop.run(deploy);
+    assert.equal(shop.running(), 'db web:1 web:1');
+    assert.equal(output.match(/^shop_migrate: 1\/1 completed$/gm)?.length, 1, output);
+    await shop.run('stack stop');
+    assert.deepEqual(await verdict(), ['stopped', 'it was stopped', 'tsctl stack start web']);
   });
 
   it('shows each service and why it waits within 80 columns', async (t) => {

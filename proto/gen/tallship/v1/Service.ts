@@ -70,6 +70,10 @@ export interface ServiceInput {
    * Set by `stack stop`: it runs no task, but keeps its spec, slots, addresses and ports.
    */
   'stopped'?: (boolean);
+  /**
+   * While it is stopped: the number of the stack's deployment that is to start it, or that ended before it did.
+   */
+  'awaitedDeployment'?: (number);
 }
 
 export interface Service {
@@ -132,4 +136,8 @@ export interface Service {
    * Set by `stack stop`: it runs no task, but keeps its spec, slots, addresses and ports.
    */
   'stopped'?: (boolean);
+  /**
+   * While it is stopped: the number of the stack's deployment that is to start it, or that ended before it did.
+   */
+  'awaitedDeployment'?: (number);
 }

@@ -50,6 +50,10 @@ export interface StackRevisionInput {
    * Services whose failure is only a warning.
    */
   'optionalServices'?: (string)[];
+  /**
+   * It is `unverified` only because an unchanged service has not been seen to run. Rollbacks treat it like a healthy revision.
+   */
+  'awaitsUnchanged'?: (boolean);
 }
 
 /**
@@ -99,4 +103,8 @@ export interface StackRevision {
    * Services whose failure is only a warning.
    */
   'optionalServices': (string)[];
+  /**
+   * It is `unverified` only because an unchanged service has not been seen to run. Rollbacks treat it like a healthy revision.
+   */
+  'awaitsUnchanged'?: (boolean);
 }
