@@ -23,6 +23,8 @@ const schema = z.object({
   /** Keys of the Raft log and snapshots, newest first. Only an agent of format version 1 sends none. */
   dataKeys: z.array(z.string()).optional(),
   join: z.array(z.string()).optional(),
+  /** The host's claim to its node, if no leader has accepted it since the boot. */
+  unconfirmedClaim: z.object({ generation: z.number(), bootId: z.string() }).optional(),
   init: z
     .object({
       clusterId: z.string().min(1),

@@ -4,6 +4,7 @@ import { cipherOf } from '../proto/base/cipher.ts';
 import { createLog } from '../proto/base/index.ts';
 import type { Credentials } from '../proto/rpc/index.ts';
 import type { ManagerConfig } from './config.ts';
+import { isDiskOutdated } from './disk-check.ts';
 import { openRaft, recoverRaft, type RaftNode, type RaftStart } from './raft/index.ts';
 import { ReadLease } from './read-lease.ts';
 import { restoreCluster, seedCluster } from './seed.ts';
@@ -16,6 +17,9 @@ export interface StateOptions {
   readonly credentials: () => Credentials;
   readonly onFailure: (error: Error) => void;
 }
+
+const outdatedMessage =
+  "this manager's disk is outdated, so it votes only while all managers are up; if one is lost for good, run `tsctl cluster recover` on the manager with the newest state";
 
 export class LogLostError extends Error {}
 
@@ -49,6 +53,7 @@ export async function openState(options: StateOptions): Promise<State> {
     log.warn({ removed, epoch }, 'recovered as the only manager; the other managers must leave and join again');
   }
   const metrics = new Registry();
+  const { unconfirmedClaim: claim } = config;
   const raft = await openRaft({
     directory,
     cipher,
@@ -68,6 +73,17 @@ export async function openState(options: StateOptions): Promise<State> {
     credentials,
     log,
     onFailure,
+    isDiskOutdated:
+      claim &&
+      (async ({ address, nodeId }) => {
+        const isOutdated = await isDiskOutdated(
+          { address, credentials: credentials() },
+          { claim, address: config.advertiseAddress.replace(/^\[|]?:\d+$/g, '') },
+        );
+        if (isOutdated === true) log.warn({ peer: nodeId }, outdatedMessage);
+        // An older manager's answer may look like a failed connection.
+        return isOutdated ?? (clusterVersion(store.view()) < 4 ? false : undefined);
+      }),
     onLogLost() {
       // An older leader cannot take this host back. Of two voters, the other needs this one, and resends its log after an election.
       const voters = store

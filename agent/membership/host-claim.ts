@@ -83,11 +83,11 @@ export class HostClaim {
 
   /**
    * Throws while this host must not start tsmanager: a copy would vote and acknowledge entries under the original's Raft ID.
-   * Without a leader it may start, or a cluster could not boot.
+   * Without a leader it may start, or a cluster could not boot. This then resolves with the claim, which tsmanager checks before it votes.
    */
-  async verify(): Promise<void> {
-    const { bootId, address } = this.#stored;
-    if (bootId === '' || bootId === this.#bootId) return;
+  async verify(): Promise<HostClaim['current'] | undefined> {
+    if (this.#isConfirmed) return undefined;
+    const { address } = this.#stored;
     const member = this.#node.requireMember();
     const hasMoved = address !== ownAddress(member);
     // The original may be the only manager.
@@ -97,10 +97,27 @@ export class HostClaim {
       () => [],
       (failure: AggregateError) => failure.errors.map(toAppError),
     );
+    return this.#decide(errors, { hasMoved, isWaiting });
+  }
+
+  #decide(
+    errors: readonly AppError[],
+    { hasMoved, isWaiting }: { hasMoved: boolean; isWaiting: boolean },
+  ): HostClaim['current'] | undefined {
+    // The session may have advanced the generation meanwhile, which outdates the request.
+    if (this.#isConfirmed) return undefined;
     const objection =
-      errors.find(({ code, reason }) => reason === 'nodeTaken' || code === 'conflict') ??
+      errors.find(({ reason }) => reason === 'nodeTaken') ??
+      // The election may need a restored manager.
+      errors.find(({ code, reason }) => code === 'conflict' && (hasMoved || reason !== 'diskOutdated')) ??
       errors.find((error) => isWaiting && error instanceof NotLeaderError);
     if (objection !== undefined) throw objection;
+    return this.current;
+  }
+
+  /** A leader has accepted this disk since the boot, or none has ever recorded it. */
+  get #isConfirmed(): boolean {
+    return this.#stored.bootId === '' || this.#stored.bootId === this.#bootId;
   }
 
   /** Resolves with the generation at which this refused host may rejoin, or undefined if it may not. Throws while that is undecided. */

@@ -35,6 +35,8 @@ export interface ManagerConfig {
   readonly mode: 'init' | 'join' | 'restart' | 'recover';
   readonly join?: readonly string[];
   readonly init?: ClusterSeed;
+  /** The host's claim to its node, if no leader has accepted it since the boot. */
+  readonly unconfirmedClaim?: { readonly generation: number; readonly bootId: string } | undefined;
 }
 
 export interface ClusterSeed {

@@ -28,7 +28,7 @@ export type StartRequest = Pick<ManagerConfig, 'mode' | 'join' | 'init'>;
 
 interface ManagerHooks {
   /** Throws while tsmanager must not run. */
-  readonly beforeStart: () => Promise<void>;
+  readonly beforeStart: () => Promise<ManagerConfig['unconfirmedClaim']>;
   readonly onLogLost: () => void;
 }
 
@@ -41,7 +41,7 @@ export class ManagerRole {
   readonly paths: Pick<ManagerConfig, 'socket' | 'stateDirectory' | 'busDirectory'>;
   readonly #node: LocalNode;
   readonly #options: ManagerRoleOptions;
-  readonly #beforeStart: () => Promise<void>;
+  readonly #beforeStart: ManagerHooks['beforeStart'];
 
   constructor(node: LocalNode, options: ManagerRoleOptions, { beforeStart, onLogLost }: ManagerHooks) {
     const { stateDirectory, runDirectory, clock, log } = options;
@@ -78,11 +78,12 @@ export class ManagerRole {
 
   async start(request: StartRequest): Promise<void> {
     if (this.process.running) return;
-    if (request.mode !== 'recover') await this.#beforeStart();
+    const unconfirmedClaim = request.mode === 'recover' ? undefined : await this.#beforeStart();
     const member = this.#node.requireMember();
     const { store } = this.#node;
     await this.process.start({
       ...request,
+      unconfirmedClaim,
       nodeId: member.nodeId,
       hostname: hostname(),
       advertiseAddress: ownAddress(member),

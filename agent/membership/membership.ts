@@ -354,7 +354,7 @@ export class Membership {
     }
     log.warn('this host was restored from an older disk, and rejoins; see `tsctl volume ls --cluster` for its volumes');
     // The leader has just committed without this manager, which now joins Raft as a learner.
-    // A running one started when no manager objected. It has voted with its old log, and the quorum may depend on it.
+    // A running one started while there was no leader. It catches up under its Raft ID, because the quorum may depend on it.
     if (!this.#role.process.running) await this.#role.discard();
     await this.claim.takeOver(generation);
     await onChange(this.member);
@@ -378,8 +378,8 @@ export class Membership {
     await this.#node.queue.run(() => this.#role.process.stop());
   }
 
-  async #verifyClaim(): Promise<void> {
-    await this.claim.verify().catch((failure: unknown) => {
+  #verifyClaim(): ReturnType<HostClaim['verify']> {
+    return this.claim.verify().catch((failure: unknown) => {
       const error = toAppError(failure);
       if (error.reason !== 'nodeTaken') throw error;
       this.noteRefused(this.#node.requireMember().nodeId, error);

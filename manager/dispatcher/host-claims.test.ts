@@ -271,7 +271,7 @@ test('a clone rejoins neither beside the original, nor at another address, nor b
   assert.equal(await behindNat.rejoin({ hasAddress: false, from: '10.0.0.2:40000' }), 'nodeTaken');
 });
 
-test('without a leader, a follower keeps an outdated manager from voting, unless there are only two', async () => {
+test('a follower tells an outdated manager so, but not the host that it has recorded', async () => {
   const restored = original.clone(original.address);
   await original.reboot();
   const follower = dispatcherService({
@@ -279,14 +279,11 @@ test('without a leader, a follower keeps an outdated manager from voting, unless
     leader: () => undefined,
     view: () => store.view(),
   });
-  const check = async ({ claim, address }: Host) =>
-    follower.CheckClaim({ claim, address, takeOver: false }, contextOf(new AbortController().signal));
-  for (const id of ['x', 'y', 'z']) {
-    await assert.rejects(check(restored), /not the leader/);
-    await store.update((tx) => void tx.create('NODE', { id, spec: { role: 'MANAGER' }, manager: { voter: true } }));
-  }
-  await assert.rejects(check(restored), /disk is outdated/);
-  await assert.rejects(check(original), /not the leader/);
+  const check = async (claim: Host['claim']) =>
+    follower.CheckClaim({ claim, address: original.address, takeOver: false }, contextOf(new AbortController().signal));
+  await assert.rejects(check(restored.claim), { reason: 'diskOutdated' });
+  await assert.rejects(check(original.claim), /not the leader/);
+  await assert.rejects(check({ ...original.claim, generation: restored.generation }), /not the leader/);
 });
 
 test('a shutdown outdates the snapshots of the running host', async () => {

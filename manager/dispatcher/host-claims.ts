@@ -139,17 +139,13 @@ export function isSameHost({ host }: Node, claim: HostClaim | undefined): boolea
   return host === undefined || host.bootId === '' || host.bootId === claim?.bootId;
 }
 
-/**
- * Lets a follower keep an outdated manager from starting and voting while there is no leader. One of two managers may vote, because
- * the other has every committed entry.
- */
-export function refuseOutdatedVoter(view: View, nodeId: string, { claim, takeOver, rejoin }: ClaimRequest): void {
-  if (takeOver || rejoin === true || view.managers().filter(({ manager }) => manager?.voter).length <= 2) return;
-  if (claim === undefined || claim.generation >= (view.get('NODE', nodeId)?.host?.generation ?? 0)) return;
-  throw new AppError(
-    'conflict',
-    "this manager's disk is outdated, so it waits for the others to elect a leader; if they cannot, run `tsctl cluster recover` on one of them",
-  );
+/** Lets a follower tell a manager that its disk is outdated, also while there is no leader. See manager/raft/restore-guard.ts. */
+export function refuseOutdatedDisk(view: View, nodeId: string, { claim, takeOver, rejoin }: ClaimRequest): void {
+  const host = view.get('NODE', nodeId)?.host;
+  if (takeOver || rejoin === true || claim === undefined || host === undefined) return;
+  // tsmanager keeps asking with the claim that it was started with.
+  if (claim.bootId === host.bootId || claim.generation >= host.generation) return;
+  throw new AppError('diskOutdated', "this manager's disk is older than the cluster's record of it");
 }
 
 function undecidedError({ id, status }: Node): AppError {

@@ -1,7 +1,7 @@
 import { NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
 import { Dispatcher, type DispatcherOptions } from './dispatcher.ts';
-import { refuseOutdatedVoter } from './host-claims.ts';
+import { refuseOutdatedDisk } from './host-claims.ts';
 
 export function startDispatcher(options: DispatcherOptions): Dispatcher {
   return new Dispatcher(options);
@@ -27,7 +27,7 @@ export function dispatcherService({ dispatcher, leader, view }: Leadership): Imp
     Session: async (stream, context) => current().Session(stream, context),
     async CheckClaim(request, context) {
       if (dispatcher() === undefined && view !== undefined && typeof context.peer === 'object')
-        refuseOutdatedVoter(view(), context.peer.nodeId, request);
+        refuseOutdatedDisk(view(), context.peer.nodeId, request);
       return current().CheckClaim(request, context);
     },
     GetNetworkState: async (request, context) => current().GetNetworkState(request, context),

@@ -21,6 +21,7 @@ import type { MemberDisk, MemberTransport, TransportHooks } from './ports.ts';
 import { notLeaderError, Proposals, type Proposed } from './proposals.ts';
 import { Reads } from './reads.ts';
 import { Replica } from './replica.ts';
+import { RestoreGuard } from './restore-guard.ts';
 import { allIds, type Roster } from './roster.ts';
 import { Liveness } from './liveness.ts';
 import { Snapshotter } from './snapshotter.ts';
@@ -30,7 +31,10 @@ import type { Leadership, RaftClock, RaftNode, RaftOptions, RaftPeer, RaftStatus
 import { Waits } from './waits.ts';
 import { Writer } from './writer.ts';
 
-export interface MemberOptions extends Pick<RaftOptions, 'stateMachine' | 'log' | 'onFailure' | 'onLogLost'> {
+export interface MemberOptions extends Pick<
+  RaftOptions,
+  'stateMachine' | 'log' | 'onFailure' | 'onLogLost' | 'isDiskOutdated'
+> {
   readonly self: Self;
   readonly disk: MemberDisk;
   readonly connect: (hooks: TransportHooks) => MemberTransport;
@@ -46,6 +50,7 @@ const inflightMessagesMax = 256;
 /** The number of Ready batches to process before yielding to the event loop. */
 const readiesPerTurn = 16;
 const leaderlessTimeoutsMax = 5;
+const restoreCheckTicks = 5;
 
 /**
  * The event loop around the pure Raft core. Ticks, messages, proposals and completed writes are fed to the core, and `#turn`
@@ -69,6 +74,8 @@ export class Member implements RaftNode {
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   readonly #memberChanges = new Notifier();
   readonly #endTicks: () => void;
+  /** Undefined once this member has caught up with a leader. */
+  #restoreGuard: RestoreGuard | undefined;
   /** The leadership last reported to listeners. */
   #reported: Leadership | undefined;
   #isTurnDue = false;
@@ -100,6 +107,7 @@ export class Member implements RaftNode {
     this.#membership = this.#createMembership();
     this.#transport = options.connect(this.#createHooks());
     this.#outbox = this.#createOutbox();
+    this.#restoreGuard = this.#createRestoreGuard();
     this.service = this.#transport.service;
     this.#endTicks = clock.every(tuning.tickMs, () => this.#orFail(() => this.#tick()));
     this.#schedule();
@@ -193,6 +201,17 @@ export class Member implements RaftNode {
       notLeader: () => this.#notLeader(),
       onWork: () => this.#schedule(),
       timeoutTicks: 2 * this.#options.tuning.electionTicks,
+    });
+  }
+
+  #createRestoreGuard(): RestoreGuard | undefined {
+    const { isDiskOutdated } = this.#options;
+    if (isDiskOutdated === undefined) return undefined;
+    return new RestoreGuard({
+      isDiskOutdated,
+      otherVoters: () => this.#core.status().confState.voters.filter((id) => id !== this.raftId),
+      find: (raftId) => this.#find(raftId),
+      logEnd: () => ({ index: this.#core.lastIndex, logTerm: this.#core.lastTerm }),
     });
   }
 
@@ -330,8 +349,14 @@ export class Member implements RaftNode {
   /** Handles a peer's message. The turn runs at the end of the batch. */
   #step(message: Message): StepResult {
     if (this.#ended !== undefined) return 'ignored';
-    const result = this.#orFail(() => this.#core.step(message)) ?? 'ignored';
-    if (result === 'beyondLog' && message.type === 'heartbeat') this.#options.onLogLost?.();
+    const step = (): StepResult =>
+      this.#restoreGuard?.admits(message) === false ? 'ignored' : this.#core.step(message);
+    const result = this.#orFail(step) ?? 'ignored';
+    if (message.type === 'heartbeat') {
+      if (result === 'beyondLog') this.#options.onLogLost?.();
+      // The log has all entries of earlier terms, and what this leader remembers it to have.
+      else if (result === 'accepted' && this.#replica.term === message.term) this.#restoreGuard = undefined;
+    }
     this.#refusal = undefined;
     this.#liveness.noteReceived(message);
     this.#orFail(() => this.#leaderWatch.noteHeard(message));
@@ -348,6 +373,7 @@ export class Member implements RaftNode {
     this.#waits.tick();
     this.#forgetProposals();
     this.#greet();
+    this.#guardRestore();
     this.#leaveFullDisk();
     this.#turn();
   }
@@ -373,6 +399,12 @@ export class Member implements RaftNode {
     const isLed = leader !== noNode && this.#isReachable(leader);
     this.#ticksWithoutLeader = isLed ? 0 : this.#ticksWithoutLeader + 1;
     if (this.#ticksWithoutLeader % this.#options.tuning.electionTicks === 1) this.#transport.greet();
+  }
+
+  #guardRestore(): void {
+    if (this.#restoreGuard === undefined) return;
+    if (this.#leadership().leading) this.#restoreGuard = undefined;
+    else if (this.#ticksWithoutLeader % restoreCheckTicks === 1) this.#restoreGuard.askPeers();
   }
 
   /** A member that stays without a leader for longer than an election takes may have missed that this peer joined. */

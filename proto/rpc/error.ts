@@ -30,6 +30,8 @@ const errorReasons = {
   nodeDisconnected: 'unavailable',
   /** Another host has used this node's identity since the caller's disk was copied. */
   nodeTaken: 'alreadyExists',
+  /** A manager that does not lead has recorded a later disk of the caller's node. */
+  diskOutdated: 'conflict',
   /** A container cannot have its address on a network now, but may later. */
   addressUnavailable: 'failedPrecondition',
   nameTaken: 'alreadyExists',

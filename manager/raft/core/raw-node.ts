@@ -77,6 +77,10 @@ export class RawNode implements RaftCore {
     return this.#raft.leader;
   }
 
+  get lastTerm(): number {
+    return this.#raft.log.lastTerm;
+  }
+
   get lastIndex(): number {
     return this.#raft.log.lastIndex;
   }

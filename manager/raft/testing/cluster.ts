@@ -17,7 +17,7 @@ import {
   type Implementation,
   type RpcServer,
 } from '../../../proto/rpc/index.ts';
-import { openRaft, type RaftNode, type RaftStart, type RaftTuning } from '../index.ts';
+import { openRaft, type RaftNode, type RaftOptions, type RaftStart, type RaftTuning } from '../index.ts';
 import { freeAddress } from './address.ts';
 import { Journal } from './journal.ts';
 
@@ -57,6 +57,8 @@ export class Host {
   /** Looks at what others send before the member gets it. */
   readonly filter: Filter;
   readonly metrics = new Registry();
+  /** Applies from its next start on. */
+  isDiskOutdated: RaftOptions['isDiskOutdated'];
   #raft: RaftNode | undefined;
   #server: RpcServer | undefined;
 
@@ -95,6 +97,7 @@ export class Host {
       credentials: () => this.credentials,
       log: createLog({ component: this.nodeId, level: process.env['RAFT_LOG'] ?? 'silent' }),
       onFailure: (error) => this.failures.push(error),
+      isDiskOutdated: this.isDiskOutdated,
       metrics: this.#newMetrics(),
       tuning: { ...tuning, ...more },
     });

@@ -1,0 +1,25 @@
+import type { ClaimRequestInput } from '../proto/gen/tallship/v1/ClaimRequest.ts';
+import { connect, toAppError, type Credentials } from '../proto/rpc/index.ts';
+
+const timeoutMs = 2000;
+
+/** Asks a manager whether it has recorded a later disk of this host than the one in the request. Undefined if it has not said. */
+export async function isDiskOutdated(
+  { address, credentials }: { readonly address: string; readonly credentials: Credentials },
+  request: ClaimRequestInput,
+): Promise<boolean | undefined> {
+  const client = connect('Dispatcher', { address, credentials });
+  try {
+    await client.checkClaim(request, { timeoutMs });
+    return false;
+  } catch (error) {
+    const { code, reason } = toAppError(error);
+    if (reason === 'diskOutdated') return true;
+    // A leader has the last word through the agent's session, which may have advanced the claim meanwhile.
+    if (reason === 'nodeTaken') return undefined;
+    const isSilent = (code === 'unavailable' || code === 'timeout') && reason !== 'noLeader';
+    return isSilent ? undefined : false;
+  } finally {
+    client.close();
+  }
+}
