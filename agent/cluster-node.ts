@@ -201,7 +201,7 @@ export class ClusterNode {
 
   #handleMessage(message: ManagerMessage): void {
     const { log, content, membership } = this.#options;
-    const { managers, node, generation } = message;
+    const { managers, node, generation, claimSequence } = message;
     membership
       .learnManagers(managers)
       .catch((error: unknown) => log.warn({ err: error }, 'failed to save the manager addresses'));
@@ -211,11 +211,11 @@ export class ClusterNode {
     this.#floating.receive(message);
     if (node !== undefined) membership.observe(node);
     if (message.content !== undefined) content.apply(message.content);
-    if (generation === undefined) return;
-    membership.claim.advance(generation).then(
-      () => this.#session.send({ generation }),
-      (error: unknown) => log.warn({ err: error }, "failed to save this host's generation"),
-    );
+    const warn = (error: unknown): void => log.warn({ err: error }, "failed to save this host's claim");
+    if (generation !== undefined)
+      membership.claim.advance(generation).then(() => this.#session.send({ generation }), warn);
+    if (claimSequence !== undefined)
+      membership.claim.advanceSequence(claimSequence).then(() => this.#session.send({ claimSequence }), warn);
   }
 
   /** A leader that has just moved may still name its old address in the welcome. */

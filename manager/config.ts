@@ -24,7 +24,7 @@ const schema = z.object({
   dataKeys: z.array(z.string()).optional(),
   join: z.array(z.string()).optional(),
   /** The host's claim to its node, if no leader has accepted it since the boot. */
-  unconfirmedClaim: z.object({ generation: z.number(), bootId: z.string() }).optional(),
+  unconfirmedClaim: z.object({ generation: z.number(), sequence: z.number(), bootId: z.string() }).optional(),
   init: z
     .object({
       clusterId: z.string().min(1),

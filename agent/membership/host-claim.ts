@@ -12,6 +12,7 @@ import { otherManagers, ownAddress } from './record.ts';
 const schema = z.object({
   nodeId: z.string(),
   generation: z.number(),
+  sequence: z.number().default(0),
   /** The boot and the `host:port` at which the leader last accepted this disk. */
   bootId: z.string(),
   address: z.string(),
@@ -31,7 +32,7 @@ export class HostClaim {
   readonly #options: ManagerRoleOptions;
   readonly #path: string;
   readonly #writes = new SerialQueue();
-  #stored: StoredClaim = { nodeId: '', generation: 0, bootId: '', address: '' };
+  #stored: StoredClaim = { nodeId: '', generation: 0, sequence: 0, bootId: '', address: '' };
   #bootId = '';
   #loadedAtMs = 0;
 
@@ -41,9 +42,9 @@ export class HostClaim {
     this.#path = join(options.stateDirectory, 'agent/host-claim.json');
   }
 
-  /** What the host presents to the leader. The generation is on disk. */
-  get current(): { generation: number; bootId: string } {
-    return { generation: this.#stored.generation, bootId: this.#bootId };
+  /** What the host presents to the leader. Both numbers are on disk. */
+  get current(): { generation: number; sequence: number; bootId: string } {
+    return { generation: this.#stored.generation, sequence: this.#stored.sequence, bootId: this.#bootId };
   }
 
   /** Ignores the claim of a node that this host was before. */
@@ -51,7 +52,7 @@ export class HostClaim {
     // The kernel's boot ID is the same in all containers of a machine, and the agent may run in one.
     this.#bootId = await readOrCreateId(join(this.#options.runDirectory, 'boot-id'));
     const stored = schema.safeParse(readJsonIfValid(this.#path)).data;
-    this.#stored = stored?.nodeId === nodeId ? stored : { nodeId, generation: 0, bootId: '', address: '' };
+    this.#stored = stored?.nodeId === nodeId ? stored : { nodeId, generation: 0, sequence: 0, bootId: '', address: '' };
     this.#loadedAtMs = this.#options.clock.now();
     this.setRefusal(this.#stored.refusal);
   }
@@ -68,6 +69,11 @@ export class HostClaim {
       bootId: this.#bootId,
       address: ownAddress(this.#node.requireRecord()),
     }));
+  }
+
+  /** Resolves when the sequence number is on disk. */
+  advanceSequence(sequence: number): Promise<void> {
+    return this.#save(() => ({ sequence }));
   }
 
   /** Keeps the host out after a restart, also while no manager answers. */

@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline';
 import { closeSync } from 'node:fs';
 import * as z from 'zod';
 import { Backoff, sleep, type Clock, type Log } from '../../proto/base/index.ts';
+import type { HostClaim } from '../../proto/gen/tallship/v1/HostClaim.ts';
 import { logLostExitCode } from '../../proto/model/manager-exit.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import {
@@ -36,7 +37,7 @@ export interface ManagerConfig {
   readonly join?: readonly string[];
   readonly init?: ClusterSeed;
   /** The host's claim to its node, if no leader has accepted it since the boot. */
-  readonly unconfirmedClaim?: { readonly generation: number; readonly bootId: string } | undefined;
+  readonly unconfirmedClaim?: HostClaim | undefined;
 }
 
 export interface ClusterSeed {

@@ -164,6 +164,23 @@ describe('a node that is a manager', () => {
     assert.notEqual(await read('starts'), starts);
   });
 
+  it('keeps its sequence number, and has tsmanager check the claim only after a boot', async () => {
+    const claimOf = async (): Promise<unknown> => JSON.parse(await read('manager.json')).unconfirmedClaim;
+    const before = open(runs);
+    await before.init({ ...addresses, spec: {} });
+    await before.claim.advance(3);
+    await before.claim.advanceSequence(7);
+    await before.close();
+    const restarted = open(runs);
+    await restarted.resume();
+    assert.equal(await claimOf(), undefined);
+    await restarted.close();
+    await rm(join(folder, 'boot-id'));
+    const booted = open(runs);
+    await booted.resume();
+    assert.deepEqual(await claimOf(), { generation: 3, sequence: 7, bootId: booted.claim.current.bootId });
+  });
+
   it('neither overwrites nor deletes a cluster that appears on its disk', async () => {
     await mkdir(join(folder, 'other', 'agent'), { recursive: true });
     const [owner, other] = [open(runs), open(runs, 'other')];

@@ -179,6 +179,7 @@ export class Dispatcher implements Running {
       periodMs,
       liveness: this.#liveness,
       hasSession: (id) => this.#sessions.has(id),
+      latestClaimOf: (node) => this.#claims.latestClaimOf(node),
       ...hosts,
     });
   }
@@ -343,7 +344,8 @@ export class Dispatcher implements Running {
       if (node === undefined) throw removedError(nodeId);
       if (!isEqual(node.host, before.host))
         throw new AppError('conflict', `node ${nodeId} has just connected; try again`);
-      const host = claim ?? (node.host && { ...node.host, bootId: '' });
+      const recorded = claim ?? node.host;
+      const host = recorded && { generation: recorded.generation, bootId: claim?.bootId ?? '' };
       refuseUnencryptedAgent({ ...node, description }, tx.view.cluster());
       const shutdown = hello.isShuttingDown === true ? node.status.shutdown : undefined;
       const next: Partial<Node> = {
@@ -354,6 +356,7 @@ export class Dispatcher implements Running {
       };
       if (!isEqual({ ...node, ...next }, node)) tx.patch('NODE', nodeId, next);
     });
+    this.#claims.noteAdmitted(nodeId, claim);
   }
 
   #requireNode(nodeId: string): Node {
@@ -390,7 +393,7 @@ export class Dispatcher implements Running {
   async #handleMessage(message: AgentMessage, session: AgentSession): Promise<void> {
     const { nodeId } = session;
     this.#liveness.heard(nodeId, this.#options.clock.now());
-    this.#claims.noteMessage(session);
+    this.#claims.noteMessage(session, message);
     if (message.reports.length > 0) this.#statusWriter.add(nodeId, message.reports);
     if (message.content !== undefined && this.#sessions.get(nodeId) === session) {
       this.#content.report(nodeId, message.content);

@@ -1,4 +1,5 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
+import type { Node } from '../../proto/model/index.ts';
 import { clusterVersion, type Store } from '../store/index.ts';
 import { EvictionQueue } from './eviction-queue.ts';
 import type { Liveness } from './liveness.ts';
@@ -17,6 +18,7 @@ export interface HeartbeatMonitorOptions {
   /** The cluster had no quorum before this term, so a host may have shut down without being able to announce it. */
   readonly followsOutage?: boolean | undefined;
   readonly hasSession: (nodeId: string) => boolean;
+  readonly latestClaimOf?: (node: Node) => Node['host'];
   readonly isHostAlive: (address: string) => Promise<boolean>;
 }
 
@@ -76,7 +78,7 @@ export class HeartbeatMonitor {
   }
 
   async #declareDown(silent: readonly string[]): Promise<void> {
-    const { store, clock, log, liveness, periodMs, followsOutage } = this.#options;
+    const { store, clock, log, liveness, periodMs, followsOutage, latestClaimOf } = this.#options;
     const restarting = await Promise.all(silent.map((id) => this.#isRestarting(id)));
     const nodeIds = silent.filter((_, at) => restarting[at] !== true);
     const isSilent = (id: string): boolean => liveness.isSilent(id, clock.now());
@@ -89,7 +91,11 @@ export class HeartbeatMonitor {
       const mayBeBooting = followsOutage === true && liveness.isAwaited(id) && clusterVersion(tx.view) >= 4;
       const presumed = mayBeBooting && { shutdown: { startedAtMs: Math.floor(tx.nowMs) } };
       const evictionPosition = this.#evictions.positionOf(id);
-      tx.patch('NODE', id, { status: { ...presumed, ...node.status, state: 'DOWN', message, evictionPosition } });
+      const host = latestClaimOf?.(node);
+      tx.patch('NODE', id, {
+        ...(host && { host }),
+        status: { ...presumed, ...node.status, state: 'DOWN', message, evictionPosition },
+      });
     });
     for (const id of nodeIds.filter(isSilent)) {
       liveness.forget(id);

@@ -23,6 +23,7 @@ let boots = 0;
 class Host {
   bootId = `boot-${boots++}`;
   generation: number;
+  sequence = 0;
   address: string;
   /** How far it gets when asked to advance its generation. */
   advances: 'fully' | 'on disk' | 'not' = 'fully';
@@ -37,16 +38,20 @@ class Host {
     this.generation = generation;
   }
 
-  get claim(): { generation: number; bootId: string } {
-    return { generation: this.generation, bootId: this.bootId };
+  get claim(): { generation: number; sequence: number; bootId: string } {
+    return { generation: this.generation, sequence: this.sequence, bootId: this.bootId };
   }
 
   async connect(): Promise<string> {
     await this.disconnect();
     this.#input = new PassThrough({ objectMode: true });
     this.#connection = new AbortController();
-    const write = async ({ welcome, generation }: ManagerMessageInput): Promise<void> => {
+    const write = async ({ welcome, generation, claimSequence }: ManagerMessageInput): Promise<void> => {
       if (welcome) this.state = 'connected';
+      if (claimSequence) {
+        this.sequence = Number(claimSequence);
+        this.send({ claimSequence });
+      }
       if (!generation || this.advances === 'not') return;
       this.generation = Number(generation);
       if (this.advances === 'fully') this.send({ generation });
@@ -75,7 +80,7 @@ class Host {
   }
 
   clone(address = '10.0.0.2'): Host {
-    return new Host(address, this.generation);
+    return Object.assign(new Host(address, this.generation), { sequence: this.sequence });
   }
 
   /** `connected`, or why not. */
@@ -190,15 +195,45 @@ test('accepts a running host at a new address at once, and writes nothing for a 
   assert.equal(node().version, version);
 });
 
-test('outdates a copy that never meets the original within an hour', async () => {
-  const clone = original.clone();
-  for (let seconds = 0; seconds <= 3600; seconds += 2) {
+async function stayConnected(durationSeconds: number): Promise<void> {
+  for (let seconds = 0; seconds <= durationSeconds; seconds += 2) {
     original.send({ heartbeat: {} });
     await setImmediate();
     await clock.advance(2000);
   }
-  await original.disconnect();
+}
+
+test('outdates a copy within an hour, even if the leader fails together with the original', async () => {
+  const clone = original.clone();
+  await stayConnected(3600);
+  await dispatcher.stop().then(lead);
   assert.equal(await clone.connect(), 'nodeTaken');
+});
+
+for (const changesLeader of [false, true]) {
+  test(`a snapshot from a minute before a power cut is outdated for ${changesLeader ? 'a later' : 'the'} leader, and rejoins`, async () => {
+    const restored = original.clone(original.address);
+    const { version } = node();
+    await stayConnected(62);
+    assert.equal(node().version, version);
+    await original.disconnect();
+    if (changesLeader) {
+      await clock.advance(5000);
+      await dispatcher.stop().then(lead);
+    }
+    assert.equal(await restored.connect(), 'nodeTaken');
+    await clock.advance(5000);
+    assert.equal(await restored.rejoin(), 'connected');
+    assert.equal(await restored.reboot(), 'connected');
+  });
+}
+
+test('accepts a disk that has lost only its latest sequence number in a power cut', async () => {
+  await stayConnected(92);
+  await original.disconnect();
+  await clock.advance(5000);
+  original.sequence -= 1;
+  assert.equal(await original.reboot(), 'connected');
 });
 
 test('after a restore from an old backup, the newest disk replaces an older copy', async () => {
@@ -241,7 +276,7 @@ test('accepts a host whose record an older leader has dropped', async () => {
   const { host: _, ...dropped } = node();
   await store.update((tx) => tx.update('NODE', dropped));
   assert.equal(await original.reboot(), 'connected');
-  assert.deepEqual({ ...node().host }, original.claim);
+  assert.deepEqual({ ...node().host }, { generation: original.generation, bootId: original.bootId });
 });
 
 for (const [place, evidence] of Object.entries({

@@ -1,4 +1,5 @@
 import type { Clock } from '../../proto/base/index.ts';
+import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { ClaimRequest } from '../../proto/gen/tallship/v1/ClaimRequest.ts';
 import type { HostClaim } from '../../proto/gen/tallship/v1/HostClaim.ts';
 import type { Node } from '../../proto/model/index.ts';
@@ -11,6 +12,8 @@ import type { AgentSession } from './session.ts';
 const waitMs = { unreachable: 10_000, reachable: 60_000 };
 /** A copy of a running host is outdated after this time, even if it never meets the original. */
 const advancePeriodMs = 3_600_000;
+/** The sequence number outdates a copy sooner. It costs a write on the host, but none in Raft. */
+const sequencePeriodMs = 30_000;
 
 export interface HostClaimsOptions {
   readonly store: Store;
@@ -32,6 +35,8 @@ export class HostClaims {
   readonly #contestedAtMs = new Map<string, number>();
   /** By node: the outdated host that asks to rejoin, and the recorded generation when it first asked. */
   readonly #rejoins = new Map<string, { bootId: string; generation: number; sinceMs: number }>();
+  /** By node: the latest sequence number that its host has reported in this term, and when the next was requested. */
+  readonly #sequences = new Map<string, { sequence: number; askedAtMs: number }>();
 
   constructor(options: HostClaimsOptions) {
     this.#options = options;
@@ -42,7 +47,7 @@ export class HostClaims {
     const { store, clock, sessionOf, isHostAlive } = this.#options;
     const { id, host, status, manager } = node;
     const lead = claim === undefined || host === undefined ? 0 : claim.generation - host.generation;
-    if (lead < 0) throw copyError(node);
+    if (isOutdated(claim, this.latestClaimOf(node))) throw copyError(node);
     // A disk is at most one ahead, unless the cluster was restored from a backup or the host takes over.
     if (lead > 1) return;
     const session = sessionOf(id);
@@ -63,6 +68,13 @@ export class HostClaims {
     if (waitedMs >= waitMs.reachable) return;
     if (waitedMs >= waitMs.unreachable && !(await isHostAlive(status.address))) return;
     throw undecidedError(node);
+  }
+
+  /** The recorded claim with the latest sequence number. It is stored when the node goes down, so that later leaders know it too. */
+  latestClaimOf({ id, host }: Node): HostClaim | undefined {
+    const sequence = this.#sequences.get(id)?.sequence;
+    const isKnown = sequence !== undefined && clusterVersion(this.#options.store.view()) >= 4;
+    return host === undefined || !isKnown ? host : { ...host, sequence };
   }
 
   /**
@@ -106,6 +118,12 @@ export class HostClaims {
     return (host?.generation ?? 0) + 2;
   }
 
+  /** Call as soon as the claim is recorded: the sequence number of a disk that it replaces no longer counts. */
+  noteAdmitted(nodeId: string, { sequence }: Partial<HostClaim> = {}): void {
+    if (sequence === undefined) this.#sequences.delete(nodeId);
+    else this.#sequences.set(nodeId, { sequence, askedAtMs: this.#options.clock.now() });
+  }
+
   /** Outdates all other copies of the disk if the host has changed or was contested. `before` is the node before the session. */
   noteSession(session: AgentSession, before: Node): void {
     const { host, status } = this.#options.store.view().get('NODE', before.id) ?? before;
@@ -122,9 +140,16 @@ export class HostClaims {
       this.#advance(session);
   }
 
-  noteMessage(session: AgentSession): void {
-    session.heardAtMs = this.#options.clock.now();
+  noteMessage(session: AgentSession, { claimSequence }: AgentMessage): void {
+    const { clock, sessionOf } = this.#options;
+    session.heardAtMs = clock.now();
     if (Math.abs(session.heardAtMs - session.advancedAtMs) >= advancePeriodMs) this.#advance(session);
+    const latest = this.#sequences.get(session.nodeId);
+    if (latest === undefined || sessionOf(session.nodeId) !== session) return;
+    latest.sequence = claimSequence ?? latest.sequence;
+    if (Math.abs(session.heardAtMs - latest.askedAtMs) < sequencePeriodMs) return;
+    latest.askedAtMs = session.heardAtMs;
+    session.send({ claimSequence: latest.sequence + 1 });
   }
 
   #advance(session: AgentSession): void {
@@ -132,6 +157,13 @@ export class HostClaims {
     session.advancedAtMs = this.#options.clock.now();
     if (host !== undefined) session.send({ generation: host.generation + 1 });
   }
+}
+
+function isOutdated(claim: HostClaim | undefined, host: HostClaim | undefined): boolean {
+  if (claim === undefined || host === undefined) return false;
+  if (claim.generation !== host.generation) return claim.generation < host.generation;
+  // A disk with a volatile write cache may lose the latest sequence number in a power cut.
+  return (claim.sequence ?? Infinity) < (host.sequence ?? 0) - 1;
 }
 
 /** True also if no host is recorded. */
@@ -142,9 +174,9 @@ export function isSameHost({ host }: Node, claim: HostClaim | undefined): boolea
 /** Lets a follower tell a manager that its disk is outdated, also while there is no leader. See manager/raft/restore-guard.ts. */
 export function refuseOutdatedDisk(view: View, nodeId: string, { claim, takeOver, rejoin }: ClaimRequest): void {
   const host = view.get('NODE', nodeId)?.host;
-  if (takeOver || rejoin === true || claim === undefined || host === undefined) return;
+  if (takeOver || rejoin === true || !isOutdated(claim, host)) return;
   // tsmanager keeps asking with the claim that it was started with.
-  if (claim.bootId === host.bootId || claim.generation >= host.generation) return;
+  if (claim?.bootId === host?.bootId) return;
   throw new AppError('diskOutdated', "this manager's disk is older than the cluster's record of it");
 }
 

@@ -26,6 +26,10 @@ export interface AgentMessageInput {
    * Sent at the start of each session, and after each change.
    */
   'attachments'?: (_tallship_v1_AttachmentRequestsInput);
+  /**
+   * The sequence number that the leader asked for is on disk.
+   */
+  'claimSequence'?: (number | string | Long);
   'proxy'?: (_tallship_v1_ProxyStatusInput);
   'content'?: (_tallship_v1_ContentReportInput);
 }
@@ -46,6 +50,10 @@ export interface AgentMessage {
    * Sent at the start of each session, and after each change.
    */
   'attachments'?: (_tallship_v1_AttachmentRequests);
+  /**
+   * The sequence number that the leader asked for is on disk.
+   */
+  'claimSequence'?: (number);
   'proxy'?: (_tallship_v1_ProxyStatus);
   'content'?: (_tallship_v1_ContentReport);
 }

@@ -15,6 +15,10 @@ export interface HostClaimInput {
    * Random, and kept in /run: it survives restarts of the agent, but is in no copy of the disk.
    */
   'bootId'?: (string);
+  /**
+   * Orders the disks of one generation. It advances too often to be stored each time, so only a node that is down has it here.
+   */
+  'sequence'?: (number | string | Long);
 }
 
 /**
@@ -29,4 +33,8 @@ export interface HostClaim {
    * Random, and kept in /run: it survives restarts of the agent, but is in no copy of the disk.
    */
   'bootId': (string);
+  /**
+   * Orders the disks of one generation. It advances too often to be stored each time, so only a node that is down has it here.
+   */
+  'sequence'?: (number);
 }

@@ -42,6 +42,10 @@ export interface ManagerMessageInput {
    */
   'bridges'?: (_tallship_v1_ExtendedBridgesInput);
   /**
+   * Asks the agent to save this sequence number of its HostClaim.
+   */
+  'claimSequence'?: (number | string | Long);
+  /**
    * The agent calls FloatingLeases.Renew from now on, until a response has no address.
    */
   'hasFloatingIps'?: (boolean);
@@ -78,6 +82,10 @@ export interface ManagerMessage {
    * Complete. Sent when it changes; empty at the start of a session.
    */
   'bridges'?: (_tallship_v1_ExtendedBridges);
+  /**
+   * Asks the agent to save this sequence number of its HostClaim.
+   */
+  'claimSequence'?: (number);
   /**
    * The agent calls FloatingLeases.Renew from now on, until a response has no address.
    */
