@@ -9,6 +9,7 @@ import { createLog, VirtualClock } from '../proto/base/index.ts';
 import { inOwnMounts } from '../proto/testing/own-mounts.ts';
 import { probeDirectory } from './backup/probe.ts';
 import { parseConfig } from './config.ts';
+import { requestMountFor } from './host/index.ts';
 import { waitForStateDisks, watchStateDisks } from './state-disks.ts';
 import { directoryDriver } from './volume/directory-driver.ts';
 import { StorageInspector } from './worker/storage/inspect.ts';
@@ -23,6 +24,10 @@ const layouts: Record<string, readonly [string, string]> = {
   'at the directory': [fstab('/mnt/lib/state/'), '/mnt/lib/state'],
   'above it': [fstab('/mnt/lib'), '/mnt/lib'],
   'below it': [fstab('/mnt/lib/state/volumes'), '/mnt/lib/state/volumes'],
+  'below it that is mounted by hand': [
+    fstab('/mnt/lib/state/volumes').replace('nofail', 'noauto'),
+    '/mnt/lib/state/volumes',
+  ],
   'behind a link': [`${fstab('/mnt/disk')}; mkdir -p /mnt/disk/data; ln -s ../disk/data /mnt/lib/state`, '/mnt/disk'],
   'behind a link below it': ['mkdir /mnt/lib/state; ln -s /mnt/disk/data /mnt/lib/state/volumes', '/mnt/disk'],
   'of a mount unit': [`mkdir -p ${units}; echo Where=/mnt/lib >${units}/mnt-lib.mount`, '/mnt/lib'],
@@ -80,6 +85,45 @@ if (inOwnMounts(import.meta.filename)) {
       assert.match(String(errors), /was mounted, unmounted or replaced/);
     });
   }
+
+  test('a bind source waits for a disk below it, unless that is mounted by hand or the source is the root', () => {
+    shell(`${fstab('/mnt/lib/data')}; echo '/dev/sr0 /mnt/lib/cdrom iso9660 user,noauto' >>/etc/fstab`);
+    assert.match(requestMountFor('/mnt/lib') ?? '', /^\/mnt\/lib\/data is in \/etc\/fstab, but is not mounted/);
+    assert.equal(new StorageInspector(directoryDriver).pathState('/mnt/lib', undefined), 'STORAGE_UNMOUNTED');
+    assert.deepEqual([requestMountFor('/'), requestMountFor('/mnt/lib/other')], [undefined, undefined]);
+    mountDisk('/mnt/lib/data');
+    assert.equal(requestMountFor('/mnt/lib'), undefined);
+  });
+
+  test(
+    'systemd is asked once to retry a failed mount, but not one that was unmounted or is noauto',
+    { timeout: 60_000 },
+    async (t) => {
+      const { PATH } = process.env;
+      t.after(() => void (process.env['PATH'] = PATH));
+      process.env['PATH'] = `/run:${PATH}`;
+      // Only /mnt/unmounted has been active since the boot.
+      const script = 'case "$*" in show*/mnt/unmounted) echo 5 ;; show*) echo 0 ;; esac; echo "$*" >>/run/calls';
+      writeFileSync('/run/systemctl', `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+      writeFileSync('/run/calls', '');
+      writeFileSync(
+        '/etc/fstab',
+        'a /mnt/unmounted ext4 nofail\nb /mnt/manual ext4 noauto\nc /mnt/failed ext4 nofail\n',
+      );
+      const calls = (): string => readFileSync('/run/calls', 'utf8');
+      for (const path of ['/mnt/unmounted', '/mnt/manual']) requestMountFor(path);
+      while (calls() === '') await setImmediate();
+      for (const path of ['/mnt/failed', '/mnt/failed/data']) requestMountFor(path);
+      while (!calls().includes('start')) await setImmediate();
+      assert.deepEqual(
+        calls()
+          .trim()
+          .split('\n')
+          .map((line) => line.replace(/ .* /, ' ')),
+        ['show /mnt/unmounted', 'show /mnt/failed', 'start /mnt/failed'],
+      );
+    },
+  );
 
   test('a bare mount point gets neither a task nor a backup repository', async () => {
     writeFileSync(

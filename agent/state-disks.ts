@@ -54,7 +54,7 @@ function explainMissingDisk(directory: string): string | undefined {
   const explain = (path: string): string | undefined => {
     const isDangling = isLink(path) && !existsSync(path);
     const dangling = isDangling ? `${path} links to ${followLinks(path).at(-1)}, which does not exist` : undefined;
-    return requestMountFor(path, { recursive: true, except: optionalDirectory }) ?? dangling;
+    return requestMountFor(path, { needsManual: true, except: optionalDirectory }) ?? dangling;
   };
   const entries = existsSync(directory)
     ? readdirSync(directory)

@@ -19,16 +19,18 @@ const requestedAtMs = new Map<string, number>();
 
 /**
  * Returns why `path` cannot be used yet if it is on a declared file system that is not mounted, and asks systemd to mount that one.
- * With `recursive`, mounts below the path count too, apart from those in its subdirectory `except`.
+ * Mounts below the path count too, apart from those in its subdirectory `except`. Those with `noauto`, which are often removable media,
+ * count only with `needsManual`.
  */
-export function requestMountFor(path: string, { recursive = false, except = '' } = {}): string | undefined {
+export function requestMountFor(path: string, { needsManual = false, except = '' } = {}): string | undefined {
   const declared = declaredMounts();
   if (declared.length === 0) return undefined;
   const names = followLinks(path);
+  // A monitoring container binds the root directory, and must also run while a disk is missing.
   const isBelow = (point: string, name: string): boolean =>
-    isWithin(point, name) && (except === '' || !isWithin(point, join(name, except)));
-  const needed = declared.filter(({ mountPoint }) =>
-    names.some((name) => isWithin(name, mountPoint) || (recursive && isBelow(mountPoint, name))),
+    name !== '/' && isWithin(point, name) && (except === '' || !isWithin(point, join(name, except)));
+  const needed = declared.filter(({ mountPoint, isAutomatic }) =>
+    names.some((name) => isWithin(name, mountPoint) || ((isAutomatic || needsManual) && isBelow(mountPoint, name))),
   );
   if (needed.length === 0) return undefined;
   const mounted = new Set(mountInfo().map(({ mountPoint }) => mountPoint));
