@@ -2,7 +2,7 @@ import { follow, type Clock, type Log, type Running } from '../../proto/base/ind
 import type { ShutdownProgress } from '../../proto/gen/tallship/v1/ShutdownProgress.ts';
 import type { ShutdownStep } from '../../proto/gen/tallship/v1/ShutdownStep.ts';
 import type { Node } from '../../proto/model/index.ts';
-import { isExpectedBack, rebootMsMax } from '../../proto/model/shutdown.ts';
+import { isExpectedBack, isStaying, rebootMsMax } from '../../proto/model/shutdown.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { clusterVersion, type Batch, type Store } from '../store/index.ts';
@@ -50,13 +50,9 @@ export class Shutdowns implements Running {
       if (status.shutdown === undefined)
         tx.patch('NODE', nodeId, { status: { ...status, shutdown: { startedAtMs: Math.floor(tx.nowMs) } } });
     });
-    const staying = store
-      .view()
-      .list('NODE')
-      .filter(({ status }) => status.state === 'READY' && status.shutdown === undefined);
-    const isLastNode = staying.length === 0;
+    const isLastNode = store.view().countNodes('staying') === 0;
     // Leadership goes first, because an election interrupts a volume move.
-    if (nodeId === ownNodeId && (await this.#offerLeadership(staying)))
+    if (nodeId === ownNodeId && (await this.#offerLeadership()))
       return { waitingFor: ['another manager to lead'], isLastNode };
     let waitingFor: string[] = [];
     await store.update((tx) => {
@@ -67,8 +63,9 @@ export class Shutdowns implements Running {
   }
 
   /** Tries the next manager that stays up. Returns false when none is left. */
-  async #offerLeadership(staying: readonly Node[]): Promise<boolean> {
-    const { raft, log } = this.#options;
+  async #offerLeadership(): Promise<boolean> {
+    const { store, raft, log } = this.#options;
+    const staying = store.view().managers().filter(isStaying);
     const successor = staying.find(({ id, manager }) => manager?.voter && !this.#triedSuccessors.has(id));
     if (raft === undefined || successor === undefined) return false;
     this.#triedSuccessors.add(successor.id);

@@ -2,7 +2,7 @@
 import type { ShutdownStep } from '../../proto/gen/tallship/v1/ShutdownStep.ts';
 import { isFinal, isWanted, type Node, type Task } from '../../proto/model/index.ts';
 import { isAdoptable } from '../../proto/model/outage.ts';
-import { acceptsTasks, isShuttingDown, mayOverlap, nextToStop } from '../../proto/model/shutdown.ts';
+import { isStaying, mayOverlap, nextToStop } from '../../proto/model/shutdown.ts';
 import { hasFailed, isServing } from '../../proto/model/task-status.ts';
 import { tryPlacement } from '../scheduler/index.ts';
 import { dependenciesOf, type Transaction, type View } from '../store/index.ts';
@@ -17,7 +17,7 @@ export const steps: Readonly<Record<ShutdownStep, (tx: Transaction, node: Node) 
 
 function replaceTasks(tx: Transaction, node: Node): string[] {
   const { view } = tx;
-  if (!view.list('NODE').some(acceptsTasks)) return [];
+  if (view.countNodes('accepting') === 0) return [];
   const reasonToStay = reasonsToStay(view);
   const tasks = unfinishedTasks(node.id, view).filter(
     (task) =>
@@ -70,12 +70,12 @@ function copyVolumes(tx: Transaction, node: Node): string[] {
 
 function endsQuorum(node: Node, view: View): boolean {
   const voters = view.managers().filter(({ manager }) => manager?.voter);
-  const staying = voters.filter(({ status }) => status.state === 'READY' && status.shutdown === undefined);
+  const staying = voters.filter(isStaying);
   return node.manager?.voter === true && staying.length <= voters.length / 2;
 }
 
 function hostsShuttingDown(view: View): Node[] {
-  return view.list('NODE').filter(isShuttingDown);
+  return view.lookup('NODE', 'shutting-down');
 }
 
 function runningOn({ id }: Node, view: View): string[] {

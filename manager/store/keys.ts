@@ -8,6 +8,7 @@ import {
 } from '../../proto/model/index.ts';
 import { ingressPortsOf } from '../../proto/model/ingress-settings.ts';
 import { domainOf } from '../../proto/model/routes.ts';
+import { acceptsTasks, isShuttingDown, isStaying } from '../../proto/model/shutdown.ts';
 import { countersOf } from '../../proto/model/task-counts.ts';
 
 /**
@@ -56,6 +57,7 @@ const lookupKeys: KeysOfKind = {
   NODE: (node) => [
     joinKey('hostname', node.description.hostname),
     ...(node.manager === undefined ? [] : [joinKey('manager')]),
+    ...(isShuttingDown(node) ? [joinKey('shutting-down')] : []),
   ],
 };
 
@@ -67,6 +69,10 @@ const sameLookupKeys: { readonly [K in StoredKind]?: (a: ObjectOfKind[K], b: Obj
 
 const counterKeys: KeysOfKind = {
   TASK: (task) => countersOf(task).map((counter) => joinKey(task.serviceId, counter)),
+  NODE: (node) => [
+    ...(isStaying(node) ? [joinKey('staying')] : []),
+    ...(acceptsTasks(node) ? [joinKey('accepting')] : []),
+  ],
 };
 
 const uniqueKeys: KeysOfKind = {

@@ -138,6 +138,11 @@ export class View {
     return this.lookup('NODE', 'manager');
   }
 
+  /** How many nodes satisfy `isStaying`, or `acceptsTasks`. */
+  countNodes(which: 'staying' | 'accepting'): number {
+    return this.tables.NODE.counters.get(joinKey(which)) ?? 0;
+  }
+
   /** By a lookup key of `keys.ts`, or its first parts. */
   lookup<K extends StoredKind>(kind: K, ...key: readonly string[]): ObjectOfKind[K][] {
     const found: ObjectOfKind[K][] = [];

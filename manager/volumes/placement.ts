@@ -144,9 +144,13 @@ function holdCopy(tx: Transaction, source: string, nodeId: string): void {
   tx.touch('VOLUME', source);
 }
 
+/** A host that shuts down asks several times a second, so the index is built only when a service has changed. */
+const usersByStamp = new WeakMap<object, Users>();
+
 /** Says why a rebalance must leave a task where it is; empty when it may move. */
 export function reasonsToStay(view: View): (task: Task) => string {
-  const users = Users.of(view);
+  const users = usersByStamp.get(view.stamp('SERVICE')) ?? Users.of(view);
+  usersByStamp.set(view.stamp('SERVICE'), users);
   return (task) => {
     const node = view.get('NODE', task.nodeId);
     if (node === undefined) return '';

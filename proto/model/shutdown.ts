@@ -15,8 +15,13 @@ export function isExpectedBack(node: Node | undefined): boolean {
   return node?.status.shutdown !== undefined && node.status.shutdown.isOverdue !== true;
 }
 
+/** The host is up, and has announced no shutdown. */
+export function isStaying(node: Node | undefined): boolean {
+  return node?.status.state === 'READY' && node.status.shutdown === undefined;
+}
+
 export function acceptsTasks(node: Node | undefined): boolean {
-  return node?.status.state === 'READY' && node.spec.availability === 'ACTIVE' && node.status.shutdown === undefined;
+  return isStaying(node) && node?.spec.availability === 'ACTIVE';
 }
 
 /** The tasks that none of the others depends on. Services in a dependency cycle stop together. */

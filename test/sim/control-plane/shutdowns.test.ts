@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Shutdowns } from '../../../manager/shutdowns/index.ts';
+import { View } from '../../../manager/store/view.ts';
+import { createLog } from '../../../proto/base/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
 const tickSeconds = 0.05;
+const log = createLog({ component: 'test', level: 'silent' });
 
 /** Hands the nodes over at the same time, and powers each off when it is done. Returns the seconds that this took. */
 async function shutDown(cluster: ReplicatedCluster, nodes: number[], onTick = (): void => undefined): Promise<number> {
@@ -66,6 +70,24 @@ test('the only replica of a service without data runs throughout, and a global t
   await shutDown(cluster, [node], () => assert.notDeepEqual(cluster.nodesOf('web'), []));
   await cluster.power(node, 'on');
   assert.deepEqual([cluster.nodesOf('web').length, cluster.nodesOf('agent')], [1, [1, 2, 3]]);
+});
+
+test('the polls of a shutdown list neither all nodes nor all services', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  await cluster.deploy('web', [], { on: 3 });
+  const { store, clock } = cluster.sim;
+  await cluster.sim.abdicate();
+  const shutdowns = new Shutdowns({ store, clock, log });
+  t.after(() => shutdowns.stop());
+  await shutdowns.advance('node3', 'SHUTDOWN_REPLACE_TASKS');
+  const list = t.mock.method(View.prototype, 'list');
+  for (const step of ['REPLACE_TASKS', 'MOVE_VOLUMES', 'STOP_TASKS', 'COPY_VOLUMES'] as const)
+    await shutdowns.advance('node3', `SHUTDOWN_${step}`);
+  const kinds = list.mock.calls.map((call) => call.arguments[0]);
+  assert.deepEqual(
+    kinds.filter((kind) => kind === 'NODE' || kind === 'SERVICE'),
+    [],
+  );
 });
 
 test('a fenced task never runs twice, and does not wait for its lease', async (t) => {
