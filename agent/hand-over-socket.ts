@@ -1,10 +1,10 @@
 /** `tsagent --hand-over` starts the hand-over by connecting to the running agent, which reports its progress and hangs up at the end. */
 import { chmod, rm } from 'node:fs/promises';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
+import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import { Reconciler, type Log } from '../proto/base/index.ts';
-import type { Agent } from './agent.ts';
+import { Reconciler, type Clock, type Log } from '../proto/base/index.ts';
+import type { ClusterNode } from './cluster-node.ts';
 import type { AgentConfig } from './config.ts';
 import { dial } from './session/index.ts';
 
@@ -17,9 +17,9 @@ function pathOf({ runDirectory }: AgentConfig): string {
 
 export async function serveHandOver(
   config: AgentConfig,
-  agent: Pick<Agent, 'node' | 'clock'>,
+  agent: { readonly clock: Clock; node(): Pick<ClusterNode, 'handOver'> | undefined },
   log: Log,
-): Promise<void> {
+): Promise<Server> {
   const server = createServer((socket) => {
     // Only a request counts, so that a program which probes sockets stops nothing.
     socket
@@ -46,6 +46,7 @@ export async function serveHandOver(
   await rm(pathOf(config), { force: true });
   await once(server.listen(pathOf(config)), 'listening');
   await chmod(pathOf(config), 0o600);
+  return server;
 }
 
 export async function requestHandOver(config: AgentConfig): Promise<void> {

@@ -70,7 +70,8 @@ export function startLeading({
     await raft.linearizableRead();
     return raft.status().term === term;
   };
-  const shutdowns = new Shutdowns({ ...common('shutdowns'), raft, ownNodeId });
+  const floating = new FloatingLeases({ ...common('floating'), confirmTerm });
+  const shutdowns = new Shutdowns({ ...common('shutdowns'), raft, floating, ownNodeId });
   const dispatcher = startDispatcher({
     ...common('dispatcher'),
     busAddresses: () => bus.addresses(),
@@ -82,7 +83,6 @@ export function startLeading({
     standbyNeeds,
     markRolledBack,
   });
-  const floating = new FloatingLeases({ ...common('floating'), confirmTerm });
   const allocator: Allocator = startAllocator({
     ...common('allocator'),
     random: createRandom(Date.now()),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { createLog, type Running } from '../proto/base/index.ts';
+import { createLog, VirtualClock, type Running } from '../proto/base/index.ts';
 import type { Leadership, RaftNode } from './raft/index.ts';
 import { followTerms } from './term.ts';
 
@@ -19,6 +19,11 @@ class FakeRaft {
       return () => (this.#listener = () => undefined);
     },
   };
+
+  follow(): void {
+    this.#leading = false;
+    this.#listener({ term: this.term, leading: false, leader: { raftId: 2, nodeId: 'other', address: '' } });
+  }
 
   lead(leading: boolean): void {
     this.#leading = leading;
@@ -58,6 +63,25 @@ describe('terms', () => {
     for (const [at, word] of seen.entries()) assert.match(word, at % 2 === 0 ? /^start/ : /^stop/);
     raft.lead(true);
     assert.equal(seen.length % 2, 0);
+  });
+
+  it('follow an outage after a boot or a long time without a leader, but not after an election', async () => {
+    const [raft, clock, seen] = [new FakeRaft(), new VirtualClock(), [] as boolean[]];
+    const start = (followsOutage: boolean): Running[] => (seen.push(followsOutage), []);
+    const terms = followTerms({ raft: raft.member, start, clock, log, onFailure: (error) => assert.fail(error) });
+    for (const leaderlessMs of [undefined, 3000, 8000, 0]) {
+      if (leaderlessMs !== undefined) {
+        raft.lead(false);
+        raft.follow();
+        await clock.advance(60_000);
+        raft.lead(false);
+        await clock.advance(leaderlessMs);
+      }
+      raft.lead(true);
+      await new Promise(setImmediate);
+    }
+    await terms.stop();
+    assert.deepEqual(seen, [true, false, true, false]);
   });
 
   it('fail as a whole when a component does not start', async () => {

@@ -1,4 +1,4 @@
-import { SerialQueue, systemClock, type Log, type Running } from '../proto/base/index.ts';
+import { SerialQueue, systemClock, type Clock, type Log, type Running } from '../proto/base/index.ts';
 import type { RaftNode } from './raft/index.ts';
 
 /** A host that shuts down looks for a leader for 10 s. A manager notices the loss of its leader somewhat later than that host. */
@@ -11,6 +11,7 @@ export interface TermsOptions {
    * leader since it started, or for longer than an election takes.
    */
   readonly start: (followsOutage: boolean) => readonly Running[];
+  readonly clock?: Clock;
   readonly log: Log;
   /** Must end the process, because a leader without its components would stall the cluster. */
   readonly onFailure: (error: Error) => void;
@@ -20,7 +21,7 @@ export interface TermsOptions {
  * Starts the leader's components when this manager gains leadership, and stops them when it loses it. One term ends
  * before the next begins.
  */
-export function followTerms({ raft, start, log, onFailure }: TermsOptions): Running {
+export function followTerms({ raft, start, clock = systemClock, log, onFailure }: TermsOptions): Running {
   let components: readonly Running[] = [];
   const queue = new SerialQueue();
   let stopped = false;
@@ -42,14 +43,14 @@ export function followTerms({ raft, start, log, onFailure }: TermsOptions): Runn
     const { leading, term } = raft.status();
     if (!leading || stopped) return;
     log.info(`became leader in term ${term}`);
-    const followsOutage = systemClock.now() - (leaderlessSinceMs ?? Infinity) > electionMsMax;
+    const followsOutage = clock.now() - (leaderlessSinceMs ?? Infinity) > electionMsMax;
     leaderlessSinceMs = undefined;
     components = start(followsOutage);
   };
 
   const enqueue = (step: () => Promise<void>): Promise<void> => queue.run(step).catch(onFailure);
   const unsubscribe = raft.onLeaderChange(({ leading, leader }) => {
-    if (leader === undefined) leaderlessSinceMs ??= systemClock.now();
+    if (leader === undefined) leaderlessSinceMs ??= clock.now();
     else if (leader.raftId !== raft.status().raftId) leaderlessSinceMs = undefined;
     void enqueue(leading ? begin : end);
   });

@@ -73,6 +73,13 @@ export class FloatingLeases {
     });
   }
 
+  /** The addresses that the node still holds although another node could. */
+  movableFrom(nodeId: string): string[] {
+    const view = this.#options.store.view();
+    const held = view.list('FLOATING_IP').filter(({ lease }) => lease?.nodeId === nodeId);
+    return held.filter((ip) => this.candidates.hasOther(view, ip, nodeId)).map(({ id }) => id);
+  }
+
   /** Changes floating IPs between renewals. */
   update(build: (tx: Transaction) => void, actor?: string): Promise<void> {
     return this.#queue.run(() => this.#write(build, actor));

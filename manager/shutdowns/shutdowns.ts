@@ -11,6 +11,7 @@ import { steps } from './steps.ts';
 export interface ShutdownsOptions {
   readonly store: Store;
   readonly raft?: Pick<RaftNode, 'transferLeader'>;
+  readonly floating?: { movableFrom(nodeId: string): string[] };
   readonly ownNodeId?: string | undefined;
   readonly clock: Clock;
   readonly log: Log;
@@ -41,7 +42,7 @@ export class Shutdowns implements Running {
   }
 
   async advance(nodeId: string, step: ShutdownStep): Promise<ShutdownProgress> {
-    const { store, ownNodeId } = this.#options;
+    const { store, floating, ownNodeId } = this.#options;
     if (clusterVersion(store.view()) < 4)
       throw new AppError('unsupported', 'a planned shutdown needs every manager to be upgraded');
     await store.update((tx) => {
@@ -59,7 +60,9 @@ export class Shutdowns implements Running {
       const node = tx.view.get('NODE', nodeId);
       waitingFor = node?.status.shutdown === undefined ? [] : steps[step](tx, node);
     });
-    return { waitingFor, isLastNode };
+    // The proxy closes after this step, and must not refuse the connections to a floating IP.
+    const addresses = step === 'SHUTDOWN_REPLACE_TASKS' ? (floating?.movableFrom(nodeId) ?? []) : [];
+    return { waitingFor: [...waitingFor, ...addresses.map((address) => `floating IP ${address} to move`)], isLastNode };
   }
 
   /** Tries the next manager that stays up. Returns false when none is left. */

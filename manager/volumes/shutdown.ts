@@ -8,9 +8,9 @@ import { beginMove } from './move/begin.ts';
 import { isActive, isReady } from './move/state.ts';
 import { failMove } from './move/transitions.ts';
 import { chooseTarget, explainPartial } from './replication/failover.ts';
-import { explainBusy, groupOf, isMeantToRun, standbyNodesOf, stoppedAtMsOf, type Group } from './replication/group.ts';
+import { explainBusy, groupOf, isMeantToRun, stoppedAtMsOf, type Group } from './replication/group.ts';
 import { standbysOf } from './replication/standbys.ts';
-import { hostnameOf } from './replication/state.ts';
+import { hostnameOf, standbyOn } from './replication/state.ts';
 
 /** An election fails a move once. A move that keeps failing would stop its services each time. */
 const moveAttemptsMax = 2;
@@ -49,8 +49,11 @@ export function finishCopies(tx: Transaction, node: Node): string[] {
   return [...moves.map(describeMove), ...copies];
 }
 
+/** Also true while the volume is being moved, because the move needs the standby node too. */
 export function isStandbyOf({ id }: Node, owner: Node, view: View): boolean {
-  return groupsOn(owner, view).some((group) => standbyNodesOf(group).includes(id));
+  return view
+    .lookup('VOLUME', 'node', owner.id)
+    .some(({ id: source, ownerNodeId }) => ownerNodeId === owner.id && standbyOn(view.get('REPLICATION', source), id));
 }
 
 /** The node's healthy groups that no other operation is working on. */

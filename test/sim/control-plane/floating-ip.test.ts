@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FloatingRequests } from '../../../manager/floating/index.ts';
 import { floatingIpDown } from '../../../manager/notifications/checks/floating-ips.ts';
-import { sleep } from '../../../proto/base/index.ts';
+import { Shutdowns } from '../../../manager/shutdowns/index.ts';
+import { createLog, sleep } from '../../../proto/base/index.ts';
 import { floatingLeaseMs } from '../../../proto/model/floating-ip.ts';
 import { faults, FloatingWorld, type Fault, type Host } from './floating-world.ts';
 
@@ -86,6 +87,26 @@ describe('a floating IP', () => {
       assert.deepEqual(world.holders(address), ['h2']);
     }
   });
+
+  for (const [drained, holders] of [
+    [[], /^h[13]$/],
+    [['h1', 'h3'], /^h2$/],
+  ] as const) {
+    it(`${drained.length === 0 ? 'leaves' : 'stays, for want of another, on'} a host that shuts down, before its proxy closes`, async (t) => {
+      const world = await startOn('h2');
+      const { store, leases } = world.leader;
+      await drain(world, ...drained);
+      await world.settle(store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion: 4 })));
+      const log = createLog({ component: 'test', level: 'silent' });
+      const shutdowns = new Shutdowns({ store, floating: leases, clock: world.clock, log });
+      t.after(() => shutdowns.stop());
+      const advance = () => world.settle(shutdowns.advance('h2', 'SHUTDOWN_REPLACE_TASKS'));
+      for (let polls = 0; (await advance()).waitingFor.length > 0; polls++) assert.ok(polls < 30);
+      assert.equal(world.holders(address).includes('h2'), drained.length > 0);
+      assert.ok((await downtimeMs(world, 3000)) < 1000);
+      assert.match(world.holders(address).join(), holders);
+    });
+  }
 
   it('is handed over within a second when its agent stops', async () => {
     const world = await startOn('h2');

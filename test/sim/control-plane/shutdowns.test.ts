@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Leadership, RaftStatus } from '../../../manager/raft/index.ts';
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
 import { View } from '../../../manager/store/view.ts';
-import { createLog } from '../../../proto/base/index.ts';
+import { followTerms } from '../../../manager/term.ts';
+import { createLog, Notifier } from '../../../proto/base/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
+import { hooks } from '../agent/containers.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
 const tickSeconds = 0.05;
@@ -29,6 +32,28 @@ async function shutDown(cluster: ReplicatedCluster, nodes: number[], onTick = ()
     }
   }
   return seconds;
+}
+
+/** Lets the manager's own code run the terms, and returns a function that gains or loses the quorum. */
+async function followElections({ sim }: ReplicatedCluster): Promise<(leading: boolean) => void> {
+  const changes = new Notifier<Leadership>();
+  let status = { leading: true, term: 1 };
+  await sim.abdicate();
+  followTerms({
+    raft: { status: () => status as RaftStatus, onLeaderChange: (listener) => changes.subscribe(listener) },
+    start(followsOutage) {
+      sim.lead({ followsOutage });
+      return [{ stop: () => sim.abdicate() }];
+    },
+    clock: sim.clock,
+    log,
+    onFailure: (error) => assert.fail(error),
+  });
+  await sim.clock.advance(5000);
+  return (leading) => {
+    status = { leading, term: status.term + 1 };
+    changes.notify({ ...status, leader: undefined });
+  };
 }
 
 const rarely = { 'tallship.copies.interval': '2m' };
@@ -127,12 +152,64 @@ test('after a shutdown of all hosts, a volume waits five minutes for its owner, 
   assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a', 'b']]);
 });
 
+for (const [name, labels] of Object.entries({ automatic: auto, manual: {} })) {
+  test(`a volume with ${name} failover can be promoted while its owner is expected back`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: { ...labels, ...rarely } });
+    cluster.write(1, 'b');
+    await shutDown(cluster, [1, 2, 3]);
+    for (const node of [2, 3]) await cluster.power(node, 'on');
+    assert.deepEqual(cluster.nodesOf('db'), []);
+    await cluster.promote({ isConfirmed: name === 'manual' });
+    await cluster.settle();
+    assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a', 'b']]);
+  });
+}
+
+for (const hasLeader of [true, false]) {
+  test(`pre_stop runs once before the stop signal ${hasLeader ? 'with' : 'without'} a leader`, async (t) => {
+    const container = { preStop: hooks.preStop };
+    const cluster = await ReplicatedCluster.create(t, { labels: auto, spec: { container } });
+    await cluster.deploy('app', [], { on: 1, container });
+    const tasks = cluster.agent(1).running();
+    if (!hasLeader) await cluster.sim.abdicate();
+    await shutDown(cluster, [1]);
+    const stops = tasks.map(({ id }) =>
+      cluster
+        .agent(1)
+        .containers.history.get(id)
+        ?.filter((one) => /pre_stop|signal|exit/.test(one)),
+    );
+    const expected = ['pre_stop', 'signal', 'exit 143'];
+    assert.deepEqual(stops, [expected, expected]);
+  });
+}
+
+test('the leader offers its office to each voter that stays, before it takes a step of its own shutdown', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { nodes: 5, managers: 4 });
+  const { store, clock } = cluster.sim;
+  await cluster.sim.abdicate();
+  const offers: (number | undefined)[] = [];
+  const transferLeader = async (raftId?: number): Promise<void> => {
+    offers.push(raftId);
+    throw new Error('the transfer timed out');
+  };
+  const shutdowns = new Shutdowns({ store, clock, log, raft: { transferLeader }, ownNodeId: 'node1' });
+  t.after(() => shutdowns.stop());
+  await shutdowns.advance('node2', 'SHUTDOWN_REPLACE_TASKS');
+  assert.deepEqual(offers, []);
+  const poll = async () => (await shutdowns.advance('node1', 'SHUTDOWN_STOP_TASKS')).waitingFor.join();
+  const waits = ['another manager to lead', 'another manager to lead', 'db.1 to stop'];
+  assert.deepEqual([await poll(), await poll(), await poll()], waits);
+  assert.deepEqual(offers, [3, 4]);
+});
+
 test('a host that shuts down without a quorum keeps its volume if it boots last', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, ...rarely } });
   cluster.write(1, 'b');
-  await cluster.sim.abdicate();
+  const setLeading = await followElections(cluster);
+  setLeading(false);
   assert.ok((await shutDown(cluster, [1])) < 15);
-  cluster.sim.lead({ followsOutage: true });
+  setLeading(true);
   await cluster.wait(120);
   await cluster.power(1, 'on');
   assert.deepEqual([cluster.nodesOf('db'), cluster.rows(1)], [[1], ['a', 'b']]);
@@ -177,6 +254,16 @@ test('a standby on a worker stays up for the last copy of an owner that shuts do
   cluster.write(1, 'b');
   await shutDown(cluster, [2, 1]);
   assert.notEqual(cluster.record().standbys[0]?.snapshot?.id, before);
+});
+
+test('a standby on a worker also stays up while the volume is being moved to it', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: rarely, managers: 0 });
+  const { store, clock } = cluster.sim;
+  await cluster.sim.abdicate();
+  const shutdowns = new Shutdowns({ store, clock, log });
+  t.after(() => shutdowns.stop());
+  assert.deepEqual((await shutdowns.advance('node1', 'SHUTDOWN_MOVE_VOLUMES')).waitingFor, ['volume data to move']);
+  assert.deepEqual((await shutdowns.advance('node2', 'SHUTDOWN_COPY_VOLUMES')).waitingFor, ['the shutdown of node1']);
 });
 
 test('without a quorum, a fenced task is stopped before its lease runs out', async (t) => {
