@@ -2,6 +2,7 @@ import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { describeSource, isBindSource, lackingPlacement, type Node } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/format.ts';
 import { isBeingRestored } from '../../../proto/model/restore.ts';
+import { acceptsTasks } from '../../../proto/model/shutdown.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { copiesOf } from '../copies.ts';
@@ -137,7 +138,11 @@ function chooseTarget(
       nodeObstacle(node, group, volumes) ??
       (isTooOld(node) ? `${node.description.hostname} is too old for replicated volumes; upgrade it` : undefined) ??
       occupied(node, group, volumes) ??
-      (force === true ? undefined : placementObstacle(node, group.members, view, tryPlacement));
+      (force === true ? undefined : placementObstacle(node, group.members, view, tryPlacement)) ??
+      // A service without a task has no placement obstacle.
+      (to !== undefined || force === true || acceptsTasks(node)
+        ? undefined
+        : `${node.description.hostname} accepts no tasks`);
     if (reason === undefined) return node;
     reasons.push(reason);
   }

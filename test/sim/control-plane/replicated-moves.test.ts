@@ -174,3 +174,17 @@ test('the leader moves the volume off a drained node, to its standby, as soon as
   await cluster.wait(15);
   assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2), cluster.standbys()], [[2], ['a', 'last'], ['node3']]);
 });
+
+test('a volume whose service has no task does not move from one drained node to another', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  await cluster.deploy('db', ['data'], { replicas: 0 });
+  for (const node of [3, 2, 1]) await cluster.setAvailability(node, 'DRAIN');
+  await cluster.wait(30);
+  assert.deepEqual(
+    cluster.sim.store
+      .view()
+      .list('VOLUME_MOVE')
+      .map(({ fromId, toId }) => `${fromId} to ${toId}`),
+    [],
+  );
+});
