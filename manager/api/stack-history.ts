@@ -84,9 +84,10 @@ export function concludeRevision(tx: Transaction, stack: string, revision: numbe
 }
 
 function withOutcome(
-  { summary: { awaitsUnchanged: _, ...rest } }: Revision,
+  { summary }: Revision,
   { status, error, awaitsUnchanged }: Pick<Summary, 'status' | 'error' | 'awaitsUnchanged'>,
 ): Revision['summary'] {
+  const { awaitsUnchanged: _, ...rest } = summary;
   return { ...rest, status, error, ...(awaitsUnchanged && { awaitsUnchanged }) };
 }
 
