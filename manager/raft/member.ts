@@ -31,10 +31,9 @@ import type { Leadership, RaftClock, RaftNode, RaftOptions, RaftPeer, RaftStatus
 import { Waits } from './waits.ts';
 import { Writer } from './writer.ts';
 
-export interface MemberOptions extends Pick<
-  RaftOptions,
-  'stateMachine' | 'log' | 'onFailure' | 'onLogLost' | 'isDiskOutdated'
-> {
+type PassedOptions = Pick<RaftOptions, 'stateMachine' | 'log' | 'onFailure' | 'onLogLost' | 'isDiskOutdated'>;
+
+export interface MemberOptions extends PassedOptions {
   readonly self: Self;
   readonly disk: MemberDisk;
   readonly connect: (hooks: TransportHooks) => MemberTransport;
@@ -349,14 +348,12 @@ export class Member implements RaftNode {
   /** Handles a peer's message. The turn runs at the end of the batch. */
   #step(message: Message): StepResult {
     if (this.#ended !== undefined) return 'ignored';
-    const step = (): StepResult =>
-      this.#restoreGuard?.admits(message) === false ? 'ignored' : this.#core.step(message);
-    const result = this.#orFail(step) ?? 'ignored';
-    if (message.type === 'heartbeat') {
-      if (result === 'beyondLog') this.#options.onLogLost?.();
-      // The log has all entries of earlier terms, and what this leader remembers it to have.
-      else if (result === 'accepted' && this.#replica.term === message.term) this.#restoreGuard = undefined;
-    }
+    const isAdmitted = this.#orFail(() => this.#restoreGuard?.admits(message) ?? true) === true;
+    const result = (isAdmitted ? this.#orFail(() => this.#core.step(message)) : undefined) ?? 'ignored';
+    const isHeartbeat = message.type === 'heartbeat';
+    if (isHeartbeat && result === 'beyondLog') this.#options.onLogLost?.();
+    // The log has all entries of earlier terms, and what this leader remembers it to have.
+    if (isHeartbeat && result === 'accepted' && this.#replica.term === message.term) this.#restoreGuard = undefined;
     this.#refusal = undefined;
     this.#liveness.noteReceived(message);
     this.#orFail(() => this.#leaderWatch.noteHeard(message));
