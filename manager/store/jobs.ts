@@ -1,6 +1,7 @@
 /** Long work on nodes that stored objects call for, such as a volume move or a restore. */
 import { follow, Reconciler, sleep, type Clock, type Running } from '../../proto/base/index.ts';
-import { toAppError } from '../../proto/rpc/index.ts';
+import type { Task } from '../../proto/model/index.ts';
+import { AppError, toAppError } from '../../proto/rpc/index.ts';
 import type { Store } from './store.ts';
 import type { View } from './view.ts';
 
@@ -17,26 +18,62 @@ export interface JobsOptions extends JobPorts {
   readonly onError: (error: unknown) => void;
 }
 
+export interface KeyedJob {
+  /** Names all that the job depends on: it is cancelled when its key is no longer listed. */
+  readonly key: string;
+  /** May return the delay after which to run again. */
+  readonly run: (signal: AbortSignal) => Promise<number | undefined>;
+  /** The job runs again at once when this changes. */
+  readonly input?: string | undefined;
+}
+
+interface JobSetOptions {
+  readonly clock: Clock;
+  readonly backoff: { readonly firstMs: number; readonly maxMs: number };
+  readonly onError: (error: unknown, key: string) => void;
+}
+
+/** Beyond the tasks' own grace periods. */
+const stopTimeoutMs = 120_000;
 const attemptsMax = 10;
 const retryDelayMs = 1000;
 
-/** A job runs for as long as the store calls for it, and is retried if it fails. */
-export function startJobs({ store, clock, jobsOf, onError }: JobsOptions): Running {
-  const running = new Map<string, Reconciler>();
-  const backoff = { firstMs: retryDelayMs, maxMs: retryDelayMs };
-  const runOnly = (jobs: ReadonlyMap<string, Job>): undefined => {
-    for (const [key, reconciler] of running) if (!jobs.has(key) && running.delete(key)) void reconciler.stop();
-    for (const [key, job] of jobs) {
-      if (running.has(key)) continue;
-      const reconcile = (signal: AbortSignal): Promise<number> => job(signal).then(() => retryDelayMs);
-      const reconciler = new Reconciler({ reconcile, clock, onError, backoff });
-      running.set(key, reconciler);
+/** Runs jobs side by side, so that one that fails or hangs blocks no other. A failed job is retried. */
+export class JobSet {
+  readonly #options: JobSetOptions;
+  readonly #running = new Map<string, { readonly reconciler: Reconciler; readonly input: string | undefined }>();
+
+  constructor(options: JobSetOptions) {
+    this.#options = options;
+  }
+
+  /** Starts the jobs that are new or have a new input, and cancels those that are not listed. */
+  runOnly(jobs: readonly KeyedJob[]): void {
+    const { clock, backoff, onError } = this.#options;
+    const keys = new Set(jobs.map(({ key }) => key));
+    for (const [key, { reconciler }] of this.#running)
+      if (!keys.has(key) && this.#running.delete(key)) void reconciler.stop();
+    for (const { key, run, input } of jobs) {
+      const known = this.#running.get(key);
+      if (known !== undefined && known.input === input) continue;
+      const reconciler =
+        known?.reconciler ?? new Reconciler({ reconcile: run, onError: (error) => onError(error, key), clock, backoff });
+      this.#running.set(key, { reconciler, input });
       reconciler.markDirty();
     }
-  };
-  const work = async (): Promise<undefined> => runOnly(new Map(jobsOf(store.view())));
+  }
+}
+
+/** A job runs, and runs again, for as long as the store calls for it. */
+export function startJobs({ store, clock, jobsOf, onError }: JobsOptions): Running {
+  const jobs = new JobSet({ clock, onError, backoff: { firstMs: retryDelayMs, maxMs: retryDelayMs } });
+  const keyed = ([key, job]: readonly [string, Job]): KeyedJob => ({
+    key,
+    run: (signal) => job(signal).then(() => retryDelayMs),
+  });
+  const work = async (): Promise<undefined> => void jobs.runOnly([...jobsOf(store.view())].map(keyed));
   const following = follow({ source: store.watch(), clock, onError, follower: { observe: () => undefined, work } });
-  return { stop: () => following.stop().then(() => runOnly(new Map())) };
+  return { stop: () => following.stop().then(() => jobs.runOnly([])) };
 }
 
 /** Rides out an agent's restart, and its reconnection to a new leader. A refusal by an agent is final. */
@@ -49,6 +86,16 @@ export async function retrySteps<T>(work: () => Promise<T>, clock: Clock, signal
     }
     await sleep(clock, retryDelayMs, signal);
   }
+}
+
+/** Waits until none of the tasks is left. Throws `timeout` if one outlasts its grace period by far. */
+export async function untilStopped(
+  remaining: (view: View) => readonly Task[],
+  ports: JobPorts & { readonly signal: AbortSignal },
+): Promise<void> {
+  const graceMs = Math.max(0, ...remaining(ports.store.view()).map(({ spec }) => spec.container.stopGraceMs ?? 0));
+  if (await untilStored((view) => remaining(view).length === 0, { ...ports, timeoutMs: graceMs + stopTimeoutMs })) return;
+  throw new AppError('timeout', `service ${remaining(ports.store.view())[0]?.serviceName} does not stop`);
 }
 
 /** Waits until the store satisfies the condition. Returns false after the timeout. */

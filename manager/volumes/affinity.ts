@@ -18,6 +18,7 @@ import {
   withSharedHost,
   type Assigned,
 } from './host-ties.ts';
+import { replicationHoldOn } from './hold.ts';
 import { holdsSlot, pinsNothing, stateOn } from './inventory.ts';
 import { followersOf, joinTargetsOf, newestFirst } from './tasks.ts';
 import type { Volumes } from './volumes.ts';
@@ -33,7 +34,6 @@ import {
 } from './messages.ts';
 import { commonNodes, isBinding, isEligible, pinOf, probePath, type DataContext, type Pin } from './pin.ts';
 import { readOnlyPreferences } from './read-only.ts';
-import { explainHold } from './replication/state.ts';
 import { isSingle, mountsOfTask, slotsOf } from './users.ts';
 
 function wait(reason: string): DataConstraint {
@@ -50,7 +50,7 @@ export function constraintOf(
   const { view } = volumes;
   const mounts = mountsOfTask(task, volumes.view);
   const pins = task.slot === 0 ? [] : mounts.map((mount) => pinOf(user, task.slot, mount, context));
-  const hold = mounts.map(({ source }) => explainHold(source, view)).find(Boolean);
+  const hold = mounts.map(({ source }) => replicationHoldOn(source, view)?.reason).find(Boolean);
   const obstacle = hold ?? explainStopped(task, volumes) ?? findObstacle(user, pins, volumes);
   if (obstacle !== undefined) return wait(obstacle);
   const readOnly = readOnlyPathsOf(task);

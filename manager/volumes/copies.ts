@@ -3,6 +3,7 @@ import { describeSource, isBindSource, type Copy, type Node } from '../../proto/
 import { AppError } from '../../proto/rpc/index.ts';
 import { storageOf, type Transaction, type View } from '../store/index.ts';
 import { blocks, involves, isActive, isReady } from './move/state.ts';
+import { requireNoHold } from './hold.ts';
 import { isMissing, isRolledBack, pinsNothing, stateOn } from './inventory.ts';
 import { rivalsOf } from './discovery.ts';
 import {
@@ -16,7 +17,7 @@ import {
   withStaleCopy,
 } from './volumes.ts';
 import { tasksUsing } from './reconcile.ts';
-import { explainHold, hasCleanupOn, noteReplaced } from './replication/state.ts';
+import { hasCleanupOn, noteReplaced } from './replication/state.ts';
 
 const accessModeNames = {
   ACCESS_UNKNOWN: '',
@@ -91,7 +92,7 @@ function statusOf(view: View, source: string, node: Node | undefined, copy: Copy
 export function forgetCopy(tx: Transaction, source: string, reference: string): void {
   const volumes = new Volumes(tx.view);
   let volume = volumes.get(source);
-  refuseMoving(source, volumes);
+  refuseHeld(source, volumes);
   // A task also waits for a node that has the source without a record, such as the node of a project directory.
   const unrecorded = volumes.nodes.filter(
     (node) =>
@@ -125,7 +126,7 @@ export function adoptCopy(tx: Transaction, source: string, node: Node): void {
   const volumes = new Volumes(tx.view);
   const { isUnverified: _, ...stored } = volumes.get(source);
   let volume = withoutLineage(stored);
-  refuseMoving(source, volumes, node.id);
+  refuseHeld(source, volumes, node.id);
   if (exists(volumes.view, node, source) === false) throw noCopy(source, node.description.hostname);
   const replication = tx.get('REPLICATION', source);
   if (hasCleanupOn(replication, node.id) && isReady(node.id, tx.view)) {
@@ -155,15 +156,10 @@ export function adoptCopy(tx: Transaction, source: string, node: Node): void {
 }
 
 /** The target of a failed move is about to delete its copy, unless the source is down. */
-function refuseMoving(source: string, { moves, view }: Volumes, nodeId = ''): void {
-  const hold = explainHold(source, view);
-  if (hold !== undefined) throw new AppError('failedPrecondition', `${hold}; try again shortly`);
-  const busy = moves.filter((move) => isActive(move) || (blocks(move, nodeId) && isReady(move.fromId, view)));
-  if (!busy.some((move) => involves(move, source))) return;
-  throw new AppError(
-    'failedPrecondition',
-    `${describeSource(source)} is being moved; wait, or use \`tsctl volume move --cancel\``,
-  );
+function refuseHeld(source: string, { moves, view }: Volumes, nodeId = ''): void {
+  requireNoHold(source, view);
+  if (moves.some((move) => involves(move, source) && blocks(move, nodeId) && isReady(move.fromId, view)))
+    throw new AppError('failedPrecondition', `${describeSource(source)} is being moved; try again shortly`);
 }
 
 function noCopy(source: string, node: string): AppError {

@@ -35,6 +35,13 @@ export function stateOn(view: View, node: Node, source: string): StorageState | 
   return entryOn(view, node, source)?.state ?? (isBindSource(source) ? undefined : 'STORAGE_ABSENT');
 }
 
+/** Whether the node reports every source as local data that exists. */
+export function reportsAll(view: View, nodeId: string, sources: readonly string[]): boolean {
+  const node = view.get('NODE', nodeId);
+  const exists = (state: StorageState | undefined): boolean => state === 'STORAGE_USED' || state === 'STORAGE_EMPTY';
+  return node !== undefined && sources.every((source) => exists(stateOn(view, node, source)));
+}
+
 export function pinsNothing(state: StorageState | undefined): boolean {
   return state === 'STORAGE_SHARED' || state === 'STORAGE_DISPOSABLE';
 }

@@ -1,8 +1,8 @@
 import { describeSource, isBindSource, type Node, type Task } from '../../proto/model/index.ts';
 import { command, explainChoices, recoveriesOf, type Loss } from '../../proto/model/recovery-advice.ts';
-import { holdsCopy } from '../../proto/model/restore.ts';
 import { isShuttingDown } from '../../proto/model/shutdown.ts';
-import { blocks, hasMember, involves } from './move/state.ts';
+import { explainBlocked } from './hold.ts';
+import { hasMember } from './move/state.ts';
 import { rivalsOf } from './discovery.ts';
 import { entryOn, isMissing, isRolledBack, localSource, stateOn } from './inventory.ts';
 import { copyOn, type Volumes } from './volumes.ts';
@@ -105,13 +105,6 @@ export function explainStopped(task: Task, volumes: Volumes): string | undefined
   return move && `waiting for ${move.sources.join(', ')} to move to ${volumes.hostnameOf(move.toId)}`;
 }
 
-export function explainMoving(source: string, nodeId: string, { moves, view }: Volumes): string | undefined {
-  if (view.list('RESTORE').some((restore) => holdsCopy(restore, source, nodeId)))
-    return `${describeSource(source)} is being restored`;
-  const isBlocked = moves.some((move) => blocks(move, nodeId) && involves(move, source));
-  return isBlocked ? `${describeSource(source)} is being moved` : undefined;
-}
-
 export function explainRolledBack(source: string, nodeId: string, volumes: Volumes): string | undefined {
   if (!isRolledBack(copyOn(volumes.get(source), nodeId))) return undefined;
   const hostname = volumes.hostnameOf(nodeId, source);
@@ -128,7 +121,7 @@ export function explainUnusable(source: string, node: Node, volumes: Volumes): s
     copy === undefined ? entry?.state === 'STORAGE_USED' && entry.mark?.isStale : copy.state === 'COPY_STALE';
   if (isStale) return explainStale(source, node);
   if (!isMissing(volumes.view, node, source, copy))
-    return explainMoving(source, node.id, volumes) ?? explainRolledBack(source, node.id, volumes);
+    return explainBlocked(source, node.id, volumes.view) ?? explainRolledBack(source, node.id, volumes);
   const { hostname } = node.description;
   const recoveries = recoveriesOf(lossOf(source, undefined, volumes)).join(', or ') || 'restore it';
   const repair = stateOn(volumes.view, node, source) === 'STORAGE_UNMOUNTED' ? 'mount its file system' : recoveries;

@@ -4,15 +4,15 @@ import { AppError } from '../../proto/rpc/index.ts';
 import type { DataPass, Reservation, Transaction, View } from '../store/index.ts';
 import { anonymousHomeOf, constraintOf, mountsDockerSocket } from './affinity.ts';
 import { anonymousNames, anonymousVolumesOf } from './anonymous.ts';
+import { explainBlocked } from './hold.ts';
 import { gatewayWarnings, hostPeersOf, tiesOf, type Assigned } from './host-ties.ts';
 import { hasAnonymousVolumes, holdsSlot, pinsNothing, stateOn } from './inventory.ts';
 import { followersOf, isLive } from './tasks.ts';
 import { marksFor } from './marks.ts';
-import { explainMoving, explainRolledBack } from './messages.ts';
+import { explainRolledBack } from './messages.ts';
 import { isEligible, type DataContext } from './pin.ts';
 import { readOnlyWarnings } from './read-only.ts';
 import { fenceAssignment } from './replication/fence.ts';
-import { explainHold } from './replication/state.ts';
 import { refreshAccess, ServerRule } from './server-rule.ts';
 import { mountsOfTask, Users } from './users.ts';
 import { copyOn, Volumes } from './volumes.ts';
@@ -135,11 +135,7 @@ function holdCopy(tx: Transaction, source: string, nodeId: string): void {
   if (volume === undefined || (copyOn(volume, nodeId)?.state ?? 'COPY_STALE') === 'COPY_STALE') {
     throw new AppError('conflict', `${source} is no longer on node ${nodeId}`);
   }
-  const volumes = new Volumes(tx.view);
-  const obstacle =
-    explainMoving(source, nodeId, volumes) ??
-    explainRolledBack(source, nodeId, volumes) ??
-    explainHold(source, tx.view);
+  const obstacle = explainBlocked(source, nodeId, tx.view) ?? explainRolledBack(source, nodeId, new Volumes(tx.view));
   if (obstacle !== undefined) throw new AppError('conflict', obstacle);
   tx.touch('VOLUME', source);
 }

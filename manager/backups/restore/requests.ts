@@ -6,6 +6,7 @@ import { command } from '../../../proto/model/recovery-advice.ts';
 import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../../../proto/model/restore.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
+import { requireNoHold } from '../../volumes/hold.ts';
 import { contentItemsOf, findBackup, findNode, readerOf } from './catalog.ts';
 import { describeScope, skipping } from './choose.ts';
 import { clusterChanges } from './cluster.ts';
@@ -14,7 +15,7 @@ import { namesOf } from './objects.ts';
 import { planRestore } from './plan.ts';
 import type { RestorerOptions } from './run.ts';
 import { isUp, restoresOf, statusOf, usersOf } from './state.ts';
-import { endRestore, makeCurrent, requireAtRest } from './transitions.ts';
+import { endRestore, makeCurrent, sourcesAround } from './transitions.ts';
 import { undoItems } from './undo.ts';
 
 /** How many can still be undone. */
@@ -196,7 +197,7 @@ function requireNone(view: View): void {
 
 function requireFree(restore: Restore, view: View): void {
   requireNone(view);
-  requireAtRest(restore, view);
+  for (const source of sourcesAround(restore, view)) requireNoHold(source, view);
   for (const other of view.list('RESTORE')) {
     const busy = restore.status.items.find(
       ({ nodeId, data }) => other.unclean.includes(nodeId) && itemsAround(other, data.source).length > 0,

@@ -5,14 +5,14 @@ import { isFinal, sourceOnNode, type Task } from '../../../proto/model/index.ts'
 import type { ItemAction, ItemReference, Restore, RestoreItem, RestoreReply } from '../../../proto/model/restore.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Store, View } from '../../store/index.ts';
-import { retrySteps, untilStored } from '../../store/jobs.ts';
+import { retrySteps, untilStopped, untilStored } from '../../store/jobs.ts';
 import { stateOn } from '../../volumes/inventory.ts';
 import { describeScope } from './choose.ts';
 import { changeOf, createServices, deploymentsOf, type Writer } from './create.ts';
 import { loadersOf, loaderSpec, type Staged } from './loader.ts';
 import { RepositoryReader, type RestoreSteps } from './repository.ts';
 import { suffixOf, usersOf } from './state.ts';
-import { endRestore, stopUsers, switchCopies, underway } from './transitions.ts';
+import { beginSwap, endRestore, switchCopies, underway } from './transitions.ts';
 
 export interface RestorerOptions {
   readonly store: Store;
@@ -25,8 +25,6 @@ export interface RestorerOptions {
 }
 
 const inventoryTimeoutMs = 30_000;
-/** Beyond the tasks' own grace periods. */
-const stopTimeoutMs = 120_000;
 /** Includes pulling the image. */
 const loaderTimeoutMs = 30 * 60_000;
 
@@ -63,7 +61,7 @@ export class RestoreRun {
     const { store } = this.#options;
     if (this.#restore.status.phase === 'RESTORE_STAGING') {
       await this.#stage();
-      await store.update((tx) => stopUsers(tx, this.#id));
+      await store.update((tx) => beginSwap(tx, this.#id));
     }
     if (this.#restore.status.phase === 'RESTORE_STOPPED') await this.#swap();
     await this.#create();
@@ -147,9 +145,7 @@ export class RestoreRun {
       usersOf(this.#restore, view).filter(
         ({ nodeId }) => (view.get('NODE', nodeId)?.status.state ?? 'DOWN') !== 'DOWN',
       );
-    const graceMs = Math.max(0, ...running(store.view()).map(({ spec }) => spec.container.stopGraceMs ?? 0));
-    if (!(await this.#until((view) => running(view).length === 0, graceMs + stopTimeoutMs)))
-      throw new AppError('timeout', `service ${running(store.view())[0]?.serviceName} does not stop`);
+    await untilStopped(running, { ...this.#options, signal: this.#signal });
     await store.update((tx) => tx.update('RESTORE', { ...underway(tx, this.#id), mayHaveSwapped: true }));
     const { items } = this.#restore.status;
     const kept = new Map<RestoreItem, string>();

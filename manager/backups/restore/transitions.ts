@@ -1,12 +1,12 @@
 /** The changes of phase. Each is one transaction. */
 import { isWithin } from '../../../proto/model/content.ts';
-import { describeSource, type Copy, type Node, type Volume } from '../../../proto/model/index.ts';
-import { isUnderway, itemsAround } from '../../../proto/model/restore.ts';
+import { ancestorsOf, type Copy, type Node, type Volume } from '../../../proto/model/index.ts';
+import { isUnderway } from '../../../proto/model/restore.ts';
 import type { Restore, RestoreItem, RestoreStatus } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
-import { isActive } from '../../volumes/move/state.ts';
-import { explainHold, noteReplaced } from '../../volumes/replication/state.ts';
+import { requireNoHold, stopUsers } from '../../volumes/hold.ts';
+import { noteReplaced } from '../../volumes/replication/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutCopy, withoutLineage } from '../../volumes/volumes.ts';
 import { currentHolder } from './hosts.ts';
 import { isUp, usersOf } from './state.ts';
@@ -21,32 +21,25 @@ export function setStatus(tx: Transaction, id: string, fields: Partial<RestoreSt
   tx.patch('RESTORE', id, { status: { ...underway(tx, id).status, ...fields } });
 }
 
-/** A move, a promotion or a conversion would replace the volume behind the restore's back. */
-export function requireAtRest(restore: Pick<Restore, 'status'>, view: View): void {
-  const moved = view.list('VOLUME_MOVE').flatMap((move) => (isActive(move) ? move.sources : []));
-  const held = view.list('REPLICATION').filter(({ id }) => explainHold(id, view) !== undefined);
-  const busy = [...moved, ...held.map(({ id }) => id)].find((source) => itemsAround(restore, source).length > 0);
-  if (busy !== undefined)
-    throw new AppError(
-      'failedPrecondition',
-      `${describeSource(busy)} is being moved, promoted or prepared for replication; try again after that`,
-    );
+/** The restore's sources, and the recorded directories above and below them. */
+export function sourcesAround(restore: Pick<Restore, 'status'>, view: View): string[] {
+  const sources = restore.status.items.map(({ data }) => data.source);
+  const recorded = sources.flatMap((source) => [
+    ...ancestorsOf(source).flatMap((path) => view.get('VOLUME', path) ?? []),
+    ...view.withIdPrefix('VOLUME', `${source}/`),
+  ]);
+  return [...new Set([...sources, ...recorded.map(({ id }) => id)])];
 }
 
-/** Stops the tasks. The orchestrator replaces them, and the scheduler holds the replacements. */
-export function stopUsers(tx: Transaction, id: string): void {
+export function beginSwap(tx: Transaction, id: string): void {
   const { view } = tx;
   const restore = underway(tx, id);
-  requireAtRest(restore, view);
+  const sources = sourcesAround(restore, view);
+  for (const source of sources) requireNoHold(source, view, id);
   const users = usersOf(restore, view);
   const stoppedServices = [...new Set(users.map(({ serviceName }) => serviceName))];
   setStatus(tx, id, { phase: 'RESTORE_STOPPED', stoppedServices });
-  // An assignment that was decided before this transaction now conflicts with it.
-  for (const { id: source } of view.list('VOLUME'))
-    if (itemsAround(restore, source).length > 0) tx.touch('VOLUME', source);
-  // Without `evictedAtMs`, the orchestrator cannot adopt a task again that an outage evicted.
-  for (const { evictedAtMs: _evictedAtMs, ...task } of users)
-    if (task.desiredState !== 'REMOVE') tx.update('TASK', { ...task, desiredState: 'SHUTDOWN' });
+  stopUsers(tx, sources, users);
 }
 
 /** Makes all restored copies current at once, which releases the tasks. */

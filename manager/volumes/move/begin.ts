@@ -1,18 +1,18 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { describeSource, isBindSource, lackingPlacement, type Node } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/format.ts';
-import { isBeingRestored } from '../../../proto/model/restore.ts';
 import { acceptsTasks } from '../../../proto/model/shutdown.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { copiesOf } from '../copies.ts';
+import { holdOn } from '../hold.ts';
 import { isMissing, isRolledBack, stateOn } from '../inventory.ts';
-import { explainHold, hasCleanupOn, standbyOn } from '../replication/state.ts';
+import { hasCleanupOn, standbyOn } from '../replication/state.ts';
 import { currentTasks, isLive, unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes, newCopy, withCopy } from '../volumes.ts';
 import { moveGroupOf, type MoveGroup } from './group.ts';
 import { replicatedOf } from './replicated.ts';
-import { involves, isActive, isReady } from './state.ts';
+import { involves, isReady } from './state.ts';
 
 export interface MoveOptions {
   readonly id: string;
@@ -95,11 +95,9 @@ function nodeObstacle(node: Node, { sources }: MoveGroup, volumes: Volumes): str
   const old = [node, ...managers].find((one) => versionOf(one) < 2);
   if (old !== undefined) return `${old.description.hostname} is too old to move volumes; upgrade it`;
   const others = volumes.moves.filter((move) => sources.some((source) => involves(move, source)));
-  if (others.some(isActive)) return 'it is already being moved';
-  if (sources.some((source) => isBeingRestored(volumes.view.list('RESTORE'), source))) return 'it is being restored';
+  const hold = sources.map((source) => holdOn(source, volumes.view)).find(Boolean);
+  if (hold !== undefined) return hold.reason;
   const records = sources.flatMap((source) => volumes.view.get('REPLICATION', source) ?? []);
-  const hold = records.map(({ id }) => explainHold(id, volumes.view)).find(Boolean);
-  if (hold !== undefined) return hold;
   const isUnclean =
     others.some(({ unclean }) => unclean.includes(node.id)) || records.some((record) => hasCleanupOn(record, node.id));
   return isUnclean ? `${hostname} is still cleaning up after the previous move; try again shortly` : undefined;

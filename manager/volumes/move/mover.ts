@@ -3,9 +3,10 @@ import type { VolumeMove } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { startJobs, type Job } from '../../store/jobs.ts';
+import { reportsAll } from '../inventory.ts';
 import { moveStranded, strandedVolumes } from './drain.ts';
 import { hasMovedOn, isActive, isOriginalLost, isReady } from './state.ts';
-import { callOf, holdsAll, MoveRun, type MoverOptions } from './run.ts';
+import { callOf, MoveRun, type MoverOptions } from './run.ts';
 import { failMove } from './transitions.ts';
 
 /** How long a client can still read the outcome of a move. */
@@ -62,7 +63,7 @@ export function cleanUpOf(
   if (isOriginalLost(move, view)) return hasMovedOn(move, view) ? 'discard' : 'nothing';
   // The target keeps what it has received until the source has answered again, with its data.
   if (move.unclean.includes(move.fromId) || !isReady(move.fromId, view)) return 'wait';
-  return holdsAll(move, move.fromId, view) ? 'discard' : 'nothing';
+  return reportsAll(view, move.fromId, move.sources) ? 'discard' : 'nothing';
 }
 
 function cleanUpJobs(move: VolumeMove, nodeId: string, { store, runSteps }: MoverOptions): [string, Job][] {

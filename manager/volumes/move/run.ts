@@ -13,12 +13,12 @@ import {
 } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Store, TryPlacement, View } from '../../store/index.ts';
-import { retrySteps, untilStored } from '../../store/jobs.ts';
-import { stateOn } from '../inventory.ts';
+import { retrySteps, untilStopped, untilStored } from '../../store/jobs.ts';
+import { reportsAll } from '../inventory.ts';
 import type { JobContext } from '../replication/context.ts';
 import { catchUp, fetchImages, findPooled, handOver, shortRoundMs } from './replicated.ts';
 import { activeMove, involves } from './state.ts';
-import { remainingTasks, stopUsers, switchCopies } from './transitions.ts';
+import { beginFinalPass, remainingTasks, switchCopies } from './transitions.ts';
 
 export interface MoverOptions {
   readonly store: Store;
@@ -39,15 +39,6 @@ export function callOf(move: VolumeMove, nodeId: string, action: MoveAction): Mo
 function plainDataOf({ id, sources, replicated, anonymous, replaceable }: VolumeMove): MovedData {
   const plain = sources.filter((source) => !replicated.includes(source));
   return { id, sources: plain, anonymous: unpackAnonymous(anonymous), replaceable };
-}
-
-/** Whether the node reports every source as existing. */
-export function holdsAll({ sources }: VolumeMove, nodeId: string, view: View): boolean {
-  const node = view.get('NODE', nodeId);
-  return (
-    node !== undefined &&
-    sources.every((source) => ['STORAGE_USED', 'STORAGE_EMPTY'].includes(stateOn(view, node, source) ?? ''))
-  );
 }
 
 /** Takes one move from `copying` to `done`, or throws. */
@@ -77,12 +68,12 @@ export class MoveRun {
     if (this.#move.phase === 'MOVE_STOPPED')
       throw new AppError('unavailable', 'the leader changed during the final pass');
     await this.#retrying(() => this.#copyAllLive());
-    await store.update((tx) => stopUsers(tx, this.#id, tryPlacement));
-    await this.#until((view) => remainingTasks(this.#move, view).length === 0);
+    await store.update((tx) => beginFinalPass(tx, this.#id, tryPlacement));
+    await untilStopped((view) => remainingTasks(this.#move, view), { ...this.#options, signal: this.#signal });
     await this.#finishPlain();
     await handOver(this.#context, this.#move);
     // With an older inventory, the new copy would count as missing or removed.
-    if (!(await this.#until((view) => holdsAll(this.#move, this.#move.toId, view), inventoryTimeoutMs))) {
+    if (!(await this.#until((view) => reportsAll(view, this.#move.toId, this.#move.sources), inventoryTimeoutMs))) {
       throw new AppError('timeout', 'the target node does not report the copy as local data');
     }
     await store.update((tx) => switchCopies(tx, this.#id, tryPlacement));
@@ -162,7 +153,7 @@ export class MoveRun {
     return retrySteps(work, this.#options.clock, this.#signal);
   }
 
-  #until(holds: (view: View) => boolean, timeoutMs?: number): Promise<boolean> {
+  #until(holds: (view: View) => boolean, timeoutMs: number): Promise<boolean> {
     return untilStored(holds, { ...this.#options, signal: this.#signal, timeoutMs });
   }
 }

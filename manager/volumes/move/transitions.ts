@@ -2,6 +2,7 @@
 import { describeSource, isEqual, type Node, type Task, type VolumeMove } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { stopUsers } from '../hold.ts';
 import { noteMoved, noteReplaced } from '../replication/state.ts';
 import { unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes, newCopy, withCopy, withoutCopy } from '../volumes.ts';
@@ -27,15 +28,10 @@ function recheck(view: View, id: string, tryPlacement: TryPlacement): { move: Vo
   return { move: { ...move, members }, to };
 }
 
-/** Stops the tasks. The orchestrator replaces them, and the scheduler holds the replacements until the move ends. */
-export function stopUsers(tx: Transaction, id: string, tryPlacement: TryPlacement): void {
+export function beginFinalPass(tx: Transaction, id: string, tryPlacement: TryPlacement): void {
   const { move } = recheck(tx.view, id, tryPlacement);
   tx.put('VOLUME_MOVE', { ...move, phase: 'MOVE_STOPPED' });
-  for (const source of move.sources) tx.touch('VOLUME', source);
-  // Without `evictedAtMs`, the orchestrator cannot adopt a task again that a recent outage evicted.
-  for (const { evictedAtMs: _evictedAtMs, ...task } of remainingTasks(move, tx.view)) {
-    if (task.desiredState !== 'REMOVE') tx.update('TASK', { ...task, desiredState: 'SHUTDOWN' });
-  }
+  stopUsers(tx, move.sources, remainingTasks(move, tx.view));
 }
 
 /** Makes the target authoritative for all sources at once. */

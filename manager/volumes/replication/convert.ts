@@ -2,9 +2,10 @@
 import { pastTime, sleep } from '../../../proto/base/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction } from '../../store/index.ts';
+import { holdOn } from '../hold.ts';
 import { generationOf, inspect, runStep, update, type StepContext } from './context.ts';
 import { explainBusy, groupOf, isMeantToRun, stopTasks, wantsCopies, type Group } from './group.ts';
-import { edit, explainHold, hostnameOf, retryConversion } from './state.ts';
+import { edit, hostnameOf, retryConversion } from './state.ts';
 
 /** An attempt that fails only after it has stopped the services is seldom repeated while they run. */
 const retryMs = { afterStop: 3_600_000, running: 60_000, stopped: 10_000 };
@@ -66,7 +67,7 @@ async function beginConversion(
   }
   await update(context, (tx) => {
     const group = groupOf(sources[0] ?? '', tx.view);
-    const isHeld = sources.some((source) => explainHold(source, tx.view) !== undefined);
+    const isHeld = sources.some((source) => holdOn(source, tx.view) !== undefined);
     if (group?.ownerId !== ownerId || group.problem !== undefined || isHeld || explainBusy(group) !== undefined)
       throw new AppError('unavailable', 'the volume changed while it was copied into the pool');
     for (const source of group.sources) edit(tx, source, (record) => ({ ...record, convertingNodeId: ownerId }));

@@ -1,10 +1,10 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { lackingPlacement, type Node, type Replication, type Task } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/format.ts';
-import { isBeingRestored } from '../../../proto/model/restore.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { holdOn, stopUsers } from '../hold.ts';
 import { moveGroupOf } from '../move/group.ts';
-import { hasMember, involves, isActive } from '../move/state.ts';
+import { hasMember } from '../move/state.ts';
 import { settingsOf } from '../settings/labels.ts';
 import { currentTasks, unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes } from '../volumes.ts';
@@ -69,10 +69,9 @@ export function standbyNodesOf({ records }: Group): string[] {
 
 /** Why replication has to leave the volumes alone for now; undefined if it need not. */
 export function explainBusy({ view, sources }: Group): string | undefined {
-  const moves = view.list('VOLUME_MOVE').filter(isActive);
   for (const source of sources) {
-    if (moves.some((move) => involves(move, source))) return `volume ${source} is being moved`;
-    if (isBeingRestored(view.list('RESTORE'), source)) return `volume ${source} is being restored`;
+    const hold = holdOn(source, view);
+    if (hold?.operation === 'move' || hold?.operation === 'restore') return hold.reason;
     if (view.get('VOLUME', source)?.isUnverified)
       return `it is not known which copy of volume ${source} is the newest since the cluster was restored`;
   }
@@ -94,12 +93,8 @@ export function tasksOf(group: Group): Task[] {
   return unfinishedTasks(group.ownerId, group.view).filter((task) => hasMember({ members: [...group.members] }, task));
 }
 
-/** Stops the tasks, and makes any concurrent assignment to the volumes conflict. */
 export function stopTasks(tx: Transaction, group: Group): void {
-  for (const source of group.sources) tx.touch('VOLUME', source);
-  // Without `evictedAtMs`, the orchestrator cannot adopt a task again that an outage evicted.
-  for (const { evictedAtMs: _, ...task } of tasksOf(group))
-    if (task.desiredState !== 'REMOVE') tx.update('TASK', { ...task, desiredState: 'SHUTDOWN' });
+  stopUsers(tx, group.sources, tasksOf(group));
 }
 
 /** Why the group's services could not run on the node now; undefined if they could. */

@@ -1,9 +1,9 @@
 /** The work on nodes that the records call for. */
-import { sleep } from '../../../proto/base/index.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
-import { stateOn } from '../inventory.ts';
+import { untilStored, type KeyedJob } from '../../store/jobs.ts';
+import { reportsAll } from '../inventory.ts';
 import { isReady } from '../move/state.ts';
 import { cleanUp } from './cleanup.ts';
 import { inspectPool, runStep, update, type JobContext } from './context.ts';
@@ -26,17 +26,11 @@ import {
 } from './state.ts';
 import { copySnapshot, followDisk, OwnerError, type Transfers } from './sync.ts';
 
-export interface Job {
-  /** Names all that the job depends on: it is cancelled when the store no longer calls for its key. */
-  readonly key: string;
-  /** May return the delay after which to run again. It is retried if it fails. */
-  readonly run: (context: JobContext) => Promise<number | undefined>;
-  /** Runs again at once when this changes. */
-  readonly input?: string;
+interface Job extends Omit<KeyedJob, 'run'> {
+  readonly run: (context: JobContext) => ReturnType<KeyedJob['run']>;
 }
 
 const inventoryMsMax = 30_000;
-const inventoryPollMs = 50;
 const reconnectMsMax = 15_000;
 const prefetchPeriodMs = 3_600_000;
 const prefetchRetryMs = 60_000;
@@ -186,16 +180,7 @@ async function promote(context: JobContext, source: string, promotion: Promotion
 }
 
 /** With an older inventory, the new copy would count as missing or removed. */
-async function awaitInventory({ store, clock, signal }: JobContext, { toId, sources }: Promotion): Promise<void> {
-  for (let waitedMs = 0; waitedMs < inventoryMsMax; waitedMs += inventoryPollMs) {
-    const view = store.view();
-    const node = view.get('NODE', toId);
-    if (
-      node &&
-      sources.every((source) => ['STORAGE_USED', 'STORAGE_EMPTY'].includes(stateOn(view, node, source) ?? ''))
-    )
-      return;
-    await sleep(clock, inventoryPollMs, signal);
-  }
-  throw new AppError('timeout', `${hostnameOf(store.view(), toId)} does not report the promoted volume`);
+async function awaitInventory(context: JobContext, { toId, sources }: Promotion): Promise<void> {
+  if (await untilStored((view) => reportsAll(view, toId, sources), { ...context, timeoutMs: inventoryMsMax })) return;
+  throw new AppError('timeout', `${hostnameOf(context.store.view(), toId)} does not report the promoted volume`);
 }

@@ -1,11 +1,12 @@
 import { isSpecChanged } from '../../../proto/model/up-to-date.ts';
-import { follow, Reconciler, type Log, type Running } from '../../../proto/base/index.ts';
+import { follow, type Log, type Running } from '../../../proto/base/index.ts';
 import { dataMountsOf, isEqual, isFinal, type Node, type Replication } from '../../../proto/model/index.ts';
 import type { Batch, ChangeEvent, View } from '../../store/index.ts';
+import { JobSet } from '../../store/jobs.ts';
 import type { ReplicationPorts } from './context.ts';
 import { eventsOf } from './events.ts';
 import { groupOf, wantsCopies, type Group } from './group.ts';
-import { cleanupJobsOf, groupJobsOf, type Job } from './jobs.ts';
+import { cleanupJobsOf, groupJobsOf } from './jobs.ts';
 import { reviewGroup, reviewVolume } from './review.ts';
 import { Transfers } from './sync.ts';
 
@@ -26,17 +27,12 @@ export function startReplicator(options: ReplicatorOptions): Running {
   return { stop: () => following.stop().then(() => replicator.stop()) };
 }
 
-interface RunningJob {
-  readonly reconciler: Reconciler;
-  input: string | undefined;
-}
-
 interface Tracked {
   /** The volumes of its group, itself included. */
   readonly peers: readonly string[];
   readonly dueAtMs: number;
   /** A group's jobs belong to its first volume. */
-  readonly jobs: Map<string, RunningJob>;
+  readonly jobs: JobSet;
 }
 
 class Replicator {
@@ -77,7 +73,7 @@ class Replicator {
   }
 
   stop(): void {
-    for (const source of this.#tracked.keys()) this.#run(source, []);
+    for (const { jobs } of this.#tracked.values()) jobs.runOnly([]);
   }
 
   #markAll(view: View): void {
@@ -134,32 +130,20 @@ class Replicator {
     for (const one of sources) {
       const own = groups.get(one);
       const peers = [...groups.values()].find((group) => group.sources.includes(one))?.sources ?? [];
-      this.#tracked.set(one, { peers, dueAtMs, jobs: this.#tracked.get(one)?.jobs ?? new Map() });
-      this.#run(one, [...cleanupJobsOf(one, view), ...(own ? groupJobsOf(own, clock.now(), this.#transfers) : [])]);
+      const jobs = this.#tracked.get(one)?.jobs ?? this.#newJobs();
+      this.#tracked.set(one, { peers, dueAtMs, jobs });
+      const due = [...cleanupJobsOf(one, view), ...(own ? groupJobsOf(own, clock.now(), this.#transfers) : [])];
+      jobs.runOnly(due.map((job) => ({ ...job, run: (signal) => job.run({ ...this.#options, signal }) })));
       if (view.get('REPLICATION', one) === undefined) this.#tracked.delete(one);
       this.#dirty.delete(one);
     }
   }
 
-  #run(source: string, jobs: readonly Job[]): void {
+  #newJobs(): JobSet {
     const { clock, log } = this.#options;
-    const running = this.#tracked.get(source)?.jobs ?? new Map<string, RunningJob>();
-    for (const [key, { reconciler }] of running)
-      if (!jobs.some((job) => job.key === key) && running.delete(key)) void reconciler.stop();
-    for (const { key, run, input } of jobs) {
-      const known = running.get(key);
-      if (known !== undefined && known.input === input) continue;
-      const reconciler =
-        known?.reconciler ??
-        new Reconciler({
-          reconcile: (signal) => run({ ...this.#options, signal }),
-          onError: (error) => log.warn({ err: error, job: key }, 'a step of volume replication failed; retrying'),
-          clock,
-          backoff,
-        });
-      running.set(key, { reconciler, input });
-      reconciler.markDirty();
-    }
+    const onError = (error: unknown, job: string): void =>
+      log.warn({ err: error, job }, 'a step of volume replication failed; retrying');
+    return new JobSet({ clock, backoff, onError });
   }
 
   #logEvents(previous: Replication | undefined, record: Replication): void {

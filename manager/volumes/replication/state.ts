@@ -32,14 +32,6 @@ export function activePromotion(record: Replication | undefined): Promotion | un
   return record?.promotion?.error === '' ? record.promotion : undefined;
 }
 
-/** Why no task may be assigned to the volume now; undefined if one may. */
-export function explainHold(source: string, view: View): string | undefined {
-  const record = view.get('REPLICATION', source);
-  const promotion = activePromotion(record);
-  if (promotion !== undefined) return `volume ${source} is being promoted on ${hostnameOf(view, promotion.toId)}`;
-  return record?.convertingNodeId ? `volume ${source} is being prepared for replication` : undefined;
-}
-
 /** Everything that keeps a volume from having the protection that its labels ask for. */
 export function problemsOf({ error, shortage, failoverError, cleanups }: Replication): string[] {
   return [error, shortage, failoverError, ...cleanups.map((cleanup) => cleanup.error)].filter(Boolean);

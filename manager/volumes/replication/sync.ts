@@ -4,6 +4,7 @@ import type { Replication } from '../../../proto/model/index.ts';
 import { commonSnapshot, type ReplicaState } from '../../../proto/model/replication-steps.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
+import { replicationHoldOn } from '../hold.ts';
 import { command } from '../messages.ts';
 import {
   generationOf,
@@ -20,7 +21,6 @@ import { withHealth } from './standbys.ts';
 import {
   createdAtMsOf,
   edit,
-  explainHold,
   hasCleanupOn,
   hostnameOf,
   newStandby,
@@ -147,8 +147,8 @@ class Round {
   #records(view: View): Replication[] {
     return this.#request.sources.map((source) => {
       const [record, volume] = [view.get('REPLICATION', source), view.get('VOLUME', source)];
-      const hold = explainHold(source, view);
-      if (hold !== undefined) throw new AppError('unavailable', hold);
+      const hold = replicationHoldOn(source, view);
+      if (hold !== undefined) throw new AppError('unavailable', hold.reason);
       const isSame =
         volume?.ownerNodeId === this.#ownerId && record?.lineage === this.#start.get('REPLICATION', source)?.lineage;
       if (record === undefined || !isSame || volume.isUnverified)

@@ -51,7 +51,7 @@ test('a restore is refused while the conversion is replacing the volume', async 
   });
   const cluster = new RestoreCluster(t, data, new FakeRepository());
   await cluster.backUp();
-  await assert.rejects(cluster.begin({ source: 'data' }), /is being moved, promoted or prepared for replication/);
+  await assert.rejects(cluster.begin({ source: 'data' }), /volume data is being prepared for replication/);
 });
 
 test("a namesake that no service uses is restored, but neither joins nor displaces the service's copy", async (t) => {

@@ -127,7 +127,7 @@ test('a move is refused for other data, a constraint, an old node, a second move
   await cluster.deploy('db', ['data'], { on: 1 });
   await assert.rejects(move(cluster, 'node2'), /db cannot run on node2, which does not match/);
   await move(cluster, 'node2', { force: true });
-  await assert.rejects(move(cluster, 'node3'), /already being moved/);
+  await assert.rejects(move(cluster, 'node3'), /volume \S+ is being moved/);
   await cluster.settle();
   await cluster.deploy('db', ['data']);
   assert.deepEqual(cluster.nodesOf('db'), [2]);
