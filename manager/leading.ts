@@ -25,7 +25,7 @@ import { startRejoinCleanup } from './rejoin-cleanup.ts';
 import { startScheduler, tryPlacement } from './scheduler/index.ts';
 import { Shutdowns } from './shutdowns/index.ts';
 import type { Store } from './store/index.ts';
-import { markRolledBack, standbyNeeds, startMover, startReplicator, trackVolumes } from './volumes/index.ts';
+import { markRolledBack, standbyNeeds, startMover, startReplicator, trackVolumes, type LatestReports } from './volumes/index.ts';
 import { startSettingsFollower } from './volumes/settings/index.ts';
 
 export interface LeadingOptions {
@@ -34,6 +34,7 @@ export interface LeadingOptions {
   readonly bus: Pick<Bus, 'publish' | 'addresses'>;
   readonly reports: NotifierOptions['reports'];
   readonly stats?: NotifierOptions['reports'];
+  readonly latestReports?: LatestReports;
   readonly ownNodeId?: string;
   /** See `TermsOptions.start`. */
   readonly followsOutage?: boolean;
@@ -48,6 +49,7 @@ export function startLeading({
   bus,
   reports,
   stats,
+  latestReports,
   ownNodeId,
   followsOutage,
   runMoveSteps,
@@ -117,5 +119,5 @@ export function startLeading({
     startNotifier({ ...common('notifications'), reports, confirmTerm, send: sendWebhook }),
     startEvents({ ...common('events'), raft, publish }),
   ];
-  return { dispatcher, floating, backups, restores: new RestoreRequests(restoring), running };
+  return { dispatcher, floating, backups, restores: new RestoreRequests({ ...restoring, latestReports }), running };
 }

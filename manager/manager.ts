@@ -55,8 +55,8 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     log,
     onFailure,
     start: (followsOutage) => {
-      const { reports, stats } = bus.telemetry;
-      term = startLeading({ store, raft, bus, reports, stats, ownNodeId: config.nodeId, followsOutage });
+      const { reports, stats, flow } = bus.telemetry;
+      term = startLeading({ store, raft, bus, reports, stats, latestReports: () => flow.latest(), ownNodeId: config.nodeId, followsOutage });
       return term.running;
     },
   });

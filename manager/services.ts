@@ -28,6 +28,7 @@ import type { Store } from './store/index.ts';
 
 /** A certificate renewal waits this long for a quorum, and then proceeds without one. */
 const refreshTimeoutMs = 2000;
+import type { LatestReports } from './volumes/index.ts';
 
 export interface ServicesOptions {
   readonly store: Store;
@@ -75,8 +76,10 @@ export function createServices({
     if (current === undefined) throw new NotLeaderError('this manager is no longer the leader');
     return current.openTunnel(nodeId, address);
   };
+  const latestReports: LatestReports = () => bus.telemetry.flow.latest();
   const control = createControl({
     store,
+    latestReports,
     raft: { status: () => raft.status(), linearizableRead: (signal) => lease.confirm(signal) },
     leasedRead: () => lease.read(),
     openTunnel,
@@ -90,7 +93,7 @@ export function createServices({
     Certificates: certificatesService(store, raft, leader),
     Ingress: ingressService({ store, raft, openTunnel, proxies: () => dispatcher()?.ingress.nodes() ?? [] }, leader),
     Backups: backupsService({ store, raft, leader, backups }),
-    VolumeReplication: volumeReplication(store, leader),
+    VolumeReplication: volumeReplication(store, leader, latestReports),
     Restores: restoresService({ store, raft, leader, restores }),
     Dispatcher: dispatcherService({
       dispatcher,

@@ -13,7 +13,7 @@ import type { RaftNode } from '../raft/index.ts';
 import { findDuplicateRoutes } from '../routes/index.ts';
 import { planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
-import { anonymousHolders, changeWarnings, listCopies, reasonsToStay } from '../volumes/index.ts';
+import { anonymousHolders, changeWarnings, listCopies, reasonsToStay, type LatestReports } from '../volumes/index.ts';
 import { withProtection } from '../volumes/settings/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
@@ -45,6 +45,7 @@ export interface ControlOptions {
   readonly readLogs: (request: LogsRequest, signal: AbortSignal) => AsyncIterable<LogRecord>;
   /** In Prometheus' text format. */
   readonly readMetrics: () => Promise<string>;
+  readonly latestReports?: LatestReports;
 }
 
 type Methods = Partial<Implementation<'Control'>>;
@@ -166,7 +167,7 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
   } satisfies Methods;
 }
 
-function stackAndVolumeMethods({ store, raft, openTunnel }: ControlOptions) {
+function stackAndVolumeMethods({ store, raft, openTunnel, latestReports }: ControlOptions) {
   // Two submissions for a new stack write no common object, so the store would not order them.
   const submissions = new KeyedLock();
   return {
@@ -195,10 +196,10 @@ function stackAndVolumeMethods({ store, raft, openTunnel }: ControlOptions) {
       anonymous: anonymousHolders(store.view(), serviceIds),
     }),
     PlanVolumes: async (request) => planVolumes(store, request),
-    ForgetVolume: (request, context) => forgetVolume(store, request, actorOf(context)),
+    ForgetVolume: (request, context) => forgetVolume(store, request, actorOf(context), latestReports),
     MoveVolume: (request, context) => moveVolume(store, request, actorOf(context)),
     UpdateVolume: (request, context) => updateVolume(store, request, actorOf(context)),
-    AdoptVolume: (request, context) => adoptVolume(store, request, actorOf(context)),
+    AdoptVolume: (request, context) => adoptVolume(store, request, actorOf(context), latestReports),
   } satisfies Methods;
 }
 

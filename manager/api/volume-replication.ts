@@ -3,17 +3,17 @@ import type { PromotionStatusInput } from '../../proto/gen/tallship/v1/Promotion
 import { AppError, type Implementation } from '../../proto/rpc/index.ts';
 import { tryPlacement } from '../scheduler/index.ts';
 import type { Store } from '../store/index.ts';
-import { applyPromoteRequest } from '../volumes/index.ts';
+import { applyPromoteRequest, type LatestReports } from '../volumes/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import type { LeaderClient } from './leader-client.ts';
 import { find } from '../../proto/rpc/find.ts';
 
-export function volumeReplication(store: Store, leader: LeaderClient): Implementation<'VolumeReplication'> {
+export function volumeReplication(store: Store, leader: LeaderClient, latestReports: LatestReports): Implementation<'VolumeReplication'> {
   return {
     async Promote(request, context) {
       requireOperator(context, store.view());
       if (!leader.isLeading) return leader.to('VolumeReplication', context).promote(request);
-      return promoteVolume(store, request, actorOf(context));
+      return promoteVolume(store, request, actorOf(context), latestReports);
     },
   };
 }
@@ -22,6 +22,7 @@ export async function promoteVolume(
   store: Store,
   request: PromoteVolumeRequest,
   actor?: string,
+  latestReports?: LatestReports,
 ): Promise<PromotionStatusInput> {
   // It may become the id of a move, which agents use in file names.
   if (!/^[0-9a-z]{1,32}$/.test(request.id))
@@ -29,7 +30,8 @@ export async function promoteVolume(
   let status: PromotionStatusInput = {};
   await store.update((tx) => {
     const toId = request.node === '' ? undefined : find(tx.view, 'NODE', request.node).id;
-    status = applyPromoteRequest(tx, { ...request, toId, tryPlacement });
+    const reports = request.tasksAreStopped === false ? latestReports : undefined;
+    status = applyPromoteRequest(tx, { ...request, toId, tryPlacement, reports });
   }, actor);
   return status;
 }

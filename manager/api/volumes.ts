@@ -18,6 +18,7 @@ import {
   forgetCopy,
   listCopies,
   moveStatusOf,
+  type LatestReports,
 } from '../volumes/index.ts';
 import { updateVolumeLabels } from '../volumes/settings/index.ts';
 import { find } from '../../proto/rpc/find.ts';
@@ -29,15 +30,17 @@ export async function planVolumes(store: Store, { stack, services, dryRun }: Pla
   return plan;
 }
 
-export async function forgetVolume(store: Store, request: VolumeCopyRequest, actor?: string): Promise<VolumeList> {
+export async function forgetVolume(store: Store, request: VolumeCopyRequest, actor?: string, latestReports?: LatestReports): Promise<VolumeList> {
   const source = normalizeSource(request.source);
-  await store.update((tx) => forgetCopy(tx, source, request.node), actor);
+  const reports = request.tasksAreStopped === true ? undefined : latestReports;
+  await store.update((tx) => forgetCopy(tx, source, request.node, reports), actor);
   return copiesOf(store, source);
 }
 
-export async function adoptVolume(store: Store, request: VolumeCopyRequest, actor?: string): Promise<VolumeList> {
+export async function adoptVolume(store: Store, request: VolumeCopyRequest, actor?: string, latestReports?: LatestReports): Promise<VolumeList> {
   const source = normalizeSource(request.source);
-  await store.update((tx) => adoptCopy(tx, source, find(tx.view, 'NODE', request.node)), actor);
+  const reports = request.tasksAreStopped === true ? undefined : latestReports;
+  await store.update((tx) => adoptCopy(tx, source, find(tx.view, 'NODE', request.node), reports), actor);
   return copiesOf(store, source);
 }
 

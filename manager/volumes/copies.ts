@@ -16,6 +16,7 @@ import {
   withoutLineage,
   withStaleCopy,
 } from './volumes.ts';
+import { requireNoOtherWriter, type LatestReports } from './other-writer.ts';
 import { tasksUsing } from './reconcile.ts';
 import { hasCleanupOn, noteReplaced } from './replication/state.ts';
 
@@ -89,7 +90,7 @@ function statusOf(view: View, source: string, node: Node | undefined, copy: Copy
 }
 
 /** Marks a node's copy as stale and releases its tasks. Deletes no data. The node may have been removed. */
-export function forgetCopy(tx: Transaction, source: string, reference: string): void {
+export function forgetCopy(tx: Transaction, source: string, reference: string, reports?: LatestReports): void {
   const volumes = new Volumes(tx.view);
   let volume = volumes.get(source);
   refuseHeld(source, volumes);
@@ -105,7 +106,7 @@ export function forgetCopy(tx: Transaction, source: string, reference: string): 
   const copies = recorded.length > 0 ? recorded : named(unrecorded.map((node) => newCopy(volumes.view, node, source)));
   if (copies.length === 0) throw noCopy(source, reference);
   for (const copy of copies) {
-    if (copy.state !== 'COPY_STALE') refuseInUse(source, copy, tx.view);
+    if (copy.state !== 'COPY_STALE') refuseInUse(source, copy, tx.view, reports);
     else if (!volumes.silentNodes.some(({ id }) => id === copy.nodeId)) continue;
     if (copy.nodeId === volume.ownerNodeId) noteReplaced(tx, source);
     volume = withStaleCopy(volume, copy);
@@ -122,7 +123,7 @@ function isProjectNode(node: Node, source: string, view: View): boolean {
  * Makes a node the owner. Its copy takes over the claims on the previous owner's copy, which becomes stale, and
  * the claims that lost their copy. Slots with a copy of their own keep it.
  */
-export function adoptCopy(tx: Transaction, source: string, node: Node): void {
+export function adoptCopy(tx: Transaction, source: string, node: Node, reports?: LatestReports): void {
   const volumes = new Volumes(tx.view);
   const { isUnverified: _, ...stored } = volumes.get(source);
   let volume = withoutLineage(stored);
@@ -144,11 +145,11 @@ export function adoptCopy(tx: Transaction, source: string, node: Node): void {
   if (volume.ownerNodeId !== node.id || replication?.isOwnerBehind) noteReplaced(tx, source);
   const previous = volume.ownerNodeId === node.id ? undefined : copyOn(volume, volume.ownerNodeId);
   if (previous !== undefined) {
-    refuseInUse(source, previous, tx.view);
+    refuseInUse(source, previous, tx.view, reports);
     volume = withCopy(withoutCopy(volume, previous, node.id), { ...previous, state: 'COPY_STALE' });
   }
   for (const rival of rivalsOf(volume, volumes)) {
-    for (const copy of rival.copies) refuseInUse(rival.id, copy, tx.view);
+    for (const copy of rival.copies) refuseInUse(rival.id, copy, tx.view, reports);
     volumes.write(tx, withoutCurrentCopies(rival));
   }
   const claims = volume.claims.map((claim) => ({ ...claim, nodeId: claim.nodeId || node.id }));
@@ -169,8 +170,8 @@ function noCopy(source: string, node: string): AppError {
   );
 }
 
-function refuseInUse(source: string, { nodeId, hostname }: Copy, view: View): void {
-  if (view.get('NODE', nodeId)?.status.state !== 'READY') return;
+function refuseInUse(source: string, { nodeId, hostname }: Copy, view: View, reports: LatestReports): void {
+  if (!isReady(nodeId, view)) return requireNoOtherWriter(source, nodeId, view, reports);
   const services = new Set(tasksUsing(source, nodeId, view).map(({ serviceName }) => serviceName));
   if (services.size === 0) return;
   throw new AppError(

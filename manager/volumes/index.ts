@@ -4,6 +4,7 @@ export { leftBehind } from './left-behind.ts';
 export { beginMove } from './move/begin.ts';
 export { startMover } from './move/mover.ts';
 export { applyMoveRequest, moveStatusOf } from './move/request.ts';
+export type { LatestReports } from './other-writer.ts';
 export { reasonsToStay } from './placement.ts';
 export { followProjectData, keepProjectData } from './project-data.ts';
 export { changeWarnings, DataPreview } from './preview.ts';

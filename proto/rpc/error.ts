@@ -32,6 +32,8 @@ const errorReasons = {
   nodeTaken: 'alreadyExists',
   /** A manager that does not lead has recorded a later disk of the caller's node. */
   diskOutdated: 'conflict',
+  /** Data would get a second writer, because other nodes still reach the host of the first. */
+  hostReachable: 'failedPrecondition',
   /** A container cannot have its address on a network now, but may later. */
   addressUnavailable: 'failedPrecondition',
   nameTaken: 'alreadyExists',

@@ -11,6 +11,7 @@ import { serviceCall } from '../../client/call-service.ts';
 import type { Context } from '../../context.ts';
 import { shortId } from '../../output/units.ts';
 import { take } from '../shared/flags.ts';
+import { tasksAreStoppedOption, untilHostIsOff } from '../shared/host-off.ts';
 import { parseUtcTimestamp } from '../shared/timestamp.ts';
 import { waitForPreparation } from '../volume/preparation.ts';
 import { keptLines, planLines } from './restore-text.ts';
@@ -31,6 +32,7 @@ interface RestoreFlags extends TargetFlags {
   readonly skip?: string[];
   readonly dryRun?: boolean;
   readonly force?: boolean;
+  readonly tasksAreStopped?: boolean;
 }
 
 const call = serviceCall('Restores', 'to restore backups');
@@ -62,6 +64,7 @@ export function restoreCommand(context: Context): Command {
     .option('--skip <name>', 'with --cluster: leave out a volume, path, service or stack (repeatable)', collect)
     .option('--dry-run', 'show what would happen')
     .option('-f, --force', 'do not ask for confirmation')
+    .addOption(tasksAreStoppedOption())
     .addOption(new Option('--undo <id>', 'bring back what a restore has replaced').conflicts(choosing))
     .addOption(new Option('--wait', 'follow the latest restore').conflicts([...choosing, 'dryRun', 'force']))
     .addOption(new Option('--cancel', 'cancel the restore in progress').conflicts([...choosing, 'dryRun', 'force']));
@@ -127,7 +130,8 @@ async function start(
   if (!flags.force && isTerminal(io.stdin) && !(await askYesNo(io, 'Continue?')))
     throw new AppError('cancelled', 'nothing was restored');
   // A backup that has finished since the question must not take the place of the one that was shown.
-  const starting = call(context, (api, options) => api.startRestore({ ...request, backup: plan.backupId }, options));
+  const chosen = { ...request, backup: plan.backupId, ...(flags.tasksAreStopped && { tasksAreStopped: true }) };
+  const starting = untilHostIsOff(io, () => call(context, (api, options) => api.startRestore(chosen, options)));
   return starting.catch((error: unknown) => {
     if (io.signal.aborted) note(io, 'Interrupted. `tsctl backup restore --wait` tells whether the restore had begun.');
     throw error;

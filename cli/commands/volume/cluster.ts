@@ -13,6 +13,7 @@ import { matcherOf } from '../../output/match.ts';
 import type { Column } from '../../output/table.ts';
 import { ago, labelText } from '../../output/units.ts';
 import type { FilterFlags } from '../shared/filters.ts';
+import { tasksAreStoppedOption, untilHostIsOff } from '../shared/host-off.ts';
 
 const listing: Listing<VolumeCopy> = {
   id: ({ source }) => source,
@@ -136,8 +137,12 @@ function copyCommand(context: Context, name: 'forget' | 'adopt'): Command {
   return new Command(name)
     .argument('<volume>', 'volume name, or absolute path of a bind directory')
     .argument('<node>', 'hostname or ID of the node that holds the copy')
-    .action(async (source: string, node: string) => {
-      const { copies } = await callOrRefuse(await context.control(), `${name}Volume`, { source, node });
+    .addOption(tasksAreStoppedOption())
+    .action(async (source: string, node: string, flags: { tasksAreStopped?: boolean }) => {
+      const control = await context.control();
+      const { copies } = await untilHostIsOff(context.io, () =>
+        callOrRefuse(control, `${name}Volume`, { source, node, ...flags }),
+      );
       print(context.io, source);
       for (const { hostname } of copies.filter(({ status }) => status === 'stale')) {
         note(context.io, `any data on ${hostname} was left in place, but no task will use it`);

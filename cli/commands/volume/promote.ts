@@ -3,13 +3,15 @@ import { sleep, systemClock } from '../../../proto/base/clock.ts';
 import { newId } from '../../../proto/base/id.ts';
 import type { PromoteVolumeRequestInput } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
 import type { PromotionStatus } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
+import { requireHostOff } from '../../../proto/model/host-off.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
 import { serviceCall } from '../../client/call-service.ts';
 import type { Context } from '../../context.ts';
 import { callOrRefuse } from '../../legacy/managers.ts';
-import { listSome, timestamp } from '../../output/units.ts';
+import { timestamp } from '../../output/units.ts';
+import { untilHostIsOff } from '../shared/host-off.ts';
 import { followMove, waitForMoved } from './move.ts';
 
 interface PromoteFlags {
@@ -20,8 +22,6 @@ interface PromoteFlags {
 
 const call = serviceCall('VolumeReplication', 'to replicate volumes');
 const pollPeriodMs = 200;
-/** A host that was just switched off shows in the nodes' reports within two of their periods. */
-const probeWait = { attemptsMax: 6, delayMs: 2000 };
 
 export function promoteCommand(context: Context): Command {
   return new Command('promote')
@@ -35,13 +35,14 @@ export function promoteCommand(context: Context): Command {
       const request = { id: newId(), source, node: node ?? '', dryRun };
       const first = await promote(context, request);
       if (dryRun) return print(context.io, describePlan(first));
-      if (first.phase === 'PROMOTION_UNCONFIRMED') {
-        if (!hostIsOff) await confirm(context, first);
-        if (!force) await requireSilent(context, first.from);
-      }
-      // The user has agreed to the loss on this node's copy.
-      const confirmed = { ...request, node: first.to, isConfirmed: true };
-      const started = first.phase === 'PROMOTION_UNCONFIRMED' ? await promote(context, confirmed) : first;
+      const isUnconfirmed = first.phase === 'PROMOTION_UNCONFIRMED';
+      if (isUnconfirmed && !hostIsOff) await confirm(context, first);
+      const start = async (): Promise<PromotionStatus> => {
+        if (!force) await checkForOlderLeader(context, first.from);
+        // The user has agreed to the loss on this node's copy.
+        return promote(context, { ...request, node: first.to, isConfirmed: true, tasksAreStopped: force === true });
+      };
+      const started = isUnconfirmed ? await untilHostIsOff(context.io, start, '--force') : first;
       await (started.phase === 'PROMOTION_MOVE' ? followAsMove(context, started) : follow(context, started, source));
       print(context.io, source);
     });
@@ -73,33 +74,16 @@ async function confirm({ io }: Context, status: PromotionStatus): Promise<void> 
   if (!(await askYesNo(io, `Is ${from} switched off?`))) throw new AppError('cancelled', 'nothing was promoted');
 }
 
-async function requireSilent(context: Context, hostname: string): Promise<void> {
-  for (let attempt = 1; ; attempt += 1) {
-    const witnesses = await nodesReaching(context, hostname);
-    if (witnesses.length === 0) return;
-    if (attempt === probeWait.attemptsMax) {
-      const advice = 'switch it off, or stop its containers and add --force';
-      const reason = `${hostname} is not off: it answers the probes of ${listSome(witnesses, 3)}`;
-      throw new AppError('failedPrecondition', `${reason}; ${advice}`);
-    }
-    if (attempt === 1) note(context.io, `waiting until no node reaches ${hostname}`);
-    await sleep(systemClock, probeWait.delayMs, context.io.signal);
-  }
-}
-
-/** A kernel answers probes even without its agent. Reports that cannot be read must not keep a service down. */
-async function nodesReaching(context: Context, hostname: string): Promise<string[]> {
+/** A leader before format version 4 does not make this check. Reports that cannot be read must not keep a service down. */
+async function checkForOlderLeader(context: Context, hostname: string): Promise<void> {
   const control = await context.control();
+  const [[cluster], nodes] = await Promise.all([control.list('CLUSTER'), control.list('NODE')]);
+  if ((cluster?.formatVersion ?? 0) >= 4) return;
   const { readReports } = await import('../../client/telemetry.ts');
-  const [nodes, reports] = await Promise.all([control.list('NODE'), readReports(control, 'flow').catch(() => [])]);
-  const readyIds = nodes.filter(({ status }) => status.state === 'READY').map(({ id }) => id);
-  const lostIds = nodes
-    .filter(({ id, description }) => description.hostname === hostname && !readyIds.includes(id))
-    .map(({ id }) => id);
-  return reports
-    .filter(({ nodeId }) => readyIds.includes(nodeId))
-    .filter(({ paths }) => paths.some(({ peerNodeId, state }) => lostIds.includes(peerNodeId) && state !== 'down'))
-    .map((report) => report.hostname);
+  const reports = await readReports(control, 'flow').catch(() => []);
+  const isReady = (nodeId: string): boolean => nodes.some(({ id, status }) => id === nodeId && status.state === 'READY');
+  for (const node of nodes.filter(({ id, description }) => description.hostname === hostname && !isReady(id)))
+    requireHostOff(node, reports, isReady);
 }
 
 async function followAsMove(context: Context, { id, from }: PromotionStatus): Promise<void> {

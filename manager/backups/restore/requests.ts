@@ -7,6 +7,7 @@ import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../..
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
 import { requireNoHold } from '../../volumes/hold.ts';
+import { requireNoOtherWriter, type LatestReports } from '../../volumes/other-writer.ts';
 import { contentItemsOf, findBackup, findNode, readerOf } from './catalog.ts';
 import { describeScope, skipping } from './choose.ts';
 import { clusterChanges } from './cluster.ts';
@@ -21,6 +22,8 @@ import { undoItems } from './undo.ts';
 /** How many can still be undone. */
 const restoresMax = 20;
 
+type RequestsOptions = Pick<RestorerOptions, 'store' | 'steps' | 'writer'> & { readonly latestReports?: LatestReports };
+
 interface Draft {
   readonly restore: Restore;
   /** The transactions that come before it. */
@@ -28,9 +31,9 @@ interface Draft {
 }
 
 export class RestoreRequests {
-  readonly #options: Pick<RestorerOptions, 'store' | 'steps' | 'writer'>;
+  readonly #options: RequestsOptions;
 
-  constructor(options: Pick<RestorerOptions, 'store' | 'steps' | 'writer'>) {
+  constructor(options: RequestsOptions) {
     this.#options = options;
   }
 
@@ -46,6 +49,9 @@ export class RestoreRequests {
     const { restore, builds } = request.undo === '' ? await this.#draft(request, signal) : this.#draftUndo(request);
     requireFree(restore, store.view());
     if (request.dryRun) return restore.status;
+    const reports = request.tasksAreStopped === true ? undefined : this.#options.latestReports;
+    for (const { data, previousNodeId } of restore.status.items)
+      requireNoOtherWriter(data.source, previousNodeId, store.view(), reports);
     signal.throwIfAborted();
     for (const build of builds) await store.update(build, actor);
     await store.update((tx) => record(tx, restore), actor);

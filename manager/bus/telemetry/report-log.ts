@@ -58,7 +58,7 @@ export class ReportLog {
     live.on('error', () => this.#followers.delete(live));
     if (follow) this.#followers.add(live);
     try {
-      for await (const report of sinceMs === 0 ? this.#latest(range) : this.#stored(range, signal)) {
+      for await (const report of sinceMs === 0 ? this.latest(range) : this.#stored(range, signal)) {
         yield { reports: [report], caughtUp: false };
       }
       yield { reports: [], caughtUp: true };
@@ -89,7 +89,8 @@ export class ReportLog {
     for (const { reports } of this.#nodes.values()) reports.flush();
   }
 
-  #latest(range: Interval): Iterable<NodeReport> {
+  /** Each node's newest report. */
+  latest(range: Interval = { startMs: 0, endMs: Infinity }): Iterable<NodeReport> {
     const latest = [...this.#nodes.values()].flatMap(({ reports }) => reports.latest ?? []);
     return latest
       .filter((report) => overlaps(report, range))

@@ -6,6 +6,7 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import { previewTransaction, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
 import { command } from '../messages.ts';
 import { beginMove } from '../move/begin.ts';
+import { requireOff, type LatestReports } from '../other-writer.ts';
 import { beginPromotion, chooseTarget, explainPartial, lostMsOf } from './failover.ts';
 import { isBehindFence } from './fence.ts';
 import { explainBusy, groupOf, type Group } from './group.ts';
@@ -14,6 +15,7 @@ import { activePromotion, hostnameOf } from './state.ts';
 export interface PromoteOptions extends Omit<PromoteVolumeRequest, 'node'> {
   readonly toId: string | undefined;
   readonly tryPlacement: TryPlacement;
+  readonly reports?: LatestReports;
 }
 
 /** Starts a promotion, or joins the one that is under way. */
@@ -55,6 +57,7 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
   }
   const isSilent = group.problem === 'down' || group.problem === 'removed';
   const isSafe = !isSilent || isConfirmed || isBehindFence(group);
+  if (isConfirmed && !isBehindFence(group)) requireOff(group.ownerId, view, request.reports);
   if (isSafe && !dryRun) beginPromotion(tx, group, target, { id, isConfirmed, isAutomatic: false });
   const loss = { snapshotAtMs: target.takenAtMs, lostMs: lostMsOf(group, target.takenAtMs, tx.nowMs) };
   return { ...status, ...loss, phase: isSafe ? 'PROMOTION_FENCING' : 'PROMOTION_UNCONFIRMED' };

@@ -7,6 +7,7 @@ import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
 import { createControl } from '../../../manager/api/index.ts';
 import { promoteVolume } from '../../../manager/api/volume-replication.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
+import type { LatestReports } from '../../../manager/volumes/index.ts';
 import { serve, type Implementations } from '../../../proto/rpc/index.ts';
 import { SimulatedCluster } from './cluster.ts';
 
@@ -30,7 +31,7 @@ export async function startCliCluster(formatVersion: number): Promise<CliCluster
 }
 
 /** Serves a cluster that the caller stops. */
-export async function attachCli(cluster: SimulatedCluster, more: Implementations = {}): Promise<CliCluster> {
+export async function attachCli(cluster: SimulatedCluster, more: Implementations = {}, latestReports?: LatestReports): Promise<CliCluster> {
   const stopped = new AbortController();
   const directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
   const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');
@@ -41,11 +42,12 @@ export async function attachCli(cluster: SimulatedCluster, more: Implementations
     openTunnel: unused,
     readLogs: unused,
     readMetrics: unused,
+    latestReports,
   });
   const socket = `${directory}/manager.sock`;
   const services: Implementations = {
     Control: control,
-    VolumeReplication: { Promote: (request) => promoteVolume(cluster.store, request) },
+    VolumeReplication: { Promote: (request) => promoteVolume(cluster.store, request, undefined, latestReports) },
     ...more,
   };
   const server = await serve({ address: `unix:${socket}`, services, onError: () => undefined });

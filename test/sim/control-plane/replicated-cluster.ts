@@ -4,6 +4,8 @@ import { promoteVolume } from '../../../manager/api/volume-replication.ts';
 import type { PromoteVolumeRequest } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
 import type { Replication } from '../../../proto/model/index.ts';
 import type { ReplicationStep } from '../../../proto/model/replication-steps.ts';
+import type { NodeReport } from '../../../proto/model/telemetry.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { FakePool } from '../agent/replicas.ts';
 import { SimulatedCluster } from './cluster.ts';
 import { DataCluster, type SpecOptions } from './data-cluster.ts';
@@ -19,6 +21,12 @@ export interface ReplicatedOptions {
 }
 
 export const auto = { 'tallship.failover': 'auto' };
+
+/** A node's flow report about its path to one peer. */
+export function probeReport(nodeId: string, peerNodeId: string, state: string): NodeReport {
+  const report = { nodeId, hostname: nodeId, runId: nodeId, sequence: 1, paths: [{ peerNodeId, state }] };
+  return decode('NodeReport', encode('NodeReport', report));
+}
 
 /** A service `db` on node 1, whose volumes have the row `a` and two copies. */
 export class ReplicatedCluster extends DataCluster {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { adoptVolume, forgetVolume } from '../../../manager/api/volumes.ts';
 import { stateDirectory } from './disk.ts';
-import { ReplicatedCluster } from './replicated-cluster.ts';
+import { probeReport, ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
 
 test('a restore gives a replicated volume a higher generation, and its standby the restored data', async (t) => {
@@ -41,6 +42,30 @@ test('a restore for a lost owner warns of a newer standby copy, and keeps it as 
   assert.match(warnings.join(), /a standby copy is newer than the backup/);
   const kept = /^data-diverged-node2-\S+/m.exec(data.copies().join('\n'))?.[0] ?? 'none';
   assert.deepEqual([cluster.seenBy('db', 'data'), data.rows(2, kept)], [['node3: a'], ['a', 'b']]);
+});
+
+test('a restore starts no second writer while a node reaches the host of the first', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  await cluster.data.deploy('db', ['data']);
+  await cluster.backUp();
+  await cluster.data.power(1, 'off');
+  cluster.reports = [probeReport('node2', 'node1', 'up')];
+  await assert.rejects(cluster.begin({ source: 'data' }), /node1 is not off/);
+  const { code, err } = await cluster.tsctl('data --tasks-are-stopped --to node2');
+  assert.equal(code, 0, err);
+  await cluster.data.settle();
+  assert.deepEqual(cluster.data.nodesOf('db'), [2]);
+});
+
+test('forget and adopt are refused while a restore holds the volume', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { store } = cluster.data.sim;
+  await cluster.data.deploy('db', ['data'], { replicas: 0 });
+  await cluster.data.setDisk(1, 'data', 'STORAGE_USED');
+  await cluster.backUp();
+  await cluster.begin({ source: 'data' });
+  for (const change of [forgetVolume, adoptVolume])
+    await assert.rejects(change(store, { source: 'data', node: 'node1' }), /is being restored; wait, or use/);
 });
 
 test('a restore is refused while the conversion is replacing the volume', async (t) => {

@@ -5,7 +5,7 @@ import { addReplicationMetrics, withProtection } from '../../../manager/volumes/
 import { Scrape } from '../../../proto/base/scrape.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { attachCli } from './cli-cluster.ts';
-import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+import { auto, probeReport, ReplicatedCluster } from './replicated-cluster.ts';
 
 type Run = (line: string, code?: number) => Promise<string>;
 
@@ -95,40 +95,44 @@ describe('commands for replicated volumes', { concurrency: true }, () => {
     }
   });
 
-  it('promote believes that a host is off only once no node reaches it, or with --force', async (t) => {
-    for (const flag of ['', ' --force']) {
-      const cluster = await loseOwner(t);
-      let state = 'up';
-      const reportOf = (nodeId: string, pathState: string) => ({
-        nodeId,
-        hostname: nodeId,
-        runId: nodeId,
-        sequence: 1,
-        paths: [{ peerNodeId: 'node1', state: pathState }],
-      });
-      const unused = (): never => assert.fail();
-      const cli = await attachCli(cluster.sim, {
-        Telemetry: {
+  for (const [line, flag, version] of [
+    ['volume promote --host-is-off data', '--force', 4],
+    ['volume promote --host-is-off data', '--force', 3],
+    ['volume forget data node1', '--tasks-are-stopped', 4],
+    ['volume adopt data node3', '--tasks-are-stopped', 4],
+  ] as const)
+    for (const remedy of ['switching it off', flag])
+      it(`${line} at version ${version} is refused while a node reaches the owner, until ${remedy}`, async (t) => {
+        const cluster = await loseOwner(t);
+        if (line.includes('adopt')) await cluster.setDisk(3, 'data', 'STORAGE_USED');
+        await cluster.sim.store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion: version }));
+        let state = 'up';
+        const reports = () => [probeReport('node2', 'node1', state), probeReport('removed', 'node1', 'up')];
+        const unused = (): never => assert.fail();
+        const Telemetry = {
           async *ReadFlows() {
-            yield { reports: [reportOf('node2', state), reportOf('removed', 'up')], caughtUp: true };
+            yield { reports: reports(), caughtUp: true };
           },
           ReadStats: unused,
           GetTopology: unused,
           ListOutages: unused,
-        },
+        };
+        // An older leader does not check, so tsctl reads the reports.
+        const cli = await (version === 3 ? attachCli(cluster.sim, { Telemetry }) : attachCli(cluster.sim, {}, reports));
+        const ownerOf = () => cluster.sim.store.view().get('VOLUME', 'data')?.ownerNodeId;
+        try {
+          const { code, err } = await cli.tsctl(line);
+          assert.match(err, new RegExp(`node1 is not off: it answers the probes of node2; .* add ${flag}`));
+          assert.deepEqual([code, cluster.record().promotion, ownerOf()], [1, undefined, 'node1']);
+          if (remedy !== flag) state = 'down';
+          const repeated = await cli.tsctl(remedy === flag ? `${line} ${flag}` : line);
+          assert.equal(repeated.code, 0, repeated.err);
+          assert.notEqual(ownerOf(), 'node1');
+          if (line.includes('promote')) assert.deepEqual(cluster.nodesOf('db'), [2]);
+        } finally {
+          await cli.stop();
+        }
       });
-      try {
-        const { code, err } = await cli.tsctl('volume promote --host-is-off data');
-        assert.match(err, /node1 is not off: it answers the probes of node2/);
-        assert.deepEqual([code, cluster.record().promotion], [1, undefined]);
-        if (flag === '') state = 'down';
-        const promoted = await cli.tsctl(`volume promote --host-is-off${flag} data`);
-        assert.deepEqual([promoted.code, cluster.nodesOf('db')], [0, [2]]);
-      } finally {
-        await cli.stop();
-      }
-    }
-  });
 
   it('volume update warns when it ends the failover of another volume', async (t) => {
     const cluster = await ReplicatedCluster.create(t, { labels: auto, volumes: ['data', 'files'] });

@@ -17,6 +17,7 @@ import { deriveKey } from '../../../proto/rpc/backup-keys.ts';
 import { backupConfigId, backupItem, type BackupItem, type BackupRun } from '../../../proto/model/backups.ts';
 import { fieldOfStoredKind, type StoredKind } from '../../../proto/model/index.ts';
 import type { RestoreReply, RestoreStatus, RestoreStep } from '../../../proto/model/restore.ts';
+import type { NodeReport } from '../../../proto/model/telemetry.ts';
 import { AppError, decode, encode, serve } from '../../../proto/rpc/index.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import { DataCluster } from './data-cluster.ts';
@@ -43,6 +44,8 @@ export class RestoreCluster {
   onStep: (step: RestoreStep) => void = () => undefined;
   /** How long the reply about an item takes. */
   stepMs = 50;
+  /** The nodes' latest flow reports. */
+  reports: NodeReport[] = [];
   readonly requests: RestoreRequests;
   readonly #t: TestContext;
   readonly #options: Parameters<typeof startRestorer>[0];
@@ -75,7 +78,7 @@ export class RestoreCluster {
       writer: stackWriter(raft),
       deploy: (request) => submitDeployment(store, raft, request, 'test'),
     };
-    this.requests = new RestoreRequests(this.#options);
+    this.requests = new RestoreRequests({ ...this.#options, latestReports: () => this.reports });
     this.#restorer = startRestorer(this.#options);
     t.after(() => this.#restorer.stop());
   }

@@ -20,6 +20,10 @@ export interface PromoteVolumeRequestInput {
    * Only says what would happen.
    */
   'dryRun'?: (boolean);
+  /**
+   * As in VolumeCopyRequest. An older client leaves it out, and has made the check itself.
+   */
+  'tasksAreStopped'?: (boolean);
 }
 
 export interface PromoteVolumeRequest {
@@ -40,4 +44,8 @@ export interface PromoteVolumeRequest {
    * Only says what would happen.
    */
   'dryRun': (boolean);
+  /**
+   * As in VolumeCopyRequest. An older client leaves it out, and has made the check itself.
+   */
+  'tasksAreStopped'?: (boolean);
 }

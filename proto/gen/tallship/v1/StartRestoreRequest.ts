@@ -42,6 +42,10 @@ export interface StartRestoreRequestInput {
    * With `cluster`: volumes, paths, services or stacks whose data is left out.
    */
   'skip'?: (string)[];
+  /**
+   * As in VolumeCopyRequest.
+   */
+  'tasksAreStopped'?: (boolean);
 }
 
 export interface StartRestoreRequest {
@@ -82,4 +86,8 @@ export interface StartRestoreRequest {
    * With `cluster`: volumes, paths, services or stacks whose data is left out.
    */
   'skip': (string)[];
+  /**
+   * As in VolumeCopyRequest.
+   */
+  'tasksAreStopped'?: (boolean);
 }

@@ -8,6 +8,10 @@ export interface VolumeCopyRequestInput {
    * Hostname or id.
    */
   'node'?: (string);
+  /**
+   * The user has confirmed that no container uses the copy of a node that is down, although its host answers.
+   */
+  'tasksAreStopped'?: (boolean);
 }
 
 export interface VolumeCopyRequest {
@@ -16,4 +20,8 @@ export interface VolumeCopyRequest {
    * Hostname or id.
    */
   'node': (string);
+  /**
+   * The user has confirmed that no container uses the copy of a node that is down, although its host answers.
+   */
+  'tasksAreStopped'?: (boolean);
 }

@@ -1,0 +1,28 @@
+import { Option } from 'commander';
+import { sleep, systemClock } from '../../../proto/base/clock.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { note, type Io } from '../../base/io.ts';
+
+/** A host that was just switched off shows in the nodes' reports within two of their periods. */
+const probeWait = { attemptsMax: 6, delayMs: 2000 };
+const stoppedFlag = '--tasks-are-stopped';
+
+export function tasksAreStoppedOption(): Option {
+  return new Option(stoppedFlag, 'confirm that a node which is down, but whose host answers, runs no container on the data');
+}
+
+/** Repeats a change of a volume's owner for a while, if it is refused because other nodes still reach the previous owner's host. */
+export async function untilHostIsOff<T>(io: Io, change: () => Promise<T>, flag = stoppedFlag): Promise<T> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await change();
+    } catch (error) {
+      const { reason, message } = toAppError(error);
+      if (reason !== 'hostReachable') throw error;
+      if (attempt === probeWait.attemptsMax)
+        throw new AppError(reason, `${message}; switch it off, or stop its containers and add ${flag}`);
+    }
+    if (attempt === 1) note(io, 'waiting until no node reaches the host of the current copy');
+    await sleep(systemClock, probeWait.delayMs, io.signal);
+  }
+}

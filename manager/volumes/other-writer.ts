@@ -1,0 +1,26 @@
+/** The check for every change of owner that leaves a node behind which does not answer. */
+import { requireHostOff } from '../../proto/model/host-off.ts';
+import { occupiesNode } from '../../proto/model/index.ts';
+import type { NodeReport } from '../../proto/model/telemetry.ts';
+import type { View } from '../store/index.ts';
+import { isReady } from './move/state.ts';
+import { mountsOfTask } from './users.ts';
+
+/** Gives each node's latest flow report. Absent once the user has confirmed that the node's containers are stopped. */
+export type LatestReports = (() => Iterable<NodeReport>) | undefined;
+
+/** Throws `hostReachable` if the node is down, but its host is still running. */
+export function requireOff(nodeId: string, view: View, reports: LatestReports): void {
+  const node = view.get('NODE', nodeId);
+  if (node === undefined || reports === undefined || isReady(nodeId, view)) return;
+  requireHostOff(node, reports(), (id) => isReady(id, view));
+}
+
+/** The same, if a task may still be writing to the node's copy. A fenced task has ended once its lease has expired. */
+export function requireNoOtherWriter(source: string, nodeId: string, view: View, reports: LatestReports): void {
+  const mayWrite = view
+    .tasksOfNode(nodeId)
+    .filter((task) => occupiesNode(task) || task.status.state === 'ORPHANED')
+    .some((task) => mountsOfTask(task, view).some((mount) => mount.source === source));
+  if (mayWrite) requireOff(nodeId, view, reports);
+}

@@ -1,0 +1,21 @@
+import { AppError } from '../rpc/error.ts';
+import type { Node } from './objects.ts';
+import type { NodeReport } from './telemetry.ts';
+
+/**
+ * Throws `hostReachable` while a ready node reports that the host answers its probes. A kernel does so even without its agent, and its
+ * containers may then go on writing. `reports` are the latest flow reports.
+ */
+export function requireHostOff(
+  host: Node,
+  reports: Iterable<NodeReport>,
+  isReady: (nodeId: string) => boolean,
+): void {
+  const witnesses = [...reports]
+    .filter(({ paths }) => paths.some(({ peerNodeId, state }) => peerNodeId === host.id && state !== 'down'))
+    .flatMap(({ nodeId, hostname }) => (isReady(nodeId) ? hostname : []));
+  if (witnesses.length === 0) return;
+  const others = witnesses.length > 1 ? ` and ${witnesses.length - 1} more` : '';
+  const message = `${host.description.hostname} is not off: it answers the probes of ${witnesses[0]}${others}`;
+  throw new AppError('hostReachable', message);
+}
