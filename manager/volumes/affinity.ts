@@ -34,6 +34,7 @@ import {
 } from './messages.ts';
 import { commonNodes, isBinding, isEligible, pinOf, probePath, type DataContext, type Pin } from './pin.ts';
 import { readOnlyPreferences } from './read-only.ts';
+import { needsOneCopy } from './sharing.ts';
 import { isSingle, mountsOfTask, slotsOf } from './users.ts';
 
 function wait(reason: string): DataConstraint {
@@ -62,7 +63,7 @@ export function constraintOf(
       ? []
       : users.groupOf(
           user,
-          (source) => isLocal(source, volumes),
+          (member, mount) => needsOneCopy(member, mount, context) && isLocal(mount.source, volumes),
           (member) => hostPeersOf(member, context),
         );
   const unknown = new Set([

@@ -10,6 +10,7 @@ import {
 import { entryOn, stateOn } from './inventory.ts';
 import { explainDoubt, explainSilence } from './messages.ts';
 import { copyOn, type Volumes } from './volumes.ts';
+import { needsOneCopy } from './sharing.ts';
 import { isSingle, type Users } from './users.ts';
 import { silentNodesOf } from './verify.ts';
 
@@ -80,7 +81,7 @@ class FirstPlacement {
     this.#mount = mount;
     this.#source = mount.source;
     this.#context = context;
-    this.#needsOneCopy = context.users.needsOneCopy(user, mount);
+    this.#needsOneCopy = needsOneCopy(user, mount, context);
   }
 
   /** `siblings` are the nodes that other slots of the service have claimed. */

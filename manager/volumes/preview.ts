@@ -1,4 +1,5 @@
 import { autoscaleLabel } from '../../proto/model/autoscale.ts';
+import { accessLabel } from '../../proto/model/data-access.ts';
 import { optionsOf } from '../../proto/model/service-options.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { VolumePlan } from '../../proto/gen/tallship/v1/VolumePlan.ts';
@@ -22,7 +23,8 @@ import { isEligible, pinOf, type DataContext, type Pin } from './pin.ts';
 import { explainStateful } from './stateful.ts';
 import { serverErrors } from './server-errors.ts';
 import { describeSettingsChanges, previewSettings } from './settings/index.ts';
-import { slotsOf, Users } from './users.ts';
+import { needsOneCopy } from './sharing.ts';
+import { isSingle, slotsOf, Users } from './users.ts';
 import { databasesOf, describeDatabase, writersOfService } from './writers.ts';
 
 interface Use {
@@ -146,7 +148,7 @@ export class DataPreview {
         ? []
         : this.#context.users.groupOf(
             user,
-            () => true,
+            (member, mount) => needsOneCopy(member, mount, this.#context),
             (member) => hostPeersOf(member, this.#context),
           );
       for (const peer of group) names.add(peer.spec.name).add(user.spec.name);
@@ -207,7 +209,11 @@ export class DataPreview {
         `service ${user.spec.name} gets a separate copy of ${what} on each node; new copies start empty, and are not synchronized; for one shared copy, constrain the service to one node, or use a network file system such as NFS`,
       ];
     }
-    return user.spec.replicas > 1 ? [`new replicas of service ${user.spec.name} all run on the node of ${what}`] : [];
+    if (user.spec.replicas <= 1) return [];
+    const isChoice = !isDatabase && !mount.mount.project?.nodeId && !this.#context.users.sharing(mount.source).some(isSingle);
+    const separate = isChoice ? `, or label the service ${accessLabel}=shared for a separate copy on each node` : '';
+    const advice = isDatabase ? '' : `; to spread them, use a network file system such as NFS${separate}`;
+    return [`new replicas of service ${user.spec.name} all run on the node of ${what}${advice}`];
   }
 
   #placementConflicts(source: string, uses: readonly Use[]): string[] {
@@ -221,7 +227,7 @@ export class DataPreview {
   }
 
   #needsOneCopy({ user, mount }: Use): boolean {
-    return !isGlobal(user.spec.mode) && this.#context.users.needsOneCopy(user, mount);
+    return !isGlobal(user.spec.mode) && needsOneCopy(user, mount, this.#context);
   }
 }
 

@@ -16,6 +16,7 @@ import { entryOn, pinsNothing, stateOn, successorOf } from './inventory.ts';
 import { currentTasks, isLive, unfinishedTasks } from './tasks.ts';
 import { copyOn, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
 import type { DataContext } from './pin.ts';
+import { needsOneCopy } from './sharing.ts';
 import { isSingle, mountsOfTask, slotsOf } from './users.ts';
 import { verify } from './verify.ts';
 
@@ -142,7 +143,7 @@ export function updateAccessMode(source: string, { volumes, users }: DataContext
   const needs = [...slots].flatMap(([name, slot]) => {
     const user = users.get(name);
     const mount = user && mountsOf(user, slot).find((one) => one.source === source);
-    return mount === undefined || user === undefined ? [] : [users.needsOneCopy(user, mount)];
+    return mount === undefined || user === undefined ? [] : [needsOneCopy(user, mount, { volumes, users })];
   });
   if (needs.length === 0 && !volume.copies.some(({ isGlobal }) => isGlobal)) return;
   volumes.set({ ...volume, accessMode: needs.includes(true) ? 'ACCESS_SINGLE_COPY' : 'ACCESS_COPY_PER_NODE' });

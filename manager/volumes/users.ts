@@ -76,15 +76,10 @@ export class Users {
     return [...(this.#byKey.get(`stack ${stack}`) ?? [])];
   }
 
-  /** Whether every user of the mount needs the same copy, as opposed to one copy per node. */
-  needsOneCopy(user: VolumeUser, { source, perSlot, mount }: DataMount): boolean {
-    return isSingle(user) || perSlot || Boolean(mount.project?.nodeId) || this.sharing(source).some(isSingle);
-  }
-
   /** The other services that must run on the same node as this one, directly or through others. */
   groupOf(
     user: VolumeUser,
-    isLocal: (source: string) => boolean,
+    isShared: (member: VolumeUser, mount: DataMount) => boolean,
     hostPeersOf: (member: VolumeUser) => VolumeUser[] = () => [],
   ): VolumeUser[] {
     const group = new Map([[user.spec.name, user]]);
@@ -92,7 +87,7 @@ export class Users {
     for (const member of group.values()) {
       const mounts = mountsOf(member, 1).filter(({ source, perSlot }) => !perSlot && !seen.has(source));
       for (const { source } of mounts) seen.add(source);
-      const shared = mounts.filter((mount) => this.needsOneCopy(member, mount) && isLocal(mount.source));
+      const shared = mounts.filter((mount) => isShared(member, mount));
       for (const peer of [
         ...shared.flatMap(({ source }) => this.sharing(source)),
         ...this.#joinedWith(member),

@@ -1,0 +1,33 @@
+/** Decides whether the tasks that mount a source all use one copy of it, or each node has its own. */
+import { accessOf, accessOfMount } from '../../proto/model/data-access.ts';
+import { isGlobal, lackingPlacement, optionsOf, type DataMount, type VolumeUser } from '../../proto/model/index.ts';
+import { entryOn } from './inventory.ts';
+import type { DataContext } from './pin.ts';
+import { isSingle } from './users.ts';
+
+export function needsOneCopy(user: VolumeUser, data: DataMount, { users, volumes }: DataContext): boolean {
+  const { source, perSlot, mount } = data;
+  if (isSingle(user) || perSlot || Boolean(mount.project?.nodeId)) return true;
+  const sharers = users.sharing(source);
+  if (sharers.some(isSingle)) return true;
+  if (!asksForOneCopy(user, data)) return false;
+  const { view, nodes } = volumes;
+  const isSplit = volumes.get(source).copies.filter(({ state }) => state !== 'COPY_STALE').length > 1;
+  if (isSplit || nodes.some((node) => entryOn(view, node, source)?.access === 'shared')) return false;
+  // The constraints of the services may keep them on different nodes.
+  return (
+    sharers.length <= 1 ||
+    nodes.some((node) => sharers.every(({ spec }) => lackingPlacement(node, spec.task) === undefined))
+  );
+}
+
+/** As in Compose, replicas share one copy, unless a label, a template or their placement needs several nodes. */
+export function asksForOneCopy(user: VolumeUser, { source, mount }: DataMount): boolean {
+  const { mode, replicas, labels, ports, task } = user.spec;
+  const { maxReplicasPerNode, spread } = task.placement;
+  if (!optionsOf(user).compose || isGlobal(mode) || source.includes('{{.Node.')) return false;
+  if ((accessOfMount(labels, [source, mount.target]) ?? accessOf(mount.volumeLabels)) === 'shared') return false;
+  const isOnePerHost =
+    task.container.networkMode === 'host' || ports.some((port) => port.mode === 'HOST' && port.publishedPort !== 0);
+  return !isOnePerHost && spread.length === 0 && (maxReplicasPerNode === 0 || maxReplicasPerNode >= replicas);
+}
