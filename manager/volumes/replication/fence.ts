@@ -20,6 +20,11 @@ export function wantsFailover(source: string, view: View): boolean {
   return failover === 'auto' && copies > 1;
 }
 
+/** A manager that is rejoining has no vote yet, and is no reason to restart tasks. */
+function keepsFence(source: string, view: View): boolean {
+  return wantsFailover(source, view) && view.managers().length >= managersMin;
+}
+
 /** The sources that a task can write to, also through `volumes_from`. */
 function sourcesOf(task: Task, view: View): string[] {
   const { container } = task.spec;
@@ -72,17 +77,17 @@ export function reviewFence(tx: Transaction, group: Group): void {
 export function awaitsFence(group: Group, source: string): boolean {
   const { view } = group;
   const writers = writersOf(group, source).filter((task) => isReplaceable(task, view));
-  if (wantsFailover(source, view)) return hasEnoughManagers(view) && !writers.every(needsLease);
+  if (keepsFence(source, view)) return hasEnoughManagers(view) && !writers.every(needsLease);
   return writers.some(
-    (task) => task.storage?.isFenced && !sourcesOf(task, view).some((one) => wantsFailover(one, view)),
+    (task) => task.storage?.isFenced && !sourcesOf(task, view).some((one) => keepsFence(one, view)),
   );
 }
 
-/** Takes the fence from the tasks of a volume that no longer fails over, so that they survive the loss of the quorum again. */
+/** Takes the fence from the tasks of a volume that can no longer fail over, so that they survive the loss of the quorum again. */
 export function releaseFence(tx: Transaction, source: string): void {
   const { view } = tx;
   const isNeeded = (one: string): boolean =>
-    wantsFailover(one, view) || view.get('REPLICATION', one)?.isFenced === true;
+    keepsFence(one, view) || view.get('REPLICATION', one)?.isFenced === true;
   if (isNeeded(source)) return;
   const fenced = view
     .tasksOfNode(view.get('VOLUME', source)?.ownerNodeId ?? '')

@@ -11,7 +11,7 @@ const retryMs = 30_000;
 const inspectMsMax = 10_000;
 const reasonsMax = 5;
 
-/** Those with the fewest standby copies first. */
+/** Those with the owner's CPU architecture come first, because data files may depend on it, and then those with few standby copies. */
 function candidatesOf(group: Group): Node[] {
   const { view, ownerId } = group;
   const taken = [ownerId, ...standbyNodesOf(group)];
@@ -20,9 +20,11 @@ function candidatesOf(group: Group): Node[] {
     ({ nodeId }) => nodeId,
   );
   const loadOf = ({ id }: Node): number => held.get(id)?.length ?? 0;
+  const { architecture } = { ...view.get('NODE', ownerId)?.description.platform };
+  const differs = ({ description }: Node): number => Number(description.platform.architecture !== architecture);
   return currentNodes(view)
     .filter(({ id }) => !taken.includes(id))
-    .toSorted((a, b) => loadOf(a) - loadOf(b));
+    .toSorted((a, b) => differs(a) - differs(b) || loadOf(a) - loadOf(b));
 }
 
 function explainOccupied({ view, records }: Group, node: Node): string | undefined {

@@ -145,6 +145,28 @@ test('turning failover on and off replaces the task with one that has a fence, o
   }
 });
 
+test('the fence is lifted once too few managers are left for a failover, and returns with them', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  const { store } = cluster.sim;
+  const { manager, ...third } = store.view().get('NODE', 'node3') ?? assert.fail();
+  for (const isManager of [false, true]) {
+    await store.update((tx) => tx.put('NODE', { ...third, ...(isManager && manager && { manager }) }));
+    await cluster.wait(10);
+    assert.deepEqual([cluster.agent(1).running().map(needsLease), cluster.record().isFenced], [[isManager], isManager]);
+  }
+});
+
+test("a standby prefers a node with the owner's CPU architecture", async (t) => {
+  const cluster = await ReplicatedCluster.create(t, {
+    prepare: ({ sim }) =>
+      sim.store.update((tx) => {
+        const { description } = tx.get('NODE', 'node2') ?? assert.fail();
+        tx.patch('NODE', 'node2', { description: { ...description, platform: { os: 'linux', architecture: 's390x' } } });
+      }),
+  });
+  assert.deepEqual(cluster.standbys(), ['node3']);
+});
+
 test('without a fence a promotion needs confirmation, and a returning host stops its task and keeps its data', async (t) => {
   const cluster = await ReplicatedCluster.create(t);
   assert.equal((await cluster.promote({ dryRun: true })).phase, 'PROMOTION_MOVE');
