@@ -25,7 +25,14 @@ import { startRejoinCleanup } from './rejoin-cleanup.ts';
 import { startScheduler, tryPlacement } from './scheduler/index.ts';
 import { Shutdowns } from './shutdowns/index.ts';
 import type { Store } from './store/index.ts';
-import { markRolledBack, standbyNeeds, startMover, startReplicator, trackVolumes, type LatestReports } from './volumes/index.ts';
+import {
+  markRolledBack,
+  standbyNeeds,
+  startMover,
+  startReplicator,
+  trackVolumes,
+  type LatestReports,
+} from './volumes/index.ts';
 import { startSettingsFollower } from './volumes/settings/index.ts';
 
 export interface LeadingOptions {

@@ -56,7 +56,16 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     onFailure,
     start: (followsOutage) => {
       const { reports, stats, flow } = bus.telemetry;
-      term = startLeading({ store, raft, bus, reports, stats, latestReports: () => flow.latest(), ownNodeId: config.nodeId, followsOutage });
+      term = startLeading({
+        store,
+        raft,
+        bus,
+        reports,
+        stats,
+        latestReports: () => flow.latest(),
+        ownNodeId: config.nodeId,
+        followsOutage,
+      });
       return term.running;
     },
   });

@@ -267,7 +267,8 @@ class LocalVolumes implements VolumeStore {
     const createdAt = new Date(this.#options.clock.now()).toISOString();
     const file: VolumeFile = { name, labels, options: request.driverOptions, createdAt, usedByTask: false };
     try {
-      const isReplicated = volumeOptionsOf(labels).copies > 1 && obstacleToCopies(labels, file) === undefined;
+      const isReplicated =
+        (request.isPooled ?? volumeOptionsOf(labels).copies > 1) && obstacleToCopies(labels, file) === undefined;
       const isPooled = isReplicated && request.content === undefined && (await this.#staging.tryPool(staging));
       this.driver.create(staging, 0o701);
       this.driver.create(join(staging, '_data'), 0o755);

@@ -25,6 +25,8 @@ export interface VolumeRequest {
   readonly name: string;
   /** Implied by an empty name. */
   readonly anonymous?: boolean;
+  /** Creates it in the pool if it can, as the label for copies does. */
+  readonly isPooled?: boolean;
   /** A directory on the store's file system that becomes the content. The volume must not exist yet. */
   readonly content?: string;
   readonly driver: string;

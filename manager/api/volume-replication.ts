@@ -8,7 +8,11 @@ import { actorOf, requireOperator } from './access.ts';
 import type { LeaderClient } from './leader-client.ts';
 import { find } from '../../proto/rpc/find.ts';
 
-export function volumeReplication(store: Store, leader: LeaderClient, latestReports: LatestReports): Implementation<'VolumeReplication'> {
+export function volumeReplication(
+  store: Store,
+  leader: LeaderClient,
+  latestReports: LatestReports,
+): Implementation<'VolumeReplication'> {
   return {
     async Promote(request, context) {
       requireOperator(context, store.view());

@@ -30,14 +30,24 @@ export async function planVolumes(store: Store, { stack, services, dryRun }: Pla
   return plan;
 }
 
-export async function forgetVolume(store: Store, request: VolumeCopyRequest, actor?: string, latestReports?: LatestReports): Promise<VolumeList> {
+export async function forgetVolume(
+  store: Store,
+  request: VolumeCopyRequest,
+  actor?: string,
+  latestReports?: LatestReports,
+): Promise<VolumeList> {
   const source = normalizeSource(request.source);
   const reports = request.tasksAreStopped === true ? undefined : latestReports;
   await store.update((tx) => forgetCopy(tx, source, request.node, reports), actor);
   return copiesOf(store, source);
 }
 
-export async function adoptVolume(store: Store, request: VolumeCopyRequest, actor?: string, latestReports?: LatestReports): Promise<VolumeList> {
+export async function adoptVolume(
+  store: Store,
+  request: VolumeCopyRequest,
+  actor?: string,
+  latestReports?: LatestReports,
+): Promise<VolumeList> {
   const source = normalizeSource(request.source);
   const reports = request.tasksAreStopped === true ? undefined : latestReports;
   await store.update((tx) => adoptCopy(tx, source, find(tx.view, 'NODE', request.node), reports), actor);

@@ -1,19 +1,18 @@
 /** Finds the copies of volumes and directories that a run is about, and the services that use them. */
+import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
 import { backupLabelsOf, type BackupLabels } from '../../proto/model/backup-labels.ts';
-import { dataMountsOf, defaultOptions, isBindSource, isGlobal, normalizeSource } from '../../proto/model/index.ts';
-import { optionsOf, type Copy, type Node, type Service, type Volume } from '../../proto/model/index.ts';
+import { isBindSource, type Copy, type Node, type Service, type Volume } from '../../proto/model/index.ts';
 import { holdsCopy } from '../../proto/model/restore.ts';
 import { storageOf, type View } from '../store/index.ts';
-import { anonymousMountsOf } from '../volumes/anonymous.ts';
+import { dataOf } from '../volumes/data-inventory.ts';
 import { currentNodes, entryOn, isMissing, isRolledBack, localSource } from '../volumes/inventory.ts';
 import { slotOfCopy } from '../volumes/marks.ts';
 import { settingsOf } from '../volumes/settings/index.ts';
-import { slotsOf } from '../volumes/users.ts';
-import { writtenFilesOf } from '../volumes/written-files.ts';
 
 export interface DataUser {
   readonly service: Service;
   readonly labels: BackupLabels;
+  readonly anonymous: AnonymousMount | undefined;
   /** Why this service does not want the data backed up, if so. */
   readonly exclusion: string;
 }
@@ -31,6 +30,7 @@ export interface DataCopy {
   readonly error: string;
 }
 
+/** By source, or for an anonymous volume without a record by node ID and source. */
 type Users = ReadonlyMap<string, readonly DataUser[]>;
 
 export function dataCopiesOf(view: View): DataCopy[] {
@@ -49,10 +49,15 @@ export function dataCopiesOf(view: View): DataCopy[] {
     storageOf(view, node)
       .entries.filter(({ source, mark }) => !recorded.has(`${node.id} ${source}`) && mark?.isStale !== true)
       .filter(({ source }) => !isBindSource(source) || users.has(source))
+      // The node is about to discard the anonymous volumes of a removed service.
+      .filter(({ source, slotMount, database }) => !slotMount || database || users.has(`${node.id} ${source}`))
       .flatMap(({ source }) => copyOn(view, users, node, source, undefined)),
   );
   const counts = Map.groupBy([...copies, ...others], ({ source }) => source);
-  return [...copies, ...others.map((copy) => (counts.get(copy.source)?.length === 1 ? { ...copy, slot: 0 } : copy))];
+  // A move leaves an anonymous volume on both nodes, but only one of them is saved.
+  const isOnly = ({ source, users: [user], skipped }: DataCopy): boolean =>
+    counts.get(source)?.length === 1 || (user?.anonymous !== undefined && skipped === '');
+  return [...copies, ...others.map((copy) => (isOnly(copy) ? { ...copy, slot: 0 } : copy))];
 }
 
 function recordedCopy(view: View, users: Users, volume: Volume, copy: Copy): DataCopy[] {
@@ -63,7 +68,9 @@ function recordedCopy(view: View, users: Users, volume: Volume, copy: Copy): Dat
   const node = view.get('NODE', nodeId);
   if (node !== undefined) return copyOn(view, users, node, source, copy).map((found) => ({ ...found, slot }));
   const error = `its node ${hostname} was removed; restore it, or give it up with \`tsctl volume forget\``;
-  return [{ source, nodeId, hostname, slot, isDatabase: false, error, ...usage(view, users, source, source) }];
+  return [
+    { source, nodeId, hostname, slot, isDatabase: false, error, ...usage(view, users.get(source), source, source) },
+  ];
 }
 
 function copyOn(view: View, users: Users, node: Node, source: string, copy: Copy | undefined): DataCopy[] {
@@ -75,7 +82,7 @@ function copyOn(view: View, users: Users, node: Node, source: string, copy: Copy
     slot: undefined,
     isDatabase: entry?.database !== undefined,
     error: '',
-    ...usage(view, users, source, localSource(node, source)),
+    ...usage(view, users.get(`${node.id} ${source}`) ?? users.get(source), source, localSource(node, source)),
   };
   if (view.list('RESTORE').some((restore) => holdsCopy(restore, source, node.id)))
     return [{ ...base, error: `${base.hostname} has not yet put back what a failed restore replaced` }];
@@ -92,8 +99,13 @@ function copyOn(view: View, users: Users, node: Node, source: string, copy: Copy
 }
 
 /** Data is left out only if every service that uses it says so. */
-function usage(view: View, all: Users, source: string, local: string): Pick<DataCopy, 'users' | 'skipped'> {
-  const users = all.get(source) ?? [];
+function usage(
+  view: View,
+  all: readonly DataUser[] | undefined,
+  source: string,
+  local: string,
+): Pick<DataCopy, 'users' | 'skipped'> {
+  const users = all ?? [];
   if (!settingsOf(view, source).backup || !settingsOf(view, local).backup)
     return { users, skipped: 'the volume has the label tallship.backup=false' };
   return { users, skipped: users.every(({ exclusion }) => exclusion !== '') ? (users[0]?.exclusion ?? '') : '' };
@@ -102,34 +114,14 @@ function usage(view: View, all: Users, source: string, local: string): Pick<Data
 function usersBySource(view: View): Users {
   const users = new Map<string, DataUser[]>();
   for (const service of view.list('SERVICE').filter(({ removing }) => !removing)) {
-    const { name: serviceName, labels: given, task: spec, mode } = service.spec;
-    const labels = backupLabelsOf(given);
-    const { disposable, disposableMounts } = optionsOf(service);
-    for (const slot of isGlobal(mode) ? [0] : new Set([1, ...slotsOf(service, view)])) {
-      const owner = {
-        serviceId: service.id,
-        serviceName,
-        labels: given,
-        slot,
-        nodeId: '',
-        spec,
-        options: defaultOptions,
-      };
-      const mounts = [...dataMountsOf(owner), ...writtenFilesOf(owner, view), ...anonymousMountsOf(owner, view)];
-      for (const { source, mount } of mounts) {
-        const known = users.get(source) ?? [];
-        if (known.at(-1)?.service === service) continue;
-        const isIn = (names: readonly string[]): boolean =>
-          names.includes(source) || names.includes(normalizeSource(mount.target));
-        const isExcluded = !labels.isEnabled || isIn(labels.excluded);
-        const exclusion =
-          disposable || isIn(disposableMounts)
-            ? 'it is disposable'
-            : isExcluded
-              ? `service ${serviceName} excludes it`
-              : '';
-        users.set(source, [...known, { service, labels, exclusion }]);
-      }
+    const labels = backupLabelsOf(service.spec.labels);
+    for (const { source, target, anonymous, nodeId, exclusion } of dataOf(service, view)) {
+      const key = nodeId === undefined ? source : `${nodeId} ${source}`;
+      const known = users.get(key) ?? [];
+      if (known.at(-1)?.service === service) continue;
+      const isExcluded = !labels.isEnabled || [source, target].some((name) => labels.excluded.includes(name));
+      const reason = exclusion || (isExcluded ? `service ${service.spec.name} excludes it` : '');
+      users.set(key, [...known, { service, labels, anonymous, exclusion: reason }]);
     }
   }
   return users;

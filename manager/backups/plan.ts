@@ -64,9 +64,14 @@ function projectPathsOf({ source, users }: DataCopy): string[] {
   return isBindSource(source) && mounts.length > 0 ? [...new Set([source, ...inner])] : [];
 }
 
-function sourceOf({ source, slot }: DataCopy): BackupSource {
+function sourceOf({ source, slot, users: [user] }: DataCopy): BackupSource {
   const unknown = { isFile: false, isAnonymous: false, labels: {}, options: {}, createdAt: '' };
-  return { source, ...(slot !== undefined && { slot }), ...unknown };
+  return {
+    source,
+    ...(slot !== undefined && { slot }),
+    ...(user?.anonymous && { anonymous: user.anonymous }),
+    ...unknown,
+  };
 }
 
 function ownersOf(services: readonly Service[]): Pick<BackupItem, 'services' | 'stacks'> {

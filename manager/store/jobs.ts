@@ -57,7 +57,8 @@ export class JobSet {
       const known = this.#running.get(key);
       if (known !== undefined && known.input === input) continue;
       const reconciler =
-        known?.reconciler ?? new Reconciler({ reconcile: run, onError: (error) => onError(error, key), clock, backoff });
+        known?.reconciler ??
+        new Reconciler({ reconcile: run, onError: (error) => onError(error, key), clock, backoff });
       this.#running.set(key, { reconciler, input });
       reconciler.markDirty();
     }
@@ -94,7 +95,8 @@ export async function untilStopped(
   ports: JobPorts & { readonly signal: AbortSignal },
 ): Promise<void> {
   const graceMs = Math.max(0, ...remaining(ports.store.view()).map(({ spec }) => spec.container.stopGraceMs ?? 0));
-  if (await untilStored((view) => remaining(view).length === 0, { ...ports, timeoutMs: graceMs + stopTimeoutMs })) return;
+  if (await untilStored((view) => remaining(view).length === 0, { ...ports, timeoutMs: graceMs + stopTimeoutMs }))
+    return;
   throw new AppError('timeout', `service ${remaining(ports.store.view())[0]?.serviceName} does not stop`);
 }
 

@@ -15,7 +15,7 @@ export function anonymousReplicaProblems(user: VolumeUser, view: View): { errors
   if (isGlobal(mode) || replicas <= 1 || view.lookup('VOLUME', 'anonymous', name).length === 0) return none;
   const bySlot = slotsOf(user, view).map((slot) =>
     anonymousMountsOf({ serviceId: user.id, serviceName: name, labels, slot, spec }, view).filter(
-      ({ mount }) => accessOfMount(labels, [mount.target]) !== 'shared',
+      ({ source, mount }) => view.get('VOLUME', source)?.database && accessOfMount(labels, [mount.target]) !== 'shared',
     ),
   );
   const [held] = bySlot.flat();

@@ -1,4 +1,4 @@
-/** An anonymous volume that holds a database is recorded under its generated name, and pins its slot like a named one. */
+/** An anonymous volume can be recorded under its generated name, and then pins its slot like a named one. See discovery.ts. */
 import type { TaskStorage } from '../../proto/gen/tallship/v1/TaskStorage.ts';
 import { dataMountsOf, normalizeSource } from '../../proto/model/index.ts';
 import type { DataMount, Task, Volume } from '../../proto/model/index.ts';
@@ -14,15 +14,18 @@ export function anonymousVolumesOf({ serviceName, slot }: Pick<Task, 'serviceNam
   return view.lookup('VOLUME', 'anonymous', serviceName).filter(({ anonymous }) => anonymous?.slot === slot);
 }
 
-/** The slot's anonymous databases, except where the spec now mounts something else. */
+/** False once the spec mounts something else at the target. */
+export function mountsAnonymous({ container }: Task['spec'], target: string): boolean {
+  return container.mounts.every(
+    (mount) => normalizeSource(mount.target) !== target || (mount.type === 'VOLUME' && mount.source === ''),
+  );
+}
+
+/** The slot's recorded anonymous volumes. */
 export function anonymousMountsOf(owner: Owner, view: View): DataMount[] {
   const { spec } = owner;
-  const isReplaced = (target: string): boolean =>
-    spec.container.mounts.some(
-      (mount) => normalizeSource(mount.target) === target && (mount.type !== 'VOLUME' || mount.source !== ''),
-    );
   const mounts = anonymousVolumesOf(owner, view).flatMap(({ id, ownerNodeId, anonymous }) =>
-    anonymous === undefined || ownerNodeId === '' || isReplaced(anonymous.target)
+    anonymous === undefined || ownerNodeId === '' || !mountsAnonymous(spec, anonymous.target)
       ? []
       : [{ ...blankMount, source: id, target: anonymous.target }],
   );

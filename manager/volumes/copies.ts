@@ -31,6 +31,7 @@ export function listCopies(view: View): VolumeCopy[] {
   const volumes = new Volumes(view);
   const reported = volumes.nodes
     .flatMap((node) => storageOf(view, node).entries)
+    .filter(({ slotMount, database }) => slotMount === undefined || database !== undefined)
     .filter(({ source, state }) => !isBindSource(source) || state === 'STORAGE_USED');
   const sources = new Set([...view.list('VOLUME').map(({ id }) => id), ...reported.map(({ source }) => source)]);
   return [...sources].toSorted().flatMap((source) => copiesOf(source, volumes));

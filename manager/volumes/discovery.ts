@@ -1,9 +1,16 @@
-/** Records the anonymous databases that nodes report. */
+/**
+ * Records anonymous volumes that nodes report: those with a database, and those that are used with a replicated volume. The second
+ * kind has its record only while that volume is on its node, so it never keeps a task from a node by itself.
+ */
 import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
 import { versionOf } from '../../proto/model/format.ts';
-import { isEqual, type Task, type Volume } from '../../proto/model/index.ts';
+import { isEqual, optionsOf, type Copy, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
+import { mountsAnonymous } from './anonymous.ts';
+import { slotVolumesOn } from './data-inventory.ts';
+import { explainBlocked, holdOn } from './hold.ts';
 import { entryOn } from './inventory.ts';
+import { replicatedVolumesOf } from './settings/labels.ts';
 import { isLive } from './tasks.ts';
 import { newCopy, withoutCurrentCopies, type Volumes } from './volumes.ts';
 
@@ -23,6 +30,7 @@ export function rivalsOf({ id, anonymous }: Volume, volumes: Volumes): Volume[] 
 export function discoverAnonymous(source: string, volumes: Volumes): void {
   const { view } = volumes;
   if (volumes.get(source).copies.length > 0 || clusterVersion(view) < 3) return;
+  discoverReplicated(source, volumes);
   const holders = volumes.holdersOf(source).map((node) => ({ node, ...entryOn(view, node, source) }));
   const [found] = holders
     .filter(({ mark }) => mark?.isStale !== true)
@@ -32,13 +40,7 @@ export function discoverAnonymous(source: string, volumes: Volumes): void {
   // An older agent cannot say whether the volume that the task uses now holds a newer database.
   const hosts = liveTasksOf(anonymous, view).flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
   if (hosts.some((host) => versionOf(host) < 3)) return;
-  const volume: Volume = {
-    ...volumes.get(source),
-    anonymous,
-    ownerNodeId: node.id,
-    copies: [{ ...newCopy(view, node, source), ...(mark && { sinceMs: mark.sinceMs }) }],
-    claims: [{ service: anonymous.service, slot: anonymous.slot, nodeId: node.id }],
-  };
+  const volume = recordOf(source, anonymous, node, volumes);
   volumes.set(volume);
   for (const rival of rivalsOf(volume, volumes)) {
     const order =
@@ -47,6 +49,66 @@ export function discoverAnonymous(source: string, volumes: Volumes): void {
         : mark.sinceMs - sinceOf(rival, view);
     if (order !== 0) volumes.set(withoutCurrentCopies(order > 0 ? rival : volumes.get(source)));
   }
+}
+
+export function recordOf(source: string, anonymous: AnonymousMount, node: Node, volumes: Volumes): Volume {
+  const { mark } = { ...entryOn(volumes.view, node, source) };
+  return {
+    ...volumes.get(source),
+    anonymous,
+    ownerNodeId: node.id,
+    copies: [{ ...newCopy(volumes.view, node, source), ...(mark && { sinceMs: mark.sinceMs }) }],
+    claims: [{ service: anonymous.service, slot: anonymous.slot, nodeId: node.id }],
+  };
+}
+
+/** A node may still have the volume of an earlier stay of the slot, which must not become a rival of the current one. */
+function discoverReplicated(source: string, volumes: Volumes): void {
+  if (volumes.view.count('VOLUME_SETTINGS') === 0 || clusterVersion(volumes.view) < 4) return;
+  for (const node of volumes.holdersOf(source)) {
+    const anonymous = replicatedMountOf(source, node, volumes);
+    const volume = anonymous && recordOf(source, anonymous, node, volumes);
+    if (volume === undefined || rivalsOf(volume, volumes).length > 0) continue;
+    // Earlier moves have left these behind.
+    const stale = volumes
+      .holdersOf(source)
+      .filter((other) => other !== node)
+      .map((other): Copy => ({ ...newCopy(volumes.view, other, source), state: 'COPY_STALE', isSuperseded: true }));
+    return volumes.set({ ...volume, copies: [...volume.copies, ...stale] });
+  }
+}
+
+/** Where the slot mounts the node's volume, if that slot also has a replicated volume on the node. */
+function replicatedMountOf(source: string, node: Node, volumes: Volumes): AnonymousMount | undefined {
+  const { view } = volumes;
+  const { serviceId = '', slot = 0, target = '' } = { ...entryOn(view, node, source)?.slotMount };
+  const service = view.get('SERVICE', serviceId);
+  if (service === undefined || service.removing || slot === 0) return undefined;
+  const { disposableMounts, oneOff } = optionsOf(service);
+  if (oneOff || disposableMounts.includes(target) || !mountsAnonymous(service.spec.task, target)) return undefined;
+  const anonymous = { service: service.spec.name, slot, target };
+  const isHere = replicatedVolumesOf(anonymous, view).some((one) => volumes.get(one).ownerNodeId === node.id);
+  return isHere ? anonymous : undefined;
+}
+
+/** Whether a recorded anonymous volume needs its record no more. One that was restored or promoted does until its slot has used it. */
+export function isRecordObsolete({ id, anonymous, database, ownerNodeId }: Volume, volumes: Volumes): boolean {
+  const node = anonymous === undefined || database !== undefined ? undefined : volumes.view.get('NODE', ownerNodeId);
+  if (node === undefined || entryOn(volumes.view, node, id)?.slotMount === undefined) return false;
+  const isHeld = (holdOn(id, volumes.view) ?? explainBlocked(id, node.id, volumes.view)) !== undefined;
+  return !isHeld && replicatedMountOf(id, node, volumes) === undefined;
+}
+
+/** The anonymous volumes whose record depends on this volume. */
+export function anonymousBeside(source: string, volumes: Volumes): string[] {
+  const { view } = volumes;
+  if (view.count('VOLUME_SETTINGS') + view.count('REPLICATION') === 0) return [];
+  const { claims, ownerNodeId } = volumes.get(source);
+  return [...new Set(claims.map(({ service }) => service))].flatMap((name) => {
+    const service = view.byName('SERVICE', name);
+    const reported = service === undefined ? [] : slotVolumesOn(ownerNodeId, service, view).map((one) => one.source);
+    return [...reported, ...view.lookup('VOLUME', 'anonymous', name).map(({ id }) => id)];
+  });
 }
 
 /** A volume that is in use, and has no mark yet, is the newest. */

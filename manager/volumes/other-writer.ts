@@ -3,6 +3,7 @@ import { requireHostOff } from '../../proto/model/host-off.ts';
 import { occupiesNode } from '../../proto/model/index.ts';
 import type { NodeReport } from '../../proto/model/telemetry.ts';
 import type { View } from '../store/index.ts';
+import { usesSlotVolume } from './data-inventory.ts';
 import { isReady } from './move/state.ts';
 import { mountsOfTask } from './users.ts';
 
@@ -21,6 +22,8 @@ export function requireNoOtherWriter(source: string, nodeId: string, view: View,
   const mayWrite = view
     .tasksOfNode(nodeId)
     .filter((task) => occupiesNode(task) || task.status.state === 'ORPHANED')
-    .some((task) => mountsOfTask(task, view).some((mount) => mount.source === source));
+    .some(
+      (task) => mountsOfTask(task, view).some((mount) => mount.source === source) || usesSlotVolume(task, source, view),
+    );
   if (mayWrite) requireOff(nodeId, view, reports);
 }

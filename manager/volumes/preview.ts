@@ -210,7 +210,8 @@ export class DataPreview {
       ];
     }
     if (user.spec.replicas <= 1) return [];
-    const isChoice = !isDatabase && !mount.mount.project?.nodeId && !this.#context.users.sharing(mount.source).some(isSingle);
+    const isChoice =
+      !isDatabase && !mount.mount.project?.nodeId && !this.#context.users.sharing(mount.source).some(isSingle);
     const separate = isChoice ? `, or label the service ${accessLabel}=shared for a separate copy on each node` : '';
     const advice = isDatabase ? '' : `; to spread them, use a network file system such as NFS${separate}`;
     return [`new replicas of service ${user.spec.name} all run on the node of ${what}${advice}`];

@@ -11,7 +11,7 @@ import {
 } from '../../proto/model/index.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import { clusterVersion, type View } from '../store/index.ts';
-import { discoverAnonymous } from './discovery.ts';
+import { discoverAnonymous, isRecordObsolete } from './discovery.ts';
 import { entryOn, pinsNothing, stateOn, successorOf } from './inventory.ts';
 import { currentTasks, isLive, unfinishedTasks } from './tasks.ts';
 import { copyOn, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
@@ -69,7 +69,8 @@ export function reconcile(source: string, context: DataContext): void {
   if (volume.isUnverified) return volumes.set(volume);
   for (const copy of volume.copies) volume = reconcileCopy(volume, copy, context);
   const isGone = volume.copies.length === 0 && !(volume.wasReset && volumes.holdersOf(source).length > 0);
-  volumes.set(isGone ? emptyVolume(source) : withDatabase(volume, context));
+  volume = withDatabase(volume, context);
+  volumes.set(isGone || isRecordObsolete(volume, volumes) ? emptyVolume(source) : volume);
 }
 
 /** It stays a database until its last current copy is gone, and after a `forget` for as long as a service would make it one again. */

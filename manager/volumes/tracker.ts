@@ -21,7 +21,7 @@ import {
   type View,
   type Write,
 } from '../store/index.ts';
-import { strayTasks } from './discovery.ts';
+import { anonymousBeside, strayTasks } from './discovery.ts';
 import { entriesBySource } from './inventory.ts';
 import { pendingMarks, stampCopies } from './marks.ts';
 import type { DataContext } from './pin.ts';
@@ -65,14 +65,11 @@ class VolumeTracker implements DataRules {
     if (kind === 'REPLICATION') return !isEqual(placementPartOf(object), previous && placementPartOf(previous));
     if (kind === 'NODE') this.#observeNode(object, isRemoved ? undefined : previous);
     else if (kind === 'NODE_STORAGE') this.#observeStorage(object.id, object, isRemoved ? undefined : previous);
-    else if (kind === 'VOLUME') this.#dirtySources.add(object.id);
+    else if (kind === 'VOLUME' || kind === 'VOLUME_SETTINGS') this.#dirtySources.add(object.id);
     else if (kind === 'UPCOMING_SERVICE') this.#dirtyServices.add(object.id);
-    else
-      return (
-        kind === 'VOLUME_MOVE' ||
-        kind === 'RESTORE' ||
-        (kind === 'CLUSTER' && object.formatVersion !== previous?.formatVersion)
-      );
+    else if (kind === 'RESTORE') for (const { data } of object.status.items) this.#dirtySources.add(data.source);
+    else if (kind === 'VOLUME_MOVE') for (const source of object.sources) this.#dirtySources.add(source);
+    else return kind === 'CLUSTER' && object.formatVersion !== previous?.formatVersion;
     return true;
   }
 
@@ -96,9 +93,8 @@ class VolumeTracker implements DataRules {
     adoptTasks(services, volumes);
     for (const { id } of volumes.changes()) this.#dirtySources.add(id);
     const anonymous = names.flatMap((name) => view.lookup('VOLUME', 'anonymous', name).map(({ id }) => id));
-    const examined = [
-      ...new Set([...this.#dirtySources, ...anonymous, ...sourcesNear([...before, ...services], volumes)]),
-    ];
+    const changed = [...this.#dirtySources, ...anonymous, ...sourcesNear([...before, ...services], volumes)];
+    const examined = [...new Set([...changed, ...changed.flatMap((source) => anonymousBeside(source, volumes))])];
     for (const source of examined) reconcile(source, context);
     this.#dirtyServices.clear();
     this.#dirtySources.clear();

@@ -282,6 +282,7 @@ import type * as SetNotifyTargetResponse_ from './tallship/v1/SetNotifyTargetRes
 import type * as SftpTarget_ from './tallship/v1/SftpTarget.ts';
 import type * as ShutdownProgress_ from './tallship/v1/ShutdownProgress.ts';
 import type * as ShutdownRequest_ from './tallship/v1/ShutdownRequest.ts';
+import type * as SlotMount_ from './tallship/v1/SlotMount.ts';
 import type * as SnapshotChunk_ from './tallship/v1/SnapshotChunk.ts';
 import type * as SnapshotEnd_ from './tallship/v1/SnapshotEnd.ts';
 import type * as SnapshotRecord_ from './tallship/v1/SnapshotRecord.ts';
@@ -632,6 +633,7 @@ export interface MessageTypes {
   SftpTarget: { input: SftpTarget_.SftpTargetInput; output: SftpTarget_.SftpTarget };
   ShutdownProgress: { input: ShutdownProgress_.ShutdownProgressInput; output: ShutdownProgress_.ShutdownProgress };
   ShutdownRequest: { input: ShutdownRequest_.ShutdownRequestInput; output: ShutdownRequest_.ShutdownRequest };
+  SlotMount: { input: SlotMount_.SlotMountInput; output: SlotMount_.SlotMount };
   SnapshotChunk: { input: SnapshotChunk_.SnapshotChunkInput; output: SnapshotChunk_.SnapshotChunk };
   SnapshotEnd: { input: SnapshotEnd_.SnapshotEndInput; output: SnapshotEnd_.SnapshotEnd };
   SnapshotRecord: { input: SnapshotRecord_.SnapshotRecordInput; output: SnapshotRecord_.SnapshotRecord };

@@ -6,11 +6,7 @@ import type { NodeReport } from './telemetry.ts';
  * Throws `hostReachable` while a ready node reports that the host answers its probes. A kernel does so even without its agent, and its
  * containers may then go on writing. `reports` are the latest flow reports.
  */
-export function requireHostOff(
-  host: Node,
-  reports: Iterable<NodeReport>,
-  isReady: (nodeId: string) => boolean,
-): void {
+export function requireHostOff(host: Node, reports: Iterable<NodeReport>, isReady: (nodeId: string) => boolean): void {
   const witnesses = [...reports]
     .filter(({ paths }) => paths.some(({ peerNodeId, state }) => peerNodeId === host.id && state !== 'down'))
     .flatMap(({ nodeId, hostname }) => (isReady(nodeId) ? hostname : []));

@@ -1,4 +1,6 @@
+import type { SlotMount } from '../../../proto/gen/tallship/v1/SlotMount.ts';
 import { normalizeSource, optionsOf, type Task } from '../../../proto/model/index.ts';
+import { obstacleToCopies, volumeOptionsOf } from '../../../proto/model/replication-options.ts';
 import type { AnonymousSlots } from '../../../proto/model/volume-move.ts';
 import type { MountSpec } from '../../runtime/config.ts';
 import type { Container } from '../../runtime/index.ts';
@@ -36,7 +38,7 @@ export class AnonymousVolumes {
     }
   }
 
-  /** Takes over the databases that the leader has recorded for the slot, which may stem from an earlier service of that name. */
+  /** Takes over the volumes that the leader has recorded for the slot, which may stem from another node or an earlier service. */
   assign(task: Task): void {
     const names = task.storage?.anonymous?.namesByTarget;
     if (names !== undefined) this.#slots.set(slotOf(task), { ...this.#of(slotOf(task)), ...names });
@@ -66,6 +68,44 @@ export class AnonymousVolumes {
         ? { ...mount, source: known[normalizeSource(mount.target)] ?? '' }
         : mount,
     );
+  }
+
+  /** Whether a task with these mounts has a replicated volume, with which its anonymous ones will be replicated. */
+  belongsInPool(mounts: readonly MountSpec[]): boolean {
+    return mounts.some(
+      (mount) =>
+        mount.type === 'volume' &&
+        mount.source !== '' &&
+        (volumeOptionsOf(mount.labels ?? {}).copies > 1 || this.#volumes.isPooled(mount.source)),
+    );
+  }
+
+  /** Creates the slot's missing volumes in the pool. Moving them there later would restart the task. */
+  async createInPool(task: Task, mounts: readonly MountSpec[], declared: readonly string[]): Promise<void> {
+    const { disposable, disposableMounts } = optionsOf(task);
+    const taken = new Set(mounts.map(({ target }) => normalizeSource(target)));
+    const implied = declared
+      .filter((target) => target.startsWith('/') && !taken.has(normalizeSource(target)))
+      .map((target): MountSpec => ({ type: 'volume', source: '', target }));
+    for (const mount of disposable || task.slot === 0 ? [] : [...mounts, ...implied]) {
+      const target = normalizeSource(mount.target);
+      const known = this.#of(slotOf(task));
+      if (mount.type !== 'volume' || mount.source !== '' || Object.hasOwn(known, target)) continue;
+      const { labels = {}, driver = '', driverOptions: options = {} } = mount;
+      if (disposableMounts.includes(target) || obstacleToCopies(labels, { driver, options }) !== undefined) continue;
+      const { name } = await this.#volumes.ensure({ name: '', driver, driverOptions: options, labels, isPooled: true });
+      this.#slots.set(slotOf(task), { ...this.#slots.get(slotOf(task)), [target]: name });
+    }
+  }
+
+  mountsByName(): Map<string, SlotMount> {
+    const mounts = [...this.#slots.keys()].flatMap((key) => {
+      const [serviceId = '', slot] = key.split('.');
+      return Object.entries(this.#of(key)).map(
+        ([target, name]) => [name, { serviceId, slot: Number(slot), target }] as const,
+      );
+    });
+    return new Map(mounts);
   }
 
   /** Forgets slots whose volumes are gone, and lists the others. */

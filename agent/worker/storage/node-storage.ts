@@ -135,9 +135,7 @@ export class NodeStorage {
     for (const source of sources) {
       this.#copies.reset(source);
       this.#copies.search(source);
-      // Only a database makes an anonymous volume a source. It must be listed, even if its files are gone by now.
-      if (this.#options.volumes.find(source)?.anonymous === true && this.#copies.get(source).database === undefined)
-        this.#copies.update(source, { database: 'DATABASE_EMBEDDED' });
+      if (this.#options.volumes.find(source)?.anonymous === true) this.#copies.update(source, { wasReceived: true });
     }
     this.#refresh(sources);
     await this.#state.save();
@@ -191,8 +189,10 @@ export class NodeStorage {
     for (const bind of binds) this.#track(bind);
     this.#mark(task.storage?.marks);
     if (binds.length > 0 || task.storage?.marks !== undefined) await this.#state.save();
-    if (!this.#anonymous.has(task)) return config;
+    const isPooled = this.#anonymous.belongsInPool(config.mounts ?? []);
+    if (!isPooled && !this.#anonymous.has(task)) return config;
     const declared = Object.keys(this.#options.images.inspect(config.image).config.config?.Volumes ?? {});
+    if (isPooled) await this.#anonymous.createInPool(task, config.mounts ?? [], declared);
     return { ...config, mounts: this.#anonymous.reuse(task, config.mounts ?? [], declared) };
   }
 
@@ -326,8 +326,13 @@ export class NodeStorage {
     const slots = this.#anonymous.slots();
     let isChanged = !isEqual(slots, this.#anonymousSlots);
     this.#anonymousSlots = slots;
+    const slotMounts = this.#anonymous.mountsByName();
     for (const source of sources) {
-      const entry = this.#isListed(source) ? this.#entryOf(source) : undefined;
+      const slotMount = slotMounts.get(source);
+      const entry =
+        slotMount !== undefined || this.#isListed(source)
+          ? { ...this.#entryOf(source), ...(slotMount && { slotMount }) }
+          : undefined;
       isChanged ||= !isEqual(entry, this.#entries.get(source));
       if (entry === undefined) this.#entries.delete(source);
       else this.#entries.set(source, entry);
@@ -340,7 +345,8 @@ export class NodeStorage {
     if (isBindSource(source)) return this.#state.paths.has(source) || this.#request.probePaths.includes(source);
     const volume = this.#options.volumes.find(source);
     if (volume === undefined) return this.#state.removed.has(source);
-    return !volume.anonymous || this.#copies.get(source).database !== undefined;
+    const { database, wasReceived = false } = this.#copies.get(source);
+    return !volume.anonymous || database !== undefined || wasReceived;
   }
 
   #entryOf(source: string): StorageEntry {
@@ -348,7 +354,11 @@ export class NodeStorage {
     const own = this.#options.volumes.find(source)?.labels ?? {};
     const [access, byKey] = [own[accessLabel], pickVolumeLabels(own)];
     const labels = Object.keys(byKey).length > 0 && { labels: { byKey } };
-    const details = { ...(mark && { mark }), ...(database && { database }), ...(anonymous && { anonymous }) };
+    const details = {
+      ...(mark && { mark }),
+      ...(database && { database }),
+      ...(database && anonymous && { anonymous }),
+    };
     return { source, state: this.#inspect(source), ...details, ...(access && { access }), ...labels };
   }
 

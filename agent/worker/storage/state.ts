@@ -13,6 +13,8 @@ const trackedPath = z.object({
 const copyRecord = z.object({
   mark: z.object({ sinceMs: z.number(), slot: z.number().exactOptional(), isStale: z.boolean() }).optional(),
   database: z.enum(['DATABASE_EMBEDDED', 'DATABASE_SERVER']).optional(),
+  /** A move, a promotion or a restore has put it here, so the leader expects it in the inventory. */
+  wasReceived: z.boolean().optional(),
   /** It had content when its last container stopped. */
   wasFilled: z.boolean().optional(),
   /** Of the file system with the directory that a volume binds. */

@@ -81,7 +81,8 @@ async function checkForOlderLeader(context: Context, hostname: string): Promise<
   if ((cluster?.formatVersion ?? 0) >= 4) return;
   const { readReports } = await import('../../client/telemetry.ts');
   const reports = await readReports(control, 'flow').catch(() => []);
-  const isReady = (nodeId: string): boolean => nodes.some(({ id, status }) => id === nodeId && status.state === 'READY');
+  const isReady = (nodeId: string): boolean =>
+    nodes.some(({ id, status }) => id === nodeId && status.state === 'READY');
   for (const node of nodes.filter(({ id, description }) => description.hostname === hostname && !isReady(id)))
     requireHostOff(node, reports, isReady);
 }

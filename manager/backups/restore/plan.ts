@@ -5,10 +5,18 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { parseCommand } from '../../../proto/model/labels/types.ts';
 import { isSaved, type BackupItem, type BackupRun, type BackupSource } from '../../../proto/model/backups.ts';
 import { isWithin } from '../../../proto/model/content.ts';
-import { describeSource, isBindSource, mountsOf, normalizeSource, type Node } from '../../../proto/model/index.ts';
+import {
+  describeSource,
+  isBindSource,
+  isEqual,
+  mountsOf,
+  normalizeSource,
+  type Node,
+} from '../../../proto/model/index.ts';
 import type { RestoreItem } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
+import { dataOf } from '../../volumes/data-inventory.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import { Users } from '../../volumes/users.ts';
 import { copyOn, Volumes } from '../../volumes/volumes.ts';
@@ -125,7 +133,7 @@ class Planner {
   #wanted(items: readonly BackupItem[]): Wanted[] {
     const { source, name } = this.#input;
     const renamed = (data: BackupSource): BackupSource => {
-      if (this.#rehearsal !== undefined || name === '') return this.#rehearsal?.dataOf(data) ?? data;
+      if (this.#rehearsal !== undefined || name === '') return this.#rehearsal?.dataOf(data) ?? this.#inUse(data);
       if (data.source !== source) {
         const advice = 'rehearse the stack with --stack and --as';
         throw new AppError('invalid', `the dump of ${source} also fills ${data.source}; ${advice}`);
@@ -142,6 +150,16 @@ class Planner {
       .filter(({ backup, original }) => !isInner(backup, original))
       .map((one) => ({ ...one, previousNodeId: currentHolder(this.#volumes, one.data, one.backup.nodeId) }))
       .toSorted((a, b) => Number(b.data.slot === 0) - Number(a.data.slot === 0));
+  }
+
+  /** A slot that has got a new anonymous volume since the backup gets the data in that one. */
+  #inUse(data: BackupSource): BackupSource {
+    const { view } = this.#input;
+    const service = data.anonymous && view.byName('SERVICE', data.anonymous.service);
+    const current = (service ? dataOf(service, view) : []).find(
+      ({ anonymous, exclusion }) => exclusion === '' && isEqual(anonymous, data.anonymous),
+    );
+    return current === undefined ? data : { ...data, source: current.source };
   }
 
   #requireSeparate(wanted: readonly Wanted[], { services, networks }: Objects): void {
@@ -231,15 +249,17 @@ class Planner {
 
   /** The claims tie the new services to the data, so that none can start without it. */
   #record(
-    { original, backup }: Wanted,
+    { original, backup, data }: Wanted,
     created: readonly ServiceSpec[],
   ): Pick<RestoreItem, 'claims' | 'anonymous' | 'projectKey'> {
     const saved = this.#input.state.list('volume').find(({ id }) => id === original);
-    const claims = (saved?.claims ?? [])
+    const { anonymous = data.isAnonymous || this.#input.name === '' ? data.anonymous : undefined, projectKey = '' } = {
+      ...saved,
+    };
+    const claims = (saved?.claims ?? (anonymous ? [{ ...anonymous, nodeId: backup.nodeId }] : []))
       .filter(({ nodeId }) => nodeId === backup.nodeId)
       .map(({ service, slot }) => ({ service: this.#serviceName(service), slot, nodeId: '' }))
       .filter(({ service }) => created.some(({ name }) => name === service));
-    const { anonymous, projectKey = '' } = { ...saved };
     return {
       claims,
       projectKey: this.#rehearsal?.keyOf(projectKey) ?? projectKey,

@@ -16,7 +16,7 @@ import { namesOf } from './objects.ts';
 import { planRestore } from './plan.ts';
 import type { RestorerOptions } from './run.ts';
 import { isUp, restoresOf, statusOf, usersOf } from './state.ts';
-import { endRestore, makeCurrent, sourcesAround } from './transitions.ts';
+import { endRestore, makeCurrent, recordAnonymous, sourcesAround } from './transitions.ts';
 import { undoItems } from './undo.ts';
 
 /** How many can still be undone. */
@@ -231,4 +231,5 @@ function record(tx: Transaction, restore: Restore): void {
   // Two restores that start at the same moment conflict here, and so does a move.
   tx.touch('CLUSTER', view.cluster()?.id ?? '');
   for (const { data } of restore.status.items) tx.touch('VOLUME', data.source);
+  recordAnonymous(tx, restore);
 }

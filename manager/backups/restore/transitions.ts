@@ -5,6 +5,7 @@ import { isUnderway } from '../../../proto/model/restore.ts';
 import type { Restore, RestoreItem, RestoreStatus } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
+import { recordOf } from '../../volumes/discovery.ts';
 import { requireNoHold, stopUsers } from '../../volumes/hold.ts';
 import { noteReplaced } from '../../volumes/replication/state.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutCopy, withoutLineage } from '../../volumes/volumes.ts';
@@ -29,6 +30,16 @@ export function sourcesAround(restore: Pick<Restore, 'status'>, view: View): str
     ...view.withIdPrefix('VOLUME', `${source}/`),
   ]);
   return [...new Set([...sources, ...recorded.map(({ id }) => id)])];
+}
+
+/** The scheduler can keep tasks off an anonymous volume only while it has a record. */
+export function recordAnonymous(tx: Transaction, { status }: Restore): void {
+  const volumes = new Volumes(tx.view);
+  for (const { data, anonymous, previousNodeId } of status.items) {
+    const node = tx.view.get('NODE', previousNodeId);
+    if (anonymous !== undefined && node !== undefined && tx.get('VOLUME', data.source) === undefined)
+      volumes.write(tx, recordOf(data.source, anonymous, node, volumes));
+  }
 }
 
 export function beginSwap(tx: Transaction, id: string): void {

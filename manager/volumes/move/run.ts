@@ -38,7 +38,11 @@ export function callOf(move: VolumeMove, nodeId: string, action: MoveAction): Mo
 /** What is copied file by file. */
 function plainDataOf({ id, sources, replicated, anonymous, replaceable }: VolumeMove): MovedData {
   const plain = sources.filter((source) => !replicated.includes(source));
-  return { id, sources: plain, anonymous: unpackAnonymous(anonymous), replaceable };
+  const slots = Object.entries(unpackAnonymous(anonymous)).map(([slot, names]) => {
+    const entries = Object.entries(names).filter(([, name]) => !replicated.includes(name));
+    return [slot, Object.fromEntries(entries)] as const;
+  });
+  return { id, sources: plain, anonymous: Object.fromEntries(slots), replaceable };
 }
 
 /** Takes one move from `copying` to `done`, or throws. */

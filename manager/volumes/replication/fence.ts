@@ -78,16 +78,13 @@ export function awaitsFence(group: Group, source: string): boolean {
   const { view } = group;
   const writers = writersOf(group, source).filter((task) => isReplaceable(task, view));
   if (keepsFence(source, view)) return hasEnoughManagers(view) && !writers.every(needsLease);
-  return writers.some(
-    (task) => task.storage?.isFenced && !sourcesOf(task, view).some((one) => keepsFence(one, view)),
-  );
+  return writers.some((task) => task.storage?.isFenced && !sourcesOf(task, view).some((one) => keepsFence(one, view)));
 }
 
 /** Takes the fence from the tasks of a volume that can no longer fail over, so that they survive the loss of the quorum again. */
 export function releaseFence(tx: Transaction, source: string): void {
   const { view } = tx;
-  const isNeeded = (one: string): boolean =>
-    keepsFence(one, view) || view.get('REPLICATION', one)?.isFenced === true;
+  const isNeeded = (one: string): boolean => keepsFence(one, view) || view.get('REPLICATION', one)?.isFenced === true;
   if (isNeeded(source)) return;
   const fenced = view
     .tasksOfNode(view.get('VOLUME', source)?.ownerNodeId ?? '')

@@ -46,5 +46,7 @@ export function retryPreparationFor(tx: Transaction, service: Service): void {
 }
 
 function sourcesOf(service: Service, view: View): string[] {
-  return view.count('VOLUME_SETTINGS') === 0 ? [] : namedMountsOf(service, view).map(([name]) => name);
+  if (view.count('VOLUME_SETTINGS') === 0) return [];
+  const anonymous = view.lookup('VOLUME', 'anonymous', service.spec.name).map(({ id }) => id);
+  return [...namedMountsOf(service, view).map(([name]) => name), ...anonymous];
 }

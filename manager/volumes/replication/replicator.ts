@@ -115,8 +115,7 @@ class Replicator {
     const { store, clock, tryPlacement } = this.#options;
     const sources = new Set([source]);
     for (const one of sources)
-      for (const peer of [...(this.#tracked.get(one)?.peers ?? []), ...(groupOf(one, store.view())?.sources ?? [])])
-        sources.add(peer);
+      for (const peer of [...(this.#tracked.get(one)?.peers ?? []), ...peersOf(one, store.view())]) sources.add(peer);
     for (const one of sources) await store.update((tx) => reviewVolume(tx, one));
     let dueAtMs = clock.now() + reviewPeriodMs;
     for (const [first = ''] of [...groupsOf(sources, store.view()).values()].map((group) => group.sources)) {
@@ -150,6 +149,12 @@ class Replicator {
     for (const { action, message } of eventsOf(previous, record))
       this.#options.log.info({ volume: record.id, action }, message);
   }
+}
+
+/** Includes the anonymous volumes that are about to join the group. */
+function peersOf(source: string, view: View): string[] {
+  const { sources = [], unreplicated = [] } = { ...groupOf(source, view) };
+  return [...sources, ...unreplicated.filter((one) => wantsCopies(one, view))];
 }
 
 /** By their first volume. */

@@ -80,7 +80,8 @@ function obstacleOfUse(name: string, { user, mount }: Use, uses: readonly Use[],
   if (replicas === 0) return undefined;
   const own = slotsOf(user, view).flatMap((slot) => mountsOf(user, slot).filter(({ source }) => source === name));
   if (own.length === 0) return `a volume that service ${service} labels disposable`;
-  if (own.some((one) => one.perSlot || asksForOneCopy(user, one)) || uses.some((use) => isSingle(use.user))) return undefined;
+  if (own.some((one) => one.perSlot || asksForOneCopy(user, one)) || uses.some((use) => isSingle(use.user)))
+    return undefined;
   return `a volume of which the ${replicas} replicas of service ${service} get a separate copy on each node; use one replica, or put {{.Task.Slot}} in the volume's name`;
 }
 

@@ -1,6 +1,15 @@
 /** Which labels are in effect for a volume, and what the mounts of services declare. */
+import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
-import { dataMountsOf, defaultOptions, isEqual, isGlobal, type VolumeUser } from '../../../proto/model/index.ts';
+import {
+  dataMountsOf,
+  defaultOptions,
+  isEqual,
+  isGlobal,
+  mountsOf,
+  type VolumeUser,
+} from '../../../proto/model/index.ts';
+import { label } from '../../../proto/model/labels/table.ts';
 import {
   pickVolumeLabels,
   volumeOptionsOf,
@@ -8,7 +17,7 @@ import {
   type ReplicationOptions,
 } from '../../../proto/model/replication-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
-import type { View } from '../../store/index.ts';
+import { clusterVersion, type View } from '../../store/index.ts';
 import { slotsOf } from '../users.ts';
 
 export interface Settings {
@@ -18,8 +27,23 @@ export interface Settings {
 
 export const noSettings: Settings = { labels: {}, declared: {} };
 
+/** An anonymous volume is replicated like the first replicated volume of its slot, so that they fail over together. */
 export function labelsOfVolume(view: View, name: string): Labels {
-  return view.get('VOLUME_SETTINGS', name)?.labels ?? {};
+  const own = view.get('VOLUME_SETTINGS', name)?.labels;
+  const { anonymous } = { ...view.get('VOLUME', name) };
+  const [model] = anonymous === undefined ? [] : replicatedVolumesOf(anonymous, view);
+  if (model === undefined) return own ?? {};
+  const { [label.backup.key]: _, ...replication } = view.get('VOLUME_SETTINGS', model)?.labels ?? {};
+  return { ...replication, ...own };
+}
+
+/** The replicated named volumes of the slot that has this anonymous mount. */
+export function replicatedVolumesOf({ service: name, slot }: AnonymousMount, view: View): string[] {
+  const service = view.count('VOLUME_SETTINGS') === 0 ? undefined : view.byName('SERVICE', name);
+  if (service === undefined || clusterVersion(view) < 4) return [];
+  return mountsOf(service, slot)
+    .map(({ source }) => source)
+    .filter((source) => volumeOptionsOf(view.get('VOLUME_SETTINGS', source)?.labels ?? {}).copies > 1);
 }
 
 export function settingsOf(view: View, name: string): ReplicationOptions {

@@ -31,7 +31,11 @@ export async function startCliCluster(formatVersion: number): Promise<CliCluster
 }
 
 /** Serves a cluster that the caller stops. */
-export async function attachCli(cluster: SimulatedCluster, more: Implementations = {}, latestReports?: LatestReports): Promise<CliCluster> {
+export async function attachCli(
+  cluster: SimulatedCluster,
+  more: Implementations = {},
+  latestReports?: LatestReports,
+): Promise<CliCluster> {
   const stopped = new AbortController();
   const directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
   const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');

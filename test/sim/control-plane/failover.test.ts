@@ -161,7 +161,9 @@ test("a standby prefers a node with the owner's CPU architecture", async (t) => 
     prepare: ({ sim }) =>
       sim.store.update((tx) => {
         const { description } = tx.get('NODE', 'node2') ?? assert.fail();
-        tx.patch('NODE', 'node2', { description: { ...description, platform: { os: 'linux', architecture: 's390x' } } });
+        tx.patch('NODE', 'node2', {
+          description: { ...description, platform: { os: 'linux', architecture: 's390x' } },
+        });
       }),
   });
   assert.deepEqual(cluster.standbys(), ['node3']);

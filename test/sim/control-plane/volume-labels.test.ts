@@ -119,14 +119,18 @@ describe('volume labels', { concurrency: true }, () => {
       [{}, { deploy: { labels: two } }, /no effect on a service; put it on the volume/],
       [{ labels: two }, { deploy: { labels: { 'tallship.disposable': '/data' } } }, /shop_db labels disposable/],
       [{ labels: two }, { deploy: { mode: 'global' } }, /global service shop_db/],
-      [{ labels: two }, { deploy: { replicas: 2 } }, /2 replicas of service shop_db get a separate copy/],
+      [
+        { labels: two },
+        { deploy: { replicas: 2, placement: { max_replicas_per_node: 1 } } },
+        /2 replicas of service shop_db get a separate copy/,
+      ],
       [{ labels: auto }, { deploy: { update_config: { order: 'start-first' } } }, /start-first order of service/],
       [{ labels: auto }, { deploy: { labels: { 'tallship.outage-policy': 'wait' } } }, /outage-policy=wait/],
     ];
     for (const [volume, db, error] of cases) assert.match(await shop.deploy(volume, { db, code: 2 }), error);
     assert.equal(shop.cli.cluster.store.view().count('SERVICE'), 0);
     assert.deepEqual(shop.labels(), {});
-    await shop.deploy({ labels: two });
+    await shop.deploy({ labels: two }, { db: { deploy: { placement: { max_replicas_per_node: 1 } } } });
     assert.match(await shop.run('service scale --detach shop_db=2', 2), /get a separate copy/);
   });
 

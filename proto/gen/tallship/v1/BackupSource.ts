@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: backups.proto
 
+import type { AnonymousMountInput as _tallship_v1_AnonymousMountInput, AnonymousMount as _tallship_v1_AnonymousMount } from '../../tallship/v1/AnonymousMount.ts';
 
 /**
  * One copy of a volume or bind directory.
@@ -25,6 +26,10 @@ export interface BackupSourceInput {
    * Tells a volume from an earlier one of the same name.
    */
   'createdAt'?: (string);
+  /**
+   * Where a service mounted this anonymous volume.
+   */
+  'anonymous'?: (_tallship_v1_AnonymousMountInput);
 }
 
 /**
@@ -50,4 +55,8 @@ export interface BackupSource {
    * Tells a volume from an earlier one of the same name.
    */
   'createdAt': (string);
+  /**
+   * Where a service mounted this anonymous volume.
+   */
+  'anonymous'?: (_tallship_v1_AnonymousMount);
 }

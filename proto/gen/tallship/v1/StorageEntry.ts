@@ -6,6 +6,7 @@ import type { DatabaseKindInput as _tallship_v1_DatabaseKindInput, DatabaseKind 
 import type { CopyMarkInput as _tallship_v1_CopyMarkInput, CopyMark as _tallship_v1_CopyMark } from '../../tallship/v1/CopyMark.ts';
 import type { AnonymousMountInput as _tallship_v1_AnonymousMountInput, AnonymousMount as _tallship_v1_AnonymousMount } from '../../tallship/v1/AnonymousMount.ts';
 import type { VolumeLabelsInput as _tallship_v1_VolumeLabelsInput, VolumeLabels as _tallship_v1_VolumeLabels } from '../../tallship/v1/VolumeLabels.ts';
+import type { SlotMountInput as _tallship_v1_SlotMountInput, SlotMount as _tallship_v1_SlotMount } from '../../tallship/v1/SlotMount.ts';
 
 export interface StorageEntryInput {
   'source'?: (string);
@@ -20,7 +21,7 @@ export interface StorageEntryInput {
    */
   'isInUse'?: (boolean);
   /**
-   * An anonymous volume is listed only if it holds a database.
+   * Set for an anonymous volume that holds a database, which outlives its service.
    */
   'anonymous'?: (_tallship_v1_AnonymousMountInput);
   /**
@@ -31,6 +32,10 @@ export interface StorageEntryInput {
    * The labels for replication and backup that the volume was created with.
    */
   'labels'?: (_tallship_v1_VolumeLabelsInput);
+  /**
+   * Set for every anonymous volume that the node passes from one task of a slot to the next.
+   */
+  'slotMount'?: (_tallship_v1_SlotMountInput);
 }
 
 export interface StorageEntry {
@@ -46,7 +51,7 @@ export interface StorageEntry {
    */
   'isInUse'?: (boolean);
   /**
-   * An anonymous volume is listed only if it holds a database.
+   * Set for an anonymous volume that holds a database, which outlives its service.
    */
   'anonymous'?: (_tallship_v1_AnonymousMount);
   /**
@@ -57,4 +62,8 @@ export interface StorageEntry {
    * The labels for replication and backup that the volume was created with.
    */
   'labels'?: (_tallship_v1_VolumeLabels);
+  /**
+   * Set for every anonymous volume that the node passes from one task of a slot to the next.
+   */
+  'slotMount'?: (_tallship_v1_SlotMount);
 }

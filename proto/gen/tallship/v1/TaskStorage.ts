@@ -29,7 +29,7 @@ export interface TaskStorageInput {
    */
   'marks'?: (_tallship_v1_CopyMarksInput);
   /**
-   * The slot's anonymous volumes that hold a database.
+   * The slot's anonymous volumes that have a record.
    */
   'anonymous'?: (_tallship_v1_AnonymousVolumesInput);
   /**
@@ -63,7 +63,7 @@ export interface TaskStorage {
    */
   'marks'?: (_tallship_v1_CopyMarks);
   /**
-   * The slot's anonymous volumes that hold a database.
+   * The slot's anonymous volumes that have a record.
    */
   'anonymous'?: (_tallship_v1_AnonymousVolumes);
   /**

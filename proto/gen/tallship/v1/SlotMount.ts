@@ -1,0 +1,15 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+
+export interface SlotMountInput {
+  'serviceId'?: (string);
+  'slot'?: (number);
+  'target'?: (string);
+}
+
+export interface SlotMount {
+  'serviceId': (string);
+  'slot': (number);
+  'target': (string);
+}
