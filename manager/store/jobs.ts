@@ -72,7 +72,10 @@ export function startJobs({ store, clock, jobsOf, onError }: JobsOptions): Runni
     key,
     run: (signal) => job(signal).then(() => retryDelayMs),
   });
-  const work = async (): Promise<undefined> => void jobs.runOnly([...jobsOf(store.view())].map(keyed));
+  const work = async (): Promise<undefined> => {
+    jobs.runOnly([...jobsOf(store.view())].map(keyed));
+    return undefined;
+  };
   const following = follow({ source: store.watch(), clock, onError, follower: { observe: () => undefined, work } });
   return { stop: () => following.stop().then(() => jobs.runOnly([])) };
 }

@@ -1,7 +1,7 @@
 /** The check for every change of owner that leaves a node behind which does not answer. */
-import { requireHostOff } from '../../proto/model/host-off.ts';
 import { occupiesNode } from '../../proto/model/index.ts';
 import type { NodeReport } from '../../proto/model/telemetry.ts';
+import { requireHostOff } from '../../proto/rpc/host-off.ts';
 import type { View } from '../store/index.ts';
 import { usesSlotVolume } from './data-inventory.ts';
 import { isReady } from './move/state.ts';

@@ -2,10 +2,14 @@
 import { accessOf, accessOfMount } from '../../proto/model/data-access.ts';
 import { isGlobal, lackingPlacement, optionsOf, type DataMount, type VolumeUser } from '../../proto/model/index.ts';
 import { entryOn } from './inventory.ts';
-import type { DataContext } from './pin.ts';
-import { isSingle } from './users.ts';
+import { isSingle, type Users } from './users.ts';
+import type { Volumes } from './volumes.ts';
 
-export function needsOneCopy(user: VolumeUser, data: DataMount, { users, volumes }: DataContext): boolean {
+export function needsOneCopy(
+  user: VolumeUser,
+  data: DataMount,
+  { users, volumes }: { readonly users: Users; readonly volumes: Volumes },
+): boolean {
   const { source, perSlot, mount } = data;
   if (isSingle(user) || perSlot || Boolean(mount.project?.nodeId)) return true;
   const sharers = users.sharing(source);

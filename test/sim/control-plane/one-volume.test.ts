@@ -16,7 +16,10 @@ for (const source of ['uploads', '/srv/uploads'])
     assert.deepEqual([cluster.nodesOf('web'), cluster.copies()], [[3, 3, 3], [`${source} node3 active`]]);
     assert.match(warningsOf(cluster), /all run on the node of .*uploads; to spread them, .* tallship.access=shared/);
     await cluster.deploy('web', [source], { labels: { ...compose, 'tallship.access': 'shared' }, replicas: 5 });
-    assert.deepEqual(cluster.nodesOf('web').toSorted(), [1, 2, 3, 3, 3]);
+    assert.deepEqual(
+      cluster.nodesOf('web').toSorted((a, b) => a - b),
+      [1, 2, 3, 3, 3],
+    );
   });
 
 test('services that start with several replicas share one copy', async (t) => {
@@ -38,7 +41,10 @@ for (const [cause, [source, options]] of Object.entries(separate))
   test(`each node has its own copy with ${cause}, and the plan says so`, async (t) => {
     const cluster = await DataCluster.start(t);
     await cluster.deploy('web', [source], { labels: compose, replicas: 3, ...options });
-    assert.deepEqual(cluster.nodesOf('web').toSorted(), [1, 2, 3]);
+    assert.deepEqual(
+      cluster.nodesOf('web').toSorted((a, b) => a - b),
+      [1, 2, 3],
+    );
     assert.match(warningsOf(cluster), /gets a separate copy/);
   });
 

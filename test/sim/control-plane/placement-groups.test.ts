@@ -19,7 +19,9 @@ test('services deployed first land where those that share their volumes can foll
     ['proxy', [{ source: 'static', readOnly: true }], { on: 3 }],
   ];
   const { warnings } = await plan(cluster, ...services.map((input) => specOf(...input)));
-  assert.deepEqual(warnings, ['new replicas of service app all run on the node of volume uploads']);
+  assert.deepEqual(warnings, [
+    'new replicas of service app all run on the node of volume uploads; to spread them, use a network file system such as NFS',
+  ]);
   for (const input of services) await cluster.deploy(...input);
   assert.deepEqual(
     services.map(([name]) => cluster.nodesOf(name)),

@@ -47,6 +47,7 @@ test('a restore for a lost owner warns of a newer standby copy, and keeps it as 
 test('a restore starts no second writer while a node reaches the host of the first', async (t) => {
   const cluster = await RestoreCluster.start(t);
   await cluster.data.deploy('db', ['data']);
+  cluster.data.agent(1).disk.rows.set('data', ['a']);
   await cluster.backUp();
   await cluster.data.power(1, 'off');
   cluster.reports = [probeReport('node2', 'node1', 'up')];

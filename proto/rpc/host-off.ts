@@ -1,6 +1,6 @@
-import { AppError } from '../rpc/error.ts';
-import type { Node } from './objects.ts';
-import type { NodeReport } from './telemetry.ts';
+import type { Node } from '../model/index.ts';
+import type { NodeReport } from '../model/telemetry.ts';
+import { AppError } from './error.ts';
 
 /**
  * Throws `hostReachable` while a ready node reports that the host answers its probes. A kernel does so even without its agent, and its
