@@ -237,3 +237,22 @@ it('refuses a call that needs a newer protocol', async (context) => {
   });
   await assert.rejects(client.getNetworkState({}, { metadata: { 'ts-protocol': '2' } }), /needs protocol version 2/);
 });
+
+for (const cause of ['NGHTTP2_NO_ERROR', 'NGHTTP2_INTERNAL_ERROR'] as const) {
+  it(`reports a call that the server closes with ${cause} and no status as unavailable`, async (context) => {
+    const directory = mkdtempSync(join(tmpdir(), 'ts-rpc-'));
+    const server = http2.createServer().listen(`${directory}/socket`);
+    server.on('stream', (stream: http2.ServerHttp2Stream) => {
+      stream.on('error', () => undefined).respond({ 'content-type': 'application/grpc' });
+      stream.close(http2.constants[cause]);
+    });
+    const client = connect('Dispatcher', { address: `unix:${directory}/socket` });
+    context.after(() => {
+      client.close();
+      server.close();
+      rmSync(directory, { recursive: true });
+    });
+    await assert.rejects(client.getNetworkState({}), { code: 'unavailable' });
+    await assert.rejects(Array.fromAsync(client.session()), { code: 'unavailable' });
+  });
+}

@@ -13,6 +13,12 @@ const codeKey = 'ts-code';
 /** Metadata entry by which a manager that does not lead names the one that does (`host:port`). */
 export const leaderKey = 'ts-leader';
 
+/**
+ * grpc-js reports these as internal errors, but both mean that the connection ended during the call. A server closes the connection
+ * of a client that misses a keepalive.
+ */
+const lostConnection = /^Received RST_STREAM with code [02] /;
+
 /** The gRPC status for an error: its code, reason and message. An internal error's text is not sent. */
 export function toStatus(error: unknown): StatusObject {
   const known = toAppError(error);
@@ -29,6 +35,8 @@ export function toStatus(error: unknown): StatusObject {
 export function fromServiceError(error: ServiceError): AppError {
   const sent = error.metadata?.get(codeKey)[0]?.toString();
   const leader = error.metadata?.get(leaderKey)[0]?.toString();
+  if (sent === undefined && lostConnection.test(error.details))
+    return new AppError('unavailable', 'the connection was lost', error);
   const code = isErrorCode(sent) ? sent : (codeOfStatus(error.code) ?? 'internal');
   if (leader !== undefined) return new NotLeaderError(error.details, leader);
   const reason = error.metadata?.get(reasonHeader)[0];
