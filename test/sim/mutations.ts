@@ -412,8 +412,8 @@ export const mutations: readonly Mutation[] = [
     only: ['rotAtWork', 'isolate', 'slowLines', 'snapshot'],
     seed: 146,
     file: 'manager/raft/member.ts',
-    find: "this.#orFail(() => this.#core.step(message)) ?? 'ignored';",
-    replace: 'this.#core.step(message);',
+    find: 'this.#orFail(() => this.#core.step(message))',
+    replace: 'this.#core.step(message)',
   },
   {
     name: 'pending reads are not rejected on stop',
@@ -492,7 +492,7 @@ export const mutations: readonly Mutation[] = [
     world: 'agent',
     scenario: 'a service with hooks is updated',
     file: 'agent/worker/storage/node-storage.ts',
-    find: 'if (!this.#anonymous.has(task)) return config;',
+    find: 'if (!isPooled && !this.#anonymous.has(task)) return config;',
     replace: 'return config;',
   },
   {

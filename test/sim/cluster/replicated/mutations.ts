@@ -67,8 +67,8 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'two managers are enough for a failover',
     seed: 7,
     file: 'manager/volumes/replication/fence.ts',
-    find: '.length >= managersMin',
-    replace: '.length >= 2',
+    find: 'voter).length >= managersMin',
+    replace: 'voter).length >= 2',
   },
   {
     name: 'no failover begins by itself',
