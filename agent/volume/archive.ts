@@ -68,9 +68,10 @@ export async function restore(volumes: VolumeStore, source: string, request: Res
         throw new AppError('invalid', `the archive is empty; not replacing the content of ${source} with it`);
       }
       await requireRestorable(driver, source, path, request);
-      if (driver.exists(dirname(path))) driver.swap(staged, path);
+      const paths = { incoming: staged, live: path, kept: join(staging, 'replaced') };
+      if (driver.exists(dirname(path))) await volumes.swap(paths, request.requireUnused);
       else await volumes.ensure({ name: source, driver: 'local', driverOptions: {}, labels: {}, content });
-      for (const directory of [parent, dirname(path)]) await fsyncPath(directory);
+      await fsyncPath(parent);
     } finally {
       await driver.remove(staging);
     }

@@ -10,7 +10,6 @@ import {
   runStreaming,
   type ByteStreams,
 } from '../host/index.ts';
-import { isMounted } from './device.ts';
 import type { Measurement, StorageDriver } from './driver.ts';
 import * as rsync from './rsync.ts';
 import * as tar from './tar.ts';
@@ -39,13 +38,7 @@ export const directoryDriver: StorageDriver = {
   },
   remove,
   rename: fs.renameSync,
-  swap(staged, path) {
-    if (!isMounted(path)) return (contentOf(path) === 'filled' ? exchangePaths : fs.renameSync)(staged, path);
-    const { uid, gid, mode } = fs.statSync(staged);
-    for (const name of fs.readdirSync(staged)) fs.renameSync(join(staged, name), join(path, name));
-    fs.chownSync(path, uid, gid);
-    fs.chmodSync(path, mode);
-  },
+  exchange: exchangePaths,
 };
 
 async function remove(...paths: string[]): Promise<void> {

@@ -45,8 +45,8 @@ export interface StorageDriver {
   create(directory: string, mode: number): void;
   remove(...paths: string[]): Promise<unknown>;
   rename(from: string, to: string): void;
-  /** Puts a staged directory in the place of `path`, atomically unless that is a mount point. */
-  swap(staged: string, path: string): void;
+  /** Swaps two existing paths atomically. Returns false if their file system cannot. */
+  exchange(first: string, second: string): boolean;
 
   /** Copies a directory or a single file out as a tar stream. */
   exportArchive(path: string, streams: ByteStreams): Promise<void>;

@@ -1,13 +1,18 @@
 import { hash, randomBytes } from 'node:crypto';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../proto/base/index.ts';
-import { fsyncPath } from '../host/index.ts';
+import { fsyncPath, readJsonIfValid, writeFileAtomic } from '../host/index.ts';
 import type { StorageDriver } from './driver.ts';
+import { Swap, type SwapPaths, type SwapState } from './swap.ts';
 import type { VolumeSnapshot, VolumeStoreOptions } from './types.ts';
 
 /** Volumes' names never start with a dot. */
 export const temporaryPrefix = '.new-';
 
+const journalSuffix = '.swap';
+
+type SwapRecord = SwapPaths & SwapState;
 type StagingOptions = Pick<VolumeStoreOptions, 'root' | 'pool' | 'log'> & { readonly driver: StorageDriver };
 
 /** The entries of the store's directory that are not volumes yet, or no longer. None of them outlasts a restart. */
@@ -24,15 +29,30 @@ export class Staging {
     return join(this.#options.root, `${temporaryPrefix}${id}`);
   }
 
-  /** Deletes what a crash has left, also of a restore inside a subvolume. */
+  /** Takes back the swaps that a crash has interrupted, and deletes what it has left, also of a restore inside a subvolume. */
   async clear(): Promise<void> {
     const { root, driver, pool } = this.#options;
     const inside = (directory: string): string[] =>
       driver.list(directory).flatMap((name) => (name.startsWith(temporaryPrefix) ? [join(directory, name)] : []));
+    for (const file of inside(root).filter((path) => path.endsWith(journalSuffix))) {
+      const record = readJsonIfValid<SwapRecord>(file);
+      // A swap on a disk that is not mounted cannot be taken back. What it has set aside stays on that disk.
+      if (record !== undefined) await this.#endSwap(file, record).catch((error: unknown) => this.#warn(error));
+    }
     for (const path of inside(root)) await this.#delete(path).catch((error: unknown) => this.#warn(error));
     const paths = driver.list(root).flatMap((name) => (name.startsWith('.') ? [] : [join(root, name)]));
     for (const path of paths.filter((one) => pool?.holds(one) === true && driver.exists(one)).flatMap(inside))
       await driver.remove(path).catch((error: unknown) => this.#warn(error));
+  }
+
+  async swap(paths: SwapPaths, requireUnused?: () => void): Promise<void> {
+    const file = this.pathOf() + journalSuffix;
+    const record = { ...paths };
+    try {
+      await this.#swapOf(file, record).apply(requireUnused);
+    } finally {
+      await this.#endSwap(file, record);
+    }
   }
 
   /** A volume that starts outside the pool still works, and its conversion tells the user what is wrong. */
@@ -77,6 +97,22 @@ export class Staging {
 
   async settled(): Promise<void> {
     await this.#deletions.settled();
+  }
+
+  #swapOf(file: string, record: SwapRecord): Swap {
+    const write = async (state: SwapState): Promise<void> => {
+      await writeFileAtomic(file, JSON.stringify({ ...record, ...state }));
+      Object.assign(record, state);
+    };
+    return new Swap(record, this.#options.driver, { read: () => record, write });
+  }
+
+  async #endSwap(file: string, record: SwapRecord): Promise<void> {
+    const swap = this.#swapOf(file, record);
+    if (!swap.isComplete) await swap.revert();
+    await rm(file, { force: true });
+    // A power failure must not bring back a journal whose paths have been used again.
+    await fsyncPath(this.#options.root);
   }
 
   #toTrash(path: string): string | undefined {

@@ -14,6 +14,7 @@ import { archiveUserPrefix, backupUserPrefix, VolumeMounts } from './mounts.ts';
 import { checkName, checkOptions, deviceOf, differs, diskOf, limitOf } from './options.ts';
 import type { Pool } from './pool/port.ts';
 import { Staging } from './staging.ts';
+import type { SwapPaths } from './swap.ts';
 import type {
   Volume,
   VolumeListener,
@@ -218,6 +219,10 @@ class LocalVolumes implements VolumeStore {
     return this.#staging.discard(staging);
   }
 
+  swap(paths: SwapPaths, requireUnused: () => void): Promise<void> {
+    return this.#staging.swap(paths, requireUnused);
+  }
+
   setAside(name: string, keepAs: string): Promise<void> {
     return this.replace(name, undefined, async () => keepAs);
   }
@@ -237,14 +242,14 @@ class LocalVolumes implements VolumeStore {
           throw new AppError('conflict', `cannot keep volume ${name} as ${keepAs}, which already exists`);
         // Before the rename, so that it is never without its protection.
         await markKept(directory, name);
-        this.driver.rename(directory, this.#directory(keepAs));
       }
-      // No await until the new one is loaded: an inventory without the volume would read as `volume rm`.
-      if (staged !== undefined) this.driver.swap(staged, directory);
+      const kept = isKept ? this.#directory(keepAs) : this.#staging.pathOf();
+      if (staged !== undefined) await this.#staging.swap({ incoming: staged, live: directory, kept });
+      else if (isKept) this.driver.rename(directory, kept);
       if (isKept) this.load(keepAs);
       if (staged !== undefined) this.load(name);
       else if (old !== undefined) this.#forget(old);
-      this.#staging.discardLater(staged ?? directory);
+      if (!isKept) this.#staging.discardLater(staged === undefined ? directory : kept);
       await fsyncPath(this.#options.root);
     });
   }

@@ -2,6 +2,7 @@ import type { Clock, Log } from '../../proto/base/index.ts';
 import type { DatabaseKind } from '../../proto/gen/tallship/v1/DatabaseKind.ts';
 import type { StorageDriver } from './driver.ts';
 import type { Pool } from './pool/port.ts';
+import type { SwapPaths } from './swap.ts';
 
 export interface Volume {
   readonly name: string;
@@ -95,6 +96,8 @@ export interface VolumeStore {
   stagingOf(key: string): string;
   /** Deletes what is at such a path. */
   discard(staging: string): Promise<void>;
+  /** Carries out a swap whole or not at all, even if the agent dies. `requireUnused` runs right before the first rename. */
+  swap(paths: SwapPaths, requireUnused: () => void): Promise<void>;
   /**
    * Puts a staged volume, or none, in the place of the present one, if any. No container can mount it meanwhile. `decide` checks that
    * none is running on it, and returns the name under which to keep it, or undefined to delete it.

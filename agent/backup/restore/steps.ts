@@ -16,7 +16,7 @@ import { serveDirectory } from '../directory-server.ts';
 import { listRuns, listSnapshots } from '../repository.ts';
 import { withRestic, type Restic } from '../restic.ts';
 import { exportRecords, readRecords, recordsName, type RecordFiles } from '../sync-records.ts';
-import { keyOf, refusal, withPlace, type Journal, type JournalFile, type Place } from './place.ts';
+import { keyOf, refusal, withPlace, type JournalFile, type Place, type RestoreState } from './place.ts';
 import { extract, loadDump, readContent, readState, type LoadRuntime } from './read.ts';
 
 export interface RestoreStepsOptions {
@@ -228,7 +228,7 @@ export class RestoreSteps {
     return {
       read() {
         if (!existsSync(path)) throw refusal(step, 'has no complete download to restore from');
-        return JSON.parse(readFileSync(path, 'utf8')) as Journal;
+        return JSON.parse(readFileSync(path, 'utf8')) as RestoreState;
       },
       write: (journal) => writeFileAtomic(path, JSON.stringify(journal)),
     };

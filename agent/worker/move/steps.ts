@@ -152,12 +152,10 @@ export class MoveSteps {
     const staged = step.files.includes(source) ? join(staging.root, singleFileName) : staging.root;
     await requireVacant(step, item, streams);
     await item.marker.write(staged, step.id, streams);
-    item.requireUnused();
-    // Synchronous: an inventory without the data, arriving after the switch, would read as `volume rm`.
-    if (this.#driver.exists(tree.root)) this.#driver.rename(tree.root, join(staging.work, 'replaced'));
-    this.#driver.rename(staged, tree.root);
-    if (!isBindSource(source)) this.#options.volumes.load(source);
-    await fsyncPath(dirname(tree.root));
+    const { volumes } = this.#options;
+    const paths = { incoming: staged, live: tree.root, kept: join(staging.work, 'replaced') };
+    await volumes.swap(paths, () => item.requireUnused());
+    if (!isBindSource(source)) volumes.load(source);
   }
 
   /** Deletes an installed copy only if this move put it there and nothing has used it. */

@@ -90,10 +90,10 @@ export class FakeDriver implements StorageDriver {
     this.#disk.moveTree(from, to);
   }
 
-  swap(staged: string, path: string): void {
-    if (!requireProcess().mayAct(`swap ${path}`)) return;
-    this.#disk.moveTree(path);
-    this.#disk.moveTree(staged, path);
+  exchange(first: string, second: string): boolean {
+    if (!requireProcess().mayAct(`exchange ${second}`)) return true;
+    this.#disk.exchange(first, second);
+    return true;
   }
 
   exportArchive(directory: string, streams: ByteStreams): Promise<void> {

@@ -12,10 +12,11 @@ driver.receive = async (tree, pass, streams) => {
   await original.receive(tree, pass, streams);
   reach(pass);
 };
-driver.swap = (staged, path) => {
+driver.exchange = (first, second) => {
   reach('before the switch');
-  original.swap(staged, path);
+  original.exchange(first, second);
   reach('after the switch');
+  return true;
 };
 for (const isFinal of [false, true]) await node.run({ type: 'convert', volume: data, isFinal });
 await node.volumes.close();

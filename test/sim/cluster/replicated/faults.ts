@@ -6,7 +6,7 @@ import { fenceLeaseMs } from './users.ts';
 
 /** Effects of the agent around which little time passes, and much can go wrong. */
 const delicate = [
-  /^swap/,
+  /\.swap/,
   /^rename/,
   /^exchange/,
   /^receive/,

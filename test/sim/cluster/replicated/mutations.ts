@@ -101,8 +101,8 @@ const faults: readonly Omit<Mutation, 'world'>[] = [
     name: 'a restore deletes what it replaces',
     seed: 2,
     file: 'agent/backup/restore/place.ts',
-    find: 'else exchangePaths(from, to);',
-    replace: 'else driver.swap(from, to);',
+    find: "return inodeOf(paths.kept) === undefined ? '' : keptName;",
+    replace: 'return volumes.remove(keptName).then(() => keptName);',
   },
   {
     name: 'a conversion does not wait for a backup',

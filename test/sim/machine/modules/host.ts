@@ -35,8 +35,3 @@ export function runStreaming(
   if (at === -1) throw new Error(`the simulation has no program ${program}`);
   return runRestic(args.slice(at + 1), args[at - 1] ?? '', streams);
 }
-
-export function exchangePaths(first: string, second: string): void {
-  const process = requireProcess();
-  if (process.mayAct(`exchange ${second}`)) process.machine.disk.exchange(first, second);
-}

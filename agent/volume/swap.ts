@@ -1,0 +1,143 @@
+/**
+ * The one way in which staged data takes the place of a volume, a directory or a file. A journal on disk lets each method be repeated
+ * after a crash at any point.
+ */
+import { chmodSync, chownSync, lstatSync, rmdirSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { AppError } from '../../proto/rpc/error.ts';
+import { fsyncPath } from '../host/index.ts';
+import type { StorageDriver } from './driver.ts';
+
+/** Three paths on one file system. */
+export interface SwapPaths {
+  readonly incoming: string;
+  /** What containers use. It need not exist. */
+  readonly live: string;
+  /** Gets what `live` had. */
+  readonly kept: string;
+}
+
+export interface SwapState {
+  /** Of the directory entry with the incoming data, which tells at which of the paths it is. */
+  readonly inode?: string;
+  /** In a mount point: the old entries are moving out, or the new ones in. */
+  readonly moving?: 'out' | 'in';
+}
+
+export interface Journal<State extends SwapState = SwapState> {
+  read(): State;
+  write(state: State): Promise<void>;
+}
+
+/** The entries of a mount point that belong to its file system, or to a swap. */
+const staying = /^(lost\+found$|\.(tallship|before|new)-restore-)/;
+
+export function inodeOf(path: string): string | undefined {
+  return lstatSync(path, { bigint: true, throwIfNoEntry: false })?.ino.toString();
+}
+
+export class Swap {
+  readonly #paths: SwapPaths;
+  readonly #driver: StorageDriver;
+  readonly #journal: Journal;
+
+  constructor(paths: SwapPaths, driver: StorageDriver, journal: Journal) {
+    this.#paths = paths;
+    this.#driver = driver;
+    this.#journal = journal;
+  }
+
+  /** The incoming data is in place, so containers may have written to it. */
+  get isComplete(): boolean {
+    const { inode, moving } = this.#journal.read();
+    if (moving === 'in') return this.#entriesOf(this.#paths.incoming).length === 0;
+    return inode !== undefined && inodeOf(this.#paths.live) === inode;
+  }
+
+  /** `requireUnused` runs once the journal is on disk, so that no container can start between it and the renames. */
+  async apply(requireUnused?: () => void): Promise<void> {
+    const { incoming, live, kept } = this.#paths;
+    const state = this.#journal.read();
+    if (state.inode === undefined && state.moving === undefined) await this.#begin();
+    requireUnused?.();
+    const { inode } = this.#journal.read();
+    if (inode === undefined) return this.#moveEntriesIn();
+    const driver = this.#driver;
+    if (inodeOf(incoming) === inode && inodeOf(kept) === undefined) driver.rename(incoming, kept);
+    // With an exchange, `live` never stops existing. NFS and older versions of ZFS have none.
+    if (inodeOf(kept) === inode && !this.#exchange(kept, live)) driver.rename(kept, incoming);
+    if (inodeOf(incoming) === inode && inodeOf(kept) === undefined) driver.rename(live, kept);
+    if (inodeOf(incoming) === inode && inodeOf(live) === undefined) driver.rename(incoming, live);
+    if (!this.isComplete) throw new AppError('failedPrecondition', `cannot move ${incoming} to ${live}`);
+    await fsyncPath(dirname(live));
+  }
+
+  async revert(): Promise<void> {
+    const { incoming, live, kept } = this.#paths;
+    const { inode, moving } = this.#journal.read();
+    if (moving !== undefined) return this.#moveEntriesBack();
+    if (inode === undefined) return;
+    if (inodeOf(live) === inode && !this.#exchange(live, kept)) this.#driver.rename(live, incoming);
+    if (inodeOf(kept) === inode) this.#driver.rename(kept, incoming);
+    if (inodeOf(live) === undefined && inodeOf(kept) !== undefined) this.#driver.rename(kept, live);
+    await fsyncPath(dirname(live));
+  }
+
+  async #begin(): Promise<void> {
+    const { incoming, live, kept } = this.#paths;
+    const inode = inodeOf(incoming);
+    if (inode === undefined) throw new AppError('failedPrecondition', `cannot replace ${live}: ${incoming} is gone`);
+    if (!this.#driver.mounts().some(({ mountPoint }) => mountPoint === live)) return this.#note({ inode });
+    this.#driver.create(kept, 0o700);
+    copyOwner(live, kept);
+    await this.#note({ moving: 'out' });
+  }
+
+  /** A mount point cannot be renamed, so its entries move one by one. */
+  async #moveEntriesIn(): Promise<void> {
+    const { incoming, live, kept } = this.#paths;
+    if (this.#journal.read().moving === 'out') {
+      await this.#moveEntries(live, kept);
+      await this.#note({ moving: 'in' });
+    }
+    copyOwner(incoming, live);
+    await this.#moveEntries(incoming, live);
+  }
+
+  async #moveEntriesBack(): Promise<void> {
+    const { incoming, live, kept } = this.#paths;
+    if (this.#journal.read().moving === 'in') {
+      await this.#moveEntries(live, incoming);
+      await this.#note({ moving: 'out' });
+    }
+    if (!this.#driver.exists(kept)) return;
+    await this.#moveEntries(kept, live);
+    copyOwner(kept, live);
+    rmdirSync(kept);
+  }
+
+  async #moveEntries(from: string, to: string): Promise<void> {
+    for (const name of this.#entriesOf(from)) this.#driver.rename(join(from, name), join(to, name));
+    for (const directory of [from, to]) await fsyncPath(directory);
+  }
+
+  #entriesOf(directory: string): string[] {
+    return this.#driver.list(directory).filter((name) => !staying.test(name));
+  }
+
+  #exchange(from: string, to: string): boolean {
+    if (inodeOf(to) !== undefined) return this.#driver.exchange(from, to);
+    this.#driver.rename(from, to);
+    return true;
+  }
+
+  #note(state: SwapState): Promise<void> {
+    return this.#journal.write({ ...this.#journal.read(), ...state });
+  }
+}
+
+function copyOwner(from: string, to: string): void {
+  const { uid, gid, mode } = statSync(from);
+  chownSync(to, uid, gid);
+  chmodSync(to, mode);
+}
