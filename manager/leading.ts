@@ -97,7 +97,10 @@ export function startLeading({
     random: createRandom(Date.now()),
     acknowledged: (networkId) => dispatcher.acknowledgedVersion(networkId),
   });
-  const relay = new StepRelay({ openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address) });
+  const relay = new StepRelay({
+    openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address),
+    findNode: (nodeId) => store.view().get('NODE', nodeId),
+  });
   const runSteps = runMoveSteps ?? relayMoveSteps(relay.steps(moveProtocol));
   const backups = new BackupLeader({ ...common('backups'), steps: relay.steps(backupProtocol), isRestoring });
   const replication = { steps: relay.steps(replicationProtocol), prefetchSteps: relay.steps(prefetchProtocol) };

@@ -1,8 +1,10 @@
 import { hostname } from 'node:os';
 import { PassThrough } from 'node:stream';
 import { untilAborted } from '../../proto/base/index.ts';
+import { jsonSteps } from '../../proto/legacy/json-steps.ts';
 import type { StepProtocol } from '../../proto/model/steps.ts';
-import { readSection, readTextSection, writeTextSection } from '../../proto/rpc/tunnel-sections.ts';
+import { protobufSteps } from '../../proto/rpc/step-codec.ts';
+import { readSection, readWholeSection, writeWholeSection } from '../../proto/rpc/tunnel-sections.ts';
 import type { ByteStreams } from '../host/index.ts';
 import type { DispatcherClient } from './session.ts';
 import type { TunnelRequest } from './tunnel.ts';
@@ -10,17 +12,18 @@ import type { TunnelRequest } from './tunnel.ts';
 /** `input` has what the paired step writes, and ends only if that step has succeeded. */
 export type StepStreams = Required<ByteStreams>;
 
-type Handler = (step: string, streams: StepStreams) => Promise<unknown>;
+type Handler = (step: Buffer, streams: StepStreams) => Promise<Buffer>;
 
 /** Runs the leader's steps, each in a tunnel of its own. Closing the tunnel cancels the step. */
 export class StepServer {
   readonly #handlers = new Map<string, Handler>();
 
   handle<Step, Reply>(
-    { address }: StepProtocol<Step, Reply>,
+    protocol: StepProtocol<Step, Reply>,
     run: (step: Step, streams: StepStreams) => Promise<Reply>,
   ): void {
-    this.#handlers.set(address, (step, streams) => run(JSON.parse(step), streams));
+    for (const { address, step, reply } of [protobufSteps(protocol), jsonSteps(protocol)])
+      this.#handlers.set(address, async (bytes, streams) => reply.encode(await run(step.decode(bytes), streams)));
   }
 
   /** Returns undefined if the tunnel is not for a step. */
@@ -36,11 +39,11 @@ async function serveStep(client: DispatcherClient, tunnelId: string, handler: Ha
   const input = new PassThrough();
   const ended = new AbortController();
   const { signal } = ended;
-  const respond = async (step: string): Promise<void> => {
+  const respond = async (step: Buffer): Promise<void> => {
     try {
       const reply = await handler(step, { input, write: (data) => stream.write({ data }), signal });
       await stream.write({ end: true });
-      await writeTextSection(stream, JSON.stringify(reply ?? null));
+      await writeWholeSection(stream, reply);
     } catch (error) {
       await stream.write({ error: `${hostname()}: ${error instanceof Error ? error.message : String(error)}` });
     } finally {
@@ -48,7 +51,7 @@ async function serveStep(client: DispatcherClient, tunnelId: string, handler: Ha
     }
   };
   try {
-    respond(await readTextSection(frames)).catch(() => stream.cancel());
+    respond(await readWholeSection(frames)).catch(() => stream.cancel());
     for await (const data of readSection(frames)) {
       if (signal.aborted) continue;
       await untilAborted(new Promise((resolve) => input.write(data, resolve)), signal).catch(() => undefined);

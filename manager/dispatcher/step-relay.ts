@@ -1,12 +1,17 @@
 import { untilAborted } from '../../proto/base/index.ts';
+import { featuresOf } from '../../proto/gate/marks.ts';
+import { jsonSteps } from '../../proto/legacy/json-steps.ts';
+import { isOlderThan, versionOf } from '../../proto/model/format.ts';
+import type { Node } from '../../proto/model/index.ts';
 import type { StepCall, StepProtocol, Steps } from '../../proto/model/steps.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { readSectionFrames, readTextSection, writeTextSection } from '../../proto/rpc/tunnel-sections.ts';
-import { isUnknownAddress } from '../legacy/unknown-tunnel.ts';
+import { protobufSteps, toMessage, type StepCodec } from '../../proto/rpc/step-codec.ts';
+import { readSectionFrames, readWholeSection, writeWholeSection } from '../../proto/rpc/tunnel-sections.ts';
 import { grantBypass, type NodeTunnel, type Tunnel } from './tunnels.ts';
 
 export interface StepRelayOptions {
   readonly openTunnel: (nodeId: string, address: string) => Promise<NodeTunnel>;
+  readonly findNode: (nodeId: string) => Node | undefined;
 }
 
 /** An agent receives its step and then its peer's bytes. It sends its own bytes and then its reply. */
@@ -17,52 +22,66 @@ export class StepRelay {
     this.#options = options;
   }
 
-  steps<Step, Reply>({ address }: StepProtocol<Step, Reply>): Steps<Step, Reply> {
+  steps<Step, Reply>(protocol: StepProtocol<Step, Reply>): Steps<Step, Reply> {
     return {
-      run: async (call, signal) => {
-        const [reply = ''] = await this.#relay(address, [call], signal);
-        return JSON.parse(reply);
-      },
-      pair: async (first, second, signal) => {
-        const [one = '', other = ''] = await this.#relay(address, [first, second], signal);
-        return [JSON.parse(one), JSON.parse(other)];
-      },
+      run: async (call, signal) => (await this.#relay(protocol, [call], signal))[0] as Reply,
+      pair: (first, second, signal) => this.#relay(protocol, [first, second], signal) as Promise<[Reply, Reply]>,
     };
   }
 
-  async #relay(address: string, calls: readonly StepCall<unknown>[], signal: AbortSignal): Promise<string[]> {
+  /** Refuses a step of which the node would ignore a part. */
+  #codecFor<Step, Reply>(
+    protocol: StepProtocol<Step, Reply>,
+    { nodeId, step }: StepCall<Step>,
+  ): StepCodec<Step, Reply> {
+    const node = this.#options.findNode(nodeId);
+    if (node === undefined) return jsonSteps(protocol);
+    const features = featuresOf(protocol.step.name, toMessage(protocol.step, step));
+    if (features.some(({ version }) => isOlderThan(node, version))) {
+      const { hostname } = node.description;
+      throw new AppError(
+        'failedPrecondition',
+        `node ${hostname} is too old for this ${protocol.name} step; upgrade it`,
+      );
+    }
+    return versionOf(node) < 4 ? jsonSteps(protocol) : protobufSteps(protocol);
+  }
+
+  async #relay<Step, Reply>(
+    protocol: StepProtocol<Step, Reply>,
+    calls: readonly StepCall<Step>[],
+    signal: AbortSignal,
+  ): Promise<Reply[]> {
     signal.throwIfAborted();
-    const opening = calls.map(({ nodeId }) => this.#options.openTunnel(nodeId, address));
-    const relay = async (): Promise<string[]> => {
-      const tunnels = await Promise.all(opening);
+    const accepted = calls.map((call) => ({ ...call, codec: this.#codecFor(protocol, call) }));
+    const opening = accepted.map(async (call) => ({
+      ...call,
+      tunnel: await this.#options.openTunnel(call.nodeId, call.codec.address),
+    }));
+    const relay = async (): Promise<Reply[]> => {
+      const ends = await Promise.all(opening);
       signal.throwIfAborted();
-      const [first, second] = tunnels;
+      const [first, second] = ends.map(({ tunnel }) => tunnel);
       if (first !== undefined && second !== undefined) {
         const [toFirst, toSecond] = grantBypass(first, second);
         await Promise.all([first.write({ grant: toFirst }), second.write({ grant: toSecond })]);
       }
-      await Promise.all(tunnels.map((tunnel, at) => writeTextSection(tunnel, JSON.stringify(calls[at]?.step))));
+      await Promise.all(ends.map(({ tunnel, codec, step }) => writeWholeSection(tunnel, codec.step.encode(step))));
       return Promise.all(
-        tunnels.map((tunnel, at) =>
-          forward(tunnel, tunnels[1 - at]).catch((error: unknown) => {
-            if (!isUnknownAddress(error, address)) throw error;
-            const advice = `node ${calls[at]?.nodeId} runs a release without ${address}; upgrade it`;
-            throw new AppError('failedPrecondition', advice);
-          }),
-        ),
+        ends.map(async ({ tunnel, codec }, at) => codec.reply.decode(await forward(tunnel, ends[1 - at]?.tunnel))),
       );
     };
     try {
       return await untilAborted(relay(), signal);
     } finally {
-      for (const tunnel of opening) tunnel.then((opened) => opened.close()).catch(() => undefined);
+      for (const end of opening) end.then(({ tunnel }) => tunnel.close()).catch(() => undefined);
     }
   }
 }
 
-async function forward(tunnel: Tunnel, peer: Tunnel | undefined): Promise<string> {
+async function forward(tunnel: Tunnel, peer: Tunnel | undefined): Promise<Buffer> {
   const frames = tunnel[Symbol.asyncIterator]();
   for await (const { data, end, bypass } of readSectionFrames(frames))
     await peer?.write({ data, end, ...(bypass && { bypass }) });
-  return readTextSection(frames);
+  return readWholeSection(frames);
 }

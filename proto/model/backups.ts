@@ -6,6 +6,7 @@ import type { BackupTarget } from '../gen/tallship/v1/BackupTarget.ts';
 
 export type { BackupRetention } from '../gen/tallship/v1/BackupRetention.ts';
 export type { BackupSource } from '../gen/tallship/v1/BackupSource.ts';
+export type { RepositoryKeys } from '../gen/tallship/v1/RepositoryKeys.ts';
 export type { BackupConfig, BackupItem, BackupRun, BackupTarget };
 
 export const backupConfigId = 'backups';
@@ -17,13 +18,6 @@ export const backupEntryName = 'data';
 export interface Repository {
   readonly target: BackupTarget;
   readonly recoveryKey: string;
-}
-
-/** What a node gets for one step. See proto/rpc/backup-keys.ts. */
-export interface RepositoryKeys {
-  readonly target: BackupTarget;
-  readonly password: string;
-  readonly stateKey?: string;
 }
 
 /** The target as the user writes it, without credentials. */

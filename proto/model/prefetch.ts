@@ -1,9 +1,10 @@
-import type { Task } from './objects.ts';
-import type { StepProtocol } from './steps.ts';
+import type { PrefetchStepRequest } from '../gen/tallship/v1/PrefetchStepRequest.ts';
+import type { Fields, StepProtocol } from './steps.ts';
 
-/** Makes a node fetch the images and project files that it would need to run these. */
-export interface PrefetchStep {
-  readonly containers: readonly Task['spec']['container'][];
-}
+export type PrefetchStep = Fields<PrefetchStepRequest>;
 
-export const prefetchProtocol: StepProtocol<PrefetchStep, unknown> = { address: 'prefetch.v1' };
+export const prefetchProtocol: StepProtocol<PrefetchStep, unknown> = {
+  name: 'prefetch',
+  step: { name: 'PrefetchStepRequest' },
+  reply: { name: 'PrefetchStepResponse' },
+};

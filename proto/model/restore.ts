@@ -2,56 +2,51 @@
 import type { Restore } from '../gen/tallship/v1/Restore.ts';
 import type { RestoreItem } from '../gen/tallship/v1/RestoreItem.ts';
 import type { RestoreStatus } from '../gen/tallship/v1/RestoreStatus.ts';
-import type { BackupRun, RepositoryKeys } from './backups.ts';
+import type { RestoreStepRequest as Request } from '../gen/tallship/v1/RestoreStepRequest.ts';
+import type { RestoreStepResponse as Response } from '../gen/tallship/v1/RestoreStepResponse.ts';
+import type { RepositoryKeys } from './backups.ts';
 import { isWithin } from './content.ts';
-import type { StepProtocol } from './steps.ts';
+import type { Fields, StepProtocol } from './steps.ts';
 
 export type { Restore, RestoreItem, RestoreStatus };
 
-export const restoreProtocol: StepProtocol<RestoreStep, RestoreReply> = { address: 'restore.v1' };
+export const restoreProtocol: StepProtocol<RestoreStep, RestoreReply> = {
+  name: 'restore',
+  step: { name: 'RestoreStepRequest' },
+  reply: {
+    name: 'RestoreStepResponse',
+    pack: (reply) => ({ ...reply, hasRepository: reply.runs !== undefined }),
+    unpack: ({ hasRepository, runs, ...reply }: Response) => ({ ...reply, ...(hasRepository && { runs }) }),
+  },
+};
 
 /** One item of a restore, with the name that its source has on the node. */
-export interface ItemReference {
-  readonly id: string;
-  /** Ends the name under which the replaced data is kept. */
-  readonly suffix: string;
+export interface ItemReference extends Fields<Request, 'id' | 'suffix'> {
   readonly item: Pick<RestoreItem, 'data' | 'origin' | 'from' | 'bytes'>;
 }
+
+type Step<Type, Name extends keyof Request = never> = { readonly type: Type } & Fields<Request, Name>;
 
 /** These only read the repository, and take no lock in it. */
 export type ReadAction =
   /** Lists the runs whose ID starts with `prefix`, apart from the known ones. */
-  | { readonly type: 'runs'; readonly prefix: string; readonly knownIds: readonly string[] }
-  | { readonly type: 'state'; readonly snapshotId: string }
-  | { readonly type: 'content'; readonly snapshotId: string; readonly digests: readonly string[] }
-  | ({ readonly type: 'download' } & ItemReference)
+  | Step<'runs', 'prefix' | 'knownIds'>
+  | Step<'state', 'snapshotId'>
+  | Step<'content', 'snapshotId' | 'digests'>
+  | (Step<'download'> & ItemReference)
   /** Passes a dump to a command in the container of a task. */
-  | {
-      readonly type: 'load';
-      readonly snapshotId: string;
-      readonly taskId: string;
-      readonly command: readonly string[];
-    };
+  | Step<'load', 'snapshotId' | 'taskId' | 'command'>;
 
 /** Each can be repeated. `clear` makes empty staging for a dump, and `seal` says that the staging is complete. */
 export type ItemAction = 'clear' | 'seal' | 'swap' | 'revert' | 'finish';
 
 export type RestoreStep =
-  /** `isLinked`: the step is paired with `serve` on the node that has the repository's directory. */
-  | (ReadAction & { readonly repository: RepositoryKeys; readonly isLinked: boolean })
-  | { readonly type: 'serve'; readonly path: string }
-  | ({ readonly type: ItemAction } & ItemReference);
+  | (ReadAction & Fields<Request, 'isLinked'> & { readonly repository: RepositoryKeys })
+  | Step<'serve', 'path'>
+  | (Step<ItemAction> & ItemReference);
 
-export interface RestoreReply {
-  /** Of `runs`; absent if there is no repository. */
-  readonly runs?: readonly BackupRun[];
-  /** Of `state`: a `SnapshotRecord` in base64, without tasks. */
-  readonly state?: string;
-  /** Of `clear`. */
-  readonly path?: string;
-  /** Of `swap`: see `RestoreItem.kept`. */
-  readonly kept?: string;
-}
+/** `runs` is absent if there is no repository. */
+export type RestoreReply = Partial<Omit<Fields<Response>, 'hasRepository'>>;
 
 export function isUnderway({ status: { phase } }: Pick<Restore, 'status'>): boolean {
   return phase !== 'RESTORE_DONE' && phase !== 'RESTORE_FAILED';

@@ -1,10 +1,25 @@
 /** Work that the leader has agents do through tunnels: one step on a node, or two steps whose byte streams are connected. */
+import type { MessageTypes } from '../gen/index.ts';
 
-/** Names a kind of steps and their types. Steps and replies travel as JSON. An incompatible change needs a new address. */
+/** The named fields of a generated message, for one type of step. */
+export type Fields<Message, Name extends keyof Message = keyof Message> = {
+  readonly [Key in keyof Pick<Message, Name>]: Message[Key] extends (infer Item)[]
+    ? readonly Item[]
+    : Message[Key] | (undefined extends Message[Key] ? undefined : never);
+};
+
+/** The protobuf message that carries a value. The conversions are needed only where the two differ. */
+export interface StepMessage<Value> {
+  readonly name: keyof MessageTypes;
+  pack?(value: Value): object;
+  unpack?(message: never): Value;
+}
+
+/** Names a kind of steps and their messages. */
 export interface StepProtocol<Step, Reply> {
-  readonly address: string;
-  /** Never set: it only carries the types. */
-  readonly types?: (step: Step) => Reply;
+  readonly name: string;
+  readonly step: StepMessage<Step>;
+  readonly reply: StepMessage<Reply>;
 }
 
 export interface StepCall<Step> {
@@ -13,7 +28,7 @@ export interface StepCall<Step> {
 }
 
 /**
- * Both methods reject with `failedPrecondition` if a step throws or the node is too old for the protocol, and with another code if a
+ * Both methods reject with `failedPrecondition` if a step throws or the node is too old for the step, and with another code if a
  * node cannot be reached. The signal cancels the steps. A step may have taken effect although the call rejects.
  */
 export interface Steps<Step, Reply> {

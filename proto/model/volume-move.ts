@@ -1,8 +1,9 @@
 /** What the leader and the agents exchange during a volume move. manager/volumes/README.md describes the protocol. */
 
-import type { DiskUsage } from '../base/free-space.ts';
+import type { MoveStepRequest as Request } from '../gen/tallship/v1/MoveStepRequest.ts';
+import type { MoveStepResponse as Response } from '../gen/tallship/v1/MoveStepResponse.ts';
 import type { VolumeMove } from './objects.ts';
-import type { StepProtocol } from './steps.ts';
+import type { Fields, StepMessage, StepProtocol } from './steps.ts';
 
 /** As in `VolumeMoveStatus.phase`. */
 export const phaseNames = {
@@ -12,7 +13,20 @@ export const phaseNames = {
   MOVE_FAILED: 'failed',
 };
 
-export const moveProtocol: StepProtocol<MoveStep, MoveReply> = { address: 'volume-move.v1' };
+export const moveProtocol: StepProtocol<MoveStep, MoveReply> = {
+  name: 'volume-move',
+  step: withAnonymous('MoveStepRequest'),
+  reply: withAnonymous('MoveStepResponse'),
+};
+
+/** Protobuf has no map of maps. */
+function withAnonymous<Value extends MoveReply>(name: StepMessage<Value>['name']): StepMessage<Value> {
+  return {
+    name,
+    pack: (value) => ({ ...value, anonymous: packAnonymous(value.anonymous ?? {}) }),
+    unpack: (message: Response) => ({ ...message, anonymous: unpackAnonymous(message.anonymous) }) as object as Value,
+  };
+}
 
 /** `<service id>.<slot>` -> mount target -> volume name. */
 export type AnonymousSlots = Readonly<Record<string, Readonly<Record<string, string>>>>;
@@ -31,36 +45,31 @@ export type SyncRecords = Readonly<Record<string, string>>;
 /** `checksum` also reads the files that `first` may have got wrong. `verify` changes nothing, and fails on any difference. */
 export type CopyPass = 'first' | 'checksum' | 'catchUp' | 'final' | 'verify';
 
-export interface MovedData {
-  readonly id: string;
-  readonly sources: readonly string[];
+export interface MovedData extends Fields<Request, 'id' | 'sources' | 'replaceable'> {
   readonly anonymous: AnonymousSlots;
-  /** Sources of which the target has only what an earlier move left behind. */
-  readonly replaceable: readonly string[];
 }
 
+type Action<Type, Name extends keyof Request = never> = { readonly type: Type } & Fields<Request, Name>;
+type Pass<Type> = Action<Type> & { readonly item: string; readonly pass: CopyPass };
+
 type SourceAction =
-  | { readonly type: 'describe'; readonly slots: readonly string[]; readonly measure?: boolean }
-  | { readonly type: 'scan' | 'send'; readonly item: string; readonly pass: CopyPass }
-  | { readonly type: 'seal'; readonly projectPaths: readonly string[] }
-  | { readonly type: 'retire' };
+  | Action<'describe', 'slots' | 'measure'>
+  | Pass<'scan' | 'send'>
+  | Action<'seal', 'projectPaths'>
+  | Action<'retire'>;
 
 type TargetAction =
-  | { readonly type: 'prepare'; readonly sizes?: MoveReply['sizes'] }
-  | { readonly type: 'discard' }
-  | { readonly type: 'invalidate' | 'receive'; readonly item: string; readonly pass: CopyPass }
-  | { readonly type: 'install'; readonly files: readonly string[]; readonly records: SyncRecords };
+  | (Action<'prepare'> & { readonly sizes?: MoveReply['sizes'] })
+  | Action<'discard'>
+  | Pass<'invalidate' | 'receive'>
+  | Action<'install', 'files' | 'records'>;
 
-export type MoveAction = SourceAction | TargetAction | { readonly type: 'finish' };
+export type MoveAction = SourceAction | TargetAction | Action<'finish'>;
 export type MoveStep = MovedData & MoveAction;
 
-export interface MoveReply {
+export interface MoveReply extends Partial<Fields<Response, 'files' | 'records'>> {
   readonly anonymous?: AnonymousSlots;
-  /** By item, if `measure` was set. Version 2 agents do not measure. */
-  readonly sizes?: Readonly<Record<string, DiskUsage>> | undefined;
-  /** The items that are single files. */
-  readonly files?: readonly string[];
-  readonly records?: SyncRecords;
+  readonly sizes?: Response['sizes'] | undefined;
 }
 
 export interface MoveCall {

@@ -7,7 +7,7 @@ import { checkDamaged, chunksOf, collect, damage, edits } from '../testing/damag
 import { encodeFrame, FrameReader } from './direct-frames.ts';
 import { encode } from './protocol.ts';
 import { readSnapshot } from './snapshot.ts';
-import { readTextSection } from './tunnel-sections.ts';
+import { readWholeSection } from './tunnel-sections.ts';
 
 const inputs = fc.tuple(edits(['\x1a', '\x0b']), fc.integer({ min: 7, max: 500 }));
 
@@ -44,5 +44,5 @@ test('a damaged snapshot never yields other objects', async () => {
 
 test('an endless text section of a tunnel is rejected', async () => {
   const value = { data: Buffer.alloc(1 << 20), end: false, error: '' };
-  await assert.rejects(readTextSection({ next: async () => ({ value }) }), /larger than 128 MiB/);
+  await assert.rejects(readWholeSection({ next: async () => ({ value }) }), /larger than 128 MiB/);
 });

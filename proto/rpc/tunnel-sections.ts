@@ -3,7 +3,7 @@ import type { TunnelFrame, TunnelFrameInput } from '../gen/tallship/v1/TunnelFra
 import { AppError } from './error.ts';
 
 const frameBytesMax = 256 * 1024;
-const textBytesMax = 128 << 20;
+const sectionBytesMax = 128 << 20;
 
 /** Throws `failedPrecondition` with the other side's error, and `unavailable` if the tunnel breaks. */
 export async function* readSectionFrames(frames: AsyncIterator<TunnelFrame>): AsyncGenerator<TunnelFrame> {
@@ -20,23 +20,22 @@ export async function* readSection(frames: AsyncIterator<TunnelFrame>): AsyncGen
   for await (const { data } of readSectionFrames(frames)) if (data.length > 0) yield data;
 }
 
-export async function readTextSection(frames: AsyncIterator<TunnelFrame>): Promise<string> {
+export async function readWholeSection(frames: AsyncIterator<TunnelFrame>): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const data of readSection(frames)) {
     bytes += data.length;
-    if (bytes > textBytesMax)
-      throw new AppError('invalid', `a node sent a message larger than ${textBytesMax >> 20} MiB`);
+    if (bytes > sectionBytesMax)
+      throw new AppError('invalid', `a node sent a message larger than ${sectionBytesMax >> 20} MiB`);
     chunks.push(data);
   }
-  return Buffer.concat(chunks).toString();
+  return Buffer.concat(chunks);
 }
 
-export async function writeTextSection(
+export async function writeWholeSection(
   tunnel: { write(frame: TunnelFrameInput): Promise<void> },
-  text: string,
+  bytes: Buffer,
 ): Promise<void> {
-  const bytes = Buffer.from(text);
   let offset = 0;
   for (; bytes.length - offset > frameBytesMax; offset += frameBytesMax) {
     await tunnel.write({ data: bytes.subarray(offset, offset + frameBytesMax) });

@@ -19,7 +19,12 @@ import { dialBypass, newSecret, sendProbe, confirmProbe } from '../../proto/rpc/
 
 type Work = (streams: StepStreams) => Promise<unknown>;
 
-const protocol: StepProtocol<null, unknown> = { address: 'test.v1' };
+// The relay knows no versions of these nodes, so it sends JSON, and a reply can be any value.
+const protocol: StepProtocol<null, unknown> = {
+  name: 'test',
+  step: { name: 'PrefetchStepResponse' },
+  reply: { name: 'PrefetchStepResponse' },
+};
 const log = createLog({ component: 'test', level: 'silent' });
 const root = await createRoot('c1', Date.now());
 const { signal: never } = new AbortController();
@@ -68,7 +73,7 @@ class Pair {
   skewMs = 0;
   port = 0;
   readonly work: Record<string, Work> = {};
-  relay: StepRelay = new StepRelay({ openTunnel: () => assert.fail() });
+  relay: StepRelay = new StepRelay({ openTunnel: () => assert.fail(), findNode: () => undefined });
 
   get steps(): Steps<null, unknown> {
     return this.relay.steps(protocol);
@@ -107,7 +112,7 @@ class Pair {
       };
       return { ...tunnel, write, nodeId, address: node.address };
     };
-    pair.relay = new StepRelay({ openTunnel });
+    pair.relay = new StepRelay({ openTunnel, findNode: () => undefined });
     return pair;
   }
 
@@ -290,14 +295,6 @@ test("a sender's error cancels the receiver, and is not held against the path", 
   await assert.rejects(running, { code: 'failedPrecondition', message: /cannot read the disk/ });
   assert.equal(await cancelled.promise, false);
   await pair.transfer((direct, sent) => someDirect(direct) || (sent > 256 << 20 && assert.fail('no bypass')));
-});
-
-test('a node that lacks a protocol is named', async (t) => {
-  const { relay } = await Pair.open(t);
-  await assert.rejects(relay.steps({ address: 'later.v1' }).run({ nodeId: 'a', step: null }, never), {
-    code: 'failedPrecondition',
-    message: 'node a runs a release without later.v1; upgrade it',
-  });
 });
 
 test('the port admits only the granted peer with the granted secret', async (t) => {

@@ -75,12 +75,15 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
       execFileSync('mount', ['--bind', empty, path]);
       try {
         await node.create();
-        assert.match((await node.run({ type: 'inspect' })).obstacle ?? '', message);
+        assert.match((await node.run({ type: 'inspect', names: ['data'] })).obstacle ?? '', message);
         await assert.rejects(convert(node, true), message);
       } finally {
         execFileSync('umount', [path]);
       }
     }
-    assert.deepEqual([entriesOf(node), (await node.run({ type: 'inspect' })).obstacle], [['data'], undefined]);
+    assert.deepEqual(
+      [entriesOf(node), (await node.run({ type: 'inspect', names: ['data'] })).obstacle],
+      [['data'], undefined],
+    );
   });
 }

@@ -128,7 +128,7 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
 
     await node.run({ type: 'drop', volume: data });
     assert.deepEqual(readdirSync(join(node.stateDirectory, 'volumes/.pool/snapshots')), ['logs']);
-    assert.deepEqual(Object.keys((await node.run({ type: 'inspect' })).replicas ?? {}), ['logs']);
+    assert.deepEqual(readdirSync(join(node.stateDirectory, 'replicas')), ['logs']);
     assert.equal(node.sh('cat row'), 'new\n');
   });
 
@@ -189,10 +189,10 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
     renameSync(file, `${file}.away`);
     writeFileSync(file, '');
     b = await host.start();
-    assert.match((await b.run({ type: 'inspect' })).obstacle ?? '', /cannot mount the pool/);
+    assert.match((await b.run({ type: 'inspect', names: ['data'] })).obstacle ?? '', /cannot mount the pool/);
     renameSync(`${file}.away`, file);
     await b.volumes.pool?.reserve(0);
-    const { obstacle, replicas } = await b.run({ type: 'inspect' });
+    const { obstacle, replicas } = await b.run({ type: 'inspect', names: ['data'] });
     assert.deepEqual([obstacle, replicas?.['data']?.snapshots], [undefined, ['s1']]);
   });
 

@@ -74,7 +74,7 @@ export class ReplicaSteps {
   async #change(replica: Replica, step: VolumeStep, streams: ByteStreams): Promise<ReplicationReply> {
     const { clock } = this.#options;
     if (step.type === 'convert') {
-      if (!replica.isBeingRead) await new Conversion(replica, clock).run(step.isFinal, streams.signal);
+      if (!replica.isBeingRead) await new Conversion(replica, clock).run(step.isFinal === true, streams.signal);
       return replica.subvolume === undefined && replica.isBeingRead ? { isBusy: true } : {};
     }
     if (step.type === 'seal') await seal(replica, step.snapshot);
@@ -101,7 +101,7 @@ export class ReplicaSteps {
     return { kept: volumes.find(step.keepAs)?.name };
   }
 
-  async #inspect({ names = replicaNames(this.#options) }: StepOf<'inspect'>): Promise<ReplicationReply> {
+  async #inspect({ names }: StepOf<'inspect'>): Promise<ReplicationReply> {
     const { pool } = this.#options.volumes;
     if (pool === undefined) return { replicas: {}, obstacle: noPool };
     const obstacle = await pool.obstacle();

@@ -55,7 +55,13 @@ export class WholeCluster {
           seed: (store) => this.#seed(store, databases !== undefined),
           onTerm: (term) => this.#terms.set(life.options.nodeId, term),
           runMoveSteps: (dispatcher) =>
-            observeMoveSteps(dispatcher, this.hosts, systemClock, (step, host) => this.#afterMoveStep(step, host)),
+            observeMoveSteps(
+              dispatcher,
+              (nodeId) => this.#stores.get(life.options.nodeId)?.view().get('NODE', nodeId),
+              this.hosts,
+              systemClock,
+              (step, host) => this.#afterMoveStep(step, host),
+            ),
           onStore: (store) => {
             this.#stores.set(life.options.nodeId, store);
             void this.rules.follow(store);

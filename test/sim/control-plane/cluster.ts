@@ -131,6 +131,7 @@ export class SimulatedCluster {
     const acknowledged = (networkId: string): number => dispatcher.acknowledgedVersion(networkId);
     const runSteps = observeMoveSteps(
       () => dispatcher,
+      (nodeId) => this.store.view().get('NODE', nodeId),
       this.agents,
       clock,
       (step) => this.onMoveStep?.(step),

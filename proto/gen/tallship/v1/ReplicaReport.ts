@@ -1,0 +1,44 @@
+// @ts-nocheck
+// Original file: node-steps.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+export interface ReplicaReportInput {
+  /**
+   * 0 if the node has seen none. It can be above the volume's after a restore of the cluster, or an activation that was given up.
+   */
+  'generation'?: (number | string | Long);
+  /**
+   * The node's writable volume of that name: `none`, `pooled`, or `plain`, which needs `convert`.
+   */
+  'volume'?: (string);
+  /**
+   * Complete and on disk, oldest first. An owner whose pool is almost full deletes its own.
+   */
+  'snapshots'?: (string)[];
+  /**
+   * The newest unpruned snapshot that the writable volume was taken as or activated from, even if a full pool has deleted it. Absent
+   * once the volume was removed, recreated or replaced.
+   */
+  'basis'?: (string);
+}
+
+export interface ReplicaReport {
+  /**
+   * 0 if the node has seen none. It can be above the volume's after a restore of the cluster, or an activation that was given up.
+   */
+  'generation': (number);
+  /**
+   * The node's writable volume of that name: `none`, `pooled`, or `plain`, which needs `convert`.
+   */
+  'volume': (string);
+  /**
+   * Complete and on disk, oldest first. An owner whose pool is almost full deletes its own.
+   */
+  'snapshots': (string)[];
+  /**
+   * The newest unpruned snapshot that the writable volume was taken as or activated from, even if a full pool has deleted it. Absent
+   * once the volume was removed, recreated or replaced.
+   */
+  'basis'?: (string);
+}

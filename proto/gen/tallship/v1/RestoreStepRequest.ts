@@ -1,0 +1,50 @@
+// @ts-nocheck
+// Original file: node-steps.proto
+
+import type { NodeStepTypeInput as _tallship_v1_NodeStepTypeInput, NodeStepType as _tallship_v1_NodeStepType } from '../../tallship/v1/NodeStepType.ts';
+import type { RepositoryKeysInput as _tallship_v1_RepositoryKeysInput, RepositoryKeys as _tallship_v1_RepositoryKeys } from '../../tallship/v1/RepositoryKeys.ts';
+import type { RestoreItemInput as _tallship_v1_RestoreItemInput, RestoreItem as _tallship_v1_RestoreItem } from '../../tallship/v1/RestoreItem.ts';
+
+export interface RestoreStepRequestInput {
+  'type'?: (_tallship_v1_NodeStepTypeInput);
+  'repository'?: (_tallship_v1_RepositoryKeysInput);
+  /**
+   * The step is paired with `serve` on the node that has the repository's directory.
+   */
+  'isLinked'?: (boolean);
+  'id'?: (string);
+  /**
+   * Ends the name under which the replaced data is kept.
+   */
+  'suffix'?: (string);
+  'item'?: (_tallship_v1_RestoreItemInput);
+  'prefix'?: (string);
+  'knownIds'?: (string)[];
+  'snapshotId'?: (string);
+  'digests'?: (string)[];
+  'taskId'?: (string);
+  'command'?: (string)[];
+  'path'?: (string);
+}
+
+export interface RestoreStepRequest {
+  'type': (_tallship_v1_NodeStepType);
+  'repository'?: (_tallship_v1_RepositoryKeys);
+  /**
+   * The step is paired with `serve` on the node that has the repository's directory.
+   */
+  'isLinked': (boolean);
+  'id': (string);
+  /**
+   * Ends the name under which the replaced data is kept.
+   */
+  'suffix': (string);
+  'item': (_tallship_v1_RestoreItem);
+  'prefix': (string);
+  'knownIds': (string)[];
+  'snapshotId': (string);
+  'digests': (string)[];
+  'taskId': (string);
+  'command': (string)[];
+  'path': (string);
+}

@@ -1,0 +1,14 @@
+import type { StepProtocol } from '../model/steps.ts';
+import type { Codec, StepCodec } from '../rpc/step-codec.ts';
+
+/** Before format version 4, leaders and agents exchange steps and replies as JSON. */
+export function jsonSteps<Step, Reply>({ name }: StepProtocol<Step, Reply>): StepCodec<Step, Reply> {
+  return { address: `${name}.v1`, step: json(), reply: json() };
+}
+
+function json<Value>(): Codec<Value> {
+  return {
+    encode: (value) => Buffer.from(JSON.stringify(value ?? null)),
+    decode: (bytes) => JSON.parse(bytes.toString()),
+  };
+}
