@@ -138,10 +138,10 @@ function copyCommand(context: Context, name: 'forget' | 'adopt'): Command {
     .argument('<volume>', 'volume name, or absolute path of a bind directory')
     .argument('<node>', 'hostname or ID of the node that holds the copy')
     .addOption(tasksAreStoppedOption())
-    .action(async (source: string, node: string, flags: { tasksAreStopped?: boolean }) => {
+    .action(async (source: string, node: string, { tasksAreStopped }: { tasksAreStopped?: boolean }) => {
       const control = await context.control();
       const { copies } = await untilHostIsOff(context.io, () =>
-        callOrRefuse(control, `${name}Volume`, { source, node, ...flags }),
+        callOrRefuse(control, `${name}Volume`, { source, node, ...(tasksAreStopped && { tasksAreStopped }) }),
       );
       print(context.io, source);
       for (const { hostname } of copies.filter(({ status }) => status === 'stale')) {

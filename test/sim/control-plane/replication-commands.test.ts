@@ -95,6 +95,18 @@ describe('commands for replicated volumes', { concurrency: true }, () => {
     }
   });
 
+  it('volume forget gives up the copy that its argument names, whatever --node says', async (t) => {
+    const cluster = await loseOwner(t);
+    await cluster.setDisk(3, 'data', 'STORAGE_USED');
+    const cli = await attachCli(cluster.sim);
+    try {
+      await cli.tsctl('volume forget data node3 --node node1');
+      assert.deepEqual(cluster.copies(), ['data node1 unavailable', 'data node3 stale']);
+    } finally {
+      await cli.stop();
+    }
+  });
+
   for (const [line, flag, version] of [
     ['volume promote --host-is-off data', '--force', 4],
     ['volume promote --host-is-off data', '--force', 3],
