@@ -46,7 +46,9 @@ export function markOf(view: View, volume: Volume, { nodeId, state, sinceMs }: C
     return { isStale: true, sinceMs: Math.max(sinceMs ?? 0, reportedMark(view, nodeId, volume.id)?.sinceMs ?? 0) };
   }
   const slot = slotOfCopy(volume, nodeId);
-  return sinceMs === undefined ? undefined : { isStale: false, sinceMs, ...(slot !== undefined && { slot }) };
+  const database = volume.anonymous && volume.database;
+  if (sinceMs === undefined) return undefined;
+  return { isStale: false, sinceMs, ...(slot !== undefined && { slot }), ...(database && { database }) };
 }
 
 /** The marks of a stored volume that its nodes do not report yet. */
@@ -60,7 +62,8 @@ export function pendingMarks(source: string, view: View): PendingMark[] {
     if (node === undefined || entry === undefined || mark === undefined) return [];
     const { isStale, sinceMs, slot } = { ...entry.mark };
     const isReported = isStale === mark.isStale && sinceMs === mark.sinceMs && (isStale || slot === mark.slot);
-    return isReported ? [] : [{ nodeId: node.id, source: localSource(node, source), mark }];
+    const lacksDatabase = mark.database !== undefined && entry.database === undefined;
+    return isReported && !lacksDatabase ? [] : [{ nodeId: node.id, source: localSource(node, source), mark }];
   });
 }
 

@@ -126,8 +126,8 @@ export class AnonymousVolumes {
   }
 
   #isDatabase(name: string): boolean {
-    if (this.#copies.get(name).anonymous === undefined) return false;
-    this.#copies.search(name);
+    // A disposable volume is never searched. One that was received was searched then, although no task may have used it here.
+    if (this.#copies.get(name).anonymous !== undefined) this.#copies.search(name);
     return this.#copies.get(name).database !== undefined;
   }
 

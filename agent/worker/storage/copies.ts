@@ -59,6 +59,8 @@ export class Copies {
     this.update(source, {
       mark: { sinceMs: mark.sinceMs, isStale: mark.isStale, ...(slot !== undefined && { slot }) },
     });
+    if (mark.database !== undefined && this.get(source).database === undefined)
+      this.update(source, { database: mark.database });
     // A user has adopted the copy, perhaps after putting it on another disk.
     if (mark.sinceMs > (own?.sinceMs ?? 0) && this.#isFilled(source)) this.#noteFileSystem(source);
   }

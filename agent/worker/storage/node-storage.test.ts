@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
@@ -220,4 +220,16 @@ test('rejects an assignment that is older than the mark on its copy, also after 
   const after = host.start();
   await assert.rejects(after.attach(assigned(10), config), /volume db on h1 is stale/);
   assert.equal(await after.attach(assigned(11), config), config);
+});
+
+test('the anonymous volume that it creates for a replicated slot is on record before the container exists', async (t) => {
+  const host = await openHost(t);
+  const image = { config: { config: { Volumes: { '/queue': {} } } } };
+  const storage = host.start({ images: { inspect: () => image as never } });
+  const replicated = { type: 'volume', source: 'db', target: '/data', labels: { 'tallship.copies': '2' } } as const;
+  const { mounts = [] } = await storage.attach(taskOf({ source: 'db' }), { ...config, mounts: [replicated] });
+  const stored = readFileSync(join(host.root, 'agent/storage.json'), 'utf8');
+  const name = host.volumes.list().find(({ anonymous }) => anonymous)?.name;
+  assert.deepEqual(mounts[1], { type: 'volume', source: name, target: '/queue' });
+  assert.ok(stored.includes(JSON.stringify(['db.1', { '/queue': name }])), stored);
 });

@@ -192,7 +192,11 @@ export class NodeStorage {
     const isPooled = this.#anonymous.belongsInPool(config.mounts ?? []);
     if (!isPooled && !this.#anonymous.has(task)) return config;
     const declared = Object.keys(this.#options.images.inspect(config.image).config.config?.Volumes ?? {});
-    if (isPooled) await this.#anonymous.createInPool(task, config.mounts ?? [], declared);
+    if (isPooled) {
+      await this.#anonymous.createInPool(task, config.mounts ?? [], declared);
+      // The container mounts them by name, so after a crash only the state says that they are the slot's.
+      await this.#state.save();
+    }
     return { ...config, mounts: this.#anonymous.reuse(task, config.mounts ?? [], declared) };
   }
 
@@ -300,7 +304,7 @@ export class NodeStorage {
     removed.delete(name);
     if (action === 'create') {
       if (mark?.isStale === true) copies.delete(name);
-    } else if (anonymous && database === undefined) copies.delete(name);
+    } else if (anonymous && database === undefined && mark === undefined) copies.delete(name);
     else {
       removed.add(name);
       // An empty volume that is created under this name must not pass for the removed one.

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: volumes.proto
 
+import type { DatabaseKindInput as _tallship_v1_DatabaseKindInput, DatabaseKind as _tallship_v1_DatabaseKind } from '../../tallship/v1/DatabaseKind.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -16,6 +17,10 @@ export interface CopyMarkInput {
    */
   'slot'?: (number);
   'isStale'?: (boolean);
+  /**
+   * Sent for an anonymous volume, because its node must keep a database even if another node has found it.
+   */
+  'database'?: (_tallship_v1_DatabaseKindInput);
 }
 
 /**
@@ -31,4 +36,8 @@ export interface CopyMark {
    */
   'slot'?: (number);
   'isStale': (boolean);
+  /**
+   * Sent for an anonymous volume, because its node must keep a database even if another node has found it.
+   */
+  'database'?: (_tallship_v1_DatabaseKind);
 }
