@@ -1,11 +1,10 @@
 /** An anonymous volume can be recorded under its generated name, and then pins its slot like a named one. See discovery.ts. */
 import type { TaskStorage } from '../../proto/gen/tallship/v1/TaskStorage.ts';
 import { dataMountsOf, normalizeSource } from '../../proto/model/index.ts';
-import type { DataMount, Task, Volume } from '../../proto/model/index.ts';
+import type { DataMount, Task, Volume, VolumeUser } from '../../proto/model/index.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
-
-type Owner = Parameters<typeof dataMountsOf>[0];
+import { ownerOfSlot, type MountOwner } from './mount-owner.ts';
 
 const blankMount = decode('Mount', encode('Mount', { type: 'VOLUME' }));
 
@@ -22,7 +21,7 @@ export function mountsAnonymous({ container }: Task['spec'], target: string): bo
 }
 
 /** The slot's recorded anonymous volumes. */
-export function anonymousMountsOf(owner: Owner, view: View): DataMount[] {
+export function anonymousMountsOf(owner: MountOwner, view: View): DataMount[] {
   const { spec } = owner;
   const mounts = anonymousVolumesOf(owner, view).flatMap(({ id, ownerNodeId, anonymous }) =>
     anonymous === undefined || ownerNodeId === '' || !mountsAnonymous(spec, anonymous.target)
@@ -32,6 +31,11 @@ export function anonymousMountsOf(owner: Owner, view: View): DataMount[] {
   if (mounts.length === 0) return [];
   const found = dataMountsOf({ ...owner, spec: { ...spec, container: { ...spec.container, mounts } } });
   return found.map((mount) => ({ ...mount, perSlot: true }));
+}
+
+/** Those that hold a database. No other anonymous volume is a reason to refuse a change. */
+export function anonymousDatabasesOf(user: VolumeUser, slot: number, view: View): DataMount[] {
+  return anonymousMountsOf(ownerOfSlot(user, slot), view).filter(({ source }) => view.get('VOLUME', source)?.database);
 }
 
 /** Tells the agent which of the sources to mount in place of new anonymous volumes. */

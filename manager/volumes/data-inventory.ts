@@ -1,13 +1,15 @@
 /** Lists what a service writes to. All of it is data, unless the user has said otherwise or it is not the cluster's to keep. */
 import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
-import { dataMountsOf, defaultOptions, isGlobal, normalizeSource, optionsOf } from '../../proto/model/index.ts';
-import type { DataMount, Service, Task } from '../../proto/model/index.ts';
+import { defaultOptions, isGlobal, normalizeSource, optionsOf } from '../../proto/model/index.ts';
+import type { Service, Task } from '../../proto/model/index.ts';
 import { storageOf, type View } from '../store/index.ts';
-import { anonymousMountsOf, mountsAnonymous } from './anonymous.ts';
+import { mountsAnonymous } from './anonymous.ts';
+import { entryOn } from './inventory.ts';
+import { ownerOfSlot } from './mount-owner.ts';
 import { newestFirst } from './tasks.ts';
-import { slotsOf } from './users.ts';
-import { writtenFilesOf } from './written-files.ts';
+import { pinningMountsOf, slotsOf } from './users.ts';
 
 export interface DataEntry {
   readonly source: string;
@@ -23,50 +25,52 @@ export interface DataEntry {
 
 const slotEntries = new WeakMap<readonly StorageEntry[], ReadonlyMap<string, readonly StorageEntry[]>>();
 
-/** For each slot: its volumes and directories, the project files that it has written, and its anonymous volumes. */
+/** The mounts of each slot, and the anonymous volumes that only nodes know. A tmpfs, a network file system or a system path is not listed. */
 export function dataOf(service: Service, view: View): DataEntry[] {
-  const { name: serviceName, labels, task: spec, mode } = service.spec;
-  const { disposable, disposableMounts } = optionsOf(service);
-  const recorded = (isGlobal(mode) ? [0] : [...new Set([1, ...slotsOf(service, view)])]).flatMap((slot) => {
-    const owner = { serviceId: service.id, serviceName, labels, slot, nodeId: '', spec, options: defaultOptions };
-    return [...dataMountsOf(owner), ...writtenFilesOf(owner, view), ...anonymousMountsOf(owner, view)].map(
-      ({ source, mount }: DataMount): DataEntry => {
-        const { anonymous } = { ...view.get('VOLUME', source) };
-        return { source, target: normalizeSource(mount.target), slot, exclusion: '', ...(anonymous && { anonymous }) };
-      },
-    );
-  });
-  const others = view
-    .list('NODE')
-    .flatMap(({ id }) => slotVolumesOn(id, service, view))
-    .filter(({ source }) => !recorded.some((entry) => entry.source === source));
+  const slots = isGlobal(service.spec.mode) ? [0] : [...new Set([1, ...slotsOf(service, view)])];
+  const recorded = slots.flatMap((slot) =>
+    pinningMountsOf({ ...ownerOfSlot(service, slot), options: defaultOptions }, view).map(({ source, mount }) => {
+      const { anonymous } = { ...view.get('VOLUME', source) };
+      return { source, target: normalizeSource(mount.target), slot, exclusion: '', ...(anonymous && { anonymous }) };
+    }),
+  );
+  const sources = new Set(recorded.map(({ source }) => source));
+  const others = view.list('NODE').flatMap(({ id: nodeId }) =>
+    slotVolumesOn(nodeId, service, view).flatMap(({ source, slotMount, database }) => {
+      if (slotMount === undefined || sources.has(source)) return [];
+      const { slot, target } = slotMount;
+      const anonymous = { service: service.spec.name, slot, target };
+      const exclusion = explainUnused(anonymous, nodeId, service, view);
+      // A database is kept and backed up even if no service uses it, so a service's lack of use must not exclude it.
+      return exclusion !== '' && database !== undefined ? [] : { source, target, slot, anonymous, nodeId, exclusion };
+    }),
+  );
   return [...recorded, ...others].map((entry) =>
-    disposable || [entry.source, entry.target].some((name) => disposableMounts.includes(name))
-      ? { ...entry, exclusion: 'it is disposable' }
-      : entry,
+    disposesOf(service.spec, [entry.source, entry.target]) ? { ...entry, exclusion: 'it is disposable' } : entry,
   );
 }
 
+/** Whether the spec's labels make a mount disposable, which goes by any of `names`. */
+export function disposesOf(spec: ServiceSpec, names: readonly string[]): boolean {
+  const { disposable, disposableMounts } = optionsOf(spec);
+  return disposable || names.some((name) => disposableMounts.includes(name));
+}
+
 /** The anonymous volumes that a node keeps for the service's slots. */
-export function slotVolumesOn(nodeId: string, service: Service, view: View): DataEntry[] {
+export function slotVolumesOn(nodeId: string, { id }: Service, view: View): readonly StorageEntry[] {
   const node = view.get('NODE', nodeId);
   if (node === undefined) return [];
   const { entries } = storageOf(view, node);
   const byService = slotEntries.get(entries) ?? Map.groupBy(entries, ({ slotMount }) => slotMount?.serviceId ?? '');
   slotEntries.set(entries, byService);
-  return (byService.get(service.id) ?? []).flatMap(
-    ({ source, slotMount: { slot, target } = { slot: 0, target: '' } }) => {
-      const anonymous = { service: service.spec.name, slot, target };
-      return { source, target, slot, anonymous, nodeId, exclusion: explainUnused(anonymous, nodeId, service, view) };
-    },
-  );
+  return byService.get(id) ?? [];
 }
 
 /** Whether the task mounts this anonymous volume, recorded or not. */
 export function usesSlotVolume({ serviceId, slot, nodeId }: Task, source: string, view: View): boolean {
-  const service = view.get('SERVICE', serviceId);
-  if (service === undefined) return false;
-  return slotVolumesOn(nodeId, service, view).some((entry) => entry.source === source && entry.slot === slot);
+  const node = view.get('NODE', nodeId);
+  const mount = node && entryOn(view, node, source)?.slotMount;
+  return mount?.serviceId === serviceId && mount.slot === slot;
 }
 
 function explainUnused({ slot, target }: AnonymousMount, nodeId: string, service: Service, view: View): string {
@@ -77,7 +81,15 @@ function explainUnused({ slot, target }: AnonymousMount, nodeId: string, service
   const tasks = view
     .tasksOfSlot(service.id, { slot, nodeId: '' })
     .filter(({ desiredState }) => desiredState !== 'REMOVE');
+  if (tasks.length === 0 && replicas > 0 && !service.stopped) return 'its replica was scaled away';
   const [latest] = newestFirst(tasks.filter((one) => one.nodeId !== ''));
-  if (latest !== undefined) return latest.nodeId === nodeId ? '' : 'its task has moved to another node';
-  return tasks.length > 0 || replicas === 0 || service.stopped ? '' : 'its replica was scaled away';
+  // A move takes the slot's claims along, even while the slot has no task.
+  const homeId = claimedNodeOf(service, slot, view) ?? latest?.nodeId ?? nodeId;
+  return homeId === nodeId ? '' : 'its task has moved to another node';
+}
+
+function claimedNodeOf(service: Service, slot: number, view: View): string | undefined {
+  return pinningMountsOf(ownerOfSlot(service, slot), view)
+    .flatMap(({ source }) => view.get('VOLUME', source)?.claims ?? [])
+    .find((claim) => claim.service === service.spec.name && claim.slot === slot && claim.nodeId !== '')?.nodeId;
 }

@@ -91,7 +91,10 @@ function replicatedMountOf(source: string, node: Node, volumes: Volumes): Anonym
   return isHere ? anonymous : undefined;
 }
 
-/** Whether a recorded anonymous volume needs its record no more. One that was restored or promoted does until its slot has used it. */
+/**
+ * Whether the record of an anonymous volume without a database can go, because its slot has no replicated volume on that node.
+ * A restored or promoted volume keeps its record until the node reports it as the slot's, because only the record leads a task to it.
+ */
 export function isRecordObsolete({ id, anonymous, database, ownerNodeId }: Volume, volumes: Volumes): boolean {
   const node = anonymous === undefined || database !== undefined ? undefined : volumes.view.get('NODE', ownerNodeId);
   if (node === undefined || entryOn(volumes.view, node, id)?.slotMount === undefined) return false;

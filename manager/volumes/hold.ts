@@ -50,7 +50,10 @@ export function requireNoHold(source: string, view: View, ownRestoreId = ''): vo
   if (hold !== undefined) throw new AppError('failedPrecondition', `${hold.reason}; ${advice[hold.operation]}`);
 }
 
-/** Why no task may start on the node's copy now. A move or a restore lets tasks run while it stages, but not until it has cleaned up. */
+/**
+ * Why no task may start on the node's copy now. A move or a restore lets tasks use the current copy while it stages the new one.
+ * It blocks them from the stop until the switch, and on a node that has yet to clean up after it.
+ */
 export function explainBlocked(source: string, nodeId: string, view: View): string | undefined {
   if (view.list('RESTORE').some((restore) => holdsCopy(restore, source, nodeId)))
     return `${describeSource(source)} is being restored`;

@@ -8,7 +8,9 @@ import { isEqual, isGlobal, mountsOf, optionsOf } from '../../proto/model/index.
 import { normalizeSource, type Service, type Volume, type VolumeUser } from '../../proto/model/index.ts';
 import { disposableLabel } from '../../proto/model/service-options.ts';
 import { clusterVersion, type View } from '../store/index.ts';
-import { anonymousMountsOf } from './anonymous.ts';
+import { anonymousLeftBehind } from './anonymous-changes.ts';
+import { anonymousDatabasesOf } from './anonymous.ts';
+import { disposesOf } from './data-inventory.ts';
 import { hasAnonymousVolumes, stateOn } from './inventory.ts';
 import { command, describePin } from './messages.ts';
 import { explainRefusal } from './refusal.ts';
@@ -54,7 +56,8 @@ export function leftBehind(
   for (const spec of specs) check.create(spec, emptyStack);
   for (const name of pruned) check.prune(name, isRollback);
   for (const name of extra) check.keepExtra(name);
-  return { errors: [...check.errors], warnings: [...check.warnings] };
+  const warnings = [...check.warnings, ...anonymousLeftBehind(specs, pruned, new Volumes(view))];
+  return { errors: [...check.errors], warnings };
 }
 
 class Check {
@@ -113,7 +116,7 @@ class Check {
         engine === undefined
           ? isOwn && next !== undefined
           : volume.database === 'DATABASE_SERVER' && (isOwn || engine !== 'Redis');
-      if (isMissed && !uses.some(hasData) && !givesUp(spec, volume)) {
+      if (isMissed && !uses.some(hasData) && !disposesOf(spec, [source, anonymous?.target ?? source])) {
         const target = anonymous?.target ?? next?.target ?? 'the data directory';
         const left = { owner: claim.service, source, target, nodeIds, isMounted: false };
         this.errors.add(explainRefusal(spec.name, left, next, this.#volumes));
@@ -186,7 +189,7 @@ class Check {
     const targets = this.#writers(old, 1).map(({ target }) => target);
     return (
       this.#writers(spec, 1).some(({ target }) => targets.includes(target)) ||
-      (this.#stored(spec.name) === undefined && this.#view.lookup('VOLUME', 'anonymous', old.name).length > 0)
+      (this.#stored(spec.name) === undefined && this.#hadAnonymousDatabase(old.name))
     );
   }
 
@@ -196,6 +199,11 @@ class Check {
     if (added.some((spec) => this.#isFilled(this.#replacement(spec, held), held))) return undefined;
     const program = programOf(processOf(held.service.spec));
     return added[0] ?? peers.find((spec) => this.#replacement(spec, held) ?? programOf(processOf(spec)) === program);
+  }
+
+  /** The record of one that was given up no longer says that it was a database. */
+  #hadAnonymousDatabase(name: string): boolean {
+    return this.#view.lookup('VOLUME', 'anonymous', name).some((one) => one.database ?? one.ownerNodeId === '');
   }
 
   #stored(name: string): Service | undefined {
@@ -210,8 +218,8 @@ class Check {
   /** The spec with its anonymous databases under their names. */
   #named(spec: ServiceSpec, slot: number): VolumeUser {
     const { id } = this.#user(spec);
-    const { name: serviceName, labels, task } = spec;
-    const anonymous = anonymousMountsOf({ serviceId: id, serviceName, labels, slot, spec: task }, this.#view);
+    const { task } = spec;
+    const anonymous = anonymousDatabasesOf({ id, spec }, slot, this.#view);
     const mounts = [...task.container.mounts, ...anonymous.map(({ mount }) => mount)];
     return { id, spec: { ...spec, task: { ...task, container: { ...task.container, mounts } } } };
   }
@@ -323,7 +331,7 @@ class Check {
   #checkUnreported(service: Service, spec: ServiceSpec): void {
     const { name } = service.spec;
     const engine = serverOf(processOf(service.spec))?.engine ?? 'Redis';
-    if (engine === 'Redis' || this.#view.lookup('VOLUME', 'anonymous', name).length > 0) return;
+    if (engine === 'Redis' || this.#hadAnonymousDatabase(name)) return;
     if (this.#writers(service.spec, 1).some((writer) => writer.engine !== '')) return;
     const next = this.#writers(spec, 1).find((writer) => writer.engine !== '');
     const isChanged = spec.name === name ? next !== undefined : this.#stored(spec.name) === undefined;
@@ -370,11 +378,6 @@ function mountAt({ task }: ServiceSpec, target: string): Mount | undefined {
 
 function sinceOf({ copies }: Volume): number {
   return Math.max(0, ...copies.map(({ sinceMs = 0 }) => sinceMs));
-}
-
-function givesUp(spec: ServiceSpec, { id, anonymous }: Volume): boolean {
-  const { disposable, disposableMounts } = optionsOf(spec);
-  return disposable || disposableMounts.some((name) => name === id || name === anonymous?.target);
 }
 
 function withoutDisposable(all: ServiceSpec['labels']): ServiceSpec['labels'] {

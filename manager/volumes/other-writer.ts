@@ -17,7 +17,7 @@ export function requireOff(nodeId: string, view: View, reports: LatestReports): 
   requireHostOff(node, reports(), (id) => isReady(id, view));
 }
 
-/** The same, if a task may still be writing to the node's copy. A fenced task has ended once its lease has expired. */
+/** Like `requireOff`, but only if a task may still be writing to the node's copy. */
 export function requireNoOtherWriter(source: string, nodeId: string, view: View, reports: LatestReports): void {
   const mayWrite = view
     .tasksOfNode(nodeId)

@@ -9,12 +9,13 @@ import {
   isEqual,
   isGlobal,
   mountsOf,
+  normalizeSource,
   type DataMount,
   type VolumeUser,
 } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import { findContradiction, isLocal } from './affinity.ts';
-import { anonymousReplicaProblems } from './anonymous-replicas.ts';
+import { anonymousReplicaProblems } from './anonymous-changes.ts';
 import { copiesOf } from './copies.ts';
 import { hostPeersOf } from './host-ties.ts';
 import { copyOn, Volumes } from './volumes.ts';
@@ -212,7 +213,8 @@ export class DataPreview {
     if (user.spec.replicas <= 1) return [];
     const isChoice =
       !isDatabase && !mount.mount.project?.nodeId && !this.#context.users.sharing(mount.source).some(isSingle);
-    const separate = isChoice ? `, or label the service ${accessLabel}=shared for a separate copy on each node` : '';
+    const setting = `${accessLabel}=${normalizeSource(mount.mount.target)}=shared`;
+    const separate = isChoice ? `, or label the service ${setting} for a separate copy on each node` : '';
     const advice = isDatabase ? '' : `; to spread them, use a network file system such as NFS${separate}`;
     return [`new replicas of service ${user.spec.name} all run on the node of ${what}${advice}`];
   }

@@ -3,7 +3,7 @@ import { accessOf, accessOfMount } from '../../proto/model/data-access.ts';
 import { isGlobal, lackingPlacement, optionsOf, type DataMount, type VolumeUser } from '../../proto/model/index.ts';
 import { entryOn } from './inventory.ts';
 import { isSingle, type Users } from './users.ts';
-import type { Volumes } from './volumes.ts';
+import { copyOn, type Volumes } from './volumes.ts';
 
 export function needsOneCopy(
   user: VolumeUser,
@@ -16,13 +16,23 @@ export function needsOneCopy(
   if (sharers.some(isSingle)) return true;
   if (!asksForOneCopy(user, data)) return false;
   const { view, nodes } = volumes;
-  const isSplit = volumes.get(source).copies.filter(({ state }) => state !== 'COPY_STALE').length > 1;
-  if (isSplit || nodes.some((node) => entryOn(view, node, source)?.access === 'shared')) return false;
+  if (isSplit(source, volumes) || nodes.some((node) => entryOn(view, node, source)?.access === 'shared')) return false;
   // The constraints of the services may keep them on different nodes.
   return (
     sharers.length <= 1 ||
     nodes.some((node) => sharers.every(({ spec }) => lackingPlacement(node, spec.task) === undefined))
   );
+}
+
+/** Whether replicas already use copies on several nodes. The copies of a global service or of a plain container do not count. */
+function isSplit(source: string, volumes: Volumes): boolean {
+  const volume = volumes.get(source);
+  // A node's mark remembers a slot's claim when the record is lost, as in a new cluster on the same hosts.
+  const marked = volumes.holdersOf(source).filter((node) => {
+    const mark = entryOn(volumes.view, node, source)?.mark;
+    return copyOn(volume, node.id) === undefined && mark?.slot !== undefined && !mark.isStale;
+  });
+  return new Set([...volume.claims.flatMap(({ nodeId }) => nodeId || []), ...marked.map(({ id }) => id)]).size > 1;
 }
 
 /** As in Compose, replicas share one copy, unless a label, a template or their placement needs several nodes. */

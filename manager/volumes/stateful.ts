@@ -1,7 +1,7 @@
 import { serverOf } from '../../proto/model/database-servers.ts';
 import { describeSource, disposableLabel, mountsOf, optionsOf, type VolumeUser } from '../../proto/model/index.ts';
 import { isLocal } from './affinity.ts';
-import { anonymousMountsOf } from './anonymous.ts';
+import { anonymousDatabasesOf } from './anonymous.ts';
 import type { DataContext } from './pin.ts';
 import type { Volumes } from './volumes.ts';
 import { databasesOf, describeDatabase } from './writers.ts';
@@ -12,7 +12,7 @@ import { databasesOf, describeDatabase } from './writers.ts';
  */
 export function explainStateful(user: VolumeUser, volumes: Volumes, context: () => DataContext): string | undefined {
   const { view } = volumes;
-  const { name, labels, task: spec } = user.spec;
+  const { name, task: spec } = user.spec;
   const { image, command, args, env, mounts, volumesFrom } = spec.container;
   if (optionsOf(user).disposable) return undefined;
   const [database] = mounts.length === 0 ? [] : databasesOf(user, context());
@@ -24,9 +24,7 @@ export function explainStateful(user: VolumeUser, volumes: Volumes, context: () 
     return `${describeSource(pinned.source)} pins its tasks to nodes; use a network file system, or list it in ${disposableLabel}`;
   const [anonymous] = view
     .lookup('VOLUME', 'anonymous', name)
-    .flatMap(({ anonymous: { slot } = { slot: 0 } }) =>
-      anonymousMountsOf({ serviceId: user.id, serviceName: name, labels, slot, spec }, view),
-    );
+    .flatMap(({ anonymous: { slot } = { slot: 0 } }) => anonymousDatabasesOf(user, slot, view));
   if (anonymous !== undefined) return `it keeps a database in an anonymous volume at ${anonymous.mount.target}`;
   return volumesFrom.length === 0 ? undefined : `it uses the volumes of ${volumesFrom[0]}`;
 }

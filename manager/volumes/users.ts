@@ -13,6 +13,7 @@ import {
 import { stackLabel } from '../../proto/model/stack.ts';
 import { claimedSlots, type View } from '../store/index.ts';
 import { anonymousMountsOf } from './anonymous.ts';
+import type { MountOwner } from './mount-owner.ts';
 import { writtenFilesOf } from './written-files.ts';
 
 /** Marking data as disposable does not replace tasks, so the service's current options apply to them. */
@@ -20,7 +21,11 @@ export function mountsOfTask(task: Task, view: View): DataMount[] {
   if (task.spec.container.mounts.length === 0 && view.lookup('VOLUME', 'anonymous', task.serviceName).length === 0)
     return [];
   const service = view.get('SERVICE', task.serviceId);
-  const owner = { ...task, options: service === undefined ? defaultOptions : optionsOf(service) };
+  return pinningMountsOf({ ...task, options: service === undefined ? defaultOptions : optionsOf(service) }, view);
+}
+
+/** The volumes and directories of a task or slot, the project files that it has written, and its recorded anonymous volumes. */
+export function pinningMountsOf(owner: MountOwner, view: View): DataMount[] {
   return [...dataMountsOf(owner), ...writtenFilesOf(owner, view), ...anonymousMountsOf(owner, view)];
 }
 

@@ -1,15 +1,14 @@
 import { managedPathOf } from '../../proto/model/content.ts';
 import { isWritableProjectFile } from '../../proto/model/data-mounts.ts';
-import { dataMountsOf, type DataMount, type Task } from '../../proto/model/index.ts';
+import { dataMountsOf, type DataMount } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import { stateOn } from './inventory.ts';
-
-type Owner = Pick<Task, 'serviceId' | 'serviceName' | 'labels' | 'slot' | 'spec' | 'options' | 'nodeId'>;
+import type { MountOwner } from './mount-owner.ts';
 
 const directories = new WeakMap<View, readonly string[]>();
 
 /** Project files that were deployed as content, and became data when a container wrote to them. */
-export function writtenFilesOf(owner: Owner, view: View): DataMount[] {
+export function writtenFilesOf(owner: MountOwner, view: View): DataMount[] {
   const { spec } = owner;
   const mounts = spec.container.mounts.filter(isWritableProjectFile).flatMap(({ project, ...mount }) => {
     if (project === undefined) return [];
@@ -22,7 +21,11 @@ export function writtenFilesOf(owner: Owner, view: View): DataMount[] {
     : dataMountsOf({ ...owner, spec: { ...spec, container: { ...spec.container, mounts } } });
 }
 
-function writtenPath({ serviceId, serviceName, slot, nodeId }: Owner, paths: string[], view: View): string | undefined {
+function writtenPath(
+  { serviceId, serviceName, slot, nodeId }: MountOwner,
+  paths: string[],
+  view: View,
+): string | undefined {
   const node = view.get('NODE', nodeId);
   if (node !== undefined) return paths.find((path) => stateOn(view, node, path) === 'STORAGE_USED');
   const volumes = paths.flatMap((path) => view.get('VOLUME', path) ?? []);

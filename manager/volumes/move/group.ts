@@ -1,12 +1,11 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { isWithin } from '../../../proto/model/content.ts';
-import { isGlobal, joinedServicesOf, mountsOf, optionsOf, readOnlyPathsOf } from '../../../proto/model/index.ts';
+import { isGlobal, joinedServicesOf, readOnlyPathsOf } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
-import { anonymousMountsOf } from '../anonymous.ts';
+import { ownerOfSlot } from '../mount-owner.ts';
 import { unfinishedTasks } from '../tasks.ts';
 import { copyOn, type Volumes } from '../volumes.ts';
-import { mountsOfTask } from '../users.ts';
-import { writtenFilesOf } from '../written-files.ts';
+import { mountsOfTask, pinningMountsOf } from '../users.ts';
 import { hasMember, involves } from './state.ts';
 
 export interface MoveGroup {
@@ -73,9 +72,8 @@ function claiming(sources: readonly string[], nodeId: string, volumes: Volumes):
       const service = view.byName('SERVICE', serviceName);
       if (service === undefined)
         return { serviceId: serviceName, serviceName, slot, sources: [source], reads: [], joins: [] };
-      const { labels, task: spec, mode } = service.spec;
-      const owner = { serviceId: service.id, serviceName, labels, slot, spec, nodeId, options: optionsOf(service) };
-      const mounts = [...mountsOf(service, slot), ...writtenFilesOf(owner, view), ...anonymousMountsOf(owner, view)];
-      return !isGlobal(mode) && mounts.some((mount) => mount.source === source) ? residentOf(owner, [source]) : [];
+      const owner = { ...ownerOfSlot(service, slot), nodeId };
+      const isMounted = pinningMountsOf(owner, view).some((mount) => mount.source === source);
+      return isMounted && !isGlobal(service.spec.mode) ? residentOf(owner, [source]) : [];
     });
 }

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { forgetVolume, moveVolume } from '../../../manager/api/volumes.ts';
-import type { DataCluster } from './data-cluster.ts';
+import { DataPreview, leftBehind } from '../../../manager/volumes/index.ts';
+import { DataCluster, specOf } from './data-cluster.ts';
+import { stateDirectory } from './disk.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
 
@@ -26,6 +28,20 @@ function messagesOf(cluster: DataCluster): [number, readonly string[] | undefine
 function enqueue(cluster: DataCluster, ...rows: string[]): void {
   const { node, name } = queueOf(cluster);
   cluster.agent(node).disk.rows.set(name, rows);
+}
+
+/** Lets the node find a database in the volume at /queue. Returns the file by which it does. */
+async function addDatabase(cluster: DataCluster, { node, name } = queueOf(cluster)): Promise<string> {
+  const file = `${stateDirectory}/volumes/${name}/_data/PG_VERSION`;
+  cluster.agent(node).machine.disk.put(file, '17');
+  await cluster.sim.clock.advance(20_000);
+  return file;
+}
+
+async function move(cluster: DataCluster, source: string, node: number): Promise<void> {
+  const request = { id: `m${node}`, source, node: `node${node}`, from: '', force: false, cancel: false };
+  await moveVolume(cluster.sim.store, request);
+  await cluster.sim.clock.advance(20_000);
 }
 
 async function replicated(t: TestContext, labels = {}): Promise<ReplicatedCluster> {
@@ -56,11 +72,9 @@ test('it moves as a snapshot, there and back', async (t) => {
   const cluster = await replicated(t);
   for (const node of [2, 1]) {
     enqueue(cluster, `for ${node}`);
-    const request = { id: `m${node}`, source: 'data', node: `node${node}`, from: '', force: false, cancel: false };
-    await moveVolume(cluster.sim.store, request);
-    await cluster.wait(20);
+    await move(cluster, 'data', node);
     assert.deepEqual(messagesOf(cluster), [node, [`for ${node}`]]);
-    assert.equal(cluster.sim.store.view().get('VOLUME_MOVE', request.id)?.replicated.length, 2);
+    assert.equal(cluster.sim.store.view().get('VOLUME_MOVE', `m${node}`)?.replicated.length, 2);
   }
 });
 
@@ -128,3 +142,99 @@ for (const event of ['nothing', 'removal', 'a new service', 'a lost node'])
     await data.setAvailability(queueOf(data).node, 'DRAIN');
     assert.equal(data.nodesOf('db').length, 1);
   });
+
+for (const isRecognized of [true, false])
+  test(`a moved database outlives its service, ${isRecognized ? 'before any task has used it' : 'although its new node does not recognize it'}`, async (t) => {
+    const cluster = await DataCluster.start(t);
+    await cluster.deploy('db', [queue]);
+    enqueue(cluster, 'kept');
+    const { node, name } = queueOf(cluster);
+    const file = await addDatabase(cluster);
+    if (isRecognized) await cluster.deploy('db', [queue], { replicas: 0 });
+    else cluster.agent(node).machine.disk.moveTree(file);
+    await move(cluster, name, 2);
+    await cluster.remove('db');
+    assert.deepEqual(cluster.agent(2).disk.rows.get(name), ['kept']);
+  });
+
+test('removing a replicated anonymous volume and then its service starts over', async (t) => {
+  const cluster = await replicated(t);
+  const { name } = queueOf(cluster);
+  await cluster.deploy('db', ['data', queue], { replicas: 0 });
+  cluster.agent(1).disk.remove([name]);
+  await cluster.settle();
+  await cluster.remove('db');
+  await cluster.deploy('db', ['data', queue]);
+  assert.deepEqual(messagesOf(cluster), [1, undefined]);
+});
+
+test('a backup of a service without tasks leaves out the copy that a move has left behind', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('db', ['data', queue], inStack);
+  enqueue(data, 'before the move');
+  await move(data, 'data', 2);
+  enqueue(data, 'saved');
+  data.agent(2).disk.rows.set('data', ['a']);
+  const { name } = queueOf(data);
+  await data.deploy('db', ['data', queue], { ...inStack, replicas: 0 });
+  const saved = (await cluster.backUp()).items.filter((item) => item.name.startsWith(name) && item.skipped === '');
+  assert.deepEqual(
+    saved.map(({ hostname }) => hostname),
+    ['node2'],
+  );
+  const { phase } = await cluster.restore({ stack: 'shop' });
+  assert.equal(phase, 'RESTORE_DONE');
+  await data.deploy('db', ['data', queue], inStack);
+  assert.deepEqual(messagesOf(data), [2, ['saved']]);
+});
+
+test('a backup has the anonymous databases of a global service, and one that is no longer mounted', async (t) => {
+  for (const mode of ['GLOBAL', 'REPLICATED'] as const) {
+    const cluster = await RestoreCluster.start(t);
+    await cluster.data.deploy('db', [queue], { mode, on: 1 });
+    const { name } = queueOf(cluster.data);
+    await addDatabase(cluster.data);
+    if (mode === 'REPLICATED') await cluster.data.deploy('db', [{ ...queue, source: 'named' }]);
+    const { items } = await cluster.backUp();
+    assert.equal(items.find((item) => item.name.startsWith(name))?.skipped, '', mode);
+  }
+});
+
+for (const isReplicated of [false, true])
+  test(`a deploy says what becomes of ${isReplicated ? 'a replicated' : 'an'} anonymous volume that no list recognizes`, async (t) => {
+    const cluster = isReplicated ? await replicated(t) : await DataCluster.start(t);
+    if (!isReplicated) await cluster.deploy('db', ['data', queue]);
+    const { name } = queueOf(cluster);
+    const check = (...[specs, removal]: [Parameters<typeof specOf>[], Parameters<typeof leftBehind>[2]]): string[] => {
+      const all = specs.map((input) => specOf(...input));
+      const { errors, warnings } = leftBehind(cluster.sim.store.view(), all, removal);
+      return [...errors, ...warnings];
+    };
+    const named = { ...queue, source: 'named' };
+    assert.deepEqual(check([['db', ['data', named]]], {}), [
+      `service db no longer mounts its data at /queue; volume ${name} is on node1, and is kept until the service is removed`,
+    ]);
+    assert.deepEqual(check([['renamed', ['data', queue]]], { pruned: ['db'] }), [
+      `service db is removed, and so is its anonymous volume at /queue; volume ${name} is on node1`,
+    ]);
+    assert.deepEqual(check([['db', ['data', { ...queue, source: name }]]], {}), []);
+    assert.deepEqual(check([['db', ['data', named], { labels: { 'tallship.disposable': '/queue' } }]], {}), []);
+  });
+
+test('scaling says that replicas do not share an anonymous volume, unless it is disposable', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('db', [queue]);
+  const scale = async (replicas: number, labels = {}): Promise<string> => {
+    const { id, spec } = cluster.sim.store.view().byName('SERVICE', 'db') ?? assert.fail();
+    const { warnings } = new DataPreview(cluster.sim.store.view(), [{ ...spec, replicas, labels }]).plan();
+    await cluster.sim.update(id, () => ({ ...spec, replicas, labels }));
+    await cluster.settle();
+    return warnings.join('\n');
+  };
+  assert.match(await scale(3), /keeps data in an anonymous volume at \/queue, and each new replica gets an empty one/);
+  assert.equal(await scale(3), '');
+  assert.match(await scale(2), /each removed replica leaves its own behind/);
+  assert.equal(await scale(0), '');
+  assert.equal(await scale(5, { 'tallship.disposable': '/queue' }), '');
+});

@@ -14,8 +14,10 @@ for (const source of ['uploads', '/srv/uploads'])
     await cluster.deploy('web', [source], { labels: compose, on: 3 });
     await cluster.deploy('web', [source], { labels: compose, replicas: 3 });
     assert.deepEqual([cluster.nodesOf('web'), cluster.copies()], [[3, 3, 3], [`${source} node3 active`]]);
-    assert.match(warningsOf(cluster), /all run on the node of .*uploads; to spread them, .* tallship.access=shared/);
-    await cluster.deploy('web', [source], { labels: { ...compose, 'tallship.access': 'shared' }, replicas: 5 });
+    const [, value = ''] =
+      /all run on the node of .*uploads; to spread them, .* tallship.access=(\S+)/.exec(warningsOf(cluster)) ?? [];
+    assert.equal(value, '/mount0=shared');
+    await cluster.deploy('web', [source], { labels: { ...compose, 'tallship.access': value }, replicas: 5 });
     assert.deepEqual(
       cluster.nodesOf('web').toSorted((a, b) => a - b),
       [1, 2, 3, 3, 3],
@@ -54,6 +56,36 @@ test('a volume that is already split stays so', async (t) => {
   const before = cluster.nodesOf('web');
   await cluster.deploy('web', ['uploads'], { labels: compose, replicas: 3 });
   assert.deepEqual(cluster.nodesOf('web'), [...before, 3]);
+});
+
+test('it stays split in a new cluster, which has no record of it', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('web', ['uploads'], { replicas: 2 });
+  const before = new Set(cluster.nodesOf('web'));
+  await cluster.remove('web');
+  await cluster.sim.store.update((tx) => tx.remove('VOLUME', 'uploads'));
+  await cluster.deploy('web', ['uploads'], { labels: compose, replicas: 2 });
+  assert.deepEqual(new Set(cluster.nodesOf('web')), before);
+});
+
+test("a global service's copies do not split the replicas", async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('web', ['uploads'], { labels: compose, on: 3 });
+  await cluster.deploy('backup', [{ source: 'uploads', readOnly: true }], { labels: compose, mode: 'GLOBAL' });
+  await cluster.deploy('web', ['uploads'], { labels: compose, replicas: 3 });
+  assert.deepEqual(cluster.nodesOf('web'), [3, 3, 3]);
+});
+
+test('a replica for which the node has no room waits, and gets no empty copy', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const task = { reservations: { nanoCpus: 3e9 } };
+  await cluster.deploy('web', ['uploads'], { labels: compose, replicas: 2, task });
+  const pending = cluster.sim.store
+    .view()
+    .list('TASK')
+    .find(({ status }) => status.state === 'PENDING');
+  assert.deepEqual(cluster.copies(), ['uploads node1 active']);
+  assert.match(pending?.status.message ?? '', /lacks CPU.*: volume uploads is on node1/);
 });
 
 test('the replicas of a replicated volume fail over together', async (t) => {
