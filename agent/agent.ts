@@ -115,6 +115,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
 
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
   const content = await Content.open({ stateDirectory, images, containerGid, ...context });
+  content.files.followTasks(runtime);
   const parts = { ...context, attachments, builder, content, images, lookups, network, runtime, volumes };
   const { labels, flows, genericResources, disk } = config;
   const settings = { stateDirectory, runDirectory, socket, labels, flows, genericResources, disk };

@@ -26,6 +26,7 @@ const schema = z.discriminatedUnion('kind', [
     kind: z.literal('tree'),
     entries: z.array(entry).min(1).max(treeEntriesMax),
     deletions: z.array(z.string()).optional(),
+    leftovers: z.array(z.string()).optional(),
     databaseFiles: z.array(z.string()).optional(),
   }),
 ]);

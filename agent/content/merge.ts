@@ -18,6 +18,8 @@ export interface MergeRequest extends TreeLocation {
   readonly wanted: readonly TreeEntry[];
   /** The only paths that may be deleted. */
   readonly deletions?: readonly string[] | undefined;
+  /** Paths that are never written. Those that are on disk as wanted join the base. */
+  readonly leftovers?: readonly string[] | undefined;
   /** Paths for which this holds are left as they are. */
   readonly isDatabase?: ((path: string) => boolean) | undefined;
   /** Absent for a dry run. */
@@ -41,7 +43,7 @@ type Outcome = FileChange['action'] | undefined;
 export async function mergeTree(request: MergeRequest): Promise<MergeResult> {
   const base = new Map(request.base.map((entry) => [entry.path, entry]));
   const wanted = new Map(request.wanted.map((entry) => [entry.path, entry]));
-  const deletions = new Set(request.deletions);
+  const [deletions, leftovers] = [new Set(request.deletions), new Set(request.leftovers)];
   const changes: FileChange[] = [];
   // Files that are still where a directory is wanted: held back, or left in place by a dry run.
   const obstacles: FileChange[] = [];
@@ -49,8 +51,9 @@ export async function mergeTree(request: MergeRequest): Promise<MergeResult> {
     const [before, entry] = [base.get(path), wanted.get(path)];
     const obstacle = obstacles.find((parent) => isWithin(path, parent.path));
     const below = obstacle?.action === 'change' ? 'add' : obstacle?.action;
-    const action = below ?? (await mergeEntry(request, { path, before, entry, mayDelete: deletions.has(path) }));
-    const isHeld = action === 'keep' || action === 'database' || action === 'conflict';
+    const change = { path, before, entry, mayDelete: deletions.has(path), isLeftover: leftovers.has(path) };
+    const action = below ?? (await mergeEntry(request, change));
+    const isHeld = action === 'keep' || action === 'database' || action === 'conflict' || action === 'stale';
     if (action !== undefined) changes.push({ path, action });
     const replacesFile = entry?.type === 'directory' && (before ?? entry).type !== 'directory';
     if (replacesFile && action !== undefined && (isHeld || request.write === undefined))
@@ -77,17 +80,19 @@ interface EntryChange {
   readonly before: TreeEntry | undefined;
   readonly entry: TreeEntry | undefined;
   readonly mayDelete: boolean;
+  readonly isLeftover: boolean;
 }
 
 async function mergeEntry(request: MergeRequest, change: EntryChange): Promise<Outcome> {
   const { anchor, path: root, write, isDatabase } = request;
-  const { path, before, entry, mayDelete } = change;
+  const { path, before, entry, mayDelete, isLeftover } = change;
   if (isDatabase?.(path) === true) return 'database';
-  const opened = EntryHandle.open(anchor, join(root, path), write !== undefined && entry !== undefined);
-  if (typeof opened === 'string') return entry && (opened === 'missing' ? 'add' : 'conflict');
+  const opened = EntryHandle.open(anchor, join(root, path), write !== undefined && entry !== undefined && !isLeftover);
+  if (typeof opened === 'string') return isLeftover ? 'stale' : entry && (opened === 'missing' ? 'add' : 'conflict');
   using handle = opened;
   const { stats } = handle;
   const isCurrent = await handle.matches(entry);
+  if (isLeftover) return isCurrent ? undefined : 'stale';
   if (!isCurrent && hasSameContent(before, entry)) return undefined;
   if (!isCurrent && stats !== undefined) {
     const deletes = entry === undefined || stats.isDirectory() !== (entry.type === 'directory');

@@ -15,9 +15,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createLog } from '../../proto/base/index.ts';
 import type { ProjectSourceInput } from '../../proto/gen/tallship/v1/ProjectSource.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
+import type { Container } from '../runtime/index.ts';
 import { ProjectFiles } from './project-files.ts';
 import { ContentStore } from './store.ts';
 import { entriesOf, storeTree, type Tree } from './testing/trees.ts';
@@ -98,6 +100,45 @@ describe('project files on a node (needs root)', () => {
     for (const name of ['gone', 'deleted', 'old/a']) assert.equal(existsSync(join(source, name)), false, name);
     rmSync(join(source, 'both'));
     assert.equal(read(await sync(next), 'both'), '2');
+  });
+
+  it('tells what tasks have left in a copy from the edits after the last of them', async () => {
+    await sync({ page: '1', edited: '1', settings: '1' });
+    for (const name of ['job', 'settings']) writeFileSync(join(source, name), 'c');
+    const endedAt = (atMs: number): Container =>
+      ({
+        config: { taskId: 't' },
+        mounts: [{ type: 'bind', source }],
+        finishedAt: new Date(atMs).toISOString(),
+      }) as never;
+    files.followTasks({ list: () => [endedAt(Date.now()), endedAt(0)], subscribe: () => () => undefined });
+    // File timestamps advance in ticks of up to 10 ms.
+    await sleep(30);
+    for (const name of ['edited', 'new']) writeFileSync(join(source, name), '2');
+    const checkout = { page: '1', edited: '2', new: '2', settings: 'c', job: 'c' };
+    assert.deepEqual(await files.leftovers(source, entriesOf(checkout)), ['settings', 'job']);
+  });
+
+  for (const [kind, before] of Object.entries({ 'moved or restored': { settings: '1' }, forgotten: undefined })) {
+    it(`sends edits, but nothing that a stale copy has left, to data that was ${kind}`, async () => {
+      if (before !== undefined) await sync(before);
+      const checkout = { settings: 'c', queue: '/', 'queue/job': 'c', new: '2' };
+      const leftovers = ['settings', 'queue', 'queue/job'];
+      const { changes = [] } = await files.preview(source, entriesOf(checkout), { leftovers });
+      assert.equal(changes.filter(({ action }) => action === 'stale').length, 3);
+      await resolve({}, { dataRoot: source, digest: await storeTree(store, checkout, [], leftovers) });
+      assert.deepEqual(listing(), ['new', ...Object.keys(before ?? {})]);
+      if (before !== undefined) assert.equal(read(source, 'settings'), '1');
+      assert.equal(read(await sync({ ...checkout, settings: 'edited' }), 'settings'), 'edited');
+    });
+  }
+
+  it('applies an edit from the stale copy to a live bind that was restored on another node', async () => {
+    await sync({ page: '1' });
+    await resolve({ page: '1', other: '/' }, { nodeId: 'here', dataRoot: source });
+    assert.deepEqual((await files.preview(source, entriesOf({ page: '2' }))).conflicts, ['page']);
+    await resolve({}, { dataRoot: source, digest: await storeTree(store, { page: '2' }, [], []) });
+    assert.equal(read(source, 'page'), '2');
   });
 
   it('keeps the files of a live bind when another checkout lacks them', async () => {

@@ -1,4 +1,4 @@
-import { existsSync, opendirSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, opendirSync, realpathSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir, readFile, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import type { Log } from '../../proto/base/index.ts';
@@ -21,12 +21,13 @@ import { isEqual } from '../../proto/model/index.ts';
 import type { SyncRecords } from '../../proto/model/volume-move.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { digestOf, writeFileAtomic } from '../host/index.ts';
+import type { Container, Runtime } from '../runtime/index.ts';
 import { databasesIn } from './databases.ts';
 import { flush, isDatabaseFile } from './disk.ts';
 import { fileNameOf, requireTree } from './manifest.ts';
 import { compareTrees, mergeTree, type MergeRequest, type TreeLocation } from './merge.ts';
 import type { ContentStore } from './store.ts';
-import { isSeedOnly, mergeBase, type SyncState } from './sync-state.ts';
+import { isSeedOnly, mergeBase, stateFor, type SyncState } from './sync-state.ts';
 
 export interface ProjectFilesOptions {
   readonly stateDirectory: string;
@@ -42,9 +43,11 @@ export interface ResolveContext {
   readonly fetch: (digest: string) => Promise<void>;
 }
 
-export interface PreviewOptions extends Pick<TreeManifest, 'deletions' | 'databaseFiles'> {
+export interface PreviewOptions extends Pick<TreeManifest, 'deletions' | 'leftovers' | 'databaseFiles'> {
   readonly root?: string;
 }
+
+type RecordKind = 'sync' | 'origins' | 'used';
 
 const noState: SyncState = { digest: '', base: [] };
 
@@ -65,7 +68,7 @@ export class ProjectFiles {
   static async open(options: ProjectFilesOptions): Promise<ProjectFiles> {
     const files = new ProjectFiles(options);
     await rm(join(files.#root, 'scratch'), { recursive: true, force: true });
-    const own = ['', 'trees', 'scratch', 'sync', 'origins'].map((name) => join(files.#root, name));
+    const own = ['', 'trees', 'scratch', 'sync', 'origins', 'used'].map((name) => join(files.#root, name));
     for (const path of [...own, files.projectsDirectory]) await files.#makePrivate(path);
     return files;
   }
@@ -73,6 +76,43 @@ export class ProjectFiles {
   /** Records which snapshot the project's own path on this node was last deployed as. */
   async recordOrigin(key: string, digest: string): Promise<void> {
     if ((await this.#read('origins', key)) !== digest) await writeFileAtomic(this.#recordPath('origins', key), digest);
+  }
+
+  /** Records when a task last used each writable host path. If that copy becomes stale, only later changes are the user's edits. */
+  followTasks(runtime: Pick<Runtime, 'list' | 'subscribe'>): void {
+    const record = ({ config, mounts, finishedAt }: Container): void => {
+      if (!config.taskId || finishedAt === '') return;
+      for (const { source } of mounts.filter(({ type, readOnly }) => type === 'bind' && !readOnly)) {
+        const update = async (): Promise<void> => {
+          if (finishedAt > ((await this.#read('used', source)) ?? ''))
+            await writeFileAtomic(this.#recordPath('used', source), finishedAt);
+        };
+        this.#lock
+          .run(source, update)
+          .catch((err: unknown) =>
+            this.#options.log.warn({ err, source }, 'cannot record that a task has used a path'),
+          );
+      }
+    };
+    for (const container of runtime.list()) record(container);
+    runtime.subscribe(({ action, container }) => action === 'die' && record(container));
+  }
+
+  /**
+   * The paths in a snapshot of `path` that differ from what was deployed, and have not changed since a task last used this copy.
+   * It compares change times, because `mv` and `rsync` preserve modification times. Undefined if no task is known to have used it.
+   */
+  async leftovers(path: string, wanted: readonly TreeEntry[], root = path): Promise<string[] | undefined> {
+    const times = await Promise.all([path, root].map((one) => this.#lock.run(one, () => this.#read('used', one))));
+    const usedAtMs = Math.max(...times.map((time) => (time === undefined ? 0 : Date.parse(time))));
+    if (usedAtMs === 0) return undefined;
+    const changedAtMs = (name: string): number =>
+      Math.floor(lstatSync(join(path, name), { throwIfNoEntry: false })?.ctimeMs ?? Infinity);
+    // A mount needs its root directory.
+    const entries = wanted[0]?.type === 'directory' ? wanted.slice(1) : wanted;
+    return compareTrees((await this.#state(path)).base, entries).flatMap(({ action, path: name }) =>
+      action !== 'delete' && changedAtMs(name) <= usedAtMs ? name : [],
+    );
   }
 
   /** These move with the data, or the next deploy could not tell a container's changes from the project's. */
@@ -127,15 +167,21 @@ export class ProjectFiles {
 
   /** What a merge into `path` would find, below the data directory `root`. Changes nothing. */
   async preview(path: string, wanted: readonly TreeEntry[], options: PreviewOptions = {}): Promise<SyncPreview> {
-    const { root = path, deletions, databaseFiles } = options;
+    const { root = path, deletions, leftovers, databaseFiles } = options;
     const nothing = { isEmpty: false, isModifiedFile: false, conflicts: [], changes: [] };
-    if (isEmpty(path))
-      return { ...nothing, isEmpty: true, isMissing: !existsSync(path), changes: compareTrees([], wanted) };
-    const state = await this.#state(path);
+    if (isEmpty(path)) {
+      const held = new Set(leftovers);
+      const changes = wanted.map(({ path: name }): FileChange => ({
+        path: name,
+        action: held.has(name) ? 'stale' : 'add',
+      }));
+      return { ...nothing, isEmpty: true, isMissing: !existsSync(path), changes };
+    }
+    const state = stateFor(await this.#state(path), leftovers);
     if (isSeedOnly(state)) return { ...nothing, isSeedOnly: true };
     const headers = new Set(databaseFiles);
     const request = this.#mergeRequest(path, root, state, wanted, (entry) => headers.has(entry.path));
-    const { base, changes } = await mergeTree({ ...request, deletions });
+    const { base, changes } = await mergeTree({ ...request, deletions, leftovers });
     const conflicts = conflictsOf(changes);
     const removal = { ...this.#locate(path, root), base: state.base, wanted: [], deletions: [''] };
     const isModifiedFile = state.base[0]?.type === 'file' && conflictsOf((await mergeTree(removal)).changes).length > 0;
@@ -201,12 +247,16 @@ export class ProjectFiles {
       const location = this.#locate(path, root);
       if (!existsSync(location.anchor)) await this.#makePrivate(location.anchor);
       if (isSeeding) await this.#save(path, { ...noState, isSeeding });
-      const { entries: wanted, deletions } = requireTree(store.manifest(digest));
+      const { entries: wanted, deletions, leftovers } = requireTree(store.manifest(digest));
       const hasHeader = (entry: TreeEntry): boolean =>
         entry.type === 'file' && isDatabaseFile(store.blobPath(entry.digest));
       const { base, changes } = await mergeTree({
-        ...(isSeeding ? { ...location, base: [], wanted } : this.#mergeRequest(path, root, state, wanted, hasHeader)),
+        ...(isSeeding
+          ? { ...location, base: [], wanted }
+          : this.#mergeRequest(path, root, stateFor(state, leftovers), wanted, hasHeader)),
         deletions,
+        // A single file cannot start empty: the task would have nothing to mount.
+        leftovers: isSeeding && wanted[0]?.type === 'file' ? [] : leftovers,
         write: { blobPath: (blob) => store.blobPath(blob) },
       });
       const conflicts = conflictsOf(changes);
@@ -260,12 +310,12 @@ export class ProjectFiles {
     return writeFileAtomic(this.#recordPath('sync', path), JSON.stringify(state));
   }
 
-  async #read(kind: 'sync' | 'origins', key: string): Promise<string | undefined> {
+  async #read(kind: RecordKind, key: string): Promise<string | undefined> {
     const path = this.#recordPath(kind, key);
     return existsSync(path) ? readFile(path, 'utf8') : undefined;
   }
 
-  #recordPath(kind: 'sync' | 'origins', key: string): string {
+  #recordPath(kind: RecordKind, key: string): string {
     return join(this.#root, kind, fileNameOf(digestOf(key)));
   }
 

@@ -22,6 +22,11 @@ export function isSeedOnly({ isSeedOnly: recorded, base }: SyncState): boolean {
   return recorded ?? (base[0]?.type === 'directory' && isBlank(base));
 }
 
+/** A snapshot that lists leftovers comes from the path that was live, and all its other changes are the user's edits. */
+export function stateFor(state: SyncState, leftovers: readonly string[] | undefined): SyncState {
+  return leftovers === undefined ? state : { ...state, isLive: false };
+}
+
 /** The base with which a merge changes only what a deploy has sent. */
 export function mergeBase({ base, isLive, wasWritten }: SyncState, wanted: readonly TreeEntry[]): readonly TreeEntry[] {
   if (isLive !== true || (base[0]?.type === 'file' && wasWritten !== true)) return base;

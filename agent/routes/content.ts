@@ -40,6 +40,10 @@ export function contentRoutes(parts: ContentParts): AgentRoute[] {
       const root = exchange.text('root');
       return content.files.preview(path, tree.entries, { ...tree, root: isWithin(path, root) ? root : path });
     }),
+    jsonRoute('admin', 'POST', 'leftovers', async (exchange) => {
+      const { entries } = await readTree(exchange);
+      return content.files.leftovers(exchange.text('path'), entries, exchange.text('root'));
+    }),
     jsonRoute('admin', 'POST', 'compare', async (exchange) =>
       content.files.compare(exchange.text('digest'), (await readTree(exchange)).entries),
     ),

@@ -85,6 +85,12 @@ export class ContentClient {
     return engine.json('POST', '/content/preview', { query: { path: source, root: dataRoot }, stream });
   }
 
+  /** What tasks may have written to a snapshot of the origin's own path, which lies in the stale copy at `root`. */
+  async leftovers(root: string, { root: path, body }: Snapshot): Promise<string[] | undefined> {
+    const request = { query: { path, root }, stream: Readable.from([body]) };
+    return ifRouteExists((await this.#context.engine()).json('POST', '/content/leftovers', request));
+  }
+
   /** How a snapshot differs from one that the node holds. */
   async compare(nodeId: string, digest: string, { body }: Snapshot): Promise<FileChange[]> {
     const engine = await this.#engineOf(nodeId);

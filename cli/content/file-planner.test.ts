@@ -57,7 +57,11 @@ describe('planning project files', () => {
       originId,
       sources: findSources('shop', directory, [spec]),
       projectsDirectory: '/projects',
-      client: { preview: async () => onNode, compare: async () => [{ path: 'index', action: 'change' }] },
+      client: {
+        preview: async () => onNode,
+        compare: async () => [{ path: 'index', action: 'change' }],
+        leftovers: async () => ['job'],
+      },
       warn: (message) => warnings.push(message),
     }).plan());
     history = { ...history, services: [{ spec, nodeIds: ['n1'] }] };
@@ -116,6 +120,22 @@ describe('planning project files', () => {
       warnings.join('\n'),
       /conflict: site\/a changed both here and on node n1.*to use yours, copy it there/,
     );
+  });
+
+  it("marks what a stale copy has left in the project's own path, and in no other checkout", async () => {
+    write('data/settings');
+    await deploy('n1', 'data:/data');
+    write('data/job');
+    const source = join(directory, 'data');
+    history = {
+      ...history,
+      copies: [{ source, nodeId: 'n2', projectKey: 'shop/data' }],
+      stale: [{ source, nodeId: 'n1' }],
+    };
+    await deploy('n1', 'data:/data');
+    assert.deepEqual(uploads.get('shop/data')?.manifest.leftovers, ['job']);
+    await deploy(laptop, 'data:/data');
+    assert.equal((uploads.get('shop/data') ?? assert.fail()).manifest.leftovers, undefined);
   });
 
   it('finds the data of a removed stack from another checkout', async () => {

@@ -27,7 +27,7 @@ export interface FilePlannerOptions {
   /** See `ContentClient`. */
   readonly originId: string;
   readonly projectsDirectory: string;
-  readonly client: Pick<ContentClient, 'preview' | 'compare'>;
+  readonly client: Pick<ContentClient, 'preview' | 'compare' | 'leftovers'>;
   readonly warn: (message: string) => void;
 }
 
@@ -68,6 +68,7 @@ export class FilePlanner {
     }
     const uploads = new Map<string, Snapshot>();
     for (const source of sources) {
+      await this.#markLeftovers(source);
       const delivery = await this.#decide(source);
       this.#planned.set(source, delivery);
       const { source: path, createHostPath, ...project } = delivery;
@@ -77,6 +78,18 @@ export class FilePlanner {
       if (snapshot?.ok && snapshot.value.digest === project.digest) uploads.set(source.key, snapshot.value);
     }
     return { uploads, lines: this.#lines };
+  }
+
+  /** Once the data has left the project's own path, that path is both the checkout and a stale copy. Only later edits may be sent. */
+  async #markLeftovers(source: Source): Promise<void> {
+    const { history, originId, client } = this.#options;
+    const stale = history.stale?.find((copy) => copy.nodeId === originId && isWithin(source.path, copy.source));
+    if (stale === undefined || !this.#isWritten(source)) return;
+    const taken = this.#snapshot(source);
+    if (!taken.ok) return;
+    const leftovers = await client.leftovers(stale.source, taken.value);
+    if (leftovers === undefined || (leftovers.length === 0 && source.type === 'file')) return;
+    this.#snapshots.set(source, { ok: true, value: withManifest(taken.value, { ...taken.value.manifest, leftovers }) });
   }
 
   async #decide(source: Source): Promise<Delivery> {

@@ -21,6 +21,8 @@ export interface History {
   readonly services: readonly { readonly spec: ServiceSpec; readonly nodeIds: readonly string[] }[];
   /** Data locations, which outlive the stack. */
   readonly copies: readonly (DataRecord & { readonly nodeId: string })[];
+  /** Copies that were moved away, replaced or given up. */
+  readonly stale?: readonly { readonly source: string; readonly nodeId: string }[];
 }
 
 export const nothingSent: Omit<Delivery, keyof Location> = {

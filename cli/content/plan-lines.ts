@@ -10,6 +10,7 @@ const titles: Readonly<Record<FileChange['action'], string>> = {
   keep: 'not deleted (see --delete-files)',
   database: 'held back (database)',
   conflict: 'held back (changed on the node too)',
+  stale: 'held back (left by the stale copy; touch to send)',
 };
 
 /** The plan's lines for one source: a heading, and one line for each kind of change. */

@@ -24,6 +24,8 @@ export interface TreeManifest {
   readonly entries: readonly TreeEntry[];
   /** Paths that the user gave up by name. A merge deletes no others. */
   readonly deletions?: readonly string[] | undefined;
+  /** Set if the snapshot was taken of a stale copy: the paths that its tasks may have written. A merge never writes them. */
+  readonly leftovers?: readonly string[] | undefined;
   /** The files that are databases by their header. Only for a preview, where the node does not have the blobs. */
   readonly databaseFiles?: readonly string[] | undefined;
 }
@@ -100,8 +102,8 @@ export interface SyncPreview {
 
 export interface FileChange {
   readonly path: string;
-  /** The last three are held back: a deletion that nobody named, a part of a database, and a file that changed on the node too. */
-  readonly action: 'add' | 'change' | 'delete' | 'keep' | 'database' | 'conflict';
+  /** The last four are held back: a deletion that nobody named, a part of a database, a file that changed on the node too, and a leftover. */
+  readonly action: 'add' | 'change' | 'delete' | 'keep' | 'database' | 'conflict' | 'stale';
 }
 
 const placeholders: ReadonlySet<string> = new Set(['.gitkeep', '.keep', '.gitignore', '.DS_Store']);

@@ -16,13 +16,18 @@ export function entriesOf(tree: Tree): TreeEntry[] {
   });
 }
 
-export function manifestOf(tree: Tree, deletions?: readonly string[]): Buffer {
-  return Buffer.from(JSON.stringify({ kind: 'tree', entries: entriesOf(tree), deletions }));
+export function manifestOf(tree: Tree, deletions?: readonly string[], leftovers?: readonly string[]): Buffer {
+  return Buffer.from(JSON.stringify({ kind: 'tree', entries: entriesOf(tree), deletions, leftovers }));
 }
 
 /** Returns the manifest's digest. */
-export async function storeTree(store: ContentStore, tree: Tree, deletions?: readonly string[]): Promise<string> {
-  await using ingest = store.ingest(manifestOf(tree, deletions));
+export async function storeTree(
+  store: ContentStore,
+  tree: Tree,
+  deletions?: readonly string[],
+  leftovers?: readonly string[],
+): Promise<string> {
+  await using ingest = store.ingest(manifestOf(tree, deletions, leftovers));
   const texts = new Map(Object.values(tree).map((text) => [digestOf(text), Buffer.from(text)]));
   const missing = ingest.missing();
   await store.receive(missing, new ByteReader(Readable.from(missing.map(({ digest }) => texts.get(digest)))));

@@ -124,6 +124,7 @@ async function loadHistory(control: Control, services: readonly Service[]): Prom
     const current = all.filter(({ desiredState }) => compareTaskStates(desiredState, 'RUNNING') <= 0);
     return (current.length > 0 ? current : all).map(({ nodeId }) => nodeId);
   };
-  const copies = (await listVolumeCopies(control)).filter(({ status }) => status !== 'stale');
-  return { services: services.map(({ id, spec }) => ({ spec, nodeIds: nodesOf(id) })), copies };
+  const all = await listVolumeCopies(control);
+  const { copies = [], stale = [] } = Object.groupBy(all, ({ status }) => (status === 'stale' ? 'stale' : 'copies'));
+  return { services: services.map(({ id, spec }) => ({ spec, nodeIds: nodesOf(id) })), copies, stale };
 }
