@@ -33,6 +33,20 @@ export function volumeRoutes(context: ApiContext): Routes {
       events.emit('volume', 'destroy', name, { driver: 'local' });
       exchange.send(204);
     },
+    'GET /tallship/deleted-volumes read-only': async (_, exchange) => exchange.send(200, await volumes.trash.list()),
+    'DELETE /tallship/deleted-volumes': async (_, exchange) => {
+      await volumes.trash.waive(exchange.text('service'));
+      exchange.send(204);
+    },
+    'DELETE /tallship/deleted-volumes/{name}': async (_, exchange) => {
+      await volumes.trash.remove(exchange.parameter('name'));
+      exchange.send(204);
+    },
+    'POST /tallship/deleted-volumes/{name}/undelete': async (_, exchange) => {
+      await volumes.undelete(exchange.parameter('name'));
+      events.emit('volume', 'create', exchange.parameter('name'), { driver: 'local' });
+      exchange.send(204);
+    },
   });
 }
 

@@ -1,6 +1,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { isDisposable } from '../../proto/model/index.ts';
 import { checkLabel, errorsOf } from '../../proto/model/labels/check.ts';
 import { label } from '../../proto/model/labels/table.ts';
 import { obstacleToCopies, volumeOptionsOf } from '../../proto/model/replication-options.ts';
@@ -15,7 +16,9 @@ import { checkName, checkOptions, deviceOf, differs, diskOf, limitOf } from './o
 import type { Pool } from './pool/port.ts';
 import { Staging } from './staging.ts';
 import type { SwapPaths } from './swap.ts';
+import { Trash } from './trash.ts';
 import type {
+  RemoveOptions,
   Volume,
   VolumeListener,
   VolumeRequest,
@@ -37,6 +40,7 @@ export async function openVolumeStore(options: VolumeStoreOptions): Promise<Volu
 class LocalVolumes implements VolumeStore {
   readonly driver: StorageDriver;
   readonly pool: Pool | undefined;
+  readonly trash: Trash;
   readonly #options: VolumeStoreOptions;
   readonly #staging: Staging;
   readonly #volumes = new Map<string, Volume>();
@@ -50,6 +54,7 @@ class LocalVolumes implements VolumeStore {
     this.driver = options.driver ?? directoryDriver;
     this.pool = options.pool;
     this.#staging = new Staging({ ...options, driver: this.driver });
+    this.trash = new Trash({ ...options, driver: this.driver, staging: this.#staging });
   }
 
   async open(): Promise<void> {
@@ -57,6 +62,7 @@ class LocalVolumes implements VolumeStore {
     this.driver.create(root, 0o701);
     await this.pool?.open();
     await this.#staging.clear();
+    this.trash.open();
     for (const name of this.driver.list(root).filter((one) => !one.startsWith('.'))) {
       const directory = this.#directory(name);
       const volume = readVolume(directory) ?? (this.pool?.holds(directory) ? unreadableVolume(directory) : undefined);
@@ -68,6 +74,7 @@ class LocalVolumes implements VolumeStore {
   }
 
   async close(): Promise<void> {
+    await this.trash.close();
     await this.#staging.settled();
     await this.pool?.close();
   }
@@ -177,12 +184,14 @@ class LocalVolumes implements VolumeStore {
     await Promise.all(used.map((volume) => this.#mounts.unmount(volume, this.#directory(volume.name), containerId)));
   }
 
-  async remove(name: string, { mustExist = false }: { readonly mustExist?: boolean } = {}): Promise<void> {
+  async remove(name: string, { mustExist = false, keepFor }: RemoveOptions = {}): Promise<void> {
     await this.#lock.run(name, async () => {
       if (!this.#volumes.has(name)) {
         if (mustExist) this.inspect(name);
         return;
       }
+      const isKept = keepFor !== undefined && this.#hasOwnData(name);
+      if (isKept) await this.trash.prepare(name, keepFor);
       const users = this.users(name);
       if (users.length > 0) {
         const detail = users.every((user) => user.startsWith(backupUserPrefix))
@@ -191,10 +200,19 @@ class LocalVolumes implements VolumeStore {
         throw new AppError('conflict', `remove ${name}: volume is in use - ${detail}`);
       }
       const volume = this.inspect(name);
-      this.#forget(volume);
       // If the device is unexpectedly still mounted, its data must not be deleted.
       if (deviceOf(volume) !== undefined) unmountDevice(volume.path);
-      await this.#staging.discard(this.#directory(name));
+      const removal = isKept ? this.trash.add(name, keepFor) : this.#staging.discard(this.#directory(name));
+      this.#forget(volume);
+      await removal;
+    });
+  }
+
+  async undelete(name: string): Promise<void> {
+    await this.#lock.run(name, async () => {
+      await this.trash.takeOut(name);
+      this.load(name);
+      await fsyncPath(this.#options.root);
     });
   }
 
@@ -291,6 +309,14 @@ class LocalVolumes implements VolumeStore {
     }
     this.load(name);
     return this.inspect(name);
+  }
+
+  /** A device's data outlives the volume. A volume with a size limit shows its content only while it is mounted. */
+  #hasOwnData(name: string): boolean {
+    this.#requireMounted(name);
+    const { labels, options, path } = this.inspect(name);
+    if (isDisposable(labels) || options['device'] !== undefined) return false;
+    return limitOf(options) !== undefined || (this.driver.exists(path) && this.driver.contentOf(path) !== 'empty');
   }
 
   #forget(volume: Volume): void {

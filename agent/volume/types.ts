@@ -1,5 +1,6 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
 import type { DatabaseKind } from '../../proto/gen/tallship/v1/DatabaseKind.ts';
+import type { DeletedVolume } from '../../proto/model/deleted-volume.ts';
 import type { StorageDriver } from './driver.ts';
 import type { Pool } from './pool/port.ts';
 import type { SwapPaths } from './swap.ts';
@@ -35,6 +36,26 @@ export interface VolumeRequest {
   readonly labels: Readonly<Record<string, string>>;
 }
 
+/** Who used an anonymous volume. */
+export type VolumeOrigin = Pick<DeletedVolume, 'service' | 'serviceId' | 'target'>;
+
+/** The volumes that were removed with `keepFor`, until they expire. */
+export interface DeletedVolumes {
+  readonly isEmpty: boolean;
+  list(): Promise<DeletedVolume[]>;
+  /** Throws `notFound` for an unknown name. */
+  remove(name: string): Promise<void>;
+  /** Deletes the service's entries, and keeps none of its volumes from now on. */
+  waive(serviceId: string): Promise<void>;
+}
+
+export interface RemoveOptions {
+  /** Makes a missing volume an error. */
+  readonly mustExist?: boolean;
+  /** Moves the volume to the trash, unless it has no data of its own. */
+  readonly keepFor?: VolumeOrigin;
+}
+
 export type VolumeListener = (action: 'create' | 'remove', volume: Volume) => void;
 
 export interface VolumeStoreOptions {
@@ -60,6 +81,7 @@ export interface VolumeSnapshot {
 export interface VolumeStore {
   readonly driver: StorageDriver;
   readonly pool: Pool | undefined;
+  readonly trash: DeletedVolumes;
   /** Creates the volume if it is missing. Throws `conflict` if it has other options; a request without options accepts any. */
   ensure(request: VolumeRequest): Promise<Volume>;
   /** Throws `notFound` for an unknown name. */
@@ -83,8 +105,10 @@ export interface VolumeStore {
   release(containerId: string): Promise<void>;
   /** Mounts volumes for a copy of files, and keeps them from being removed, until the result is disposed. */
   hold(names: readonly string[]): Promise<AsyncDisposable>;
-  /** Throws `conflict` while a container has it. A volume that is missing is an error only with `mustExist`. */
-  remove(name: string, options?: { readonly mustExist?: boolean }): Promise<void>;
+  /** Throws `conflict` while a container has it. */
+  remove(name: string, options?: RemoveOptions): Promise<void>;
+  /** Turns an entry of the trash into a named volume, which no prune deletes. */
+  undelete(name: string): Promise<void>;
   markUsedByTask(name: string): Promise<void>;
   /** Whether the volume is a subvolume of the pool. */
   isPooled(name: string): boolean;

@@ -29,10 +29,11 @@ export async function updateVolume(directory: string, changes: Partial<VolumeFil
   if (file !== undefined) await writeVolume(directory, { ...file, ...changes });
 }
 
-/** The volume is no longer replicated, and no prune deletes it. */
-export function markKept(directory: string, formerName: string): Promise<void> {
-  const labels = { ...withoutSettings(readVolume(directory)?.labels ?? {}), [keptLabel]: formerName };
-  return updateVolume(directory, { labels });
+/** The volume is no longer replicated, and no prune deletes it. With `named`, it is no longer anonymous either. */
+export function markKept(directory: string, formerName: string, { named = false } = {}): Promise<void> {
+  const own = withoutSettings(readVolume(directory)?.labels ?? {});
+  const { [anonymousLabel]: _anonymous, ...others } = own;
+  return updateVolume(directory, { labels: { ...(named ? others : own), [keptLabel]: formerName } });
 }
 
 function volumeOf(directory: string, file: VolumeFile): Volume {

@@ -7,6 +7,7 @@ import { dialStdioCommand } from './dial-stdio.ts';
 import { eventsCommand } from './events.ts';
 import { printInspected, withInspectFlags, type InspectFlags } from './shared/inspect.ts';
 import { pruneAllCommand } from './shared/prune.ts';
+import { deletedVolumesOf } from './volume/deleted.ts';
 
 export function systemCommand(context: Context): Command {
   return new Command('system')
@@ -86,7 +87,14 @@ function diskCommand(context: Context): Command {
     .description('Show disk usage and reclaimable space')
     .option('-v, --verbose', 'list individual objects')
     .action(async ({ verbose = false }: { verbose?: boolean }) => {
-      const rows = rowsOf(await (await context.engine()).json<DiskUsage>('GET', '/system/df'));
+      const engine = await context.engine();
+      const rows = rowsOf(await engine.json<DiskUsage>('GET', '/system/df'));
+      const deleted = (await deletedVolumesOf(engine)).map(({ name, sizeBytes: size }) => ({
+        name,
+        size,
+        used: false,
+      }));
+      if (deleted.length > 0) rows.push({ type: 'Deleted Volumes', items: deleted });
       const sum = (items: DiskRow['items']): number => items.reduce((total, { size }) => total + size, 0);
       const lines = rows.map(({ type, items, size = sum(items) }) => {
         const unused = sum(items.filter(({ used }) => !used));

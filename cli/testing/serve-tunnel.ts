@@ -6,7 +6,7 @@ import type { FakeEngine } from './fake-engine.ts';
 /** The agent's end of a tunnel, joined with its API. */
 export async function serveTunnel(
   stream: RpcStream<TunnelFrame, object>,
-  engines: Record<string, FakeEngine>,
+  engines: Record<string, Pick<FakeEngine, 'connect'>>,
 ): Promise<void> {
   const frames = stream[Symbol.asyncIterator]();
   const first = (await frames.next()).value as TunnelFrame;

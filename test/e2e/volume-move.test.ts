@@ -49,7 +49,7 @@ test('a service moves with all its data, including its last writes, and its volu
     `keeping volume ${volume} on h1`,
     `keeping bind path ${root}/bind on h1`,
     `keeping bind path ${root}/bind on h2 (a stale copy)`,
-    `deleting the anonymous volumes of ${service} on h1`,
+    `deleting the anonymous volumes of ${service} on h1; for 7 days, \`tsctl volume undelete ${service}\` brings back those with data`,
   ])
     assert.ok(removal.split('\n').includes(line), removal);
   await eventually('the volume is removed', () => tsctl(cluster, ['volume', 'rm', volume]).then(() => true));

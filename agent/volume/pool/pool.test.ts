@@ -145,7 +145,14 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
       for (const _ of [1, 2]) await volumes.setAside('data', 'old');
       node = await host.start({ directory });
       assert.deepEqual([node.sh('cat PG_VERSION', 'old'), existsSync(leaked?.path ?? '.')], ['16\n', false]);
-      await node.volumes.remove('old');
+      const keepFor = { service: 'db', serviceId: 's', target: '/data' };
+      await node.volumes.remove('old', { keepFor });
+      node = await host.start({ directory });
+      assert.ok(((await node.volumes.trash.list())[0]?.sizeBytes ?? 0) > 0 && node.volumes.find('old') === undefined);
+      await node.volumes.undelete('db-old');
+      assert.deepEqual([node.sh('cat PG_VERSION', 'db-old'), node.volumes.isPooled('db-old')], ['16\n', true]);
+      await node.volumes.remove('db-old', { keepFor });
+      await node.volumes.trash.remove('db-db-old');
       assert.deepEqual(
         [readdirSync(join(directory, 'volumes')), readdirSync(join(host.path, 'volumes'))],
         [[], ['taken']],

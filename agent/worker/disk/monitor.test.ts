@@ -12,7 +12,7 @@ test('a full pool is reported while it lasts, and does not keep tasks off the no
   const monitor = new DiskMonitor({
     stateDirectory: '/dev/null',
     disk: { minFree: '0', collectImages: false, unusedImageHours: 1 },
-    volumes: { pool },
+    volumes: { pool, trash: { isEmpty: true } },
     collector: { collect: () => assert.fail() },
     onChange: () => void (changes += 1),
     clock: new VirtualClock(),
@@ -24,6 +24,22 @@ test('a full pool is reported while it lasts, and does not keep tasks off the no
   pool.isFull = false;
   await monitor.start();
   assert.deepEqual([monitor.describe(), changes], [{}, 2]);
+});
+
+test('a full disk or pool names the deleted volumes that the node keeps', async (t) => {
+  const monitor = new DiskMonitor({
+    stateDirectory: import.meta.dirname,
+    disk: { minFree: '1000000g', collectImages: false, unusedImageHours: 1 },
+    volumes: { pool: { isFull: true }, trash: { isEmpty: false } },
+    collector: { collect: () => assert.fail() },
+    onChange: () => undefined,
+    clock: new VirtualClock(),
+    log: createLog({ component: 'test', level: 'silent' }),
+  });
+  t.after(() => monitor.stop());
+  await monitor.start();
+  const { diskPressure = '', poolPressure = '' } = monitor.describe();
+  for (const text of [diskPressure, poolPressure]) assert.match(text, /`tsctl volume ls --deleted`/);
 });
 
 test('the statistics have the fullest file system, without the blocks that are reserved for root', async (t) => {

@@ -2,13 +2,16 @@ import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
-import type { Pool } from '../../volume/index.ts';
+import type { DeletedVolumes, Pool } from '../../volume/index.ts';
 import type { DiskOptions, ImageCollector } from './collector.ts';
 import { fullestOf, margins, shortageOf, type DiskStats } from './space.ts';
 
 export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
   readonly stateDirectory: string;
-  readonly volumes?: { readonly pool: Pick<Pool, 'isFull'> | undefined };
+  readonly volumes?: {
+    readonly pool: Pick<Pool, 'isFull'> | undefined;
+    readonly trash: Pick<DeletedVolumes, 'isEmpty'>;
+  };
   readonly collector: Pick<ImageCollector, 'collect'>;
   readonly onChange: () => void;
   readonly clock: Clock;
@@ -17,6 +20,7 @@ export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
 
 /** Below the state directory. Tasks write to each, and each may be a mount of its own. */
 export const taskDirectories: readonly string[] = ['', 'images', 'containers', 'volumes', 'content', 'projects'];
+const poolIsFull = 'the pool of replicated volumes is almost full, and cannot grow';
 const checkPeriodMs = 2000;
 const collectPeriodMs = { normal: 10 * 60_000, low: 15_000 } as const;
 
@@ -26,7 +30,7 @@ export class DiskMonitor {
   readonly #checks: Reconciler;
   readonly #collections: Reconciler;
   #pressure: string | undefined;
-  #isPoolFull = false;
+  #poolPressure: string | undefined;
   #collectedMs: number;
   /** By task directory, from the last check. */
   readonly #spaces = new Map<string, StatsFs>();
@@ -55,7 +59,7 @@ export class DiskMonitor {
   describe(): { diskPressure?: string; poolPressure?: string } {
     return {
       ...(this.#pressure !== undefined && { diskPressure: this.#pressure }),
-      ...(this.#isPoolFull && { poolPressure: 'the pool of replicated volumes is almost full, and cannot grow' }),
+      ...(this.#poolPressure !== undefined && { poolPressure: this.#poolPressure }),
     };
   }
 
@@ -65,12 +69,15 @@ export class DiskMonitor {
   }
 
   async #check(): Promise<void> {
-    const { log, onChange } = this.#options;
+    const { log, onChange, volumes } = this.#options;
     const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
-    const pressure = (await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)))).find(Boolean);
-    const wasPoolFull = this.#isPoolFull;
-    this.#isPoolFull = this.#options.volumes?.pool?.isFull === true;
-    if (this.#isPoolFull !== wasPoolFull) onChange();
+    const shortage = (await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)))).find(Boolean);
+    const kept =
+      volumes?.trash.isEmpty === false ? ' (the node keeps deleted volumes: see `tsctl volume ls --deleted`)' : '';
+    const pressure = shortage && shortage + kept;
+    const poolPressure = this.#poolPressure;
+    this.#poolPressure = volumes?.pool?.isFull === true ? poolIsFull + kept : undefined;
+    if (this.#poolPressure !== poolPressure) onChange();
     if (pressure === this.#pressure) return;
     this.#pressure = pressure;
     if (pressure === undefined) log.info({}, 'disk pressure has ended');

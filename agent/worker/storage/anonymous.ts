@@ -31,8 +31,9 @@ export class AnonymousVolumes {
     const found = Object.fromEntries(own.map(({ destination, name }) => [destination, name]));
     const known = this.#of(slotOf(task));
     this.#slots.set(slotOf(task), startedAt === '' ? { ...found, ...known } : { ...known, ...found });
-    const { disposable, disposableMounts } = optionsOf(task);
+    const { disposable, disposableMounts, oneOff } = optionsOf(task);
     for (const [target, name] of Object.entries(found)) {
+      this.#copies.update(name, { isDisposable: disposable || disposableMounts.includes(target) || oneOff });
       if (disposable || disposableMounts.includes(target)) continue;
       this.#copies.update(name, { anonymous: { service: task.serviceName, slot: task.slot, target } });
     }
@@ -114,15 +115,24 @@ export class AnonymousVolumes {
     return [...this.#slots.keys()];
   }
 
-  /** Deletes those volumes of the services that no container uses, except databases. */
+  /** Removes those volumes of the services that no container uses, except databases. A slot that fails holds up no other. */
   async remove(serviceIds: readonly string[]): Promise<void> {
     const slots = [...this.#slots.keys()].filter((slot) => serviceIds.some((id) => slot.startsWith(`${id}.`)));
-    for (const slot of slots) {
-      const names = Object.values(this.#of(slot));
-      const unused = names.filter((name) => this.#volumes.users(name).length === 0);
-      for (const name of unused) if (!this.#isDatabase(name)) await this.#volumes.remove(name);
-      if (unused.length === names.length) this.#slots.delete(slot);
+    await Promise.all(slots.map((slot) => this.#removeSlot(slot)));
+  }
+
+  /** Nobody has asked to delete the volumes, so they go to the trash unless they are disposable. */
+  async #removeSlot(slot: string): Promise<void> {
+    const [serviceId = ''] = slot.split('.');
+    const mounts = Object.entries(this.#of(slot));
+    const unused = mounts.filter(([, name]) => this.#volumes.users(name).length === 0);
+    for (const [target, name] of unused) {
+      // A volume that was moved here has no record of its service's name until a task has used it.
+      const { anonymous, isDisposable = false } = this.#copies.get(name);
+      const keepFor = { service: anonymous?.service ?? serviceId, serviceId, target };
+      if (!this.#isDatabase(name)) await this.#volumes.remove(name, isDisposable ? {} : { keepFor });
     }
+    if (unused.length === mounts.length) this.#slots.delete(slot);
   }
 
   #isDatabase(name: string): boolean {

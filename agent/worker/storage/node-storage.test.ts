@@ -7,13 +7,18 @@ import { createLog, VirtualClock } from '../../../proto/base/index.ts';
 import type { CopyMarks } from '../../../proto/gen/tallship/v1/CopyMarks.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { Task } from '../../../proto/model/index.ts';
+import { oneOffLabel } from '../../../proto/model/service-options.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { blankContainer } from '../../runtime/create.ts';
 import type { Container } from '../../runtime/index.ts';
 import { directoryDriver } from '../../volume/directory-driver.ts';
 import { openVolumeStore, type Volume, type VolumeRequest, type VolumeStore } from '../../volume/index.ts';
 import { Item } from '../move/item.ts';
+import { AnonymousVolumes } from './anonymous.ts';
+import { Copies } from './copies.ts';
+import { StorageInspector } from './inspect.ts';
 import { NodeStorage, type NodeStorageOptions } from './node-storage.ts';
+import { StorageState } from './state.ts';
 
 const config = { name: 'db', image: 'db' };
 
@@ -232,4 +237,29 @@ test('the anonymous volume that it creates for a replicated slot is on record be
   const name = host.volumes.list().find(({ anonymous }) => anonymous)?.name;
   assert.deepEqual(mounts[1], { type: 'volume', source: name, target: '/queue' });
   assert.ok(stored.includes(JSON.stringify(['db.1', { '/queue': name }])), stored);
+});
+
+test("keeps a removed service's anonymous volumes, unless they are disposable or of a one-off command", async (t) => {
+  const host = await openHost(t);
+  const labelsById = { plain: {}, cache: { 'tallship.disposable': 'true' }, run: { [oneOffLabel]: 'shop' } };
+  const filled = async (): Promise<string> => {
+    const { name, path } = await host.create('');
+    writeFileSync(join(path, 'index'), 'rows');
+    return name;
+  };
+  const state = new StorageState(join(host.root, 'agent/storage.json'), createLog({ component: 'test' }));
+  const inspector = new StorageInspector(host.volumes.driver);
+  const copies = new Copies({ ...host, state, inspector, clock: new VirtualClock(), onDatabase: () => undefined });
+  const anonymous = new AnonymousVolumes(state, host.volumes, copies);
+  for (const [serviceId, labels] of Object.entries(labelsById)) {
+    // Slot 0 is that of a global service.
+    const task = { ...taskOf({}), serviceId, serviceName: `shop_${serviceId}`, slot: 0, labels };
+    const mounts = [{ name: await filled(), destination: '/data' }];
+    const container = { ...blankContainer, mounts, config: { mounts: [{ type: 'volume', source: '' }] } };
+    anonymous.record(task, container as unknown as Container);
+  }
+  state.anonymous.set('moved.1', { '/data': await filled() });
+  await anonymous.remove([...Object.keys(labelsById), 'moved']);
+  const kept = (await host.volumes.trash.list()).map(({ service }) => service);
+  assert.deepEqual([kept, host.volumes.list(), anonymous.slots()], [['moved', 'shop_plain'], [], []]);
 });

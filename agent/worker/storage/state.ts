@@ -17,6 +17,8 @@ const copyRecord = z.object({
   wasReceived: z.boolean().optional(),
   /** It had content when its last container stopped. */
   wasFilled: z.boolean().optional(),
+  /** An anonymous volume that is not kept when its service is removed. */
+  isDisposable: z.boolean().optional(),
   /** Of the file system with the directory that a volume binds. */
   mountPoint: z.string().optional(),
   anonymous: z.object({ service: z.string(), slot: z.number(), target: z.string() }).optional(),

@@ -5,7 +5,7 @@ import { isTerminal, note, print } from '../../base/io.ts';
 import { readLine } from '../../base/prompt.ts';
 import type { Context } from '../../context.ts';
 import { scaleCommand as scaleServices } from '../service/update.ts';
-import { describeRemovedData } from '../shared/removed-data.ts';
+import { anonymousVolumeDeleter, describeRemovedData } from '../shared/removed-data.ts';
 import { notSupported, withUnsupported } from '../shared/unsupported.ts';
 import { hasProcess, replicasOf } from '../stack/access.ts';
 import { removeObjects, waitUntilGone } from '../stack/remove.ts';
@@ -64,18 +64,20 @@ export function downCommand(context: Context): Command {
   return withUnsupported(command, ['--rmi <type>', 'use `tsctl image prune` on each node']);
 }
 
-async function removeServices(context: Context, services: readonly Service[]): Promise<void> {
+async function removeServices(context: Context, services: readonly Service[], volumes = false): Promise<void> {
   const control = await context.control();
   const ids = services.map(({ id }) => id);
-  for (const line of await describeRemovedData(control, services)) note(context.io, line);
+  for (const line of await describeRemovedData(control, services, volumes ? [] : undefined)) note(context.io, line);
+  const deleteAnonymous = volumes ? await anonymousVolumeDeleter(context, ids) : undefined;
   await removeObjects(control, 'SERVICE', ids);
+  await deleteAnonymous?.();
   await waitUntilGone(context, ids);
   for (const name of namesOf(services)) print(context.io, `removed service ${name}`);
 }
 
 export function removeCommand(context: Context): Command {
   const { io } = context;
-  return verb<{ force?: boolean; stop?: boolean }>(
+  return verb<{ force?: boolean; stop?: boolean; volumes?: boolean }>(
     'rm',
     'Remove stopped services; named volumes are kept',
     async (names, flags) => {
@@ -87,12 +89,12 @@ export function removeCommand(context: Context): Command {
         if (!isTerminal(io.stdin)) throw new AppError('invalid', `cannot ask whether to ${question} Add --force`);
         if (!/^y/i.test(await readLine(io, `${question} [y/N] `))) return;
       }
-      await removeServices(context, chosen);
+      await removeServices(context, chosen, flags.volumes);
     },
   )
     .option('-f, --force', 'do not ask')
     .option('-s, --stop', 'remove running services too')
-    .option('-v, --volumes', 'delete their anonymous volumes, except databases, which is the default');
+    .option('-v, --volumes', 'delete their anonymous volumes at once instead of after seven days, except databases');
 }
 
 export function startCommand(context: Context): Command {

@@ -1,12 +1,22 @@
+import { deletedVolumeDays, deletedVolumesPath } from '../../../proto/model/deleted-volume.ts';
+import { isOlderThan } from '../../../proto/model/format.ts';
 import { isBindSource, normalizeSource, type Service } from '../../../proto/model/index.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
+import { note } from '../../base/io.ts';
 import type { Control } from '../../client/control.ts';
+import type { Context } from '../../context.ts';
+import { ifRouteExists } from '../../legacy/agents.ts';
 import { callIfSupported } from '../../legacy/managers.ts';
 
-/** One line for each piece of data that the removal of the services deletes or keeps. Call it first. It skips `deleted` sources. */
+/**
+ * One line for each piece of data that the removal of the services deletes or keeps. Call it first. A removal that asks to delete
+ * volumes passes `deleted`, the sources that it reports itself.
+ */
 export async function describeRemovedData(
   control: Control,
   services: readonly Service[],
-  deleted: readonly string[] = [],
+  deleted?: readonly string[],
 ): Promise<string[]> {
   const names = new Map(services.map(({ id, spec }) => [id, spec.name]));
   const list = await callIfSupported(control, 'listVolumes', { serviceIds: [...names.keys()] });
@@ -18,18 +28,43 @@ export async function describeRemovedData(
     .filter((copy) => sources.has(copy.source) || copy.services.some((name) => ownNames.has(name)))
     .filter(({ status }) => status !== 'missing' && status !== 'reserved');
   const keeps = kept
-    .filter(({ source }) => !deleted.includes(source))
+    .filter(({ source }) => deleted?.includes(source) !== true)
     .map(({ source, hostname, status, projectKey, anonymousTarget }) => {
       const kind = isBindSource(source) ? `${projectKey === '' ? 'bind' : 'project'} path` : 'volume';
       const database = anonymousTarget ? ` (the database at ${anonymousTarget})` : '';
       return `keeping ${kind} ${source} on ${hostname}${database}${status === 'stale' ? ' (a stale copy)' : ''}`;
     });
+  const nodes = anonymous.length === 0 ? [] : await control.list('NODE');
   const deletes = anonymous.map(({ serviceId, nodeId, hostname }) => {
     const name = names.get(serviceId) ?? serviceId;
     const hasDatabase = kept.some(
       (copy) => copy.anonymousTarget && copy.nodeId === nodeId && copy.services.includes(name),
     );
-    return `deleting ${hasDatabase ? 'any other' : 'the'} anonymous volumes of ${name} on ${hostname}`;
+    const line = `deleting ${hasDatabase ? 'any other' : 'the'} anonymous volumes of ${name} on ${hostname}`;
+    if (deleted !== undefined || nodes.some((node) => node.id === nodeId && isOlderThan(node, 4))) return line;
+    return `${line}; for ${deletedVolumeDays} days, ${command('volume', 'undelete', name)} brings back those with data`;
   });
   return [...keeps, ...deletes];
+}
+
+/**
+ * Returns a function that tells the nodes not to keep the services' anonymous volumes. The nodes must be looked up before the
+ * services are removed, and told only afterwards, because the removal may fail.
+ */
+export async function anonymousVolumeDeleter(
+  context: Context,
+  serviceIds: readonly string[],
+): Promise<() => Promise<void>> {
+  const list = await callIfSupported(await context.control(), 'listVolumes', { serviceIds: [...serviceIds] });
+  return async () => {
+    for (const { serviceId, nodeId, hostname } of list?.anonymous ?? []) {
+      try {
+        const engine = await context.engine(nodeId);
+        await ifRouteExists(engine.json('DELETE', deletedVolumesPath, { query: { service: serviceId } }));
+      } catch (error) {
+        const kept = `${hostname} may keep anonymous volumes for ${deletedVolumeDays} days`;
+        note(context.io, `warning: ${kept} (see \`tsctl volume ls --deleted\`): ${toAppError(error).message}`);
+      }
+    }
+  };
 }

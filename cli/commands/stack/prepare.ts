@@ -6,6 +6,7 @@ import { keepScaleLabel, keepsScale } from '../../../proto/model/kept-scale.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import {
+  extrasOf,
   keepInactive,
   listChanges,
   planLines,
@@ -25,6 +26,7 @@ import type { WaitFlags } from '../service/create.ts';
 import { applyDomainDefaults } from '../service/domain-defaults.ts';
 import { parseCount } from '../../values/quantity.ts';
 import { take } from '../shared/flags.ts';
+import { describeRemovedData } from '../shared/removed-data.ts';
 import { repeated } from '../shared/repeated.ts';
 import { adaptToCluster } from './adapt.ts';
 import { waitOptionsOf } from './flags.ts';
@@ -133,6 +135,8 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const rehearsal = await callIfSupported(control, 'planDeployment', { stack: project.name, desired });
   for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
   await showVolumePlan(context, specs.services, volumes ?? askVolumes());
+  const pruned = prune && !dryRun ? stored.filter(({ id }) => extrasOf(plan.services).includes(id)) : [];
+  if (pruned.length > 0) for (const line of await describeRemovedData(control, pruned)) note(context.io, line);
   return { project, specs, stored, inactiveServices, leaderDeploys, planned };
 }
 

@@ -13,7 +13,7 @@ import { resolveStack, stackArgument, withStackFlags, type StackFlags } from './
 import { deleteVolumes, mayDelete, stackVolumeFinder } from './volumes.ts';
 import { removeStackNetworks } from '../network/stack-networks.ts';
 import { forEachArgument } from '../shared/for-each.ts';
-import { describeRemovedData } from '../shared/removed-data.ts';
+import { anonymousVolumeDeleter, describeRemovedData } from '../shared/removed-data.ts';
 
 /** Removes objects in one transaction; those that are gone already are no error. */
 export async function removeObjects(control: Control, kind: KnownKind, ids: readonly string[]): Promise<void> {
@@ -86,11 +86,13 @@ async function removeStack(context: Context, stack: string, flags: RemoveFlags):
   if ([serviceIds, networks, secrets, configs, volumes].every(({ length }) => length === 0))
     // No similar stack is suggested for removal.
     throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);
-  const deleted = volumes.map(({ source }) => source);
+  const deleted = flags.volumes ? volumes.map(({ source }) => source) : undefined;
   for (const line of await describeRemovedData(control, services, deleted)) note(context.io, line);
   const force = flags.force === true;
   if (!(await mayDelete(context, volumes, force))) throw new AppError('cancelled', 'nothing was removed');
+  const deleteAnonymous = flags.volumes ? await anonymousVolumeDeleter(context, serviceIds) : undefined;
   await removeObjects(control, 'SERVICE', serviceIds);
+  await deleteAnonymous?.();
   for (const { spec } of services) print(context.io, `removed service ${spec.name}`);
   if (flags.detach) return;
   await waitUntilGone(context, serviceIds);

@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { VolumeInspectInfo as Volume } from 'dockerode';
 import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
@@ -11,6 +11,7 @@ import { pruneCommand } from '../shared/prune.ts';
 import { repeated } from '../shared/repeated.ts';
 import { backupCommand, restoreCommand } from './backup.ts';
 import { adoptCommand, forgetCommand, printClusterVolumes, withLabelsInEffect, withLocationHint } from './cluster.ts';
+import { printDeletedVolumes, removeDeletedVolumes, undeleteCommand } from './deleted.ts';
 import { moveCommand } from './move.ts';
 import { promoteCommand } from './promote.ts';
 import { applyCreationLabels, checkCreationLabels, updateCommand } from './update.ts';
@@ -43,6 +44,7 @@ export function volumeCommand(context: Context): Command {
     .addCommand(inspect)
     .addCommand(updateCommand(context))
     .addCommand(removeCommand(context))
+    .addCommand(undeleteCommand(context))
     .addCommand(pruneCommand(context, 'volumes'))
     .addCommand(moveCommand(context))
     .addCommand(promoteCommand(context))
@@ -83,8 +85,16 @@ function listCommand(context: Context): Command {
   const command = new Command('ls')
     .alias('list')
     .description('List volumes')
-    .option('--cluster', 'list the volumes and bind directories of all nodes');
-  return withFilters(withListFlags(command)).action(async (flags: ListFlags & FilterFlags & { cluster?: boolean }) => {
+    .option('--cluster', 'list the volumes and bind directories of all nodes')
+    .addOption(
+      new Option(
+        '--deleted',
+        'list the anonymous volumes of removed services that can still be undeleted, on all nodes',
+      ).conflicts('cluster'),
+    );
+  type Flags = ListFlags & FilterFlags & { cluster?: boolean; deleted?: boolean };
+  return withFilters(withListFlags(command)).action(async (flags: Flags) => {
+    if (flags.deleted) return printDeletedVolumes(context, flags);
     if (flags.cluster) return printClusterVolumes(context, flags);
     const engine = await context.engine();
     const { Volumes: volumes } = await engine.json<{ Volumes: Volume[] | null }>('GET', '/volumes', {
@@ -99,7 +109,9 @@ function removeCommand(context: Context): Command {
     .description('Remove volumes and their data')
     .argument('<volume...>')
     .option('-f, --force', 'ignore volumes that do not exist')
-    .action(async (names: string[], { force = false }: { force?: boolean }) => {
+    .option('--deleted', 'free the space of volumes that `tsctl volume ls --deleted` lists, on any node')
+    .action(async (names: string[], { force = false, deleted }: { force?: boolean; deleted?: boolean }) => {
+      if (deleted) return removeDeletedVolumes(context, names, force);
       const engine = await context.engine();
       for (const name of names) {
         await withLocationHint(context, name, engine.json('DELETE', `/volumes/${name}`, { query: { force } }));

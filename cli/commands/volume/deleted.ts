@@ -1,0 +1,92 @@
+import { Command } from 'commander';
+import { deletedVolumesPath, type DeletedVolume } from '../../../proto/model/deleted-volume.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { note, print } from '../../base/io.ts';
+import type { Engine } from '../../client/engine.ts';
+import type { Context } from '../../context.ts';
+import { ifRouteExists } from '../../legacy/agents.ts';
+import { printList, type ListFlags, type Listing } from '../../output/list.ts';
+import { matcherOf } from '../../output/match.ts';
+import { decimalSize, timestamp } from '../../output/units.ts';
+import type { FilterFlags } from '../shared/filters.ts';
+import { forEachArgument } from '../shared/for-each.ts';
+
+/** Without a manager, `nodeId` is undefined and stands for the target host. */
+type Row = DeletedVolume & { readonly nodeId: string | undefined; readonly hostname: string };
+
+const listing: Listing<Row> = {
+  id: ({ name }) => name,
+  columns: [
+    { title: 'NAME', value: ({ name }) => name },
+    { title: 'SERVICE', value: ({ service }) => service },
+    { title: 'TARGET', value: ({ target }) => target },
+    { title: 'NODE', value: ({ hostname }) => hostname },
+    { title: 'SIZE', value: ({ sizeBytes }) => decimalSize(sizeBytes) },
+    { title: 'EXPIRES', value: ({ expiresAt }) => timestamp(Date.parse(expiresAt)) },
+  ],
+  filters: { service: ({ service }, value) => service === value },
+};
+
+/** An agent of an earlier release keeps none. */
+export async function deletedVolumesOf(engine: Engine): Promise<DeletedVolume[]> {
+  return (await ifRouteExists(engine.json<DeletedVolume[]>('GET', deletedVolumesPath))) ?? [];
+}
+
+/** Asks every node, unless `--node` selects one. A host without a manager can ask only itself. */
+async function findDeleted(context: Context): Promise<Row[]> {
+  const ask = async (nodeId: string | undefined, hostname: string): Promise<Row[]> =>
+    (await deletedVolumesOf(await context.engine(nodeId))).map((one) => ({ ...one, nodeId, hostname }));
+  if (context.node === undefined && !context.hasManager)
+    return ask(undefined, (await (await context.engine()).json<{ Name: string }>('GET', '/info')).Name);
+  const control = await context.control();
+  const nodes = context.node === undefined ? await control.list('NODE') : [await control.get('NODE', context.node)];
+  const lists = nodes.map(({ id, description: { hostname } }) =>
+    ask(id, hostname).catch((error: unknown) => {
+      if (nodes.length === 1) throw error;
+      note(context.io, `warning: cannot list the deleted volumes of ${hostname}: ${toAppError(error).message}`);
+      return [];
+    }),
+  );
+  return (await Promise.all(lists)).flat();
+}
+
+export async function printDeletedVolumes(context: Context, flags: ListFlags & FilterFlags): Promise<void> {
+  const matches = matcherOf(listing, flags.filter ?? []);
+  await printList(context.io, listing, (await findDeleted(context)).filter(matches), flags);
+}
+
+export async function removeDeletedVolumes(context: Context, names: readonly string[], force: boolean): Promise<void> {
+  const all = await findDeleted(context);
+  await forEachArgument(context.io, names, async (name) => {
+    const rows = all.filter((row) => row.name === name);
+    if (rows.length === 0 && !force) throw notFound(name);
+    if (rows.length > 1) throw new AppError('invalid', `several nodes keep ${name}; select one with --node`);
+    for (const { nodeId } of rows) await (await context.engine(nodeId)).json('DELETE', `${deletedVolumesPath}/${name}`);
+    print(context.io, name);
+  });
+}
+
+export function undeleteCommand(context: Context): Command {
+  return new Command('undelete')
+    .description('Bring back anonymous volumes of a removed service, as named volumes')
+    .argument('<name...>', 'a name from `tsctl volume ls --deleted`, or a service for all of its volumes')
+    .action(async (names: string[]) => {
+      const all = await findDeleted(context);
+      await forEachArgument(context.io, names, async (wanted) => {
+        const rows = all.filter(({ name, service }) => wanted === name || wanted === service);
+        if (rows.length === 0) throw notFound(wanted);
+        for (const { name, nodeId, hostname, target } of rows) {
+          await (await context.engine(nodeId)).json('POST', `${deletedVolumesPath}/${name}/undelete`);
+          print(context.io, name);
+          note(context.io, `volume ${name} is back on ${hostname}. To mount it, add these to the Compose file:`);
+          note(context.io, `  in the service:   volumes: [${JSON.stringify(`${name}:${target}`)}]`);
+          note(context.io, `  at the top level: volumes: { ${name}: { external: true } }`);
+        }
+      });
+    });
+}
+
+function notFound(name: string): AppError {
+  const rule = 'a volume is listed once its containers have stopped, unless it is empty or disposable';
+  return new AppError('notFound', `no such deleted volume: ${name}; see \`tsctl volume ls --deleted\`: ${rule}`);
+}

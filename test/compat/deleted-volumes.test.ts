@@ -1,0 +1,96 @@
+/** Runs `tsctl` against a real volume store and its routes, on the second of three nodes. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { test, type TestContext } from 'node:test';
+import type { ApiContext } from '../../agent/engine-api/context.ts';
+import { Router } from '../../agent/engine-api/router.ts';
+import { bindRoutes } from '../../agent/engine-api/routes.ts';
+import { makeServer } from '../../agent/engine-api/server.ts';
+import { volumeRoutes } from '../../agent/engine-api/volumes.ts';
+import { openVolumeStore } from '../../agent/volume/index.ts';
+import { FakeEngine } from '../../cli/testing/fake-engine.ts';
+import { FakeManager } from '../../cli/testing/fake-manager.ts';
+import { runTsctl, type Outcome } from '../../cli/testing/run-tsctl.ts';
+import { serveTunnel } from '../../cli/testing/serve-tunnel.ts';
+import { VirtualClock } from '../../proto/base/index.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
+
+/** The first node's agent is too old to keep volumes, and the third node is down. */
+async function openCluster(t: TestContext) {
+  const old = await FakeEngine.start({});
+  const volumes = await openVolumeStore({ root: join(old.directory, 'volumes'), clock: new VirtualClock(0) });
+  const context = { volumes, events: { emit: () => undefined } } as unknown as ApiContext;
+  const diskUsage = bindRoutes(context, { 'GET /system/df': (_, exchange) => exchange.send(200, {}) });
+  const server = makeServer(new Router([...volumeRoutes(context), ...diskUsage]), { warn: () => undefined }, '1');
+  const agent = { connect: (socket: Duplex) => void server.emit('connection', socket) };
+  const manager = await FakeManager.start({
+    onTunnel: (stream) => serveTunnel(stream, { n1: old, n2: agent }),
+    methods: {
+      ListVolumes: async ({ serviceIds }) => ({
+        anonymous: serviceIds.map((serviceId) => ({ serviceId, nodeId: 'n2', hostname: 'h2' })),
+      }),
+    },
+  });
+  t.after(() => Promise.all([manager.stop(), old.stop()]));
+  for (const n of [1, 2, 3]) manager.put('NODE', { id: `n${n}`, description: { hostname: `h${n}` } });
+  manager.put('SERVICE', { id: 's1', spec: { name: 'shop_search', labels: { [stackLabel]: 'shop' } } });
+  const { name, path } = await volumes.ensure({ name: '', driver: 'local', driverOptions: {}, labels: {} });
+  writeFileSync(join(path, 'row'), 'kept');
+  return {
+    volumes,
+    directory: manager.directory,
+    kept: `shop_search-${name.slice(0, 12)}`,
+    tsctl: (line: string): Promise<Outcome> => runTsctl(line, { env: manager.env, cwd: manager.directory }),
+    /** As the agent does once the service's containers are gone. */
+    release: () => volumes.remove(name, { keepFor: { service: 'shop_search', serviceId: 's1', target: '/data' } }),
+  };
+}
+
+function suggestionIn({ err }: Outcome): string {
+  return /`tsctl ([^`]+)`/.exec(err)?.[1] ?? assert.fail(err);
+}
+
+const prune = 'stack deploy -d --no-resolve-image --prune -p shop';
+
+for (const removal of ['service rm shop_search', 'stack rm shop', 'compose -p shop down', prune]) {
+  test(`the command that ${removal} suggests brings the data back, and says how to mount it`, async (t) => {
+    const { volumes, directory, kept, tsctl, release } = await openCluster(t);
+    writeFileSync(join(directory, 'compose.yaml'), 'services: { renamed: { image: search } }');
+    const undelete = suggestionIn(await tsctl(removal));
+    const early = await tsctl(undelete);
+    assert.notEqual(early.code, 0);
+    await release();
+    const list = await tsctl(suggestionIn(early));
+    assert.match(list.out, new RegExp(`^${kept} +shop_search +/data +h2 +[\\d.]+k?B +1970-01-08`, 'm'));
+    assert.match(list.err, /^warning: cannot list the deleted volumes of h3: .*\n$/);
+    const { code, out, err } = await tsctl(undelete);
+    assert.deepEqual([code, out], [0, `${kept}\n`], err);
+    assert.equal(readFileSync(join(volumes.inspect(kept).path, 'row'), 'utf8'), 'kept');
+    const [mount, volume] = err.match(/volumes: [[{].*/g) ?? [];
+    writeFileSync(join(directory, 'compose.yaml'), `services: { search: { image: search, ${mount} } }\n${volume}`);
+    const config = await tsctl('stack config -p shop');
+    assert.match(config.out, new RegExp(`- ${kept}:/data\\n`), config.err);
+  });
+}
+
+test('a kept volume counts in system df until volume rm --deleted frees it', async (t) => {
+  const { kept, tsctl, release } = await openCluster(t);
+  await release();
+  assert.match((await tsctl('--node n2 system df')).out, /^Deleted Volumes +1 +0 +[1-9]/m);
+  assert.equal((await tsctl(`volume rm --deleted ${kept}`)).out, `${kept}\n`);
+  assert.doesNotMatch((await tsctl('--node n2 system df')).out, /Deleted/);
+  assert.notEqual((await tsctl(`volume rm --deleted ${kept}`)).code, 0);
+  assert.equal((await tsctl(`volume rm --deleted --force ${kept}`)).code, 0);
+});
+
+for (const removal of ['stack rm --volumes shop', 'compose -p shop down -v', 'compose -p shop rm -sfv']) {
+  test(`${removal} keeps nothing`, async (t) => {
+    const { volumes, tsctl, release } = await openCluster(t);
+    const { code, err } = await tsctl(removal);
+    await release();
+    assert.deepEqual([code, volumes.list(), volumes.trash.isEmpty], [0, [], true], err);
+    assert.doesNotMatch(err, /undelete/);
+  });
+}
