@@ -24,7 +24,15 @@ import { probeCapabilities } from './node-description.ts';
 import { openRuntime, type Runtime } from './runtime/index.ts';
 import { resolveBindSource } from './socket-mounts.ts';
 import { BtrfsPool, holdWriters, openVolumeStore, type VolumeStore } from './volume/index.ts';
-import { markTaskVolumes, PruneGuard, retainedImages, retainedVolumes, taskDirectories } from './worker/disk/index.ts';
+import {
+  markTaskVolumes,
+  PruneGuard,
+  remoteVolumes,
+  retainedImages,
+  retainedVolumes,
+  taskDirectories,
+  type RemoteVolumes,
+} from './worker/disk/index.ts';
 import { margins, minimumOf } from './worker/disk/space.ts';
 import { StorageState } from './worker/storage/state.ts';
 import { discardAssignments, followLeftovers, showLeftovers } from './worker/index.ts';
@@ -43,6 +51,7 @@ export interface Agent {
   readonly encryption: StateEncryption;
   readonly membership: Membership;
   readonly pruneGuard: PruneGuard;
+  readonly remoteVolumes: RemoteVolumes;
   readonly node: () => ClusterNode | undefined;
   readonly stateDirectory: string;
   readonly clock: Clock;
@@ -125,7 +134,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
     ...parts,
     ...cluster,
     stateDirectory,
-    pruneGuard: openPruneGuard({ ...parts, ...cluster, stateDirectory }),
+    ...openGuards({ ...parts, ...cluster, stateDirectory }),
     hasDefaultRegistry: config.defaultRegistry !== undefined,
     async resume() {
       await cluster.encryption.resume();
@@ -213,18 +222,21 @@ async function openMembership(
   };
 }
 
-function openPruneGuard(
+function openGuards(
   parts: Pick<Agent, 'images' | 'volumes' | 'membership' | 'node' | 'stateDirectory'>,
-): PruneGuard {
+): Pick<Agent, 'pruneGuard' | 'remoteVolumes'> {
   const { membership, node } = parts;
   const cluster = [() => membership.managerAddresses, () => membership.credentials()] as const;
-  return new PruneGuard({
+  const isMember = (): boolean => membership.member !== undefined;
+  const pruneGuard = new PruneGuard({
     ...parts,
     retainedImages: retainedImages(...cluster),
     retainedVolumes: retainedVolumes(...cluster),
-    isMember: () => membership.member !== undefined,
+    isMember,
     storage: () => (node()?.connected === true ? node()?.storage : undefined),
   });
+  const locate = remoteVolumes(...cluster);
+  return { pruneGuard, remoteVolumes: async (names, signal) => (isMember() ? locate(names, signal) : []) };
 }
 
 async function openMetrics(

@@ -96,6 +96,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'ImageRetention.List': nodes,
   'VolumeReplication.Promote': admins,
   'VolumeRetention.List': nodes,
+  'VolumeRetention.Locate': nodes,
   'Dispatcher.Session': nodes,
   'Dispatcher.CheckClaim': nodes,
   'Dispatcher.GetNetworkState': nodes,

@@ -3,7 +3,7 @@ import { AppError, type CallContext, type Implementations } from '../proto/rpc/i
 import type { Bus } from './bus/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { retainedContainers, type Store, type View } from './store/index.ts';
-import { retainedVolumes, standbyContainers } from './volumes/index.ts';
+import { remoteVolumes, retainedVolumes, standbyContainers } from './volumes/index.ts';
 
 interface NodeServicesOptions {
   readonly store: Store;
@@ -35,6 +35,11 @@ export function nodeServices({ store, raft, bus }: NodeServicesOptions): Impleme
         const nodeId = requireMember(store.view(), context);
         await catchUp(false);
         return { volumes: retainedVolumes(store.view(), nodeId, volumes) };
+      },
+      async Locate({ volumes }, context) {
+        const nodeId = requireMember(store.view(), context);
+        await catchUp(false);
+        return { volumes: remoteVolumes(store.view(), nodeId, volumes) };
       },
     },
   };

@@ -6,7 +6,7 @@ import type { ImageStore } from '../image/index.ts';
 import type { HostNetwork } from '../network/index.ts';
 import type { Runtime } from '../runtime/index.ts';
 import type { VolumeStore } from '../volume/index.ts';
-import type { PruneGuard } from '../worker/disk/index.ts';
+import type { PruneGuard, RemoteVolumes } from '../worker/disk/index.ts';
 import type { EventHub } from './event-hub.ts';
 import type { ServerLog } from './server.ts';
 
@@ -52,6 +52,8 @@ export interface ApiContext {
   readonly volumes: VolumeStore;
   readonly pruneGuard: Pick<PruneGuard, 'keptVolumes' | 'keptImages'>;
   readonly networks: ApiNetworks;
+  /** Absent where no cluster is possible. */
+  readonly remoteVolumes?: RemoteVolumes;
   /** Absent where no cluster is possible. */
   readonly attachments?: Pick<Attachments, 'findNetwork'>;
   readonly builder: Builder;

@@ -8,7 +8,7 @@ export type { LatestReports } from './other-writer.ts';
 export { reasonsToStay } from './placement.ts';
 export { followProjectData, keepProjectData } from './project-data.ts';
 export { changeWarnings, DataPreview } from './preview.ts';
-export { anonymousHolders, retainedVolumes } from './retention.ts';
+export { anonymousHolders, remoteVolumes, retainedVolumes } from './retention.ts';
 export { finishCopies, handOverVolumes, isStandbyOf } from './shutdown.ts';
 export { unfinishedTasks } from './tasks.ts';
 export { markRolledBack } from './rollback.ts';

@@ -1,5 +1,6 @@
 import type { AnonymousHolder } from '../../proto/gen/tallship/v1/AnonymousHolder.ts';
 import type { PrunableVolume } from '../../proto/gen/tallship/v1/PrunableVolume.ts';
+import type { RemoteVolume } from '../../proto/gen/tallship/v1/RemoteVolume.ts';
 import type { RetainedVolume } from '../../proto/gen/tallship/v1/RetainedVolume.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isFinal } from '../../proto/model/index.ts';
@@ -40,6 +41,18 @@ export function retainedVolumes(view: View, nodeId: string, volumes: readonly Pr
     if (reason === undefined) return [];
     const copy = volume?.copies.find((one) => one.nodeId === nodeId);
     return { name, reason, isSuperseded: copy?.state === 'COPY_STALE' && copy.isSuperseded };
+  });
+}
+
+/** Those of the volumes that services use on other nodes only. A volume that no service has used has no record. */
+export function remoteVolumes(view: View, nodeId: string, volumes: readonly PrunableVolume[]): RemoteVolume[] {
+  return volumes.flatMap(({ name }) => {
+    const { copies = [], accessMode } = { ...view.get('VOLUME', name) };
+    const current = copies.filter(({ state }) => state !== 'COPY_STALE');
+    if (current.length === 0 || current.some((copy) => copy.nodeId === nodeId)) return [];
+    const hostnames = current.map(({ hostname }) => hostname).toSorted();
+    const isStale = copies.some((copy) => copy.nodeId === nodeId);
+    return { name, hostnames, isStale, isPerNode: accessMode === 'ACCESS_COPY_PER_NODE' };
   });
 }
 

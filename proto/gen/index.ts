@@ -236,6 +236,8 @@ import type * as RebalanceRequest_ from './tallship/v1/RebalanceRequest.ts';
 import type * as RecordStackRevisionRequest_ from './tallship/v1/RecordStackRevisionRequest.ts';
 import type * as RecoveryKey_ from './tallship/v1/RecoveryKey.ts';
 import type * as ReloadStatus_ from './tallship/v1/ReloadStatus.ts';
+import type * as RemoteVolume_ from './tallship/v1/RemoteVolume.ts';
+import type * as RemoteVolumes_ from './tallship/v1/RemoteVolumes.ts';
 import type * as RemoveCertificateRequest_ from './tallship/v1/RemoveCertificateRequest.ts';
 import type * as RemoveCertificateResponse_ from './tallship/v1/RemoveCertificateResponse.ts';
 import type * as RemoveFloatingIpRequest_ from './tallship/v1/RemoveFloatingIpRequest.ts';
@@ -603,6 +605,8 @@ export interface MessageTypes {
   RecordStackRevisionRequest: { input: RecordStackRevisionRequest_.RecordStackRevisionRequestInput; output: RecordStackRevisionRequest_.RecordStackRevisionRequest };
   RecoveryKey: { input: RecoveryKey_.RecoveryKeyInput; output: RecoveryKey_.RecoveryKey };
   ReloadStatus: { input: ReloadStatus_.ReloadStatusInput; output: ReloadStatus_.ReloadStatus };
+  RemoteVolume: { input: RemoteVolume_.RemoteVolumeInput; output: RemoteVolume_.RemoteVolume };
+  RemoteVolumes: { input: RemoteVolumes_.RemoteVolumesInput; output: RemoteVolumes_.RemoteVolumes };
   RemoveCertificateRequest: { input: RemoveCertificateRequest_.RemoveCertificateRequestInput; output: RemoveCertificateRequest_.RemoveCertificateRequest };
   RemoveCertificateResponse: { input: RemoveCertificateResponse_.RemoveCertificateResponseInput; output: RemoveCertificateResponse_.RemoveCertificateResponse };
   RemoveFloatingIpRequest: { input: RemoveFloatingIpRequest_.RemoveFloatingIpRequestInput; output: RemoveFloatingIpRequest_.RemoveFloatingIpRequest };
@@ -845,5 +849,6 @@ export interface ServiceTypes {
   };
   VolumeRetention: {
     List: { kind: 'unary'; request: 'RetainedVolumesRequest'; response: 'RetainedVolumes' };
+    Locate: { kind: 'unary'; request: 'RetainedVolumesRequest'; response: 'RemoteVolumes' };
   };
 }

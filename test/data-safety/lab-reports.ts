@@ -88,8 +88,10 @@ export class LabReports {
     const names = stdout.split('\n').filter(Boolean);
     const copies = new Map<string, Rows>();
     for (const name of names.includes(keptAs) ? [keptAs] : names) {
-      const run = ['tsctl', 'run', '--rm', '--network', 'none', '-v', `${name}:/kept:ro`, image, `read-${database}`];
-      const result = await lab.execResult(this.#cluster.lab, keptOn, run, { timeoutMs: waitLimitMs });
+      const run = ['run', '--rm', '--network', 'none', '-v', `${name}:/kept:ro`, image, `read-${database}`];
+      // Only `--node` lets a container mount a stale copy.
+      const line = ['tsctl', '--node', keptOn, ...run];
+      const result = await lab.execResult(this.#cluster.lab, 'h1', line, { timeoutMs: waitLimitMs });
       if (result.code !== 0 && name === keptAs) throw new Error(`cannot read ${name} on ${keptOn}: ${result.stderr}`);
       copies.set(name, parseRows(result.stdout.trim().split('\n')));
     }

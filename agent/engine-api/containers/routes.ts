@@ -13,6 +13,7 @@ import { pruneVolumes } from '../volumes.ts';
 import { archiveRoutes } from './archive.ts';
 import { attachRoutes } from './attach.ts';
 import { availableLimits } from './available-limits.ts';
+import { checkClusterVolumes } from './cluster-volumes.ts';
 import { execRoutes, sizeOf } from './exec.ts';
 import { checkRestartPolicy, toContainerConfig, toLimits } from './from-request.ts';
 import { showContainer } from './inspect.ts';
@@ -100,6 +101,7 @@ async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   const available = availableLimits(request.limits ?? {}, context.host.cgroupControllers);
   const config = { ...request, limits: available.limits, namespaces: { ...usual, ...request.namespaces } };
   checkRuntime(context, config.runtime ?? '');
+  const remote = await checkClusterVolumes(context, config.mounts ?? [], exchange);
   const container = await context.runtime.create(withLinkedContainers(context, config));
   const lost = config.network?.mode === 'host' && !isEmpty(config.network.ports);
   const warnings = lost ? ['Published ports are discarded when using host network mode'] : [];
@@ -109,7 +111,7 @@ async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   warnings.push(...[...checkLabels('container', config.labels ?? {}), ...ofVolumes].map(({ message }) => message));
   exchange.send(201, {
     Id: container.id,
-    Warnings: [...warnings, ...available.warnings, ...limitWarnings(context, config.limits, container)],
+    Warnings: [...warnings, ...remote, ...available.warnings, ...limitWarnings(context, config.limits, container)],
   });
 }
 

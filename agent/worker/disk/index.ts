@@ -1,4 +1,4 @@
 export { ImageCollector, type DiskOptions } from './collector.ts';
 export { DiskMonitor, taskDirectories } from './monitor.ts';
 export { markTaskVolumes, PruneGuard } from './prune-guard.ts';
-export { retainedImages, retainedVolumes } from './retained.ts';
+export { remoteVolumes, retainedImages, retainedVolumes, type RemoteVolumes } from './retained.ts';

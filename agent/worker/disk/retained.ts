@@ -1,4 +1,5 @@
 import type { PrunableVolume } from '../../../proto/gen/tallship/v1/PrunableVolume.ts';
+import type { RemoteVolume } from '../../../proto/gen/tallship/v1/RemoteVolume.ts';
 import type { RetainedVolume } from '../../../proto/gen/tallship/v1/RetainedVolume.ts';
 import { AppError, connect, toAppError, type Credentials } from '../../../proto/rpc/index.ts';
 
@@ -12,7 +13,11 @@ export type RetainedImages = (
 /** Those of the volumes that the cluster needs now. Throws when no manager with a quorum answers. */
 export type RetainedVolumes = (volumes: PrunableVolume[], signal: AbortSignal) => Promise<readonly RetainedVolume[]>;
 
+/** Those of the volumes whose current copies are all on other nodes. Throws when no manager with a quorum answers. */
+export type RemoteVolumes = (names: readonly string[], signal: AbortSignal) => Promise<readonly RemoteVolume[]>;
+
 const timeoutMs = 5000;
+const locateTimeoutMs = 1500;
 
 export function retainedImages(managers: () => readonly string[], credentials: () => Credentials): RetainedImages {
   const ask: RetainedImages = (allowStale, signal, forStandbys = false) =>
@@ -31,6 +36,21 @@ export function retainedVolumes(managers: () => readonly string[], credentials: 
       const client = connect('VolumeRetention', { address, credentials: credentials() });
       return (await client.list({ volumes }, { timeoutMs, signal }).finally(() => client.close())).volumes;
     });
+}
+
+/** Asks all managers at once, because a container waits for the answer. */
+export function remoteVolumes(managers: () => readonly string[], credentials: () => Credentials): RemoteVolumes {
+  return (names, signal) =>
+    Promise.any(
+      managers().map(async (address) => {
+        const client = connect('VolumeRetention', { address, credentials: credentials() });
+        const located = client.locate(
+          { volumes: names.map((name) => ({ name })) },
+          { timeoutMs: locateTimeoutMs, signal },
+        );
+        return (await located.finally(() => client.close())).volumes;
+      }),
+    );
 }
 
 async function askAny<T>(addresses: readonly string[], what: string, ask: (address: string) => Promise<T>): Promise<T> {

@@ -98,7 +98,8 @@ function bodyOf(image: string, args: string[], flags: RunFlags, self: Command): 
 async function createContainer(context: Context, body: CreateBody, flags: CreateFlags): Promise<string> {
   const engine = await context.engine();
   await requireBandwidthLimits(engine, body.HostConfig);
-  const request = { query: { name: flags.name, platform: flags.platform }, body };
+  const headers = context.node === undefined ? {} : { 'tallship-node-selected': '1' };
+  const request = { query: { name: flags.name, platform: flags.platform }, headers, body };
   const pull = (): Promise<void> => pullImage(context, body.Image, { ...flags, toStderr: true });
   if (flags.pull === 'always') await pull();
   const create = (): Promise<{ Id: string; Warnings: string[] | null }> =>

@@ -106,6 +106,14 @@ export async function withLabelsInEffect<Volume extends { Name: string; Labels: 
   });
 }
 
+/** Says which nodes have a volume that the target node lacks. Undefined if the cluster knows of none. */
+export async function locationHint(context: Context, name: string): Promise<string | undefined> {
+  const hostnames = (await copiesIfAvailable(context)).flatMap(({ source, status, hostname }) =>
+    source === name && status !== 'missing' ? hostname : [],
+  );
+  return hostnames.length === 0 ? undefined : `it is on ${hostnames.join(', ')}: select the node with --node`;
+}
+
 /** Runs a request for a volume of one node. If the volume is not there, the error says which nodes have it. */
 export async function withLocationHint<Result>(
   context: Context,
@@ -116,12 +124,8 @@ export async function withLocationHint<Result>(
     return await request;
   } catch (error) {
     if (!(error instanceof AppError) || error.code !== 'notFound') throw error;
-    const copies = await copiesIfAvailable(context);
-    const hostnames = copies.flatMap(({ source, status, hostname }) =>
-      source === name && status !== 'missing' ? hostname : [],
-    );
-    if (hostnames.length === 0) throw error;
-    throw new AppError('notFound', `${error.message}; it is on ${hostnames.join(', ')}: select the node with --node`);
+    const hint = await locationHint(context, name);
+    throw hint === undefined ? error : new AppError('notFound', `${error.message}; ${hint}`);
   }
 }
 

@@ -1,7 +1,8 @@
 import { Command, Option } from 'commander';
 import type { VolumeInspectInfo as Volume } from 'dockerode';
 import type { Context } from '../../context.ts';
-import { print } from '../../base/io.ts';
+import { ifFound } from '../../base/if-found.ts';
+import { note, print } from '../../base/io.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { labelText } from '../../output/units.ts';
 import { pairsOf } from '../../values/pairs.ts';
@@ -10,7 +11,14 @@ import { inspectCommand } from '../shared/inspect.ts';
 import { pruneCommand } from '../shared/prune.ts';
 import { repeated } from '../shared/repeated.ts';
 import { backupCommand, restoreCommand } from './backup.ts';
-import { adoptCommand, forgetCommand, printClusterVolumes, withLabelsInEffect, withLocationHint } from './cluster.ts';
+import {
+  adoptCommand,
+  forgetCommand,
+  locationHint,
+  printClusterVolumes,
+  withLabelsInEffect,
+  withLocationHint,
+} from './cluster.ts';
 import { printDeletedVolumes, removeDeletedVolumes, undeleteCommand } from './deleted.ts';
 import { moveCommand } from './move.ts';
 import { promoteCommand } from './promote.ts';
@@ -114,7 +122,13 @@ function removeCommand(context: Context): Command {
       if (deleted) return removeDeletedVolumes(context, names, force);
       const engine = await context.engine();
       for (const name of names) {
-        await withLocationHint(context, name, engine.json('DELETE', `/volumes/${name}`, { query: { force } }));
+        const removal = engine.json('DELETE', `/volumes/${name}`);
+        if (!force) await withLocationHint(context, name, removal);
+        else if ((await ifFound(removal.then(() => true))) === undefined) {
+          // This is no error, because scripts run `rm --force` on each host in turn.
+          const hint = await locationHint(context, name);
+          if (hint !== undefined) note(context.io, `warning: volume ${name} was not removed; ${hint}`);
+        }
         print(context.io, name);
       }
     });

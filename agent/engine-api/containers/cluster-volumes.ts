@@ -1,0 +1,37 @@
+import { command } from '../../../proto/model/recovery-advice.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { MountSpec } from '../../runtime/index.ts';
+import type { ApiContext } from '../context.ts';
+import type { Exchange } from '../exchange.ts';
+
+/**
+ * Refuses to mount a new or stale volume in place of one that services use on another node. Returns a warning for each local
+ * volume that is mounted although the cluster has, or may have, another one of that name.
+ */
+export async function checkClusterVolumes(
+  { volumes, remoteVolumes }: Pick<ApiContext, 'volumes' | 'remoteVolumes'>,
+  mounts: readonly MountSpec[],
+  exchange: Pick<Exchange, 'header' | 'signal'>,
+): Promise<string[]> {
+  const names = [...new Set(mounts.flatMap((mount) => (mount.type === 'volume' && mount.source) || []))];
+  if (names.length === 0 || remoteVolumes === undefined) return [];
+  const remote = await remoteVolumes(names, exchange.signal).catch(() => undefined);
+  exchange.signal.throwIfAborted();
+  if (remote === undefined)
+    return names.map((name) => `cannot ask the managers whether volume ${name} is on another node; using this node's`);
+  return remote.map(({ name, hostnames, isStale, isPerNode }) => {
+    const place = `volume ${name} is on ${hostnames.join(', ')}`;
+    const refuse = (choice: string): AppError =>
+      new AppError(
+        'conflict',
+        `${place}; run the container there with ${command('--node', hostnames[0] ?? '', 'run')}, or ${choice}`,
+      );
+    const isLocal = volumes.find(name) !== undefined;
+    if (!isLocal && !isPerNode) throw refuse(`create a separate volume here with ${command('volume', 'create', name)}`);
+    if (!isLocal || !isStale) return `${place}; this container gets a separate volume of that name`;
+    // As for `volume backup`, naming the node asks for its copy.
+    if (exchange.header('tallship-node-selected') === '')
+      throw refuse('select this node with --node to use its stale copy');
+    return `${place}; this container gets a stale copy`;
+  });
+}
