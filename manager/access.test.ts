@@ -49,6 +49,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Control.PlanVolumes': admins,
   'Control.ForgetVolume': admins,
   'Control.AdoptVolume': admins,
+  'Control.MergeVolume': admins,
   'Control.MoveVolume': admins,
   'Control.UpdateVolume': admins,
   'Control.CreateCredential': admins,

@@ -7,7 +7,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { aliasesOf, capture, writersOf, type CaptureParts } from '../backup/index.ts';
 import type { Exchange } from '../engine-api/index.ts';
 import type { Runtime } from '../runtime/index.ts';
-import { backUp, restore, type Measurement } from '../volume/index.ts';
+import { backUp, merge, restore, type Measurement } from '../volume/index.ts';
 import type { NodeStorage } from '../worker/index.ts';
 import { Marker } from '../worker/move/marker.ts';
 import { route, type AgentRoute } from './route.ts';
@@ -17,11 +17,13 @@ export interface BackupParts extends CaptureParts {
   readonly node: () => { readonly storage: Pick<NodeStorage, 'inventory'> } | undefined;
 }
 
-/** The endpoints of `volume backup` and `volume restore`. Docker has neither. */
+/** The endpoints of `volume backup`, `restore` and `merge`. Docker has none of them. */
 export function backupRoutes(parts: BackupParts): AgentRoute[] {
   return [
     route('admin', 'POST', '/volume-data/backup', (exchange) => sendArchive(parts, exchange)),
-    route('admin', 'POST', '/volume-data/restore', (exchange) => receiveArchive(parts, exchange)),
+    route('admin', 'POST', '/volume-data/restore', (exchange) => receiveArchive(parts, exchange, 'restore')),
+    // A route of its own, because an older agent would ignore a parameter of `restore`.
+    route('admin', 'POST', '/volume-data/merge', (exchange) => receiveArchive(parts, exchange, 'merge')),
   ];
 }
 
@@ -88,7 +90,7 @@ async function sendArchive(parts: BackupParts, exchange: Exchange): Promise<void
   }
 }
 
-async function receiveArchive(parts: BackupParts, exchange: Exchange): Promise<void> {
+async function receiveArchive(parts: BackupParts, exchange: Exchange, action: 'restore' | 'merge'): Promise<void> {
   const source = mountedSource(parts, exchange);
   const requireUnused = (): void => {
     const users = runningUsers(parts, source);
@@ -99,7 +101,9 @@ async function receiveArchive(parts: BackupParts, exchange: Exchange): Promise<v
     );
   };
   const { body: input, signal } = exchange;
-  const options = { force: exchange.flag('force'), sizeBytes: exchange.number('size'), clock: parts.clock };
-  await restore(parts.volumes, source, { input, signal, requireUnused, ...options });
+  const request = { input, signal, requireUnused, sizeBytes: exchange.number('size'), clock: parts.clock };
+  if (action === 'merge')
+    return exchange.send(200, await merge(parts.volumes, source, request, exchange.flag('dryrun')));
+  await restore(parts.volumes, source, { ...request, force: exchange.flag('force') });
   exchange.send(204);
 }

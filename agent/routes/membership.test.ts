@@ -104,6 +104,7 @@ describe('the recovery of a cluster', () => {
       PlanDeployment: never,
       ForgetVolume: never,
       AdoptVolume: never,
+      MergeVolume: never,
       MoveVolume: never,
       UpdateVolume: never,
       Sync: never,

@@ -1,27 +1,32 @@
-/** Backs up and restores a volume, a host directory or a single file as a tar stream. */
+/** Backs up, restores and merges a volume, a host directory or a single file as a tar stream. */
 import { randomUUID } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import type { Clock } from '../../proto/base/index.ts';
 import { describeSource, isBindSource } from '../../proto/model/index.ts';
+import type { MergedFiles } from '../../proto/model/volume-move.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { fsyncPath, type ByteStreams } from '../host/index.ts';
+import { addMissingFiles } from './add-missing-files.ts';
 import { isMounted } from './device.ts';
 import type { Measurement, StorageDriver } from './driver.ts';
 import { SpaceGuard } from './space.ts';
 import { temporaryPrefix } from './staging.ts';
 import type { VolumeStore } from './types.ts';
 
-export interface RestoreRequest {
+interface UnpackRequest {
   readonly input: Readable;
   readonly signal: AbortSignal;
   readonly clock: Clock;
   /** The least that the content will take, if the client knows. */
   readonly sizeBytes?: number | undefined;
-  /** Replace existing content. */
-  readonly force: boolean;
   /** Throws while a running container has the source. */
   readonly requireUnused: () => void;
+}
+
+export interface RestoreRequest extends UnpackRequest {
+  /** Replace existing content. */
+  readonly force: boolean;
 }
 
 export interface BackupRequest extends ByteStreams {
@@ -46,36 +51,79 @@ export async function restore(volumes: VolumeStore, source: string, request: Res
   const { driver } = volumes;
   await withPath(volumes, source, async (path) => {
     await requireRestorable(driver, source, path, request);
-    const isMountPoint = isMounted(path);
-    // The volume store clears what a crash leaves behind. No rename leads into a subvolume, so there it is staged inside.
-    const isPooled = !isBindSource(source) && volumes.pool?.holds(volumes.directoryOf(source)) === true;
-    const parent = isMountPoint ? path : dirname(isBindSource(source) || isPooled ? path : dirname(path));
-    if (isPooled) await volumes.pool?.reserve(request.sizeBytes ?? 0);
-    const staging = join(parent, `${stagingPrefix}${randomUUID()}`);
-    const content = join(staging, 'data');
-    const guard = new SpaceGuard(driver, parent);
-    guard.require({ bytes: request.sizeBytes ?? 0, inodes: 0 });
-    driver.create(parent, 0o755);
-    try {
-      driver.create(staging, 0o700);
-      driver.create(content, 0o755);
-      const kind = await guard.watch(request, request.clock, (streams) => driver.importArchive(content, streams));
+    await withUnpacked(volumes, { source, path }, request, async (content, kind) => {
       const existing = driver.contentOf(path);
       const isFile = existing === 'file' || (existing === 'missing' && kind === 'file' && isBindSource(source));
       const staged = isFile ? onlyFileOf(driver, content, source) : content;
       const { isEmpty } = await measureData(driver, staged, request);
-      if (isEmpty && !isMountPoint && existing !== 'missing' && !(await measureData(driver, path, request)).isEmpty) {
+      if (
+        isEmpty &&
+        !isMounted(path) &&
+        existing !== 'missing' &&
+        !(await measureData(driver, path, request)).isEmpty
+      ) {
         throw new AppError('invalid', `the archive is empty; not replacing the content of ${source} with it`);
       }
       await requireRestorable(driver, source, path, request);
-      const paths = { incoming: staged, live: path, kept: join(staging, 'replaced') };
+      const paths = { incoming: staged, live: path, kept: join(dirname(content), 'replaced') };
       if (driver.exists(dirname(path))) await volumes.swap(paths, request.requireUnused);
       else await volumes.ensure({ name: source, driver: 'local', driverOptions: {}, labels: {}, content });
-      await fsyncPath(parent);
-    } finally {
-      await driver.remove(staging);
-    }
+      await fsyncPath(dirname(dirname(content)));
+    });
   });
+}
+
+/** Adds the files that only the archive has. Nothing changes until the whole archive is on disk. */
+export function merge(
+  volumes: VolumeStore,
+  source: string,
+  request: UnpackRequest,
+  isDryRun: boolean,
+): Promise<MergedFiles> {
+  const refuse = (reason: string): AppError => new AppError('failedPrecondition', `cannot merge ${source}: ${reason}`);
+  return withPath(volumes, source, async (path) => {
+    request.requireUnused();
+    if (['missing', 'file'].includes(volumes.driver.contentOf(path))) throw refuse('it is not a directory');
+    return withUnpacked(volumes, { source, path }, request, async (content, kind) => {
+      if (kind === 'file') throw refuse('the other copy is not a directory');
+      // The managers know only of the databases that a container has used.
+      if (volumes.databaseIn(path) ?? volumes.databaseIn(content)) throw refuse('it holds a database');
+      // The other copy may have what a crash left of a restore.
+      const leftovers = volumes.driver.list(content).filter((name) => name.startsWith(stagingPrefix));
+      for (const name of leftovers) await volumes.driver.remove(join(content, name));
+      request.requireUnused();
+      return addMissingFiles({ from: content, to: path, isDryRun, signal: request.signal });
+    });
+  });
+}
+
+/** Unpacks the archive into a temporary directory on the file system of `path`. */
+async function withUnpacked<Result>(
+  volumes: VolumeStore,
+  { source, path }: { readonly source: string; readonly path: string },
+  request: UnpackRequest,
+  use: (content: string, kind: 'file' | 'directory') => Promise<Result>,
+): Promise<Result> {
+  const { driver } = volumes;
+  // The volume store clears what a crash leaves behind. No rename leads into a subvolume, so there it is staged inside.
+  const isPooled = !isBindSource(source) && volumes.pool?.holds(volumes.directoryOf(source)) === true;
+  const parent = isMounted(path) ? path : dirname(isBindSource(source) || isPooled ? path : dirname(path));
+  if (isPooled) await volumes.pool?.reserve(request.sizeBytes ?? 0);
+  const staging = join(parent, `${stagingPrefix}${randomUUID()}`);
+  const content = join(staging, 'data');
+  const guard = new SpaceGuard(driver, parent);
+  guard.require({ bytes: request.sizeBytes ?? 0, inodes: 0 });
+  driver.create(parent, 0o755);
+  try {
+    driver.create(staging, 0o700);
+    driver.create(content, 0o755);
+    return await use(
+      content,
+      await guard.watch(request, request.clock, (streams) => driver.importArchive(content, streams)),
+    );
+  } finally {
+    await driver.remove(staging);
+  }
 }
 
 async function measureData(driver: StorageDriver, path: string, { signal }: ByteStreams): Promise<Measurement> {
@@ -110,11 +158,15 @@ async function requireRestorable(
   throw new AppError('conflict', `${isFile ? `file ${source}` : describeSource(source)} is not empty; ${advice}`);
 }
 
-async function withPath(volumes: VolumeStore, source: string, work: (path: string) => Promise<void>): Promise<void> {
+async function withPath<Result>(
+  volumes: VolumeStore,
+  source: string,
+  work: (path: string) => Promise<Result>,
+): Promise<Result> {
   const { driver } = volumes;
   if (isBindSource(source)) return work(driver.resolve(source));
   const volume = volumes.find(source);
   if (volume === undefined) return work(join(volumes.directoryOf(source), '_data'));
   await using _held = await volumes.hold([source]);
-  await work(driver.resolve(volume.path));
+  return await work(driver.resolve(volume.path));
 }

@@ -96,6 +96,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'volume create': ['data'],
   'volume ls': ['--cluster'],
   'volume move': ['shop_db node2'],
+  'volume merge': ['--dry-run blog_uploads', 'blog_uploads node2'],
   'volume backup': ['shop_db -o db.tar'],
   'volume restore': ['shop_db -i db.tar'],
   'volume forget': ['shop_db node3'],

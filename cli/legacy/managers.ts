@@ -30,6 +30,7 @@ const refusals = {
   planDeployment: noRehearsal,
   forgetVolume: noVolumeTracking,
   adoptVolume: noVolumeTracking,
+  mergeVolume: 'the managers are too old to merge copies of a volume; upgrade all of them',
   moveVolume: noVolumeMoves,
   updateVolume: 'the managers are too old for replication and backup labels; upgrade all of them',
 } as const;

@@ -204,6 +204,7 @@ export class FakeManager {
       UpdateVolume: async () => ({}),
       Sync: async () => undefined,
       AdoptVolume: async () => ({}),
+      MergeVolume: async () => ({}),
       RotateToken: async () => this.all('CLUSTER')[0] ?? {},
       Snapshot: async function* snapshot() {
         before('Snapshot');

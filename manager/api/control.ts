@@ -28,7 +28,7 @@ import { listRevisions, recordRevision } from './stack-history.ts';
 import { restoreRevision } from './stack-restore.ts';
 import { serveSync } from './sync.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
-import { adoptVolume, forgetVolume, moveVolume, planVolumes, updateVolume } from './volumes.ts';
+import { adoptVolume, forgetVolume, mergeVolume, moveVolume, planVolumes, updateVolume } from './volumes.ts';
 import { watchDeployment } from './watch-deployment.ts';
 import { watchObjects } from './watch.ts';
 import { parseChange, refuse } from './object-change.ts';
@@ -199,6 +199,7 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports }: Contr
     ForgetVolume: (request, context) => forgetVolume(store, request, actorOf(context), latestReports),
     MoveVolume: (request, context) => moveVolume(store, request, actorOf(context)),
     UpdateVolume: (request, context) => updateVolume(store, request, actorOf(context)),
+    MergeVolume: (request, context) => mergeVolume(store, request, actorOf(context)),
     AdoptVolume: (request, context) => adoptVolume(store, request, actorOf(context), latestReports),
   } satisfies Methods;
 }

@@ -1,15 +1,17 @@
+import type { MergeVolumeRequest } from '../../proto/gen/tallship/v1/MergeVolumeRequest.ts';
 import type { MoveVolumeRequest } from '../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
 import type { PlanVolumesRequest } from '../../proto/gen/tallship/v1/PlanVolumesRequest.ts';
 import type { UpdatedVolume } from '../../proto/gen/tallship/v1/UpdatedVolume.ts';
 import type { UpdateVolumeRequest } from '../../proto/gen/tallship/v1/UpdateVolumeRequest.ts';
 import type { VolumeCopyRequest } from '../../proto/gen/tallship/v1/VolumeCopyRequest.ts';
 import type { VolumeList } from '../../proto/gen/tallship/v1/VolumeList.ts';
+import type { VolumeMerge } from '../../proto/gen/tallship/v1/VolumeMerge.ts';
 import type { VolumeMoveStatus } from '../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
 import type { VolumePlan } from '../../proto/gen/tallship/v1/VolumePlan.ts';
 import { normalizeSource } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { tryPlacement } from '../scheduler/index.ts';
-import type { Store } from '../store/index.ts';
+import { previewTransaction, type Store, type Transaction } from '../store/index.ts';
 import {
   adoptCopy,
   announceServices,
@@ -17,6 +19,7 @@ import {
   DataPreview,
   forgetCopy,
   listCopies,
+  mergeCopies,
   moveStatusOf,
   type LatestReports,
 } from '../volumes/index.ts';
@@ -52,6 +55,24 @@ export async function adoptVolume(
   const reports = request.tasksAreStopped === true ? undefined : latestReports;
   await store.update((tx) => adoptCopy(tx, source, find(tx.view, 'NODE', request.node), reports), actor);
   return copiesOf(store, source);
+}
+
+/** A request without a token is only a preview, so that the client meets every refusal before it adds a file. */
+export async function mergeVolume(
+  store: Store,
+  { source: given, node, token }: MergeVolumeRequest,
+  actor?: string,
+): Promise<Partial<VolumeMerge>> {
+  const source = normalizeSource(given);
+  let merge: Partial<VolumeMerge> = {};
+  const build = (tx: Transaction): void => {
+    merge = mergeCopies(tx, source, node);
+    if (token !== '' && token !== merge.token)
+      throw new AppError('conflict', `${source} or its services changed during the merge; repeat the command`);
+  };
+  if (token === '') previewTransaction(store.view(), build);
+  else await store.update(build, actor);
+  return merge;
 }
 
 export async function moveVolume(store: Store, request: MoveVolumeRequest, actor?: string): Promise<VolumeMoveStatus> {

@@ -1,6 +1,7 @@
 export { adoptCopy, forgetCopy, listCopies } from './copies.ts';
 export { claimsFormerId, hasAnonymousVolumes } from './inventory.ts';
 export { leftBehind } from './left-behind.ts';
+export { mergeCopies } from './merge.ts';
 export { beginMove } from './move/begin.ts';
 export { startMover } from './move/mover.ts';
 export { applyMoveRequest, moveStatusOf } from './move/request.ts';

@@ -25,7 +25,7 @@ function moveAdvice(source: string): string {
 }
 
 export function explainAmbiguity(pin: Place, volumes: Volumes): string {
-  return `${describePin(pin, volumes)}, as separate copies; choose one with ${command('volume', 'adopt', pin.source, 'NODE')}`;
+  return `${describePin(pin, volumes)}, as separate copies; choose one with ${command('volume', 'adopt', pin.source, 'NODE')}, or, unless they hold a database, combine them with ${command('volume', 'merge', pin.source)}`;
 }
 
 export function explainSplit(pins: readonly Place[], volumes: Volumes): string {

@@ -85,3 +85,11 @@ export function itemsOf({ sources, anonymous }: MovedData): string[] {
   const outermost = sources.filter((source) => !sources.some((other) => source.startsWith(`${other}/`)));
   return [...new Set([...outermost, ...Object.values(anonymous).flatMap((volumes) => Object.values(volumes))])];
 }
+
+/** The response to `POST /volume-data/merge`. A directory counts only if it differs, because the other copy has a file at its path. */
+export interface MergedFiles {
+  readonly added: number;
+  readonly differing: number;
+  /** The first of the files that differ. */
+  readonly paths: readonly string[];
+}

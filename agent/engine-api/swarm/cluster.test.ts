@@ -29,6 +29,7 @@ async function clusterThatThrows(t: TestContext, errorOf: () => AppError): Promi
     PlanDeployment: never,
     ForgetVolume: never,
     AdoptVolume: never,
+    MergeVolume: never,
     MoveVolume: never,
     UpdateVolume: never,
   };

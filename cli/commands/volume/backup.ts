@@ -168,7 +168,7 @@ function holderOf(copies: readonly VolumeCopy[]): string | undefined {
   throw new AppError('failedPrecondition', `the volume is on ${places}; select a node with --node`);
 }
 
-async function request(
+export async function request(
   context: Context,
   node: string | undefined,
   action: string,

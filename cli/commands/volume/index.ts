@@ -20,6 +20,7 @@ import {
   withLocationHint,
 } from './cluster.ts';
 import { printDeletedVolumes, removeDeletedVolumes, undeleteCommand } from './deleted.ts';
+import { mergeCommand } from './merge.ts';
 import { moveCommand } from './move.ts';
 import { promoteCommand } from './promote.ts';
 import { applyCreationLabels, checkCreationLabels, updateCommand } from './update.ts';
@@ -55,6 +56,7 @@ export function volumeCommand(context: Context): Command {
     .addCommand(undeleteCommand(context))
     .addCommand(pruneCommand(context, 'volumes'))
     .addCommand(moveCommand(context))
+    .addCommand(mergeCommand(context))
     .addCommand(promoteCommand(context))
     .addCommand(backupCommand(context))
     .addCommand(restoreCommand(context))

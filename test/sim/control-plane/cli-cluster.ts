@@ -35,6 +35,7 @@ export async function attachCli(
   cluster: SimulatedCluster,
   more: Implementations = {},
   latestReports?: LatestReports,
+  methods: Partial<Implementations['Control']> = {},
 ): Promise<CliCluster> {
   const stopped = new AbortController();
   const directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
@@ -50,7 +51,7 @@ export async function attachCli(
   });
   const socket = `${directory}/manager.sock`;
   const services: Implementations = {
-    Control: control,
+    Control: { ...control, ...methods },
     VolumeReplication: { Promote: (request) => promoteVolume(cluster.store, request, undefined, latestReports) },
     ...more,
   };

@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import { systemClock as clock } from '../../proto/base/index.ts';
+import { merge, openVolumeStore } from './index.ts';
+
+test('a merge adds whole files, replaces none, follows no link, and mixes no databases', async (t) => {
+  const cwd = mkdtempSync(join(tmpdir(), 'ts-merge-'));
+  t.after(() => rmSync(cwd, { recursive: true }));
+  const sh = (script: string): Buffer => execFileSync('sh', ['-ec', script], { cwd });
+  const volumes = await openVolumeStore({ clock, root: join(cwd, 'volumes') });
+  const add = (archive: Buffer): ReturnType<typeof merge> => {
+    const request = { input: Readable.from([archive]), signal: t.signal, clock, requireUnused: () => undefined };
+    return merge(volumes, join(cwd, 'ours'), request, false);
+  };
+  sh(String.raw`mkdir -p outside ours/both ours/type theirs/both theirs/link theirs/new/deep
+    echo a | tee ours/same theirs/same ours/both/text theirs/type theirs/link/file theirs/new/deep/file "theirs/both/$(printf '\377')"
+    echo b >theirs/both/text; ln -s ../outside ours/link; ln -s nowhere theirs/dangling; chmod 751 theirs/new`);
+  const archive = sh('tar -C theirs -c .');
+  const list = (): string => sh(String.raw`find . -printf '%p %s\n' | LC_ALL=C sort`).toString();
+  const before = list();
+  await assert.rejects(add(archive.subarray(0, 4096)), /archive/);
+  assert.equal(list(), before);
+
+  const { paths, ...counts } = await add(archive);
+  assert.deepEqual([counts, paths.toSorted()], [{ added: 3, differing: 3 }, ['both/text', 'link', 'type']]);
+  const seen = sh('ls outside; cat ours/both/* ours/new/deep/file; readlink ours/dangling; stat -c %a ours/new');
+  assert.equal(seen.toString(), 'a\na\na\nnowhere\n751\n');
+  assert.equal((await add(archive)).added, 0);
+
+  await assert.rejects(add(sh(String.raw`printf 'SQLite format 3\0' >theirs/app.db; tar -C theirs -c .`)), /database/);
+});

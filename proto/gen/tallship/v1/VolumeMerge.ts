@@ -1,0 +1,22 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+import type { VolumeCopyInput as _tallship_v1_VolumeCopyInput, VolumeCopy as _tallship_v1_VolumeCopy } from '../../tallship/v1/VolumeCopy.ts';
+
+export interface VolumeMergeInput {
+  'target'?: (_tallship_v1_VolumeCopyInput);
+  'others'?: (_tallship_v1_VolumeCopyInput)[];
+  /**
+   * Changes with the set of copies, and when a service that mounts them is started.
+   */
+  'token'?: (string);
+}
+
+export interface VolumeMerge {
+  'target': (_tallship_v1_VolumeCopy);
+  'others': (_tallship_v1_VolumeCopy)[];
+  /**
+   * Changes with the set of copies, and when a service that mounts them is started.
+   */
+  'token': (string);
+}
