@@ -96,7 +96,7 @@ function isDeleted(parts: SaveParts, request: CaptureRequest): boolean {
   );
 }
 
-/** Each would otherwise keep a whole run for ever, as the last one that has it. */
+/** Each would otherwise keep a whole run, as the last one that has it. */
 function isSetAside(parts: SaveParts, request: CaptureRequest): boolean {
   const { sources, services } = request.item;
   if (sources[0]?.labels[keptLabel] === undefined || services.length > 0) return false;

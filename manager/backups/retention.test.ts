@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { BackupItemInput } from '../../proto/gen/tallship/v1/BackupItem.ts';
 import type { BackupRetention, BackupRun } from '../../proto/model/backups.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { expiredRuns } from './retention.ts';
+import { defaultRetention, expiredRuns } from './retention.ts';
 
 const none = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 const state: BackupItemInput = { kind: 'BACKUP_STATE', name: 'state', snapshotId: 's' };
@@ -56,6 +56,41 @@ test('runs in which an item fails do not use up its history', () => {
 test('the last backup of a deleted volume stays, also if an empty one takes its name', () => {
   assert.deepEqual(keptDays({ daily: 2 }, [volume()], [volume()], [], [], []), [2, 4, 5]);
   assert.deepEqual(keptDays({ last: 1 }, [volume()], [volume()], [volume('second')], [volume('second')]), [2, 4]);
+});
+
+/** Applies the default retention after each daily run, as the leader does; returns the days that are left, from 0. */
+function daysLeft(count: number, itemsOf: (day: number) => BackupItemInput[]): number[] {
+  let runs: BackupRun[] = [];
+  for (let day = 0; day < count; day += 1) {
+    runs.push(runAt(new Date(day * 86_400_000).toISOString().slice(0, 16), ...itemsOf(day)));
+    const expired = expiredRuns(runs, 'c', defaultRetention);
+    runs = runs.filter((run) => !expired.includes(run));
+  }
+  return runs.map(({ startedAtMs }) => startedAtMs / 86_400_000);
+}
+
+function shortLived(day: number): BackupItemInput {
+  return { ...volume(), name: `v${day}`, sources: [{ source: `v${day}`, slot: 0 }] };
+}
+
+test('short-lived volumes keep the runs of 60 days, and no more', () => {
+  for (const itemOf of [shortLived, (day: number) => volume(`day ${day}`)]) {
+    const left = daysLeft(365, (day) => [itemOf(day)]);
+    assert.equal(left.at(-60), 305);
+    assert.ok(left.length <= 60 + defaultRetention.monthly, left.join());
+  }
+});
+
+test('the last backup of data that fails, is skipped or was on a lost node never expires', () => {
+  const [good, bad] = [volume(), { ...volume(''), ...failed }];
+  const keepsFirst = (first: BackupItemInput, later: (day: number) => BackupItemInput[]): boolean =>
+    daysLeft(150, (day) => [shortLived(day), ...(day === 0 ? [first] : later(day))]).includes(0);
+  assert.ok(!keepsFirst(good, () => []));
+  assert.ok(keepsFirst(good, () => [bad]));
+  assert.ok(keepsFirst(good, () => [{ ...bad, error: '', skipped: 'excluded' }]));
+  assert.ok(keepsFirst({ ...good, nodeId: 'lost' }, (day) => (day < 5 ? [{ ...bad, nodeId: 'lost' }] : [])));
+  // The 60 days begin when the volume is replaced, and not with its last backup.
+  assert.ok(keepsFirst(good, (day) => [day < 100 ? bad : volume('second')]));
 });
 
 test('the newest complete run stays, even if later ones have all its items between them', () => {

@@ -6,9 +6,11 @@ export const defaultRetention: BackupRetention = { last: 3, hourly: 0, daily: 7,
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
+/** Only days that have a run count, so neither a pause nor a wrong date uses them up. */
+const deletedDataDays = 60;
 
 const periods: Readonly<Record<keyof BackupRetention, (run: BackupRun) => string | number>> = {
-  last: ({ id }) => id,
+  last: ({ id, retryOf }) => retryOf[0] ?? id,
   hourly: ({ startedAtMs }) => Math.floor(startedAtMs / hourMs),
   daily: ({ startedAtMs }) => Math.floor(startedAtMs / dayMs),
   // 1 January 1970 was a Thursday, and weeks begin on Monday.
@@ -42,11 +44,27 @@ export function expiredRuns(all: readonly BackupRun[], clusterId: string, retent
   return runs.filter((run) => !kept.has(run));
 }
 
-/** The last run with each item, for ever. A volume that was deleted and created again counts as a new item. */
+/**
+ * The last good run of each item that a recent run lists, even as failed or skipped. A node's last listing always counts as recent,
+ * because the node may be lost. A volume that was deleted and created again is a new item.
+ */
 function lastGoodRuns(newest: readonly BackupRun[]): BackupRun[] {
-  const incarnationsOf = (item: BackupItem): string[] =>
-    copiesOf(item).map((key, at) => `${key} ${item.sources[at]?.createdAt ?? ''}`);
-  return [...runsByKey(newest, incarnationsOf).values()].flatMap((runs) => runs.slice(0, 1));
+  const recent = new Set([...Map.groupBy(newest, periods.daily).values()].slice(0, deletedDataDays).flat());
+  const lastOfNode = new Map(newest.toReversed().flatMap((run) => run.items.map(({ nodeId }) => [nodeId, run])));
+  // An item that failed does not say when its volume was created, so it stands for the volume that was saved last.
+  const incarnations = new Map<string, string>();
+  const lastGood = new Map<string | undefined, BackupRun>();
+  const wanted = new Set<string | undefined>();
+  for (const run of newest.toReversed()) {
+    for (const item of run.items) {
+      for (const [at, key] of copiesOf(item).entries()) {
+        if (isSaved(item)) incarnations.set(key, `${key} ${item.sources[at]?.createdAt ?? ''}`);
+        if (isSaved(item)) lastGood.set(incarnations.get(key), run);
+        if (recent.has(run) || lastOfNode.get(item.nodeId) === run) wanted.add(incarnations.get(key));
+      }
+    }
+  }
+  return [...wanted].flatMap((incarnation) => lastGood.get(incarnation) ?? []);
 }
 
 /** The data that an item protects, whether as files or as a dump. */

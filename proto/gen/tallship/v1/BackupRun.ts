@@ -35,6 +35,10 @@ export interface BackupRunInput {
    * How often a leader has started it.
    */
   'attempts'?: (number);
+  /**
+   * For a retry of a scheduled run: the IDs of the earlier runs for the same scheduled time, oldest first.
+   */
+  'retryOf'?: (string)[];
 }
 
 /**
@@ -67,4 +71,8 @@ export interface BackupRun {
    * How often a leader has started it.
    */
   'attempts': (number);
+  /**
+   * For a retry of a scheduled run: the IDs of the earlier runs for the same scheduled time, oldest first.
+   */
+  'retryOf': (string)[];
 }
