@@ -28,7 +28,7 @@ export function withTargetFlags(command: Command): Command {
   return command
     .option(
       '--credentials-file <file>',
-      'S3: a file with AWS_ACCESS_KEY_ID= and AWS_SECRET_ACCESS_KEY= lines, or - for standard input (default: the environment)',
+      'S3: an environment file, or an AWS credentials file whose profile AWS_PROFILE selects, or - for standard input (default: the environment)',
     )
     .option('--region <region>', 'S3: the region of the bucket (default: AWS_DEFAULT_REGION)')
     .option('--ca-file <file>', 'S3: the CA certificate of a private server')
@@ -82,11 +82,12 @@ async function withCredentials(
   flags: TargetFlags,
 ): Promise<BackupTarget> {
   if (s3 !== undefined) {
-    const values =
-      flags.credentialsFile === undefined ? io.env : parseCredentials(await readText(io, flags.credentialsFile));
-    if (values['AWS_SESSION_TOKEN'])
+    const { credentialsFile: file } = flags;
+    const values = file === undefined ? io.env : parseCredentials(await readText(io, file), io.env['AWS_PROFILE']);
+    if (values['AWS_SESSION_TOKEN'] || values['AWS_SECURITY_TOKEN'])
       throw new AppError('invalid', 'credentials with AWS_SESSION_TOKEN expire; use a permanent access key');
-    const region = flags.region ?? values['AWS_DEFAULT_REGION'] ?? io.env['AWS_DEFAULT_REGION'] ?? '';
+    const own = file === undefined ? undefined : (values['AWS_DEFAULT_REGION'] ?? values['AWS_REGION']);
+    const region = flags.region ?? own ?? io.env['AWS_DEFAULT_REGION'] ?? (file && values['REGION']) ?? '';
     const keys = {
       accessKeyId: values['AWS_ACCESS_KEY_ID'] ?? '',
       secretAccessKey: values['AWS_SECRET_ACCESS_KEY'] ?? '',
@@ -105,13 +106,32 @@ async function readText(io: Io, file: string | undefined): Promise<string> {
   return file === undefined ? '' : decodeText(await readData(io, file));
 }
 
-/** Takes an environment file, or one profile in the format of `~/.aws/credentials`. */
-function parseCredentials(text: string): Record<string, string | undefined> {
-  const pairs = [...text.matchAll(/^[ \t]*(?:export[ \t]+)?(\w+)[ \t]*=[ \t]*(["']?)(.*?)\2[ \t\r]*$/gm)];
-  const entries = pairs.map(([, name = '', , value]) => [name.toUpperCase(), value] as const);
-  if (entries.filter(([name]) => name === 'AWS_ACCESS_KEY_ID').length > 1)
-    throw new AppError('invalid', '--credentials-file has several access keys; give a file with one');
-  return Object.fromEntries(entries);
+/** Reads an environment file, or one profile of a file like `~/.aws/credentials`. Profiles inherit nothing from each other. */
+function parseCredentials(text: string, wanted = ''): Record<string, string | undefined> {
+  const setting = /^(?:export\s+|set\s+|\$env:)?(\w+)\s*[=:]\s*(?:(["'])(.*?)\2;?|(.*?))(?:\s*(?<=\s)[#;].*)?$/i;
+  const refusal = (reason: string): AppError => new AppError('invalid', `--credentials-file ${reason}`);
+  const profiles = new Map<string, [string, string][]>();
+  let section = '';
+  for (const line of text.split(/[\r\n]/).map((one) => one.trim())) {
+    section = /^\[\s*(?:profile\s+)?["']?([^\]"']*)/.exec(line)?.[1]?.trim() ?? section;
+    const [, name, , quoted, bare = ''] = setting.exec(line) ?? [];
+    if (section !== '' || name !== undefined) profiles.set(section, profiles.get(section) ?? []);
+    if (name !== undefined) profiles.get(section)?.push([name.toUpperCase(), quoted ?? bare]);
+  }
+  const names = [...profiles.keys()].filter((name) => name !== '');
+  const profile = names.length === 0 ? '' : wanted || (names.length === 1 ? section : 'default');
+  if (profile !== '' && profiles.has('')) throw refusal('has settings before its first [profile] line');
+  if (profile !== '' && !names.includes(profile))
+    throw refusal(`has no profile ${profile}; set AWS_PROFILE to one of: ${names.join(', ')}`);
+  const entries = profiles.get(profile) ?? [];
+  const values = Object.fromEntries(entries);
+  const [twice] = entries.find(([name, value]) => /^AWS_.*(KEY|TOKEN)/.test(name) && values[name] !== value) ?? [];
+  if (twice !== undefined) throw refusal(`has several values for ${twice}; keep one`);
+  // In an environment file, names without AWS_ belong to other programs.
+  if (profile === '') return { ...values, REGION: undefined };
+  if (values['ROLE_ARN']) throw refusal(`has a role in profile ${profile}; use a permanent access key`);
+  if (!values['AWS_ACCESS_KEY_ID']) throw refusal(`has no aws_access_key_id in profile ${profile}`);
+  return values;
 }
 
 /** OpenSSH's format names its cipher right after a magic string. */
