@@ -13,7 +13,7 @@ import { clusterVersion, type Batch, type Transaction, type View } from '../stor
 import { configureTarget } from './configure.ts';
 import { RepositoryClient } from './repository.ts';
 import { endOf, executeRun, forgetRuns, type RunPorts } from './run.ts';
-import { applySettings, checkSettings, nextRunAfter, requireConfig, requireOn } from './settings.ts';
+import { applySettings, checkSettings, nextRetry, nextRunAfter, requireConfig, requireOn } from './settings.ts';
 
 export interface BackupLeaderOptions extends RunPorts {
   readonly log: Log;
@@ -169,7 +169,12 @@ export class BackupLeader implements Running {
     }
     const { nextRunAtMs } = config;
     const isDue = nextRunAtMs > 0 && nextRunAtMs <= nowMs;
-    const wakeAtMs = Math.min(nextRunAtMs || Infinity, nowMs + recheckPeriodMs);
+    const { atMs: retryAtMs = Infinity, retryOf = [] } = nextRetry(view) ?? {};
+    if (!isDue && retryAtMs <= nowMs) {
+      await store.update((tx) => tx.create('BACKUP_RUN', { isScheduled: true, retryOf }));
+      return undefined;
+    }
+    const wakeAtMs = Math.min(nextRunAtMs || Infinity, retryAtMs, nowMs + recheckPeriodMs);
     if (!isDue && Math.abs(nowMs - this.#checkedAtMs) < recheckPeriodMs) return wakeAtMs;
     this.#checkedAtMs = nowMs;
     // One run makes up for all missed times. A time that was set while the date was wrong is corrected.

@@ -4,16 +4,19 @@ import type { ConfigureBackupsRequest } from '../../proto/gen/tallship/v1/Config
 import {
   backupConfigId,
   describeTarget,
+  isFinished,
+  isRestorable,
   newestFirst,
   type BackupConfig,
   type BackupTarget,
 } from '../../proto/model/backups.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { timeAfter } from '../orchestrator/schedule.ts';
-import type { Transaction, View } from '../store/index.ts';
+import { clusterVersion, type Transaction, type View } from '../store/index.ts';
 import { defaultRetention } from './retention.ts';
 
 export const defaultSchedule = '0 3 * * *';
+const retryDelaysMs = [2, 10, 30, 120, 360].map((minutes) => minutes * 60_000);
 
 export type ActiveConfig = BackupConfig & { readonly target: BackupTarget };
 
@@ -32,6 +35,20 @@ export function requireOn({ paused }: BackupConfig): void {
 /** 0 if the schedule has no further time. */
 export function nextRunAfter(schedule: string, nowMs: number): number {
   return timeAfter({ pattern: schedule, timezone: 'UTC' }, nowMs) ?? 0;
+}
+
+/** The retry that the last scheduled run needs, if any. It follows from the stored runs, so every leader finds the same one. */
+export function nextRetry(view: View): { atMs: number; retryOf: string[] } | undefined {
+  const runs = view.list('BACKUP_RUN').filter(({ isScheduled, state }) => isScheduled || state === 'BACKUP_COMPLETE');
+  const [last, ...older] = newestFirst(runs);
+  if (last === undefined || !isFinished(last) || last.state === 'BACKUP_COMPLETE') return undefined;
+  const delayMs = retryDelaysMs[last.retryOf.length];
+  if (delayMs === undefined || clusterVersion(view) < 4) return undefined;
+  // A retry saves everything again, so an item that has failed since the previous scheduled time causes none.
+  const before = older.find((run) => isRestorable(run) && !last.retryOf.includes(run.id));
+  const known = new Set(before?.items.filter(({ error }) => error !== '').map(({ name }) => name));
+  if (isRestorable(last) && last.items.every(({ name, error }) => error === '' || known.has(name))) return undefined;
+  return { atMs: last.finishedAtMs + delayMs, retryOf: [...last.retryOf, last.id] };
 }
 
 export function checkSettings({ schedule, retention }: ConfigureBackupsRequest, nowMs: number): void {
@@ -68,7 +85,7 @@ export function overviewOf(view: View): BackupOverview {
     schedule,
     retention,
     paused,
-    nextRunAtMs: paused === '' ? (config?.nextRunAtMs ?? 0) : 0,
+    nextRunAtMs: paused === '' ? Math.min(config?.nextRunAtMs ?? 0, nextRetry(view)?.atMs ?? Infinity) : 0,
     ...(verification && { verification }),
     runs: newestFirst(view.list('BACKUP_RUN')),
     unlistedRuns: config?.unlistedRuns ?? 0,

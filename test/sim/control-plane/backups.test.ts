@@ -3,11 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
 import { addBackupMetrics, watchBackups } from '../../../manager/backups/index.ts';
+import { overviewOf } from '../../../manager/backups/settings.ts';
 import { newId } from '../../../proto/base/index.ts';
 import { Scrape } from '../../../proto/base/scrape.ts';
 import type { BackupEvent } from '../../../proto/gen/tallship/v1/BackupEvent.ts';
 import { deriveKey } from '../../../proto/rpc/backup-keys.ts';
-import { backupConfigId, backupProblem, type BackupRun } from '../../../proto/model/backups.ts';
+import { backupConfigId, backupProblem, statusOf, type BackupRun } from '../../../proto/model/backups.ts';
 import { BackupCluster } from './backup-cluster.ts';
 
 const theirKey = `TSKEY-1-${'a'.repeat(48)}`;
@@ -64,6 +65,35 @@ describe('backup configure', () => {
     ];
     assert.match(later[1] ?? '', /0 \* \* \* \* .*3 last, 24 hourly, 7 daily.*Opened/s);
     assert.doesNotMatch(later.join(), /TSKEY|hidden/);
+  });
+
+  it('takes the keys of exactly one profile from a credentials file', async (t) => {
+    const cluster = await BackupCluster.start(t);
+    const keys = (id: string): string => `aws_access_key_id = ${id}\naws_secret_access_key = ${id}/+=\n`;
+    const both = `[a]\n${keys('a')}region = eu\n[default]\n${keys('d')}[temporary]\n${keys('t')}aws_session_token = x\n`;
+    const cases: [string, string, string | RegExp][] = [
+      [both, '', 'd d/+= '],
+      [both, 'a', 'a a/+= eu'],
+      [`\uFEFF${both.replace('[a]', '[profile a] ; mine').replaceAll('\n', ' # note\r\n')}`, 'a', 'a a/+= eu'],
+      [`[only]\n#${keys('x').replace('\n', '\n;')}${keys('o').replaceAll(' =', ':')}`, '', 'o o/+= '],
+      [`export AWS_ACCESS_KEY_ID="e" # id\nAWS_SECRET_ACCESS_KEY='s #;'\nAWS_REGION=us`, 'other', 'e s #; us'],
+      [keys('x') + both, '', /settings before its first/],
+      [both, 'temporary', /AWS_SESSION_TOKEN expire/],
+      [`${keys('a')}aws_security_token: x`, '', /AWS_SESSION_TOKEN expire/],
+      [both, 'A', /no profile A; set AWS_PROFILE to one of: a, default, temporary/],
+      [`[a]\n${keys('a')}[b]\n${keys('b')}`, '', /no profile default/],
+      [`[default]\nregion = eu\n[b]\n${keys('b')}`, '', /no aws_access_key_id in profile default/],
+      ['[default]\naws_access_key_id = d\n[b]\naws_secret_access_key = b', '', /needs AWS_ACCESS_KEY_ID and/],
+      [`[default]\n${keys('d')}#[b]\n${keys('b')}`, '', /several values for AWS_ACCESS_KEY_ID/],
+      [`[default]\n${keys('d')}role_arn = arn:aws:iam::1:role/r`, '', /has a role/],
+    ];
+    for (const [stdin, AWS_PROFILE, expected] of cases) {
+      const options = { stdin, env: { ...aws, AWS_PROFILE } };
+      const { err } = await cluster.tsctl('configure s3:host/bucket --credentials-file -', options);
+      const s3 = cluster.data.sim.store.view().get('BACKUP_CONFIG', backupConfigId)?.target?.s3;
+      if (expected instanceof RegExp) assert.match(err, expected);
+      else assert.equal(`${s3?.accessKeyId} ${s3?.secretAccessKey} ${s3?.region}`, expected, err);
+    }
   });
 
   it('refuses bad input before it touches a repository', async (t) => {
@@ -275,6 +305,41 @@ describe('a backup', () => {
     assert.equal(await countAfter(3), 4);
     await ok(cluster, 'configure --resume');
     assert.ok((await countAfter(1)) > 4);
+  });
+
+  it('is retried within minutes if it was scheduled, also by the next leader, until one is complete', async (t) => {
+    const cluster = await configured(t);
+    const nextMs = (): number => overviewOf(cluster.data.sim.store.view()).nextRunAtMs - cluster.clock.now();
+    const states = (): string => cluster.runs().map(statusOf).join();
+    cluster.onStep = (_, { action }) => assert.notEqual(action, 'prepare', 'no repository');
+    await cluster.run();
+    for (const minutes of [2, 10, 30]) {
+      await cluster.clock.advance(nextMs());
+      assert.equal(nextMs(), minutes * 60_000);
+      await cluster.elect();
+    }
+    cluster.onStep = () => undefined;
+    await cluster.clock.advance(12 * hourMs);
+    assert.equal(states(), 'complete,failed,failed,failed,failed');
+    cluster.failingItem = 'pgdata';
+    await cluster.clock.advance(nextMs());
+    assert.equal(nextMs(), 120_000);
+    cluster.failingItem = '';
+    await cluster.run();
+    assert.ok(nextMs() > 23 * hourMs);
+  });
+
+  it('is retried five times for an item that fails for good, and the retries count as one backup', async (t) => {
+    const cluster = await configured(t, onlyLast.replace('1', '2'));
+    await cluster.run();
+    cluster.failingItem = 'pgdata';
+    const commits = (): number => cluster.steps.filter((step) => step.endsWith('commit')).length - 1;
+    await cluster.clock.advance(overviewOf(cluster.data.sim.store.view()).nextRunAtMs - cluster.clock.now());
+    await cluster.clock.advance(23 * hourMs);
+    assert.equal(commits(), 6);
+    assert.equal(cluster.runs().map(statusOf).join(), 'partial,complete');
+    await cluster.clock.advance(48 * hourMs);
+    assert.equal(commits(), 8);
   });
 
   it('stops when a restore begins, and saves no copy that a failed restore has yet to put back', async (t) => {
