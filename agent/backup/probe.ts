@@ -1,9 +1,11 @@
 import { existsSync, statSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
+import { unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { BackupReply, BackupStep } from '../../proto/model/backup-steps.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { errorCodeOf } from '../host/index.ts';
 import type { StorageDriver } from '../volume/index.ts';
+import { accessError } from './restic-error.ts';
 
 const markPrefix = '.tallship-probe-';
 
@@ -14,7 +16,11 @@ export async function probeDirectory(
   stateDirectory: string,
 ): Promise<BackupReply> {
   const mark = join(path, markPrefix + token);
-  if (mode === 'remove') await rm(mark, { force: true });
+  const explain = (error: unknown): never => {
+    const code = errorCodeOf(error) ?? '';
+    throw ['EACCES', 'EPERM', 'EROFS'].includes(code) ? accessError(path, `cannot ${mode} a file: ${code}`) : error;
+  };
+  if (mode === 'remove' && existsSync(mark)) await unlink(mark).catch(explain);
   if (mode === 'remove' || !['empty', 'filled'].includes(driver.contentOf(path))) return { directory: 'missing' };
   if (mode === 'write') {
     // What is written below a bare mount point fills the root disk, and disappears behind the mount.
@@ -23,7 +29,7 @@ export async function probeDirectory(
     const others = driver.list(path).filter((name) => name !== 'lost+found' && !name.startsWith(markPrefix));
     if (others.length > 0 && !others.includes('config'))
       throw new AppError('failedPrecondition', `${path} holds other files; use an empty directory`);
-    await writeFile(mark, '');
+    await writeFile(mark, '').catch(explain);
   }
   const isOnStateDisk = statSync(path).dev === statSync(stateDirectory).dev;
   return { directory: existsSync(mark) ? 'marked' : 'separate', isOnStateDisk };

@@ -3,27 +3,30 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { connect } from 'node:net';
+import { request as forward } from 'node:http';
+import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PassThrough, pipeline } from 'node:stream';
+import { PassThrough } from 'node:stream';
 import { after, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createServer } from 'node:tls';
 import { backupItem, type BackupRun, type BackupTarget } from '../../proto/model/backups.ts';
 import { decode } from '../../proto/rpc/index.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { killGroup, run, runOrThrow, spawnProcess, type Child } from '../host/index.ts';
+import { getAttribute, killGroup, run, runOrThrow, setAttribute, spawnProcess, type Child } from '../host/index.ts';
 import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
+import { directoryDriver } from '../volume/directory-driver.ts';
 import { serveDirectory } from './directory-server.ts';
 import { forget, verify } from './maintenance.ts';
+import { probeDirectory } from './probe.ts';
 import { listRuns, listSnapshots, saveManifest, saveStream, saveTree } from './repository.ts';
 import { withRestic, type Restic, type ResticOptions } from './restic.ts';
-import { extract, readState } from './restore/read.ts';
+import { extract, readState, spaceToExtract } from './restore/read.ts';
 
 const [program, weed, sshd] = ['restic', 'weed', 'sshd'].map(findProgram);
 const signal = new AbortController().signal;
 const name = { clusterId: 'c', runId: 'run1', name: '/srv/a,b' };
+const neededRights = /was denied \(.*the rights to list, read, write and delete files$/;
 const skip = skipUnless(program, 'needs restic');
 
 if (inOwnMounts(import.meta.filename))
@@ -191,9 +194,16 @@ if (inOwnMounts(import.meta.filename))
           'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=s3 -addext subjectAltName=IP:127.0.0.1';
         await runOrThrow('openssl', [...request.split(' '), '-keyout', `${root}/tls.key`, '-out', `${root}/tls.crt`]);
         const [key = '', cert = ''] = ['key', 'crt'].map((type) => fs.readFileSync(`${root}/tls.${type}`, 'utf8'));
-        const proxy = createServer({ key, cert }, (socket) =>
-          pipeline(socket, connect(8333, '127.0.0.1'), socket, () => undefined),
-        );
+        let refusal: { of: RegExp; status: number } | undefined;
+        const proxy = createServer({ key, cert }, (incoming, response) => {
+          const { method, url: path, headers } = incoming;
+          const body = '<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>';
+          if (refusal?.of.test(`${method} ${path}`)) return void response.writeHead(refusal.status).end(body);
+          const upstream = forward({ host: '127.0.0.1', port: 8333, method, path, headers }, (answer) =>
+            answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+          );
+          incoming.pipe(upstream.on('error', () => response.destroy()));
+        });
         t.after(() => proxy.close());
         await once(proxy.listen(8443, '127.0.0.1'), 'listening');
         const s3 = {
@@ -212,6 +222,25 @@ if (inOwnMounts(import.meta.filename))
         await assert.rejects(
           open({ s3: { ...s3, secretAccessKey: 'wrong' } }, (restic) => restic.repositoryId()),
           /signature/,
+        );
+        // With a region, restic's first request is one whose answer has no text.
+        const opening = (more: Partial<typeof s3>): Promise<string> =>
+          open({ s3: { ...s3, region: 'us-east-1', ...more } }, (restic) => restic.repositoryId());
+        await assert.rejects(opening({ secretAccessKey: 'wrong' }), /check the access key and its secret/);
+        await assert.rejects(opening({ accessKeyId: 'unknown' }), /check the access key and its secret/);
+        await assert.rejects(opening({ url: 'https://127.0.0.1:8443/none' }), { code: 'notFound' });
+        refusal = { of: /^HEAD/, status: 400 };
+        await assert.rejects(opening({}), /check the address and the region/);
+        for (const requests of [/^GET .*prefix=/, /^(GET|HEAD) .*\/a\//, /^PUT/, /^DELETE/]) {
+          refusal = { of: requests, status: 403 };
+          await assert.rejects(
+            open({ s3 }, (restic) => restic.run(['key', 'list'])),
+            /was denied \(.*s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject$/,
+          );
+        }
+        await assert.rejects(
+          open({ s3 }, (restic) => saveStream(restic, name, [Buffer.from('rows')])),
+          /was denied \(Remove/,
         );
       },
     );
@@ -254,6 +283,53 @@ if (inOwnMounts(import.meta.filename))
         open({ sftp: { ...sftp, hostKeys: [userKey] } }, (restic) => restic.repositoryId()),
         /pinned host key/,
       );
+      for (const request of ['write', 'remove']) {
+        fs.writeFileSync(`${root}/user.pub`, `command="internal-sftp -P ${request}" ${userKey}`);
+        await assert.rejects(
+          open({ sftp }, (restic) => restic.run(['key', 'list'])),
+          neededRights,
+        );
+      }
+    });
+
+    it('names the rights that a read-only directory lacks', async (t) => {
+      const path = directory('read-only');
+      const target = { directory: { path, nodeId: '' } };
+      await open(target, (restic) => restic.init());
+      await runOrThrow('mount', ['--bind', '-o', 'ro', path, path]);
+      t.after(() => runOrThrow('umount', [path]));
+      await assert.rejects(
+        open(target, (restic) => restic.run(['key', 'list'])),
+        neededRights,
+      );
+      const probe = { action: 'probe', path, token: 'a', mode: 'write' } as const;
+      await assert.rejects(probeDirectory(probe, directoryDriver, root), neededRights);
+    });
+
+    it('restores the holes of a file with its attributes, and needs no room for them if restic can', async (t) => {
+      const [source, disk] = [directory('sparse'), directory('small')];
+      const fill = 'echo row >file; truncate -s 32M file; ln file link; chown 9:9 file; chmod 4750 file';
+      const sh = async (cwd: string, script: string): Promise<string> =>
+        (await runOrThrow('sh', ['-ec', `cd "$0"; ${script}`, cwd])).stdout;
+      await sh(source, fill);
+      const capability = Buffer.from('0000000200200000000000000000000000000000', 'hex');
+      setAttribute(`${source}/file`, 'security.capability', capability);
+      await open({ directory: { path: directory('holes'), nodeId: '' } }, async (restic) => {
+        await restic.init();
+        const { snapshotId, bytes } = await saveTree(restic, name, source, []);
+        const room = (await restic.hasFlag('restore', '--sparse')) ? 4 << 20 : bytes;
+        assert.ok((await spaceToExtract(restic, snapshotId, bytes)) <= room);
+        await runOrThrow('mount', ['-t', 'tmpfs', '-o', `size=${room + (1 << 20)}`, 'disk', disk]);
+        t.after(() => runOrThrow('umount', [disk]));
+        const restored = await extract(restic, snapshotId, disk, { signal });
+        assert.ok(fs.statSync(`${restored}/file`).blocks * 512 < 1 << 20);
+        assert.deepEqual(getAttribute(`${restored}/file`, 'security.capability'), capability);
+        const show = 'stat -c "%n %s %h %a %u %y" . *; cksum file';
+        assert.equal(
+          (await sh(restored, show)).replace(/^\. \d+/, ''),
+          (await sh(source, show)).replace(/^\. \d+/, ''),
+        );
+      });
     });
 
     it('says that restic is missing', async () => {

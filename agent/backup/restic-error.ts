@@ -4,12 +4,27 @@ import { AppError } from '../../proto/rpc/error.ts';
 const messageCharactersMax = 500;
 /** As restic words it for S3, SFTP, REST and a directory. A server may also say that an access key or a user "does not exist". */
 const missing = /(specified key|bucket|\bfile|repository|<config\/\w*>) does not exist|config: no such file/;
+/**
+ * A line about a request that the repository refused. A line about one of the user's files begins differently.
+ * On SFTP, restic 0.14 reports a refused deletion as a file that does not exist.
+ */
+export const refusedRequest =
+  /^Remove\(.*retrying after \S+ file does not exist\n|^(?:(?:Save|Load|Stat|List|Remove)\(|error while unlocking|(?:Fatal: )?(?:unable to (?:open|create lock)|create (?:key in )?repo)).*(?:(?:access|permission) denied|forbidden|not (?:authorized|permitted|entitled)|read-only file system|\b(?:EACCES|EPERM|EROFS)\b).*\n/im;
+
+export function accessError(target: string, detail: string): AppError {
+  const advice = target.startsWith('s3:')
+    ? 'check the access key and its secret; backups need s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject'
+    : 'backups need the rights to list, read, write and delete files';
+  return new AppError('failedPrecondition', `access to ${target} was denied (${detail}); ${advice}`);
+}
 
 /** Before 0.17, only restic's text tells its failures apart. */
 export function resticError(code: number | null, stderr: string, target: string): AppError {
   const detail = detailOf(stderr) || `restic ${code === null ? 'was killed' : `exited with ${code}`}`;
   if (/(failed to execute|exec:) restic\b/.test(stderr))
     return new AppError('failedPrecondition', 'restic is not installed; install the package restic');
+  const [refused] = refusedRequest.exec(`${stderr}\n`) ?? [];
+  if (refused !== undefined) return accessError(target, detailOf(refused));
   if (code === 3) return new AppError('failedPrecondition', `some files could not be read: ${detail}`);
   if (/wrong password or no key found/.test(stderr))
     return new AppError('forbidden', `the recovery key does not open the repository at ${target}`);
@@ -21,7 +36,9 @@ export function resticError(code: number | null, stderr: string, target: string)
     return new AppError('failedPrecondition', `the server of ${target} does not have the pinned host key`);
   if (/unable to open (config file|repo)|repository does not exist/.test(stderr)) {
     if (missing.test(stderr)) return new AppError('notFound', `there is no repository at ${target}`);
-    const message = `cannot open ${target}: ${detail}`;
+    // S3's answer to a HEAD request has no text.
+    const advice = /400 Bad Request|301 Moved/.test(stderr) ? '; check the address and the region of the bucket' : '';
+    const message = `cannot open ${target}: ${detail}${advice}`;
     return tellsOfOutage(stderr) ? new TransientError(message) : new AppError('unavailable', message);
   }
   return new AppError('failedPrecondition', `restic failed on ${target}: ${detail}`);
@@ -29,7 +46,9 @@ export function resticError(code: number | null, stderr: string, target: string)
 
 function detailOf(stderr: string): string {
   const [text = ''] = stderr.split(/Is there a repository at|the `unlock` command/);
-  const lines = text.split('\n').map((line) => messageOf(line).replace(/^Fatal: |^subprocess ssh: /, ''));
+  const lines = text
+    .split('\n')
+    .map((line) => messageOf(line).replace(/^Fatal: |^subprocess ssh: | returned error, retrying after \S+(?=:)/g, ''));
   // File names are the users', and may hold control characters.
   return [...new Set(lines.map((line) => line.trim()).filter((line) => line !== ''))]
     .join('; ')

@@ -7,7 +7,7 @@ import { describeTarget, type RepositoryKeys } from '../../proto/model/backups.t
 import { AppError } from '../../proto/rpc/error.ts';
 import { runStreaming, type ByteStreams } from '../host/index.ts';
 import { openBackend, type Backend } from './backend.ts';
-import { resticError } from './restic-error.ts';
+import { refusedRequest, resticError } from './restic-error.ts';
 
 export interface ResticOptions {
   readonly repository: RepositoryKeys;
@@ -28,10 +28,13 @@ export interface ResticCall {
   readonly wrapper?: readonly string[];
   /** In addition to the repository's. */
   readonly signal?: AbortSignal;
+  /** Ends restic as soon as its error output matches. A refused request always does. */
+  readonly giveUpOn?: RegExp;
 }
 
 const openTimeout = { limit: '60s', exitCode: 124 };
-const openRetriesMax = 2;
+const secondRetry = /retrying after.*\n[^]*retrying after.*\n/;
+const stderrTailCharacters = 4000;
 
 /** Every failure is an `AppError`: `notFound` if there is no repository, `forbidden` for a wrong key, `conflict` for a lock. */
 export class Restic {
@@ -70,17 +73,28 @@ export class Restic {
     return resticError(code, this.#backend.explain(stderr), describeTarget(this.#options.repository.target));
   }
 
-  #execute(args: readonly string[], { wrapper = [], signal, ...call }: ResticCall): ReturnType<typeof runStreaming> {
+  async #execute(
+    args: readonly string[],
+    { wrapper = [], signal, giveUpOn, ...call }: ResticCall,
+  ): ReturnType<typeof runStreaming> {
     const { repository, cacheDirectory } = this.#options;
     // The agent's own environment could name other credentials, another repository or a password command.
     const env = { PATH: process.env['PATH'], RESTIC_PASSWORD: repository.password, ...this.#backend.env };
     const cache = cacheDirectory === undefined ? ['--no-cache'] : ['--cache-dir', cacheDirectory, '--cleanup-cache'];
     // A restic that outlived its agent would keep its lock fresh. On SIGINT it removes the lock.
     const command = ['--pdeathsig', 'INT', ...wrapper, 'restic', ...cache, ...this.#backend.args, ...args];
-    return runStreaming('setpriv', command, {
-      ...call,
-      env,
-      signal: AbortSignal.any([this.#options.signal, ...(signal === undefined ? [] : [signal])]),
+    // restic repeats a refused request for minutes, and succeeds even if it may not delete its lock.
+    const hopeless = new AbortController();
+    let stderr = '';
+    const onStderr = (text: string): void => {
+      if (hopeless.signal.aborted) return;
+      stderr = stderr.slice(-stderrTailCharacters) + text;
+      if (refusedRequest.test(stderr) || giveUpOn?.test(stderr)) hopeless.abort();
+    };
+    const any = AbortSignal.any([this.#options.signal, hopeless.signal, ...(signal === undefined ? [] : [signal])]);
+    return runStreaming('setpriv', command, { ...call, env, onStderr, signal: any }).catch((error: unknown) => {
+      if (error !== hopeless.signal.reason) throw error;
+      return { code: null, stderr };
     });
   }
 
@@ -96,29 +110,25 @@ export class Restic {
   }
 
   async #readId(): Promise<string> {
-    // From 0.17 on, restic retries even a missing bucket or a wrong signature for a quarter of an hour.
-    const retrying = new AbortController();
     let output = '';
-    const write = async (data: Buffer): Promise<void> => {
-      output += data.toString();
-      if ((output.match(/retrying after.*\n/g) ?? []).length >= openRetriesMax) retrying.abort();
-    };
-    const wrapper = ['timeout', '--foreground', openTimeout.limit, 'sh', '-c', 'exec "$@" 2>&1', 'sh'];
-    const call = { wrapper, write, signal: retrying.signal };
-    const { code, stderr } = await this.#execute(['cat', 'config', '--no-lock'], call).catch((error: unknown) => {
-      if (!retrying.signal.aborted) throw error;
-      return { code: openTimeout.exitCode, stderr: '' };
-    });
-    if (code === openTimeout.exitCode)
-      output = `unable to open config file: ${/retrying after \S+ (.*)/.exec(output)?.[1] ?? 'the server does not answer'}`;
+    const write = async (data: Buffer): Promise<void> => void (output += data.toString());
+    // From 0.17 on, restic retries even a missing bucket or a wrong signature for a quarter of an hour.
+    const call = { wrapper: ['timeout', '--foreground', openTimeout.limit], write, giveUpOn: secondRetry };
+    const { code, stderr } = await this.#execute(['cat', 'config', '--no-lock'], call);
     const id = /"id": *"(\w+)"/.exec(output)?.[1];
-    if (code !== 0 || id === undefined) throw this.#failure(code, output + stderr);
-    return id;
+    if (code === 0 && id !== undefined) return id;
+    if (code !== null && code !== openTimeout.exitCode) throw this.#failure(code, stderr);
+    const cause = /(?:retrying after \S+|failed:) (.*)/.exec(stderr)?.[1] ?? (stderr || 'the server does not answer');
+    throw this.#failure(code, `unable to open config file: ${cause}`);
+  }
+
+  async hasFlag(command: string, flag: string): Promise<boolean> {
+    return (await this.text([command, '--help'])).includes(flag);
   }
 
   /** Creates format 1, so that a host with restic 0.12 can restore it. restic refuses to replace a repository. */
   async init(): Promise<void> {
-    const hasFormats = (await this.text(['init', '--help'])).includes('--repository-version');
+    const hasFormats = await this.hasFlag('init', '--repository-version');
     await this.run(['init', ...(hasFormats ? ['--repository-version', '1'] : [])]);
   }
 }

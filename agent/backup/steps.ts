@@ -39,6 +39,8 @@ async function inRepository(
   if (step.action === 'init') return init(restic, step.mayCreate);
   // These two follow `prepare`, which has looked.
   if (step.action !== 'save' && step.action !== 'commit') await requireRepository(restic, step);
+  // A restic that was killed has left its lock, and no other host can tell that it is stale.
+  const unlock = (): Promise<void> => restic.run(['unlock']).catch(() => undefined);
   switch (step.action) {
     case 'check':
       await restic.run(['unlock']);
@@ -52,8 +54,7 @@ async function inRepository(
     case 'save': {
       const repositoryPath = step.isLinked ? '' : (step.repository.target.directory?.path ?? '');
       const items = await saveItems(parts, { ...step, restic, repositoryPath, signal }, step.requests);
-      // A restic that was killed has left its lock, and no other host can tell that it is stale.
-      if (items.some(({ error }) => error !== '')) await restic.run(['unlock']).catch(() => undefined);
+      if (items.some(({ error }) => error !== '')) await unlock();
       return { items };
     }
     case 'commit':
@@ -66,7 +67,10 @@ async function inRepository(
       return { manifestIds: manifests.map(({ id }) => id), runs: await listRuns(restic, unread) };
     }
     case 'forget':
-      await forget(restic, step, parts.clock.now());
+      await forget(restic, step, parts.clock.now()).catch(async (error: unknown) => {
+        await unlock();
+        throw error;
+      });
       return {};
     case 'verify':
       return { errors: await verify(restic, step.readPercent) };

@@ -20,7 +20,13 @@ const stderrCharactersMax = 2000;
 export async function runStreaming(
   command: string,
   args: readonly string[],
-  { input, write, signal, ...options }: ByteStreams & Pick<SpawnOptions, 'cwd' | 'env'>,
+  {
+    input,
+    write,
+    signal,
+    onStderr,
+    ...options
+  }: ByteStreams & Pick<SpawnOptions, 'cwd' | 'env'> & { readonly onStderr?: (text: string) => void },
 ): Promise<{ code: number | null; stderr: string }> {
   signal.throwIfAborted();
   const { pid, exited, stdin, stdout, stderr } = spawnPiped(command, args, ['stdin', 'stdout', 'stderr'], {
@@ -39,7 +45,7 @@ export async function runStreaming(
   try {
     if (input === undefined) stdin.end();
     else input.pipe(stdin);
-    const [{ code }, text] = await untilAborted(Promise.all([exited, headOf(stderr), forward()]), signal);
+    const [{ code }, text] = await untilAborted(Promise.all([exited, headOf(stderr, onStderr), forward()]), signal);
     return { code, stderr: text };
   } finally {
     killGroup(pid, 'SIGKILL');
@@ -49,8 +55,11 @@ export async function runStreaming(
   }
 }
 
-async function headOf(stream: AsyncIterable<Buffer>): Promise<string> {
+async function headOf(stream: AsyncIterable<Buffer>, onText?: (text: string) => void): Promise<string> {
   let text = '';
-  for await (const chunk of stream) text = (text + chunk.toString()).slice(0, stderrCharactersMax);
+  for await (const chunk of stream) {
+    text = (text + chunk.toString()).slice(0, stderrCharactersMax);
+    onText?.(chunk.toString());
+  }
   return text.trim();
 }

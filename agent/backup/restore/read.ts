@@ -12,12 +12,23 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { encode } from '../../../proto/rpc/index.ts';
 import { readSnapshot } from '../../../proto/rpc/snapshot.ts';
 import type { Content } from '../../content/index.ts';
+import { runStreaming } from '../../host/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { Restic } from '../restic.ts';
 
 export type LoadRuntime = Pick<Runtime, 'list' | 'createExec' | 'startExec' | 'waitExec'>;
 
 const outputCharactersMax = 500;
+/** Punching a hole changes a file's time and drops its capabilities, so `$0` holds them meanwhile. Some file systems have no holes. */
+const digHoles = `copy='cp --attributes-only --preserve=mode,timestamps,xattr'
+for file; do $copy "$file" "$0"; fallocate --dig-holes "$file" || true; $copy "$0" "$file"; rm "$0"; done`;
+
+/** The least space that `extract` needs. Holes take none, but before 0.15 restic writes them out first. */
+export async function spaceToExtract(restic: Restic, snapshotId: string, apparentBytes: number): Promise<number> {
+  if (!(await restic.hasFlag('restore', '--sparse'))) return apparentBytes;
+  const stats = await restic.text(['stats', '--no-lock', '--json', '--mode', 'raw-data', snapshotId]);
+  return Math.min(apparentBytes, Number(/"total_size": *(\d+)/.exec(stats)?.[1] ?? 0));
+}
 
 /** Writes the snapshot's entry into `directory`, and reads it back against its checksums. `parts` are paths below the entry. */
 export async function extract(
@@ -27,9 +38,28 @@ export async function extract(
   { signal, parts = [] }: { readonly signal: AbortSignal; readonly parts?: readonly string[] },
 ): Promise<string> {
   const includes = parts.flatMap((part) => ['--include', `/${backupEntryName}/${part}`]);
-  const args = ['restore', '--no-lock', '--verify', '--target', directory, ...includes, snapshotId];
+  const sparse = (await restic.hasFlag('restore', '--sparse')) ? ['--sparse'] : [];
+  const args = ['restore', '--no-lock', '--verify', ...sparse, '--target', directory, ...includes, snapshotId];
   await restic.run(args, { signal });
-  return join(directory, backupEntryName);
+  const entry = join(directory, backupEntryName);
+  if (sparse.length > 0) return entry;
+  const find = [
+    directory,
+    '-type',
+    'f',
+    '-size',
+    '+512k',
+    '-exec',
+    'sh',
+    '-ec',
+    digHoles,
+    `${entry}.attributes`,
+    '{}',
+    '+',
+  ];
+  const { code, stderr } = await runStreaming('find', find, { signal });
+  if (code !== 0) throw new AppError('failedPrecondition', `cannot restore the holes of sparse files: ${stderr}`);
+  return entry;
 }
 
 function dump(restic: Restic, snapshotId: string, write: (data: Buffer) => Promise<void>): Promise<void> {

@@ -17,7 +17,7 @@ import { listRuns, listSnapshots } from '../repository.ts';
 import { withRestic, type Restic } from '../restic.ts';
 import { exportRecords, readRecords, recordsName, type RecordFiles } from '../sync-records.ts';
 import { keyOf, refusal, withPlace, type JournalFile, type Place, type RestoreState } from './place.ts';
-import { extract, loadDump, readContent, readState, type LoadRuntime } from './read.ts';
+import { extract, loadDump, readContent, readState, spaceToExtract, type LoadRuntime } from './read.ts';
 
 export interface RestoreStepsOptions {
   readonly stateDirectory: string;
@@ -103,7 +103,7 @@ export class RestoreSteps {
     if (existsSync(this.#journalPath(step))) return;
     await this.#clear(step, place);
     const guard = new SpaceGuard(this.#driver, place.staging);
-    guard.require({ ...noUsage, bytes: step.item.bytes });
+    guard.require({ ...noUsage, bytes: await spaceToExtract(restic, step.item.from, step.item.bytes) });
     const entry = await guard.watch({ signal }, this.#options.clock, (guarded) =>
       extract(restic, step.item.from, join(place.staging, 'download'), guarded),
     );

@@ -60,7 +60,8 @@ class ResticCommand {
     const [command = '', ...rest] = this.#args;
     const { snapshots } = this.#bucket;
     await this.#work();
-    if (command === 'init') this.#bucket.isCreated ||= !rest.includes('--help');
+    if (rest.includes('--help')) return '--sparse';
+    if (command === 'init') this.#bucket.isCreated = true;
     else if (!this.#bucket.isCreated) throw new Error('repository does not exist');
     else if (command === 'cat') return JSON.stringify({ id: 'repository' });
     else if (command === 'snapshots')
@@ -69,7 +70,8 @@ class ResticCommand {
     else if (command === 'backup') return this.#backUp(tree);
     else if (command === 'restore') await this.#restore();
     else if (command === 'forget') for (const id of rest) snapshots.delete(id);
-    else if (!['unlock', 'key', 'list', 'prune'].includes(command)) throw new Error(`unknown command ${command}`);
+    else if (!['unlock', 'key', 'list', 'prune', 'stats'].includes(command))
+      throw new Error(`unknown command ${command}`);
     return '';
   }
 
