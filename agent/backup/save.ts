@@ -132,7 +132,7 @@ function saveData(
 ): Promise<BackupItem[]> {
   const sources = group.map((request) => localSourceOf(parts, request));
   const freezeTimeoutMs = Math.max(...group.map((request) => request.freezeTimeoutMs));
-  const advice = 'set the label tallship.backup.dump, tallship.copies or tallship.backup.freeze-timeout';
+  const advice = 'set the label tallship.copies or tallship.backup.freeze-timeout, or back up only a dump';
   const options = { sources, freezeTimeoutMs, advice, mayRepeat: true, signal: job.signal };
   return capture(parts, options, async ({ paths, ...how }) => {
     const items: BackupItem[] = [];

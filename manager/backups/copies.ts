@@ -111,6 +111,11 @@ function usage(
   return { users, skipped: users.every(({ exclusion }) => exclusion !== '') ? (users[0]?.exclusion ?? '') : '' };
 }
 
+/** Whether it is skipped because of its services' labels, and not for the kind of data that it is. */
+export function isExcluded({ skipped }: DataCopy): boolean {
+  return skipped.endsWith(' excludes it');
+}
+
 function usersBySource(view: View): Users {
   const users = new Map<string, DataUser[]>();
   for (const service of view.list('SERVICE').filter(({ removing }) => !removing)) {

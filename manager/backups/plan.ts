@@ -8,38 +8,41 @@ import { isBindSource, optionsOf, type Service } from '../../proto/model/index.t
 import { stackLabel } from '../../proto/model/stack.ts';
 import { retainedContainers, type View } from '../store/index.ts';
 import { mountsOfTask } from '../volumes/users.ts';
-import { dataCopiesOf, type DataCopy } from './copies.ts';
+import { dataCopiesOf, isExcluded, type DataCopy } from './copies.ts';
 
 export const stateItemName = 'cluster state';
 
 /** An item that is skipped or has an error needs no step. */
 export function planData(view: View): CaptureRequest[] {
   const copies = dataCopiesOf(view);
-  const dumps = planDumps(view, copies);
-  const covered = new Set(dumps.flatMap((dump) => dump.covered));
+  const { dumps, undumped } = planDumps(view, copies);
   const parents = parentsOf(view);
-  const data = copies
-    .filter((copy) => !covered.has(copy))
-    .map((copy): CaptureRequest => {
-      const { source, slot, nodeId, hostname, skipped, users } = copy;
-      const name = slot === 0 ? source : slot === undefined ? `${source}@${hostname}` : `${source}#${slot}`;
-      const fields = { nodeId, hostname, skipped, error: skipped === '' ? copy.error : '', sources: [sourceOf(copy)] };
-      const limitsMs = users.flatMap(({ labels }) => labels.freezeTimeoutMs ?? []);
-      return {
-        item: backupItem({ kind: 'BACKUP_DATA', name, ...fields, ...ownersOf(users.map(({ service }) => service)) }),
-        freezeTimeoutMs: limitsMs.length === 0 ? defaultFreezeTimeoutMs : Math.max(...limitsMs),
-        projectPaths: projectPathsOf(copy),
-        parentId: parents.get(`${nodeId} ${name}`),
-      };
-    });
-  return withUniqueNames([...data, ...dumps.map(({ request }) => request)]);
+  const data = copies.map((copy): CaptureRequest => {
+    const { source, slot, nodeId, hostname, users } = copy;
+    // Files that are excluded in favor of a dump are all that a stopped service has.
+    const skipped = undumped.has(copy) && isExcluded(copy) ? '' : copy.skipped;
+    const name = slot === 0 ? source : slot === undefined ? `${source}@${hostname}` : `${source}#${slot}`;
+    const fields = { nodeId, hostname, skipped, error: skipped === '' ? copy.error : '', sources: [sourceOf(copy)] };
+    const limitsMs = users.flatMap(({ labels }) => labels.freezeTimeoutMs ?? []);
+    return {
+      item: backupItem({ kind: 'BACKUP_DATA', name, ...fields, ...ownersOf(users.map(({ service }) => service)) }),
+      freezeTimeoutMs: limitsMs.length === 0 ? defaultFreezeTimeoutMs : Math.max(...limitsMs),
+      projectPaths: projectPathsOf(copy),
+      parentId: parents.get(`${nodeId} ${name}`),
+    };
+  });
+  return withUniqueNames([...data, ...dumps]);
 }
 
-/** A service that is not running has no dump, so its files are saved instead. */
-function planDumps(view: View, copies: readonly DataCopy[]): { request: CaptureRequest; covered: DataCopy[] }[] {
-  return view.list('SERVICE').flatMap((service) => {
+/** A dump adds to the files. `undumped` are the copies that would have one if their service ran. */
+function planDumps(view: View, copies: readonly DataCopy[]): { dumps: CaptureRequest[]; undumped: Set<DataCopy> } {
+  const [expected, dumped] = [new Set<DataCopy>(), new Set<DataCopy>()];
+  const dumps = view.list('SERVICE').flatMap((service) => {
     const { isEnabled, dump: command, restore, dumpTimeoutMs: timeoutMs } = backupLabelsOf(service.spec.labels);
     if (!isEnabled || command === undefined || restore === undefined || optionsOf(service).oneOff) return [];
+    const used = copies.filter(({ users }) => users.some((user) => user.service.id === service.id));
+    for (const own of Map.groupBy(used, ({ nodeId }) => nodeId).values())
+      for (const copy of filledByDump(service, own)) expected.add(copy);
     const running = view
       .tasksOfService(service.id)
       .filter(({ desiredState, status }) => desiredState === 'RUNNING' && status.state === 'RUNNING');
@@ -48,14 +51,23 @@ function planDumps(view: View, copies: readonly DataCopy[]): { request: CaptureR
       const hostname = view.get('NODE', nodeId)?.description.hostname ?? nodeId;
       const sources = mountsOfTask(task, view).map(({ source }) => source);
       const own = copies.filter((copy) => copy.nodeId === nodeId && sources.includes(copy.source));
-      // A dump has the database, but not the uploads beside it.
-      const covered = own.length === 1 ? own : own.filter(({ isDatabase }) => isDatabase);
+      const filled = filledByDump(service, own);
+      for (const copy of filled) dumped.add(copy);
       const name = `dump of ${service.spec.name}${slot === 0 ? `@${hostname}` : slot === 1 ? '' : `#${slot}`}`;
-      const fields = { nodeId, hostname, sources: covered.map(sourceOf), restoreCommand: [...restore] };
+      const fields = { nodeId, hostname, sources: filled.map(sourceOf), restoreCommand: [...restore] };
       const item = backupItem({ kind: 'BACKUP_DUMP', name, ...fields, ...ownersOf([service]) });
-      return { covered, request: { item, freezeTimeoutMs: 0, dump: { taskId: task.id, command, timeoutMs } } };
+      return { item, freezeTimeoutMs: 0, dump: { taskId: task.id, command, timeoutMs } };
     });
   });
+  return { dumps, undumped: expected.difference(dumped) };
+}
+
+/** A load starts on empty directories, so it spares the volumes beside a known database. An unknown one may be in any. */
+function filledByDump({ spec }: Service, own: readonly DataCopy[]): DataCopy[] {
+  const known = own.filter(({ isDatabase }) => isDatabase || own.length === 1);
+  if (known.length > 0) return known;
+  const readOnly = spec.task.container.mounts.filter((mount) => mount.readOnly).map(({ source }) => source);
+  return own.filter((copy) => !readOnly.includes(copy.source) && (copy.skipped === '' || isExcluded(copy)));
 }
 
 function projectPathsOf({ source, users }: DataCopy): string[] {

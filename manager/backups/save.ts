@@ -1,6 +1,6 @@
 /** Has the nodes save the items of one run. */
 import type { CaptureRequest } from '../../proto/model/backup-steps.ts';
-import { backupItem, isSaved, type BackupItem } from '../../proto/model/backups.ts';
+import { backupItem, dumpFor, isSaved, type BackupItem } from '../../proto/model/backups.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import type { Store } from '../store/index.ts';
 import { currentNodes } from '../volumes/inventory.ts';
@@ -51,7 +51,15 @@ export async function saveItems(store: Store, client: RepositoryClient, runId: s
   // One node at a time: an old restic stalls for a minute if another's lock goes away between listing and reading it.
   for (const [nodeId, own] of Map.groupBy(requests.filter(isOpen), ({ item }) => item.nodeId))
     items.push(...(await save(nodeId, own)));
-  return [state, ...items.toSorted((a, b) => a.name.localeCompare(b.name))];
+  return [state, ...items.map((item) => withAdvice(item, items)).toSorted((a, b) => a.name.localeCompare(b.name))];
+}
+
+/** The files of a large, busy database may fail in every run. */
+function withAdvice(item: BackupItem, items: readonly BackupItem[]): BackupItem {
+  const dump = item.error === '' ? undefined : dumpFor(item, items);
+  if (dump === undefined) return item;
+  const label = `tallship.backup.exclude=${item.sources[0]?.source} on ${item.services.join(' and ')}`;
+  return { ...item, error: `${item.error}; the ${dump.name} is saved, and if that is enough, set the label ${label}` };
 }
 
 /** A node says how an item went, but not what it is: the manifest tells a restore where to write and what to run. */

@@ -53,6 +53,14 @@ export function isSaved({ snapshotId }: BackupItem): boolean {
   return snapshotId !== '';
 }
 
+/** The saved dump that can stand in for an item's files. */
+export function dumpFor(files: BackupItem, items: readonly BackupItem[]): BackupItem | undefined {
+  const fills = ({ nodeId, sources }: BackupItem): boolean =>
+    nodeId === files.nodeId && sources.some(({ source }) => source === files.sources[0]?.source);
+  if (files.kind !== 'BACKUP_DATA') return undefined;
+  return items.find((item) => item.kind === 'BACKUP_DUMP' && isSaved(item) && fills(item));
+}
+
 export function isRestorable({ manifestId }: BackupRun): boolean {
   return manifestId !== '';
 }

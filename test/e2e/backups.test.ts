@@ -81,7 +81,10 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
     const script = `pg_amcheck --install-missing --heapallindexed; psql -qAt -c '${query}' -c 'table marks'`;
     const files = 'cat /built /settings/motd /uploads/*';
     assert.equal(await asClient(stack, `${script}; ${files}`), 't|t\n1\nbuilt\nhello\nphoto');
-    assert.equal(await inTask(`${stack}_notes`, 'cat /notes/text'), 'first note');
+    assert.equal(
+      await inTask(`${stack}_notes`, 'cat /notes/*'),
+      stack === 'trial' ? 'first note' : 'beside\nfirst note',
+    );
   }
 
   before(async () => {
@@ -127,7 +130,7 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
       'shop',
       `pgbench -iq 2>&1; psql -c '${marks}'; echo photo >/uploads/photo; rm /uploads/sample; touch /tmp/busy`,
     );
-    await inTask('shop_notes', 'echo first note >/notes/text');
+    await inTask('shop_notes', 'echo first note >/notes/text; echo beside >/notes/other');
     await eventually('S3 answers', () => onHost(cluster, 'h1', ['curl', '-s', `${server}:8333`]).then(() => true));
     await tsctl(cluster, ['backup', 'configure', bucket, '--credentials-file', `${folder}/s3`]);
     await writeFile(`${folder}/key`, await tsctl(cluster, ['backup', 'key']));
@@ -152,7 +155,7 @@ describe('backups in S3', { skip: skipUnless(weed && findProgram('restic'), 'nee
 
   it('rehearses the stack under another name, beside the original', async () => {
     const [original] = await converged(cluster, 'shop_db', 1);
-    const output = await restore('--stack', 'shop', '--as', 'trial', '--time', backedUpAt);
+    const output = await restore('--stack', 'shop', '--as', 'trial', '--load', 'trial_notes', '--time', backedUpAt);
     assert.match(output, /service trial_db does not get its published ports/);
     await assertRestored('trial');
     await asClient('trial', "psql -c 'delete from marks'; echo changed >/uploads/photo");

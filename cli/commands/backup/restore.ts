@@ -57,8 +57,8 @@ export function restoreCommand(context: Context): Command {
     .option('--to <node>', 'put the data on this node (default: where it is, or a suitable node if that one is lost)')
     .option('--from <repository>', "read this repository instead of the cluster's own")
     .option(
-      '--load <service=command>',
-      "load the service's dump with this command instead of its saved label (repeatable)",
+      '--load <service[=command]>',
+      "load the service's dump instead of its files, with the saved command or this one (repeatable)",
       collect,
     )
     .option('--skip <name>', 'with --cluster: leave out a volume, path, service or stack (repeatable)', collect)
@@ -140,8 +140,8 @@ async function start(
 
 function loadCommandsOf({ load = [] }: RestoreFlags): Record<string, string> {
   const pairs = load.map((text) => {
-    const [, service, command] = /^([\w.-]+)=(.+)$/s.exec(text) ?? [];
-    if (service === undefined || command === undefined) throw new AppError('invalid', '--load takes SERVICE=COMMAND');
+    const [, service, command = ''] = /^([\w.-]+)(?:=(.+))?$/s.exec(text) ?? [];
+    if (service === undefined) throw new AppError('invalid', '--load takes SERVICE=COMMAND or SERVICE');
     return [service, command] as const;
   });
   return Object.fromEntries(pairs);

@@ -94,14 +94,19 @@ async function chooseRun(
 ): Promise<Chosen> {
   const candidates = candidatesOf(runs, request);
   for (const run of candidates.runs) {
-    const state = request.source === '' ? await stateOf(run) : new SavedState();
+    const unread: string[] = [];
+    const state = await stateOf(run).catch((error: unknown) => {
+      if (request.source === '') throw error;
+      unread.push(`the backup's volume labels, images, secrets and configs are unknown: ${toAppError(error).message}`);
+      return new SavedState();
+    });
     const isEmpty = savedServices(state, request.stack).length === 0 && !itemsIn(run, request).some(isSaved);
     if (isEmpty) continue;
     const warnings = candidates.incomplete
       .filter(({ startedAtMs }) => startedAtMs > run.startedAtMs)
       .slice(0, 1)
       .map((newer) => explainPassedOver(newer, request));
-    return { run, state, warnings };
+    return { run, state, warnings: [...warnings, ...unread] };
   }
   const place = request.backup === '' ? 'no backup has' : `backup ${request.backup} does not have`;
   throw new AppError('notFound', `${place} any service or data of ${describeScope(request)}`);

@@ -1,25 +1,46 @@
 /** Decides which backups can serve a request. */
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
-import { isRestorable, isSaved, newestFirst, type BackupItem, type BackupRun } from '../../../proto/model/backups.ts';
+import {
+  dumpFor,
+  isRestorable,
+  isSaved,
+  newestFirst,
+  type BackupItem,
+  type BackupRun,
+} from '../../../proto/model/backups.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import { describeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { Rehearsal } from './rehearsal.ts';
 
-export type Scope = Pick<StartRestoreRequest, 'source' | 'stack'>;
+export type Scope = Pick<StartRestoreRequest, 'source' | 'stack' | 'name' | 'loadCommands'>;
 type Choice = Scope & Pick<StartRestoreRequest, 'backup' | 'atMs'>;
 
-export function describeScope({ source, stack }: Scope): string {
+export function describeScope({ source, stack }: Pick<Scope, 'source' | 'stack'>): string {
   if (source !== '') return describeSource(source);
   return stack === '' ? 'the cluster' : `stack ${stack}`;
 }
 
-export function hasData({ kind }: BackupItem): boolean {
-  return kind === 'BACKUP_DATA' || kind === 'BACKUP_DUMP';
-}
-
-/** Includes those that failed or were skipped. */
-export function itemsIn({ items }: BackupRun, { source, stack }: Scope): BackupItem[] {
-  return items.filter(hasData).filter((item) => {
+/** Includes those that failed or were skipped. A dump keeps only the sources whose files the run lacks, unless `--load` names it. */
+export function itemsIn({ items }: BackupRun, scope: Scope): BackupItem[] {
+  const { source, stack, name, loadCommands } = scope;
+  const isAsked = ({ services: [service = ''] }: BackupItem): boolean =>
+    Object.hasOwn(loadCommands, stack !== '' && name !== '' ? new Rehearsal(scope, []).nameOf(service) : service);
+  const files = new Set(items.filter(({ kind }) => kind === 'BACKUP_DATA'));
+  const dumps = items
+    .filter(({ kind }) => kind === 'BACKUP_DUMP')
+    .map((dump) => {
+      const sources = dump.sources.filter((data) => {
+        const own = [...files].find((one) => one.nodeId === dump.nodeId && one.sources[0]?.source === data.source);
+        if (own === undefined) return true;
+        if (!isAsked(dump) && (isSaved(own) || own.error === leftOut)) return false;
+        // Files that failed stay listed, because an older backup may have them.
+        if (isAsked(dump) || own.error === '') files.delete(own);
+        return true;
+      });
+      return { ...dump, sources };
+    });
+  return [...files, ...dumps.filter(({ sources }) => sources.length > 0)].filter((item) => {
     if (source !== '') return item.sources.some((one) => one.source === source);
     return stack === '' || item.stacks.includes(stack);
   });
@@ -88,7 +109,11 @@ export function candidatesOf(all: readonly BackupRun[], choice: Choice): Candida
     const time = new Date(oldest === undefined ? 0 : timeOf(oldest, choice)).toISOString();
     throw new AppError('notFound', `no backup of ${describeScope(choice)} is that old; the oldest is from ${time}`);
   }
-  const runs = timely.filter((run) => failedItems(run, choice).length === 0);
+  // A dump stands in for files that failed, unless another backup has them.
+  const saved = new Set(timely.flatMap(({ items }) => items.filter(isSaved).map(({ name }) => name)));
+  const runs = timely.filter((run) =>
+    failedItems(run, choice).every((item) => !saved.has(item.name) && dumpFor(item, run.items) !== undefined),
+  );
   if (runs.length > 0) return { runs, incomplete: timely.filter((run) => !runs.includes(run)) };
   const advice = `restore what the newest one has with --backup ${newest.id}`;
   throw new AppError('failedPrecondition', `no backup has all of ${describeScope(choice)}; ${advice}`);

@@ -39,19 +39,23 @@ export function isSingleRun(service: Service): boolean {
   return isJob(service.spec.mode) && optionsOf(service).schedule === undefined && stackOf(service.spec) === '';
 }
 
+/** The name that users know, also for an earlier version of a rotated secret or config. */
+export function dataNameOf({ spec, rotation }: Secret): string {
+  return rotation?.name ?? spec.name;
+}
+
 /** The services with all that they refer to. `withUnused` adds every other network, secret and config. */
 export function objectsOf(state: SavedState, saved: readonly Service[], withUnused: boolean): Objects {
   const networks = state.list('network').filter(({ removing }) => !removing);
   const [secrets, configs] = [state.list('secret'), state.list('config')];
-  const nameOf = ({ spec, rotation }: Secret): string => rotation?.name ?? spec.name;
   const names = new Map([
     ...networks.map(({ id, spec }) => [id, spec.name] as const),
-    ...[...secrets, ...configs].map((data) => [data.id, nameOf(data)] as const),
+    ...[...secrets, ...configs].map((data) => [data.id, dataNameOf(data)] as const),
   ]);
   const services = saved.map(({ id, spec }) => withServiceId(withNames(spec, names), id));
   const used = (kind: 'secrets' | 'configs', all: readonly Secret[]): DataSpec[] => {
     const wanted = new Set(services.flatMap(({ task }) => task.container[kind].map(({ source }) => source)));
-    const current = all.filter((data) => nameOf(data) === data.spec.name);
+    const current = all.filter((data) => dataNameOf(data) === data.spec.name);
     return current.map(({ spec }) => spec).filter(({ name }) => withUnused || wanted.has(name));
   };
   const attached = new Set(services.flatMap(({ task }) => task.networks.map(({ network }) => network)));

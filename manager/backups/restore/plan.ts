@@ -2,8 +2,9 @@
 import type { DumpMount } from '../../../proto/gen/tallship/v1/DumpMount.ts';
 import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { VolumeSettings } from '../../../proto/gen/tallship/v1/VolumeSettings.ts';
 import { parseCommand } from '../../../proto/model/labels/types.ts';
-import { isSaved, type BackupItem, type BackupRun, type BackupSource } from '../../../proto/model/backups.ts';
+import { dumpFor, isSaved, type BackupItem, type BackupRun, type BackupSource } from '../../../proto/model/backups.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import {
   describeSource,
@@ -21,27 +22,25 @@ import { moveGroupOf } from '../../volumes/move/group.ts';
 import { Users } from '../../volumes/users.ts';
 import { copyOn, Volumes } from '../../volumes/volumes.ts';
 import { itemsIn, leftOut, type Scope } from './choose.ts';
+import { differencesOf, settingsToRestore } from './differences.ts';
 import { currentHolder, requireUsable, Successors } from './hosts.ts';
 import { hasStack, isSingleRun, objectsOf, savedServices, stackOf, withoutExisting, type Objects } from './objects.ts';
 import { asPlainCopy, Rehearsal } from './rehearsal.ts';
-import type { SavedState } from './repository.ts';
+import { SavedState } from './repository.ts';
 import { isUp } from './state.ts';
 
 export interface PlanInput extends Scope {
   readonly view: View;
   readonly run: BackupRun;
-  /** Empty if the scope is one source. */
   readonly state: SavedState;
-  /** Another name for the source or stack. */
-  readonly name: string;
   readonly node: Node | undefined;
-  readonly loadCommands: Readonly<Record<string, string>>;
 }
 
 export interface RestorePlan {
   readonly items: readonly RestoreItem[];
   readonly dumps: readonly RestoreDump[];
   readonly objects: Objects;
+  readonly settings: readonly VolumeSettings[];
   /** By node ID. */
   readonly nodeLabels: ReadonlyMap<string, Readonly<Record<string, string>>>;
   readonly warnings: readonly string[];
@@ -56,7 +55,8 @@ interface Wanted {
 }
 
 export function planRestore(input: PlanInput): RestorePlan {
-  return new Planner(input).plan();
+  // One source is placed by the cluster as it is now.
+  return new Planner(input.source === '' ? input : { ...input, state: new SavedState() }).plan(input.state);
 }
 
 class Planner {
@@ -76,14 +76,14 @@ class Planner {
     this.#rehearsal = stack !== '' && name !== '' ? new Rehearsal(input, directories.filter(isBindSource)) : undefined;
   }
 
-  plan(): RestorePlan {
-    const { view, run, state, name, source, stack } = this.#input;
+  plan(state: SavedState): RestorePlan {
+    const { view, run, name, source, stack } = this.#input;
     const all = itemsIn(run, this.#input);
     for (const { name: item, error, skipped } of all.filter((one) => !isSaved(one)))
       this.#warnings.push(
         error === leftOut ? `${item} ${leftOut}` : `the backup does not have ${item}: ${error || skipped}`,
       );
-    const objects = this.#objects(all.filter(({ error }) => error !== ''));
+    const objects = this.#objects(all.filter((item) => item.error !== '' && dumpFor(item, all) === undefined));
     const own = this.#wanted(all.filter(isSaved));
     if (name !== '') this.#requireSeparate(own, objects);
     const placed = this.#place([...own, ...(name === '' ? this.#companions(own) : [])], objects.services);
@@ -102,9 +102,21 @@ class Planner {
       .map(([backup, parts]) => this.#dump(backup, parts, services));
     const unused = Object.keys(this.#input.loadCommands).find((one) => !dumps.some(({ spec }) => spec.name === one));
     if (unused !== undefined) throw new AppError('invalid', `--load: this restore has no dump for service ${unused}`);
+    // A copy under another name has neither the original's services nor its settings.
+    const originals = name === '' ? state : new SavedState();
+    const users = new Set([...placed.keys()].flatMap(({ backup }) => backup.services));
+    const saved = savedServices(originals, stack).filter(({ spec }) => source === '' || users.has(spec.name));
+    const { settings, warnings } = settingsToRestore(
+      view,
+      originals,
+      items.map(({ data }) => data.source),
+      services,
+    );
+    this.#warnings.push(...differencesOf(view, state, saved, objects), ...warnings);
     return {
       items,
       dumps,
+      settings,
       objects: withoutExisting({ ...objects, services }, view),
       nodeLabels: this.#successors.labels,
       warnings: [...this.#warnings, ...(this.#rehearsal?.warnings ?? [])],
@@ -189,7 +201,7 @@ class Planner {
         const hostname = this.#volumes.hostnameOf(previousNodeId, original);
         return moveGroupOf([original], previousNodeId, this.#volumes).sources.flatMap((source) => {
           if ([...known].some((one) => isWithin(source, one))) return [];
-          const saved = itemsIn(this.#input.run, { source, stack: '' }).filter(isSaved);
+          const saved = itemsIn(this.#input.run, { ...this.#input, source, stack: '' }).filter(isSaved);
           const found = this.#wanted(saved).filter((one) => one.previousNodeId === previousNodeId);
           for (const one of [source, ...found.map(({ data }) => data.source)]) known.add(one);
           const fate = found.length > 0 ? 'is restored too' : 'is not in the backup, so its services will wait';
@@ -268,7 +280,7 @@ class Planner {
   }
 
   #dump(backup: BackupItem, parts: readonly [Wanted, RestoreItem][], created: readonly ServiceSpec[]): RestoreDump {
-    const { view } = this.#input;
+    const { view, run } = this.#input;
     const name = this.#serviceName(backup.services[0] ?? '');
     const live = view.byName('SERVICE', name);
     const spec = created.find((one) => one.name === name) ?? live?.spec;
@@ -285,10 +297,13 @@ class Planner {
         ? [{ subpath: '', target: anonymous.target }]
         : targetsOf(spec, live?.id ?? '', mounted);
       if (targets.length === 0) throw refusal(`it no longer mounts ${describeSource(original)}`);
+      const files = run.items.filter((one) => dumpFor(one, [backup]) && one.sources[0]?.source === original);
+      const fate = files.some(isSaved) ? 'are left out because of --load' : 'are not in the backup';
+      this.#warnings.push(`${describeSource(source)} gets only the ${backup.name}; its other files ${fate}`);
       return targets.map((target) => ({ source, ...target }));
     });
-    const given = new Map(Object.entries(this.#input.loadCommands)).get(name);
-    const command = given === undefined ? backup.restoreCommand : parseCommand(given.trim());
+    const given = new Map(Object.entries(this.#input.loadCommands)).get(name) ?? '';
+    const command = given === '' ? backup.restoreCommand : parseCommand(given.trim());
     if (command === undefined) throw refusal('--load needs a shell command, or a JSON array of arguments');
     return { snapshotId: backup.snapshotId, command, nodeId, spec, mounts };
   }

@@ -8,7 +8,8 @@ import { isWithin, managedPathOf } from '../../../proto/model/content.ts';
 import { isDockerSocket } from '../../../proto/model/docker-socket.ts';
 import { withoutAutoscaleLabel } from '../../../proto/model/autoscale.ts';
 import { domainLabel, withoutDomainLabels } from '../../../proto/model/domain-labels.ts';
-import { isBindSource, isHostPath, normalizeSource } from '../../../proto/model/index.ts';
+import { isBindSource, isHostPath, normalizeSource, optionsOf } from '../../../proto/model/index.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
 import { settingLabels, type Labels } from '../../../proto/model/replication-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { stackOf, type Objects } from './objects.ts';
@@ -67,12 +68,18 @@ export class Rehearsal {
     );
     const files = { secrets: secrets ?? new Map(), configs: configs ?? new Map() };
     const networks = objects.networks.filter(({ driver }) => driver !== 'none');
+    const scheduled = objects.services.filter((spec) => optionsOf(spec).schedule !== undefined).map(({ name }) => name);
+    if (scheduled.length > 0) {
+      const names = scheduled.map((name) => this.nameOf(name)).join(', ');
+      const start = command('stack', 'start', '-p', this.#name);
+      this.warnings.push(`the copy's scheduled jobs are created stopped: ${names}; to start them, run ${start}`);
+    }
     return {
       services: objects.services.map((spec) => this.#service(spec, files, networks)),
       networks: networks.map((spec) => this.#network(spec)),
       secrets: [...files.secrets.values()],
       configs: [...files.configs.values()],
-      stoppedServices: objects.stoppedServices.map((name) => this.nameOf(name)),
+      stoppedServices: [...objects.stoppedServices, ...scheduled].map((name) => this.nameOf(name)),
       dependencies: objects.dependencies.map(({ service, on, restart }) => ({
         restart,
         service: this.nameOf(service),

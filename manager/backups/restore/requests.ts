@@ -84,7 +84,7 @@ export class RestoreRequests {
     });
     const view = store.view();
     const node = request.node === '' ? undefined : findNode(view, request.node);
-    const { items, dumps, objects, nodeLabels, warnings } = planRestore({
+    const { items, dumps, objects, settings, nodeLabels, warnings } = planRestore({
       ...request,
       view,
       run: skipping(run, request.skip),
@@ -114,6 +114,7 @@ export class RestoreRequests {
     const work = {
       content: content.items.map((item) => ({ ...item, nodeId })),
       dumps: [...dumps],
+      volumeSettings: [...settings],
       services: [...objects.services],
       stoppedServices: [...objects.stoppedServices],
       dependencies: [...objects.dependencies],

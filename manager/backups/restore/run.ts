@@ -156,7 +156,12 @@ export class RestoreRun {
     if (!(await this.#until((view) => items.every((item) => isReported(item, view)), inventoryTimeoutMs)))
       throw new AppError('timeout', 'a node does not report the restored data');
     const swapped = items.map((item) => ({ ...item, kept: kept.get(item) ?? '' }));
-    await store.update((tx) => switchCopies(tx, this.#id, swapped));
+    await store.update((tx) => {
+      switchCopies(tx, this.#id, swapped);
+      // These replace the labels that the volumes were created with, which their nodes have just reported.
+      for (const { id, labels, declared } of this.#restore.work?.volumeSettings ?? [])
+        tx.put('VOLUME_SETTINGS', { id, labels, declared });
+    });
   }
 
   /** One stack that is refused does not keep the others from starting. */

@@ -1,8 +1,9 @@
 import { follow, type Clock, type Log, type Running } from '../../../proto/base/index.ts';
 import { isEqual, type Service } from '../../../proto/model/index.ts';
 import type { Labels } from '../../../proto/model/replication-options.ts';
+import { isBeingRestored } from '../../../proto/model/restore.ts';
 import { clusterVersion, type ChangeEvent, type Store, type Transaction, type View } from '../../store/index.ts';
-import { changedDeclarations, declarationsOf, noSettings, withDeclaration } from './labels.ts';
+import { changedDeclarations, declarationsOf, namedMountsOf, noSettings, withDeclaration } from './labels.ts';
 import { isKnownVolume, liveServices } from './presence.ts';
 
 export interface SettingsFollowerOptions {
@@ -86,11 +87,20 @@ function redeclare([id, declared]: [string, Labels]): Write {
   };
 }
 
+/** A restore is about to bring the volume back, or the service that mounts it is about to be created. */
+function isAwaited(name: string, view: View): boolean {
+  if (isBeingRestored(view.list('RESTORE'), name)) return true;
+  const deploys = view.list('DEPLOYMENT').filter(({ status }) => status.state === 'DEPLOYMENT_RUNNING');
+  return [...view.list('RESTORE').map(({ work }) => work), ...deploys.flatMap(({ steps }) => steps)]
+    .flatMap((planned) => planned?.services ?? [])
+    .some((spec) => namedMountsOf({ id: '', spec }, view).some(([source]) => source === name));
+}
+
 /** A new volume of the same name must not inherit the labels. */
 function removals(view: View): Write[] {
   return view
     .list('VOLUME_SETTINGS')
-    .filter(({ id }) => !isKnownVolume(id, view))
+    .filter(({ id }) => !isKnownVolume(id, view) && !isAwaited(id, view))
     .map(
       ({ id }) =>
         (tx) =>

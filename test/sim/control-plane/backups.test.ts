@@ -8,7 +8,7 @@ import { newId } from '../../../proto/base/index.ts';
 import { Scrape } from '../../../proto/base/scrape.ts';
 import type { BackupEvent } from '../../../proto/gen/tallship/v1/BackupEvent.ts';
 import { deriveKey } from '../../../proto/rpc/backup-keys.ts';
-import { backupConfigId, backupProblem, statusOf, type BackupRun } from '../../../proto/model/backups.ts';
+import { backupConfigId, backupProblem, problemOf, statusOf, type BackupRun } from '../../../proto/model/backups.ts';
 import { BackupCluster } from './backup-cluster.ts';
 
 const theirKey = `TSKEY-1-${'a'.repeat(48)}`;
@@ -235,6 +235,7 @@ describe('a backup', () => {
       cache: 'it is disposable',
       quiet: 'service quiet excludes it',
       temporary: 'the volume has the label tallship.backup=false',
+      sql: 'node3',
       'dump of sql': 'node3',
       'logs@node1': 'node1',
       'logs@node2': 'node2',
@@ -244,8 +245,21 @@ describe('a backup', () => {
     });
     const dump = run.items.find(({ kind }) => kind === 'BACKUP_DUMP');
     assert.deepEqual([dump?.sources[0]?.source, dump?.restoreCommand], ['sql', ['load']]);
-    await data.remove('sql');
-    assert.equal(outcomes(await cluster.run())['sql'], 'node3');
+  });
+
+  it('names the label that leaves only the dump, and saves the files after all while there is no dump', async (t) => {
+    const cluster = await configured(t);
+    const labels = { 'tallship.backup.dump': 'dump', 'tallship.backup.restore': 'load' };
+    await cluster.data.deploy('sql', ['tables'], { on: 3, labels });
+    cluster.failingItem = 'tables';
+    const advice = /tables: broken; the dump of sql is saved, .* set the label (\S+)=(\S+) on sql$/;
+    const [, key = '', value = ''] = advice.exec(problemOf(await cluster.run())) ?? assert.fail();
+    await cluster.data.deploy('sql', ['tables'], { on: 3, labels: { ...labels, [key]: value } });
+    const run = await cluster.run();
+    assert.deepEqual([run.state, outcomes(run)['tables']], ['BACKUP_COMPLETE', 'service sql excludes it']);
+    cluster.failingItem = '';
+    await cluster.data.deploy('sql', ['tables'], { on: 3, labels: { ...labels, [key]: value }, replicas: 0 });
+    assert.equal(outcomes(await cluster.run())['tables'], 'node3');
   });
 
   it('goes on when a node is down, and is partial', async (t) => {

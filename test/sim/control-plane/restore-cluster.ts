@@ -142,8 +142,12 @@ export class RestoreCluster {
       .map((node) => `node${node}: ${this.data.agent(node).disk.rows.get(source)?.join()}`);
   }
 
+  tsctl(line: string, options: TsctlOptions = {}): Promise<Outcome> {
+    return this.run(`backup restore ${line}`, options);
+  }
+
   /** The real command. It waits in real time, so the cluster's clock runs beside it. */
-  async tsctl(line: string, options: TsctlOptions = {}): Promise<Outcome> {
+  async run(line: string, options: TsctlOptions = {}): Promise<Outcome> {
     const { store, clock } = this.data.sim;
     const directory = await mkdtemp(join(tmpdir(), 'tallship-restores-'));
     const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs, metrics or other managers');
@@ -160,7 +164,7 @@ export class RestoreCluster {
     this.#t.after(() => server.stop(100).then(() => rm(directory, { recursive: true })));
     const env = { HOME: directory, TALLSHIP_MANAGER_SOCKET: `${directory}/m.sock`, ...options.env };
     let outcome: Outcome | undefined;
-    const running = runTsctl(`backup restore ${line}`, { ...options, env }).then((result) => (outcome = result));
+    const running = runTsctl(line, { ...options, env }).then((result) => (outcome = result));
     for (let ticks = 0; ticks < 6000; ticks += 1) {
       if (outcome !== undefined) break;
       await Promise.all([clock.advance(200), pause(20)]);

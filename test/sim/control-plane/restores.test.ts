@@ -4,13 +4,16 @@ import { moveVolume } from '../../../manager/api/volumes.ts';
 import { watchBackups } from '../../../manager/backups/index.ts';
 import { isRestoring } from '../../../manager/backups/restore/index.ts';
 import { adoptCopy, markRestored } from '../../../manager/volumes/index.ts';
+import { updateVolumeLabels } from '../../../manager/volumes/settings/index.ts';
 import { backupConfigId } from '../../../proto/model/backups.ts';
-import type { RestoreStep } from '../../../proto/model/restore.ts';
+import type { RestoreStatus, RestoreStep } from '../../../proto/model/restore.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { repository, RestoreCluster } from './restore-cluster.ts';
 
 const labels = { [stackLabel]: 'shop' };
+const dumps = { ...labels, 'tallship.backup.dump': '["dump"]', 'tallship.backup.restore': '["load"]' };
+const onlyDumps = { ...dumps, 'tallship.backup.exclude': 'shop_data' };
 
 /** Stack shop with a database on node 1 and files on node 2, backed up with the row `old` and now holding `new`. */
 async function start(t: TestContext): Promise<RestoreCluster> {
@@ -217,9 +220,8 @@ test('a rehearsal runs beside the original, and a removed stack comes back', asy
 
 test('a dump is loaded by a copy without a network, and a failed load changes nothing', async (t) => {
   const cluster = await start(t);
-  const dumps = { 'tallship.backup.dump': '["dump"]', 'tallship.backup.restore': '["load"]' };
   await cluster.data.deploy('shop_db', ['shop_data'], {
-    labels: { ...labels, ...dumps },
+    labels: onlyDumps,
     task: { networks: [{ network: 'net' }] },
   });
   await cluster.backUp();
@@ -459,8 +461,7 @@ test('a removed stack is not created without all its data, and loses a constrain
 
 test('a dump whose saved command fails can be loaded with another one', async (t) => {
   const cluster = await start(t);
-  const dumps = { 'tallship.backup.dump': '["dump"]', 'tallship.backup.restore': '["wrong"]' };
-  await cluster.data.deploy('shop_db', ['shop_data'], { labels: { ...labels, ...dumps } });
+  await cluster.data.deploy('shop_db', ['shop_data'], { labels: onlyDumps });
   await cluster.backUp();
   cluster.onStep = (step) => {
     if (step.type === 'load' && step.command.at(-1) !== 'load --db=a')
@@ -468,19 +469,18 @@ test('a dump whose saved command fails can be loaded with another one', async (t
   };
   assert.match((await cluster.restore({ source: 'shop_data' })).error, /with --load 'shop_db=COMMAND'/);
   assert.match((await cluster.tsctl('shop_data --load db=load')).err, /no dump for service db/);
-  assert.match((await cluster.tsctl('shop_data --load load')).err, /takes SERVICE=COMMAND/);
+  assert.match((await cluster.tsctl('shop_data --load shop_db=')).err, /takes SERVICE=COMMAND/);
   const { code, err } = await cluster.tsctl("shop_data --load 'shop_db=load --db=a'");
   assert.equal(code, 0, err);
 });
 
 test('a load that is cut off starts again on empty directories', async (t) => {
   const cluster = await start(t);
-  const dumps = { 'tallship.backup.dump': '["dump"]', 'tallship.backup.restore': '["load"]' };
-  await cluster.data.deploy('shop_db', ['shop_data'], { labels: { ...labels, ...dumps } });
+  await cluster.data.deploy('shop_db', ['shop_data'], { labels: onlyDumps });
   await cluster.backUp();
   const steps: string[] = [];
   cluster.onStep = ({ type }) => {
-    if (steps.push(type) === 2) throw new AppError('unavailable', 'the agent has restarted');
+    if (type !== 'state' && steps.push(type) === 2) throw new AppError('unavailable', 'the agent has restarted');
   };
   await cluster.restore({ source: 'shop_data' });
   assert.deepEqual(steps, ['clear', 'load', 'clear', 'load', 'seal', 'swap', 'finish']);
@@ -507,4 +507,149 @@ test('only the last 20 restores can be undone', async (t) => {
   while (ids.length < 21) ids.push((await cluster.restore({ source: 'shop_data' }, 3000)).id);
   await assert.rejects(cluster.begin({ undo: ids[0] ?? '' }), /no such restore/);
   assert.equal((await cluster.restore({ undo: ids[1] ?? '' })).error, '');
+});
+
+function origins({ items }: RestoreStatus): string[] {
+  return items.map(({ data, origin }) => `${data.source} ${origin}`).toSorted();
+}
+
+test('a restore takes the files, and the dump only if they are lacking or --load asks for it', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const plan = (request: object = {}): Promise<RestoreStatus> =>
+    cluster.begin({ dryRun: true, stack: 'shop', ...request });
+  const [files, dump] = [['shop_data ORIGIN_FILES'], ['shop_data ORIGIN_DUMP']];
+  await cluster.data.deploy('shop_db', ['shop_data'], { labels: dumps, on: 1 });
+  cluster.data.agent(1).disk.rows.set('shop_data', ['row']);
+  const first = await cluster.backUp('shop_data');
+  assert.deepEqual(origins(await plan()), dump);
+  // The release 0.2.0 had no item for the files.
+  const items = first.items.filter(({ name }) => name !== 'shop_data');
+  await cluster.data.sim.store.update((tx) => tx.patch('BACKUP_RUN', first.id, { items }));
+  const released = await cluster.restore({ stack: 'shop' });
+  assert.deepEqual([released.phase, origins(released)], ['RESTORE_DONE', dump]);
+  assert.match(
+    released.warnings.join(),
+    /shop_data gets only the dump of shop_db; its other files are not in the backup/,
+  );
+
+  const [whole, undumped] = [await cluster.backUp(), await cluster.backUp('dump of shop_db')];
+  const unasked = await plan();
+  assert.deepEqual([unasked.backupId, origins(unasked), unasked.warnings], [undumped.id, files, []]);
+  const asked = await plan({ loadCommands: { shop_db: 'other' } });
+  assert.deepEqual([asked.backupId, origins(asked)], [whole.id, dump]);
+  const { out } = await cluster.tsctl('--stack shop --as trial --load trial_db --dry-run');
+  assert.match(out, /trial_data on node\d, from a dump.*its other files are left out because of --load/s);
+
+  const partial = await cluster.backUp('shop_data');
+  assert.equal((await plan()).backupId, undumped.id);
+  await cluster.data.remove('shop_db');
+  const rest = await plan({ backup: partial.id });
+  assert.deepEqual([origins(rest), rest.created], [dump, ['service shop_db']]);
+});
+
+test('the dump of an unknown database fills the excluded volume, and the others get their files', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  await cluster.data.deploy('shop_db', ['shop_data', 'shop_uploads'], { labels: onlyDumps, on: 1 });
+  for (const name of ['shop_data', 'shop_uploads']) cluster.data.agent(1).disk.rows.set(name, ['row']);
+  await cluster.backUp();
+  const restored = await cluster.restore({ stack: 'shop' });
+  assert.deepEqual(
+    [restored.phase, origins(restored)],
+    ['RESTORE_DONE', ['shop_data ORIGIN_DUMP', 'shop_uploads ORIGIN_FILES']],
+  );
+  assert.deepEqual(origins(await cluster.begin({ source: 'shop_uploads' })), ['shop_uploads ORIGIN_FILES']);
+});
+
+test('the labels from `volume update` come back with the data, unless the volume has its own or is a copy', async (t) => {
+  const old = await RestoreCluster.start(t);
+  const volumeLabels = { ...labels, 'tallship.backup': 'false' };
+  const mounts = [{ source: 'shop_data', volumeLabels }, 'shop_cache'];
+  const [saved, uncopied] = [
+    { 'tallship.backup': 'true', 'tallship.copies.interval': '60s' },
+    { 'tallship.backup': 'false' },
+  ];
+  const update = ({ data }: RestoreCluster, name: string, addLabels: Record<string, string>): Promise<unknown> =>
+    data.sim.store.update((tx) => updateVolumeLabels(tx, { name, addLabels, removeLabels: [] }));
+  const labelsOf = ({ data }: RestoreCluster, name: string): unknown =>
+    data.sim.store.view().get('VOLUME_SETTINGS', name)?.labels;
+  await old.data.deploy('shop_db', mounts, { labels, on: 1 });
+  old.data.agent(1).disk.rows.set('shop_data', ['row']);
+  await old.data.sim.store.update((tx) => tx.put('VOLUME_SETTINGS', { id: 'shop_data', declared: uncopied }));
+  await update(old, 'shop_data', saved);
+  await update(old, 'shop_cache', uncopied);
+  await old.backUp();
+  for (const scope of [{ stack: 'shop' }, { cluster: true }, { source: 'shop_data' }]) {
+    const cluster = await RestoreCluster.start(t, old.bucket);
+    assert.equal((await cluster.restore({ ...scope, repository })).phase, 'RESTORE_DONE');
+    assert.deepEqual(
+      [labelsOf(cluster, 'shop_data'), labelsOf(cluster, 'shop_cache')],
+      [saved, 'source' in scope ? undefined : uncopied],
+    );
+  }
+  await update(old, 'shop_data', { 'tallship.copies.interval': '90s' });
+  const { warnings } = await old.restore({ source: 'shop_data' });
+  assert.match(warnings.join(), /does not get the backup's labels \(tallship.copies.interval: 60s -> 90s\)/);
+  assert.deepEqual(labelsOf(old, 'shop_data'), { ...saved, 'tallship.copies.interval': '90s' });
+  await old.restore({ stack: 'shop', name: 'trial' });
+  await old.restore({ source: 'shop_data', name: 'copy' });
+  assert.deepEqual([labelsOf(old, 'trial_data'), labelsOf(old, 'copy')], [undefined, undefined]);
+});
+
+test("a rehearsal's scheduled jobs wait for the command that its plan names", async (t) => {
+  const cluster = await start(t);
+  const { store, clock } = cluster.data.sim;
+  const schedule = { ...labels, 'tallship.schedule': '* * * * *' };
+  await cluster.data.deploy('shop_bill', [], { labels: schedule, mode: 'REPLICATED_JOB' });
+  await cluster.backUp();
+  const runs = (): number =>
+    store
+      .view()
+      .list('TASK')
+      .filter(({ serviceName }) => serviceName === 'trial_bill').length;
+  const { warnings } = await cluster.restore({ stack: 'shop', name: 'trial' }, 70_000);
+  const [, line = ''] =
+    /created stopped: trial_bill; to start them, run `tsctl (.*?)`/.exec(warnings.join()) ?? assert.fail();
+  assert.equal(runs(), 0);
+  const { code, err } = await cluster.run(line);
+  assert.equal(code, 0, err);
+  await clock.advance(70_000);
+  assert.ok(runs() > 0);
+});
+
+test('the plan names the images, secrets and configs that have changed, but shows no content', async (t) => {
+  const cluster = await start(t);
+  const { data } = cluster;
+  const deploy = async (image: string, password: string): Promise<void> => {
+    await data.deploy('shop_db', ['shop_data'], { labels });
+    let container = {};
+    await data.sim.store.update((tx) => {
+      const file = (kind: 'SECRET' | 'CONFIG', name: string, text: string): { source: string; target: string } => {
+        const earlier = tx.view.byName(kind, name);
+        if (earlier !== undefined) tx.remove(kind, earlier.id);
+        return { source: tx.create(kind, { spec: { name, data: Buffer.from(text) } }).id, target: name };
+      };
+      const secrets = [file('SECRET', 'password', password), file('SECRET', 'token', 'same')];
+      container = { image, secrets, configs: [file('CONFIG', 'tuning', image)] };
+    });
+    await data.deploy('shop_db', ['shop_data'], { labels, container });
+  };
+  const named = async (request: object): Promise<string[]> => {
+    const { warnings } = await cluster.begin({ ...request, dryRun: true });
+    assert.doesNotMatch(warnings.join(), /hunter/);
+    return warnings.flatMap((text) => /^\w+ \S+(?= differs)|^.* keeps the image .*/.exec(text) ?? []);
+  };
+  await deploy('db:16', 'hunter1');
+  await cluster.backUp();
+  assert.deepEqual(await named({ stack: 'shop' }), []);
+  await deploy('db:17', 'hunter2');
+  const files = ['secret password', 'config tuning'];
+  const image = 'service shop_db keeps the image db:17, but the backup was made with db:16';
+  for (const scope of [{ source: 'shop_data' }, { stack: 'shop' }, { cluster: true }])
+    assert.deepEqual(await named(scope), [image, ...files]);
+  assert.deepEqual(await named({ source: '/srv/files' }), []);
+  assert.deepEqual(await named({ stack: 'shop', name: 'trial' }), files);
+  for (const name of ['shop_db', 'shop_web']) await data.remove(name);
+  assert.deepEqual(await named({ stack: 'shop' }), files);
+  cluster.onStep = ({ type }) => type === 'state' && faults['an agent refuses']?.(cluster);
+  assert.match((await cluster.restore({ source: 'shop_data' })).warnings.join(), /secrets and configs are unknown/);
 });

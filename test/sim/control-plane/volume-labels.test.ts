@@ -85,6 +85,16 @@ describe('volume labels', { concurrency: true }, () => {
     assert.match(anonymous, /needs a named volume/);
   });
 
+  it('an update outlasts the removal of the stack, as the volume does', async (t) => {
+    const shop = await Shop.start(t);
+    await shop.deploy({ labels: two });
+    await shop.run('stack wait shop');
+    await shop.run('volume update --label-add tallship.copies=3 shop_data');
+    await shop.run('stack rm shop');
+    await shop.deploy({ labels: two });
+    assert.deepEqual(shop.labels(), { 'tallship.copies': '3' });
+  });
+
   it('labels that a node reports count until they are updated, and end with the volume', async (t) => {
     const shop = await Shop.start(t);
     const { store, clock } = shop.cli.cluster;

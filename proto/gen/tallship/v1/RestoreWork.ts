@@ -5,6 +5,7 @@ import type { BackupItemInput as _tallship_v1_BackupItemInput, BackupItem as _ta
 import type { RestoreDumpInput as _tallship_v1_RestoreDumpInput, RestoreDump as _tallship_v1_RestoreDump } from '../../tallship/v1/RestoreDump.ts';
 import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from '../../tallship/v1/ServiceSpec.ts';
 import type { ServiceDependencyInput as _tallship_v1_ServiceDependencyInput, ServiceDependency as _tallship_v1_ServiceDependency } from '../../tallship/v1/ServiceDependency.ts';
+import type { VolumeSettingsInput as _tallship_v1_VolumeSettingsInput, VolumeSettings as _tallship_v1_VolumeSettings } from '../../tallship/v1/VolumeSettings.ts';
 
 /**
  * What a restore does besides replacing files. References inside specs are names.
@@ -21,6 +22,10 @@ export interface RestoreWorkInput {
   'services'?: (_tallship_v1_ServiceSpecInput)[];
   'stoppedServices'?: (string)[];
   'dependencies'?: (_tallship_v1_ServiceDependencyInput)[];
+  /**
+   * These are stored when the restored copies become current.
+   */
+  'volumeSettings'?: (_tallship_v1_VolumeSettingsInput)[];
 }
 
 /**
@@ -38,4 +43,8 @@ export interface RestoreWork {
   'services': (_tallship_v1_ServiceSpec)[];
   'stoppedServices': (string)[];
   'dependencies': (_tallship_v1_ServiceDependency)[];
+  /**
+   * These are stored when the restored copies become current.
+   */
+  'volumeSettings': (_tallship_v1_VolumeSettings)[];
 }

@@ -35,7 +35,7 @@ export interface StartRestoreRequestInput {
   'repository'?: (_tallship_v1_RestoreRepositoryInput);
   'dryRun'?: (boolean);
   /**
-   * By service: replaces the `tallship.backup.restore` that the backup has.
+   * By service: loads its dump even if the backup has the files. A command replaces the saved `tallship.backup.restore`.
    */
   'loadCommands'?: ({[key: string]: string});
   /**
@@ -79,7 +79,7 @@ export interface StartRestoreRequest {
   'repository'?: (_tallship_v1_RestoreRepository);
   'dryRun': (boolean);
   /**
-   * By service: replaces the `tallship.backup.restore` that the backup has.
+   * By service: loads its dump even if the backup has the files. A command replaces the saved `tallship.backup.restore`.
    */
   'loadCommands': ({[key: string]: string});
   /**

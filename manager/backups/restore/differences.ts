@@ -1,0 +1,78 @@
+/** Compares a backup's state with the cluster's: what the restored data will meet, and which settings come back with it. */
+import type { FileReference } from '../../../proto/gen/tallship/v1/FileReference.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { VolumeSettings } from '../../../proto/gen/tallship/v1/VolumeSettings.ts';
+import { isEqual, type Secret, type Service } from '../../../proto/model/index.ts';
+import type { Labels } from '../../../proto/model/replication-options.ts';
+import { clusterVersion, type View } from '../../store/index.ts';
+import { checkSettings } from '../../volumes/settings/check.ts';
+import { describeChanges, labelsOfVolume, namedMountsOf } from '../../volumes/settings/labels.ts';
+import { liveServices } from '../../volumes/settings/presence.ts';
+import { dataNameOf, type Objects } from './objects.ts';
+import type { SavedState } from './repository.ts';
+
+const kinds = [
+  ['secret', 'secrets', 'SECRET'],
+  ['config', 'configs', 'CONFIG'],
+] as const;
+
+/** Names the images, secrets and configs that the restore leaves as they are, though the backup has others. Shows no content. */
+export function differencesOf(view: View, state: SavedState, saved: readonly Service[], wanted: Objects): string[] {
+  const pairs = saved.flatMap(({ spec: { name, task } }) => {
+    const now = view.byName('SERVICE', name)?.spec.task.container;
+    return now === undefined ? [] : [{ name, before: task.container, now }];
+  });
+  const images = pairs
+    .filter(({ before, now }) => before.image !== now.image || before.imageContent !== now.imageContent)
+    .map(({ name, before, now }) => {
+      const earlier = before.image === now.image ? 'another build of it' : before.image;
+      return `service ${name} keeps the image ${now.image}, but the backup was made with ${earlier}`;
+    });
+  const files = kinds.flatMap(([word, field, kind]) => {
+    const all = state.list(word);
+    const mounted = pairs.flatMap(({ before, now }) =>
+      [...before[field], ...now[field]].flatMap(({ target }) => {
+        const idIn = (some: readonly FileReference[]): string =>
+          some.find((one) => one.target === target)?.source ?? '';
+        const [oldId, id] = [idIn(before[field]), idIn(now[field])];
+        const both: (Secret | undefined)[] = [view.get(kind, id), all.find((one) => one.id === oldId)];
+        if (isEqual(both[0]?.spec.data, both[1]?.spec.data)) return [];
+        return both.flatMap((one) => (one === undefined ? [] : dataNameOf(one))).slice(0, 1);
+      }),
+    );
+    const reused = wanted[field].filter(({ name, data }) => !isEqual(view.byName(kind, name)?.spec.data ?? data, data));
+    return [...new Set([...mounted, ...reused.map(({ name }) => name)])].map(
+      (name) => `${word} ${name} differs from the backup's, and stays as it is; the restored data may need the old one`,
+    );
+  });
+  return [...images, ...files];
+}
+
+/** The saved settings of the restored volumes, and of those that the created services mount. A volume that has settings keeps them. */
+export function settingsToRestore(
+  view: View,
+  state: SavedState,
+  sources: readonly string[],
+  created: readonly ServiceSpec[],
+): { settings: VolumeSettings[]; warnings: string[] } {
+  const added = created.map((spec) => ({ id: '', spec }));
+  const names = new Set([...sources, ...added.flatMap((user) => namedMountsOf(user, view).map(([name]) => name))]);
+  const saved = state.list('volumeSettings').filter(({ id }) => names.has(id));
+  const missing = saved.filter(({ id }) => view.get('VOLUME_SETTINGS', id) === undefined);
+  const labelsOf = (name: string): Labels =>
+    missing.find(({ id }) => id === name)?.labels ?? labelsOfVolume(view, name);
+  const context = { view, users: [...added, ...liveServices(view)], labelsOf };
+  const warnings: string[] = [];
+  const settings = saved.filter((one) => {
+    const found = missing.includes(one) && clusterVersion(view) >= 4 ? checkSettings(one.id, context) : undefined;
+    if (found?.errors.length === 0) {
+      warnings.push(...found.warnings);
+      return true;
+    }
+    const changes = describeChanges(one.labels, labelsOfVolume(view, one.id)).join(', ');
+    if (changes !== '')
+      warnings.push(`volume ${one.id} does not get the backup's labels (${changes})`, ...(found?.errors ?? []));
+    return false;
+  });
+  return { settings, warnings };
+}
