@@ -7,6 +7,7 @@ import type { BackupTarget } from '../../../proto/model/backups.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Io } from '../../base/io.ts';
 import { readData } from '../shared/read-data.ts';
+import { parseCredentials } from './aws-credentials.ts';
 
 export interface TargetFlags {
   readonly credentialsFile?: string;
@@ -83,11 +84,11 @@ async function withCredentials(
 ): Promise<BackupTarget> {
   if (s3 !== undefined) {
     const { credentialsFile: file } = flags;
-    const values = file === undefined ? io.env : parseCredentials(await readText(io, file), io.env['AWS_PROFILE']);
+    const given = file === undefined ? undefined : parseCredentials(await readText(io, file), io.env['AWS_PROFILE']);
+    const values = given?.values ?? io.env;
     if (values['AWS_SESSION_TOKEN'] || values['AWS_SECURITY_TOKEN'])
       throw new AppError('invalid', 'credentials with AWS_SESSION_TOKEN expire; use a permanent access key');
-    const own = file === undefined ? undefined : (values['AWS_DEFAULT_REGION'] ?? values['AWS_REGION']);
-    const region = flags.region ?? own ?? io.env['AWS_DEFAULT_REGION'] ?? (file && values['REGION']) ?? '';
+    const region = flags.region ?? given?.region ?? io.env['AWS_DEFAULT_REGION'] ?? given?.profileRegion ?? '';
     const keys = {
       accessKeyId: values['AWS_ACCESS_KEY_ID'] ?? '',
       secretAccessKey: values['AWS_SECRET_ACCESS_KEY'] ?? '',
@@ -104,34 +105,6 @@ async function withCredentials(
 
 async function readText(io: Io, file: string | undefined): Promise<string> {
   return file === undefined ? '' : decodeText(await readData(io, file));
-}
-
-/** Reads an environment file, or one profile of a file like `~/.aws/credentials`. Profiles inherit nothing from each other. */
-function parseCredentials(text: string, wanted = ''): Record<string, string | undefined> {
-  const setting = /^(?:export\s+|set\s+|\$env:)?(\w+)\s*[=:]\s*(?:(["'])(.*?)\2;?|(.*?))(?:\s*(?<=\s)[#;].*)?$/i;
-  const refusal = (reason: string): AppError => new AppError('invalid', `--credentials-file ${reason}`);
-  const profiles = new Map<string, [string, string][]>();
-  let section = '';
-  for (const line of text.split(/[\r\n]/).map((one) => one.trim())) {
-    section = /^\[\s*(?:profile\s+)?["']?([^\]"']*)/.exec(line)?.[1]?.trim() ?? section;
-    const [, name, , quoted, bare = ''] = setting.exec(line) ?? [];
-    if (section !== '' || name !== undefined) profiles.set(section, profiles.get(section) ?? []);
-    if (name !== undefined) profiles.get(section)?.push([name.toUpperCase(), quoted ?? bare]);
-  }
-  const names = [...profiles.keys()].filter((name) => name !== '');
-  const profile = names.length === 0 ? '' : wanted || (names.length === 1 ? section : 'default');
-  if (profile !== '' && profiles.has('')) throw refusal('has settings before its first [profile] line');
-  if (profile !== '' && !names.includes(profile))
-    throw refusal(`has no profile ${profile}; set AWS_PROFILE to one of: ${names.join(', ')}`);
-  const entries = profiles.get(profile) ?? [];
-  const values = Object.fromEntries(entries);
-  const [twice] = entries.find(([name, value]) => /^AWS_.*(KEY|TOKEN)/.test(name) && values[name] !== value) ?? [];
-  if (twice !== undefined) throw refusal(`has several values for ${twice}; keep one`);
-  // In an environment file, names without AWS_ belong to other programs.
-  if (profile === '') return { ...values, REGION: undefined };
-  if (values['ROLE_ARN']) throw refusal(`has a role in profile ${profile}; use a permanent access key`);
-  if (!values['AWS_ACCESS_KEY_ID']) throw refusal(`has no aws_access_key_id in profile ${profile}`);
-  return values;
 }
 
 /** OpenSSH's format names its cipher right after a magic string. */

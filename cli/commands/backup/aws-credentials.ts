@@ -1,0 +1,61 @@
+/** Reads `--credentials-file`: an environment file, or one profile of a file like `~/.aws/credentials`. */
+import { AppError } from '../../../proto/rpc/error.ts';
+
+export interface Credentials {
+  /** By upper-case name. */
+  readonly values: Readonly<Record<string, string>>;
+  /** From a variable in the file. It takes precedence over the environment. */
+  readonly region: string | undefined;
+  /** From the profile's `region`. The environment takes precedence over it, as in AWS's tools. */
+  readonly profileRegion: string | undefined;
+}
+
+type Setting = readonly [name: string, value: string];
+
+const headerLine = /^\[\s*(?:profile\s+)?["']?([^\]"']*)/;
+/** `NAME=value` or `name: value`, with the prefixes of three shells, quotes and a trailing comment. */
+const settingLine = /^(?:export\s+|set\s+|\$env:)?(\w+)\s*[=:]\s*(?:(["'])(.*?)\2;?|(.*?))(?:\s*(?<=\s)[#;].*)?$/i;
+const keyId = 'AWS_ACCESS_KEY_ID';
+
+/** `wanted` is the value of AWS_PROFILE. Profiles inherit nothing from each other. */
+export function parseCredentials(text: string, wanted = ''): Credentials {
+  const profiles = profilesOf(text);
+  const profile = chooseProfile(profiles, wanted);
+  const settings = profiles.get(profile) ?? [];
+  const values = Object.fromEntries(settings);
+  const [twice] = settings.find(([name, value]) => /^AWS_.*(KEY|TOKEN)/.test(name) && values[name] !== value) ?? [];
+  if (twice !== undefined) throw refusal(`has several values for ${twice}; keep one`);
+  const region = values['AWS_DEFAULT_REGION'] ?? values['AWS_REGION'];
+  // In an environment file, names without AWS_ belong to other programs.
+  if (profile === '') return { values, region, profileRegion: undefined };
+  if (values['ROLE_ARN']) throw refusal(`has a role in profile ${profile}; use a permanent access key`);
+  if (!values[keyId]) throw refusal(`has no aws_access_key_id in profile ${profile}`);
+  return { values, region, profileRegion: values['REGION'] };
+}
+
+/** Settings before the first header have the empty name. */
+function profilesOf(text: string): Map<string, Setting[]> {
+  const profiles = new Map<string, Setting[]>();
+  let profile = '';
+  for (const line of text.split(/[\r\n]/).map((one) => one.trim())) {
+    profile = headerLine.exec(line)?.[1]?.trim() ?? profile;
+    const [, name, , quoted, bare = ''] = settingLine.exec(line) ?? [];
+    if (profile !== '' || name !== undefined) profiles.set(profile, profiles.get(profile) ?? []);
+    if (name !== undefined) profiles.get(profile)?.push([name.toUpperCase(), quoted ?? bare]);
+  }
+  return profiles;
+}
+
+function chooseProfile(profiles: ReadonlyMap<string, readonly Setting[]>, wanted: string): string {
+  const names = [...profiles.keys()].filter((name) => name !== '');
+  if (names.length === 0) return '';
+  if (profiles.has('')) throw refusal('has settings before its first [profile] line');
+  const [only, other] = names.filter((name) => profiles.get(name)?.some(([key]) => key === keyId));
+  const profile = wanted || (only !== undefined && other === undefined ? only : 'default');
+  if (names.includes(profile)) return profile;
+  throw refusal(`has no profile ${profile}; set AWS_PROFILE to one of: ${names.join(', ')}`);
+}
+
+function refusal(reason: string): AppError {
+  return new AppError('invalid', `--credentials-file ${reason}`);
+}
