@@ -316,7 +316,7 @@ if (inOwnMounts(import.meta.filename))
       setAttribute(`${source}/file`, 'security.capability', capability);
       await open({ directory: { path: directory('holes'), nodeId: '' } }, async (restic) => {
         await restic.init();
-        const { snapshotId, bytes } = await saveTree(restic, name, source, []);
+        const { snapshotId, bytes } = await saveTree(restic, { ...name, name: 'sparse' }, source, []);
         const room = (await restic.hasFlag('restore', '--sparse')) ? 4 << 20 : bytes;
         assert.ok((await spaceToExtract(restic, snapshotId, bytes)) <= room);
         await runOrThrow('mount', ['-t', 'tmpfs', '-o', `size=${room + (1 << 20)}`, 'disk', disk]);

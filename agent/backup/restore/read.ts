@@ -19,7 +19,10 @@ import type { Restic } from '../restic.ts';
 export type LoadRuntime = Pick<Runtime, 'list' | 'createExec' | 'startExec' | 'waitExec'>;
 
 const outputCharactersMax = 500;
-/** Punching a hole changes a file's time and drops its capabilities, so `$0` holds them meanwhile. Some file systems have no holes. */
+/**
+ * Turns the zeros in each file into holes, unless the file system has none. That changes the file's time and drops its capabilities,
+ * so the script keeps the attributes in the temporary file `$0`.
+ */
 const digHoles = `copy='cp --attributes-only --preserve=mode,timestamps,xattr'
 for file; do $copy "$file" "$0"; fallocate --dig-holes "$file" || true; $copy "$0" "$file"; rm "$0"; done`;
 
@@ -43,21 +46,9 @@ export async function extract(
   await restic.run(args, { signal });
   const entry = join(directory, backupEntryName);
   if (sparse.length > 0) return entry;
-  const find = [
-    directory,
-    '-type',
-    'f',
-    '-size',
-    '+512k',
-    '-exec',
-    'sh',
-    '-ec',
-    digHoles,
-    `${entry}.attributes`,
-    '{}',
-    '+',
-  ];
-  const { code, stderr } = await runStreaming('find', find, { signal });
+  const largeFiles = [directory, '-type', 'f', '-size', '+512k'];
+  const dig = ['-exec', 'sh', '-ec', digHoles, `${entry}.attributes`, '{}', '+'];
+  const { code, stderr } = await runStreaming('find', [...largeFiles, ...dig], { signal });
   if (code !== 0) throw new AppError('failedPrecondition', `cannot restore the holes of sparse files: ${stderr}`);
   return entry;
 }
