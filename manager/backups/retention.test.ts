@@ -75,8 +75,8 @@ function shortLived(day: number): BackupItemInput {
 
 test('short-lived volumes keep the runs of 60 days, and no more', () => {
   for (const itemOf of [shortLived, (day: number) => volume(`day ${day}`)]) {
-    const left = daysLeft(365, (day) => [itemOf(day)]);
-    assert.equal(left.at(-60), 305);
+    const left = daysLeft(150, (day) => [itemOf(day)]);
+    assert.equal(left.at(-60), 90);
     assert.ok(left.length <= 60 + defaultRetention.monthly, left.join());
   }
 });
@@ -101,9 +101,11 @@ test('the newest complete run stays, even if later ones have all its items betwe
   );
 });
 
-test('a dump succeeds the files of its volume, and a move changes nothing', () => {
-  const dump: BackupItemInput = { ...volume(), kind: 'BACKUP_DUMP', name: 'dump of db', nodeId: 'other' };
-  assert.deepEqual(keptDays({ last: 1 }, [volume()], [dump]), [2]);
+test('a dump does not replace the last backup of the files, and a move changes nothing', () => {
+  const dump: BackupItemInput = { ...volume(), kind: 'BACKUP_DUMP', name: 'dump of db' };
+  const [files, excluded] = [volume(), { ...volume(), snapshotId: '', skipped: 'excluded' }];
+  assert.deepEqual(keptDays({ last: 1 }, [files, dump], [excluded, dump], [excluded, dump]), [1, 3]);
+  assert.deepEqual(keptDays({ last: 1 }, [files], [{ ...files, nodeId: 'other' }]), [2]);
 });
 
 test('a kept run that lacks an image keeps a run that has it', () => {

@@ -6,7 +6,7 @@ export const defaultRetention: BackupRetention = { last: 3, hourly: 0, daily: 7,
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
-/** Only days that have a run count, so neither a pause nor a wrong date uses them up. */
+/** The last run with a deleted volume expires once runs of this many later days are kept. So neither a pause nor a wrong date expires it. */
 const deletedDataDays = 60;
 
 const periods: Readonly<Record<keyof BackupRetention, (run: BackupRun) => string | number>> = {
@@ -67,10 +67,10 @@ function lastGoodRuns(newest: readonly BackupRun[]): BackupRun[] {
   return [...wanted].flatMap((incarnation) => lastGood.get(incarnation) ?? []);
 }
 
-/** The data that an item protects, whether as files or as a dump. */
+/** The data that an item protects. A dump has a history of its own, because it lacks the volume's other files. */
 function copiesOf({ kind, name, nodeId, sources }: BackupItem): string[] {
   if (kind === 'BACKUP_CONTENT') return [];
-  return sources.length === 0 ? [name] : sources.map(({ source, slot }) => `${source} ${slot ?? nodeId}`);
+  return sources.length === 0 ? [name] : sources.map(({ source, slot }) => `${kind} ${source} ${slot ?? nodeId}`);
 }
 
 function runsByKey(runs: readonly BackupRun[], keysOf: (item: BackupItem) => string[]): Map<string, BackupRun[]> {
