@@ -25,6 +25,8 @@ export function startSettingsFollower({ store, clock, log }: SettingsFollowerOpt
     if (kind === 'CLUSTER') isAllDirty ||= object.formatVersion !== previous?.formatVersion;
     if (kind === 'NODE_STORAGE' || kind === 'VOLUME' || (kind === 'SERVICE' && action === 'removed'))
       mayBeUnused = true;
+    if (kind === 'RESTORE') mayBeUnused ||= object.work === undefined;
+    if (kind === 'DEPLOYMENT') mayBeUnused ||= object.status.state !== 'DEPLOYMENT_RUNNING';
     if (kind === 'SERVICE' && previous !== undefined && isRolledBack(object, previous))
       rollbacks.push([object, previous]);
   };
@@ -98,12 +100,13 @@ function isAwaited(name: string, view: View): boolean {
 
 /** A new volume of the same name must not inherit the labels. */
 function removals(view: View): Write[] {
+  const isUnused = (id: string, at: View): boolean => !isKnownVolume(id, at) && !isAwaited(id, at);
   return view
     .list('VOLUME_SETTINGS')
-    .filter(({ id }) => !isKnownVolume(id, view) && !isAwaited(id, view))
+    .filter(({ id }) => isUnused(id, view))
     .map(
       ({ id }) =>
         (tx) =>
-          isKnownVolume(id, tx.view) || tx.remove('VOLUME_SETTINGS', id),
+          isUnused(id, tx.view) && tx.remove('VOLUME_SETTINGS', id),
     );
 }
