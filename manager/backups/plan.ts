@@ -7,6 +7,7 @@ import { contentOf, isWithin } from '../../proto/model/content.ts';
 import { isBindSource, optionsOf, type Service } from '../../proto/model/index.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import { retainedContainers, type View } from '../store/index.ts';
+import { usesSlotVolume } from '../volumes/data-inventory.ts';
 import { mountsOfTask } from '../volumes/users.ts';
 import { dataCopiesOf, isExcluded, type DataCopy } from './copies.ts';
 
@@ -34,15 +35,17 @@ export function planData(view: View): CaptureRequest[] {
   return withUniqueNames([...data, ...dumps]);
 }
 
-/** A dump adds to the files. `undumped` are the copies that would have one if their service ran. */
+/** A dump adds to the files. `undumped` are the copies that would certainly be in a dump if their service ran. */
 function planDumps(view: View, copies: readonly DataCopy[]): { dumps: CaptureRequest[]; undumped: Set<DataCopy> } {
   const [expected, dumped] = [new Set<DataCopy>(), new Set<DataCopy>()];
   const dumps = view.list('SERVICE').flatMap((service) => {
     const { isEnabled, dump: command, restore, dumpTimeoutMs: timeoutMs } = backupLabelsOf(service.spec.labels);
     if (!isEnabled || command === undefined || restore === undefined || optionsOf(service).oneOff) return [];
     const used = copies.filter(({ users }) => users.some((user) => user.service.id === service.id));
-    for (const own of Map.groupBy(used, ({ nodeId }) => nodeId).values())
-      for (const copy of filledByDump(service, own)) expected.add(copy);
+    for (const own of Map.groupBy(used, ({ nodeId }) => nodeId).values()) {
+      const filled = filledByDump(service, own);
+      for (const copy of filled) if (copy.isDatabase || filled.length === 1) expected.add(copy);
+    }
     const running = view
       .tasksOfService(service.id)
       .filter(({ desiredState, status }) => desiredState === 'RUNNING' && status.state === 'RUNNING');
@@ -50,7 +53,9 @@ function planDumps(view: View, copies: readonly DataCopy[]): { dumps: CaptureReq
       const { nodeId, slot } = task;
       const hostname = view.get('NODE', nodeId)?.description.hostname ?? nodeId;
       const sources = mountsOfTask(task, view).map(({ source }) => source);
-      const own = copies.filter((copy) => copy.nodeId === nodeId && sources.includes(copy.source));
+      const own = copies.filter(
+        (copy) => copy.nodeId === nodeId && (sources.includes(copy.source) || usesSlotVolume(task, copy.source, view)),
+      );
       const filled = filledByDump(service, own);
       for (const copy of filled) dumped.add(copy);
       const name = `dump of ${service.spec.name}${slot === 0 ? `@${hostname}` : slot === 1 ? '' : `#${slot}`}`;
@@ -62,7 +67,7 @@ function planDumps(view: View, copies: readonly DataCopy[]): { dumps: CaptureReq
   return { dumps, undumped: expected.difference(dumped) };
 }
 
-/** A load starts on empty directories, so it spares the volumes beside a known database. An unknown one may be in any. */
+/** The copies that the service's dump may come from: those with a known database, or else all that the service writes to. */
 function filledByDump({ spec }: Service, own: readonly DataCopy[]): DataCopy[] {
   const known = own.filter(({ isDatabase }) => isDatabase || own.length === 1);
   if (known.length > 0) return known;

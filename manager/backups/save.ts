@@ -58,7 +58,8 @@ export async function saveItems(store: Store, client: RepositoryClient, runId: s
 function withAdvice(item: BackupItem, items: readonly BackupItem[]): BackupItem {
   const dump = item.error === '' ? undefined : dumpFor(item, items);
   if (dump === undefined) return item;
-  const label = `tallship.backup.exclude=${item.sources[0]?.source} on ${item.services.join(' and ')}`;
+  const [data] = item.sources;
+  const label = `tallship.backup.exclude=${data?.anonymous?.target ?? data?.source} on ${item.services.join(' and ')}`;
   return { ...item, error: `${item.error}; the ${dump.name} is saved, and if that is enough, set the label ${label}` };
 }
 

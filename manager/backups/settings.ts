@@ -44,7 +44,7 @@ export function nextRetry(view: View): { atMs: number; retryOf: string[] } | und
   if (last === undefined || !isFinished(last) || last.state === 'BACKUP_COMPLETE') return undefined;
   const delayMs = retryDelaysMs[last.retryOf.length];
   if (delayMs === undefined || clusterVersion(view) < 4) return undefined;
-  // A retry saves everything again, so an item that has failed since the previous scheduled time causes none.
+  // A retry saves everything again, which is not worth it for items that also failed at the previous scheduled time.
   const before = older.find((run) => isRestorable(run) && !last.retryOf.includes(run.id));
   const known = new Set(before?.items.filter(({ error }) => error !== '').map(({ name }) => name));
   if (isRestorable(last) && last.items.every(({ name, error }) => error === '' || known.has(name))) return undefined;

@@ -53,12 +53,15 @@ export function isSaved({ snapshotId }: BackupItem): boolean {
   return snapshotId !== '';
 }
 
+/** Whether `dump` can be loaded into the volume or directory that the item `files` is about. */
+export function canFill(dump: BackupItem, files: BackupItem): boolean {
+  if (dump.kind !== 'BACKUP_DUMP' || files.kind !== 'BACKUP_DATA' || dump.nodeId !== files.nodeId) return false;
+  return dump.sources.some(({ source }) => source === files.sources[0]?.source);
+}
+
 /** The saved dump that can stand in for an item's files. */
 export function dumpFor(files: BackupItem, items: readonly BackupItem[]): BackupItem | undefined {
-  const fills = ({ nodeId, sources }: BackupItem): boolean =>
-    nodeId === files.nodeId && sources.some(({ source }) => source === files.sources[0]?.source);
-  if (files.kind !== 'BACKUP_DATA') return undefined;
-  return items.find((item) => item.kind === 'BACKUP_DUMP' && isSaved(item) && fills(item));
+  return items.find((item) => isSaved(item) && canFill(item, files));
 }
 
 export function isRestorable({ manifestId }: BackupRun): boolean {

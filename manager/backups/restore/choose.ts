@@ -1,12 +1,14 @@
 /** Decides which backups can serve a request. */
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import {
+  canFill,
   dumpFor,
   isRestorable,
   isSaved,
   newestFirst,
   type BackupItem,
   type BackupRun,
+  type BackupSource,
 } from '../../../proto/model/backups.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import { describeSource } from '../../../proto/model/index.ts';
@@ -21,29 +23,52 @@ export function describeScope({ source, stack }: Pick<Scope, 'source' | 'stack'>
   return stack === '' ? 'the cluster' : `stack ${stack}`;
 }
 
-/** Includes those that failed or were skipped. A dump keeps only the sources whose files the run lacks, unless `--load` names it. */
+/** Includes those that failed or were skipped. A dump is listed only if it is to be loaded, with the sources that it fills. */
 export function itemsIn({ items }: BackupRun, scope: Scope): BackupItem[] {
-  const { source, stack, name, loadCommands } = scope;
-  const isAsked = ({ services: [service = ''] }: BackupItem): boolean =>
-    Object.hasOwn(loadCommands, stack !== '' && name !== '' ? new Rehearsal(scope, []).nameOf(service) : service);
-  const files = new Set(items.filter(({ kind }) => kind === 'BACKUP_DATA'));
+  const { source, stack } = scope;
+  const files = items.filter(({ kind }) => kind === 'BACKUP_DATA');
   const dumps = items
     .filter(({ kind }) => kind === 'BACKUP_DUMP')
-    .map((dump) => {
-      const sources = dump.sources.filter((data) => {
-        const own = [...files].find((one) => one.nodeId === dump.nodeId && one.sources[0]?.source === data.source);
-        if (own === undefined) return true;
-        if (!isAsked(dump) && (isSaved(own) || own.error === leftOut)) return false;
-        // Files that failed stay listed, because an older backup may have them.
-        if (isAsked(dump) || own.error === '') files.delete(own);
-        return true;
-      });
-      return { ...dump, sources };
-    });
-  return [...files, ...dumps.filter(({ sources }) => sources.length > 0)].filter((item) => {
+    .map((dump) => ({ ...dump, sources: sourcesToFill(dump, files, scope) }))
+    .filter(({ sources }) => sources.length > 0);
+  // Files that failed stay listed unless the user chose the dump, because an older backup may have them.
+  const isReplaced = (item: BackupItem): boolean =>
+    dumps.some((dump) => canFill(dump, item) && (item.error === '' || isRequested(dump, scope)));
+  return [...files.filter((item) => !isReplaced(item)), ...dumps].filter((item) => {
     if (source !== '') return item.sources.some((one) => one.source === source);
     return stack === '' || item.stacks.includes(stack);
   });
+}
+
+/**
+ * A load empties the volumes that it fills. So without `--load`, a dump fills only a volume that must be its own: where several could be,
+ * an excluded one may hold other files that no backup has.
+ */
+function sourcesToFill(dump: BackupItem, files: readonly BackupItem[], scope: Scope): BackupSource[] {
+  const own = files.filter((item) => canFill(dump, item));
+  // In a backup from before version 4, a dump took the place of its files.
+  if (own.length === 0) return dump.sources;
+  if (!isRequested(dump, scope))
+    return dump.sources.length > 1 || own.some((item) => isSaved(item) || item.error === leftOut) ? [] : dump.sources;
+  const excluded = own.filter(({ skipped }) => skipped !== '').map(({ sources }) => sources[0]?.source);
+  const chosen = scope.source === '' ? excluded : [scope.source];
+  return dump.sources.filter(({ source }) => chosen.length === 0 || chosen.includes(source));
+}
+
+function isRequested(dump: BackupItem, scope: Scope): boolean {
+  return Object.hasOwn(scope.loadCommands, serviceOf(dump, scope));
+}
+
+/** The dump's service, as `--load` names it. */
+function serviceOf({ services: [service = ''] }: BackupItem, scope: Scope): string {
+  return scope.stack !== '' && scope.name !== '' ? new Rehearsal(scope, []).nameOf(service) : service;
+}
+
+/** For files that the run lacks: names a dump that may have their data, but that the restore does not load. */
+export function adviseLoad(files: BackupItem, run: BackupRun, scope: Scope): string {
+  const dump = dumpFor(files, run.items);
+  if (dump === undefined || isRequested(dump, scope) || dumpFor(files, itemsIn(run, scope)) !== undefined) return '';
+  return `; if the ${dump.name} belongs there, add --load ${serviceOf(dump, scope)}`;
 }
 
 export const leftOut = 'is left out with --skip';
@@ -112,7 +137,7 @@ export function candidatesOf(all: readonly BackupRun[], choice: Choice): Candida
   // A dump stands in for files that failed, unless another backup has them.
   const saved = new Set(timely.flatMap(({ items }) => items.filter(isSaved).map(({ name }) => name)));
   const runs = timely.filter((run) =>
-    failedItems(run, choice).every((item) => !saved.has(item.name) && dumpFor(item, run.items) !== undefined),
+    failedItems(run, choice).every((item) => !saved.has(item.name) && dumpFor(item, itemsIn(run, choice))),
   );
   if (runs.length > 0) return { runs, incomplete: timely.filter((run) => !runs.includes(run)) };
   const advice = `restore what the newest one has with --backup ${newest.id}`;
@@ -125,10 +150,14 @@ function lacking(runs: readonly BackupRun[], choice: Choice): AppError {
   const outer = items
     .flatMap(({ sources }) => sources)
     .find((one) => one.source !== source && isWithin(source, one.source));
-  const [unsaved] = runs.flatMap((run) => itemsIn(run, choice));
+  const [unsaved] = runs.flatMap((run) =>
+    itemsIn(run, choice).map(
+      (item) => (item.skipped || `backing it up failed with: ${item.error}`) + adviseLoad(item, run, choice),
+    ),
+  );
   const isStack = items.some(({ stacks }) => stacks.includes(source));
   const detail =
-    (unsaved && (unsaved.skipped || `backing it up failed with: ${unsaved.error}`)) ??
+    unsaved ??
     (outer && `it is part of ${outer.source}; restore that, perhaps with --as`) ??
     (isStack ? `to restore the stack, use --stack ${source}` : 'see `tsctl backup ls latest`');
   const place = backup === '' ? 'no backup has' : `backup ${backup} does not have`;

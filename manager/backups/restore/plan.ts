@@ -4,7 +4,14 @@ import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts'
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { VolumeSettings } from '../../../proto/gen/tallship/v1/VolumeSettings.ts';
 import { parseCommand } from '../../../proto/model/labels/types.ts';
-import { dumpFor, isSaved, type BackupItem, type BackupRun, type BackupSource } from '../../../proto/model/backups.ts';
+import {
+  canFill,
+  dumpFor,
+  isSaved,
+  type BackupItem,
+  type BackupRun,
+  type BackupSource,
+} from '../../../proto/model/backups.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import {
   describeSource,
@@ -21,7 +28,7 @@ import { dataOf } from '../../volumes/data-inventory.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import { Users } from '../../volumes/users.ts';
 import { copyOn, Volumes } from '../../volumes/volumes.ts';
-import { itemsIn, leftOut, type Scope } from './choose.ts';
+import { adviseLoad, itemsIn, leftOut, type Scope } from './choose.ts';
 import { differencesOf, settingsToRestore } from './differences.ts';
 import { currentHolder, requireUsable, Successors } from './hosts.ts';
 import { hasStack, isSingleRun, objectsOf, savedServices, stackOf, withoutExisting, type Objects } from './objects.ts';
@@ -55,20 +62,22 @@ interface Wanted {
 }
 
 export function planRestore(input: PlanInput): RestorePlan {
-  // One source is placed by the cluster as it is now.
-  return new Planner(input.source === '' ? input : { ...input, state: new SavedState() }).plan(input.state);
+  return new Planner(input).plan();
 }
 
 class Planner {
+  /** Its state is empty if the scope is one source, which is placed by the cluster as it is now. */
   readonly #input: PlanInput;
+  readonly #savedState: SavedState;
   readonly #volumes: Volumes;
   readonly #successors: Successors;
   readonly #rehearsal: Rehearsal | undefined;
   readonly #warnings: string[] = [];
 
   constructor(input: PlanInput) {
-    const { view, run, state, stack, name, source, node } = input;
-    this.#input = input;
+    this.#input = input.source === '' ? input : { ...input, state: new SavedState() };
+    this.#savedState = input.state;
+    const { view, run, state, stack, name, source, node } = this.#input;
     this.#volumes = new Volumes(view);
     const [saved, inheritsLabels] = [state.list('node'), stack === '' && source === ''];
     this.#successors = new Successors({ volumes: this.#volumes, saved, chosen: node, inheritsLabels });
@@ -76,13 +85,15 @@ class Planner {
     this.#rehearsal = stack !== '' && name !== '' ? new Rehearsal(input, directories.filter(isBindSource)) : undefined;
   }
 
-  plan(state: SavedState): RestorePlan {
-    const { view, run, name, source, stack } = this.#input;
+  plan(): RestorePlan {
+    const { view, run, state, name, source, stack } = this.#input;
     const all = itemsIn(run, this.#input);
-    for (const { name: item, error, skipped } of all.filter((one) => !isSaved(one)))
+    for (const item of all.filter((one) => !isSaved(one))) {
+      const reason = (item.error || item.skipped) + adviseLoad(item, run, this.#input);
       this.#warnings.push(
-        error === leftOut ? `${item} ${leftOut}` : `the backup does not have ${item}: ${error || skipped}`,
+        item.error === leftOut ? `${item.name} ${leftOut}` : `the backup does not have ${item.name}: ${reason}`,
       );
+    }
     const objects = this.#objects(all.filter((item) => item.error !== '' && dumpFor(item, all) === undefined));
     const own = this.#wanted(all.filter(isSaved));
     if (name !== '') this.#requireSeparate(own, objects);
@@ -103,16 +114,12 @@ class Planner {
     const unused = Object.keys(this.#input.loadCommands).find((one) => !dumps.some(({ spec }) => spec.name === one));
     if (unused !== undefined) throw new AppError('invalid', `--load: this restore has no dump for service ${unused}`);
     // A copy under another name has neither the original's services nor its settings.
-    const originals = name === '' ? state : new SavedState();
+    const originals = name === '' ? this.#savedState : new SavedState();
     const users = new Set([...placed.keys()].flatMap(({ backup }) => backup.services));
     const saved = savedServices(originals, stack).filter(({ spec }) => source === '' || users.has(spec.name));
-    const { settings, warnings } = settingsToRestore(
-      view,
-      originals,
-      items.map(({ data }) => data.source),
-      services,
-    );
-    this.#warnings.push(...differencesOf(view, state, saved, objects), ...warnings);
+    const sources = items.map(({ data }) => data.source);
+    const { settings, warnings } = settingsToRestore(view, originals, sources, services);
+    this.#warnings.push(...differencesOf(view, originals, saved, objects), ...warnings);
     return {
       items,
       dumps,
@@ -201,7 +208,7 @@ class Planner {
         const hostname = this.#volumes.hostnameOf(previousNodeId, original);
         return moveGroupOf([original], previousNodeId, this.#volumes).sources.flatMap((source) => {
           if ([...known].some((one) => isWithin(source, one))) return [];
-          const saved = itemsIn(this.#input.run, { ...this.#input, source, stack: '' }).filter(isSaved);
+          const saved = itemsIn(this.#input.run, { source, stack: '', name: '', loadCommands: {} }).filter(isSaved);
           const found = this.#wanted(saved).filter((one) => one.previousNodeId === previousNodeId);
           for (const one of [source, ...found.map(({ data }) => data.source)]) known.add(one);
           const fate = found.length > 0 ? 'is restored too' : 'is not in the backup, so its services will wait';
@@ -297,7 +304,7 @@ class Planner {
         ? [{ subpath: '', target: anonymous.target }]
         : targetsOf(spec, live?.id ?? '', mounted);
       if (targets.length === 0) throw refusal(`it no longer mounts ${describeSource(original)}`);
-      const files = run.items.filter((one) => dumpFor(one, [backup]) && one.sources[0]?.source === original);
+      const files = run.items.filter((one) => canFill(backup, one) && one.sources[0]?.source === original);
       const fate = files.some(isSaved) ? 'are left out because of --load' : 'are not in the backup';
       this.#warnings.push(`${describeSource(source)} gets only the ${backup.name}; its other files ${fate}`);
       return targets.map((target) => ({ source, ...target }));

@@ -547,17 +547,44 @@ test('a restore takes the files, and the dump only if they are lacking or --load
   assert.deepEqual([origins(rest), rest.created], [dump, ['service shop_db']]);
 });
 
-test('the dump of an unknown database fills the excluded volume, and the others get their files', async (t) => {
+test('a dump that may belong in several volumes replaces none of them unasked', async (t) => {
   const cluster = await RestoreCluster.start(t);
-  await cluster.data.deploy('shop_db', ['shop_data', 'shop_uploads'], { labels: onlyDumps, on: 1 });
+  const deploy = (more = {}): Promise<unknown> =>
+    cluster.data.deploy('shop_db', ['shop_data', 'shop_uploads'], { labels: onlyDumps, on: 1, ...more });
+  await deploy();
   for (const name of ['shop_data', 'shop_uploads']) cluster.data.agent(1).disk.rows.set(name, ['row']);
   await cluster.backUp();
-  const restored = await cluster.restore({ stack: 'shop' });
+  const unasked = await cluster.restore({ stack: 'shop' });
+  assert.deepEqual([unasked.phase, origins(unasked)], ['RESTORE_DONE', ['shop_uploads ORIGIN_FILES']]);
+  const advice = /shop_db excludes it; if the dump of shop_db belongs there, add --load shop_db$/;
+  assert.match(unasked.warnings.join(), advice);
+  await assert.rejects(cluster.begin({ source: 'shop_data' }), advice);
+  const loadCommands = { shop_db: '' };
+  const asked = await cluster.restore({ stack: 'shop', loadCommands });
   assert.deepEqual(
-    [restored.phase, origins(restored)],
+    [asked.phase, origins(asked)],
     ['RESTORE_DONE', ['shop_data ORIGIN_DUMP', 'shop_uploads ORIGIN_FILES']],
   );
-  assert.deepEqual(origins(await cluster.begin({ source: 'shop_uploads' })), ['shop_uploads ORIGIN_FILES']);
+  const partial = await cluster.backUp('shop_uploads');
+  assert.deepEqual(origins(await cluster.begin({ stack: 'shop', backup: partial.id, dryRun: true })), []);
+  await deploy({ replicas: 0 });
+  assert.equal((await cluster.backUp()).items.find(({ name }) => name === 'shop_data')?.snapshotId, '');
+  await deploy({ labels: dumps });
+  await cluster.backUp();
+  const one = await cluster.begin({ source: 'shop_data', loadCommands, dryRun: true });
+  assert.deepEqual(origins(one), ['shop_data ORIGIN_DUMP']);
+});
+
+test('a dump is loaded into an excluded anonymous volume', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const excluding = { ...dumps, 'tallship.backup.exclude': '/tables' };
+  await cluster.data.deploy('shop_db', [{ source: '', target: '/tables' }], { labels: excluding, on: 1 });
+  const source = cluster.data.agent(1).containers.list()[0]?.mounts[0]?.name ?? assert.fail();
+  cluster.data.agent(1).disk.rows.set(source, ['row']);
+  await cluster.data.sim.clock.advance(5000);
+  await cluster.backUp();
+  const restored = await cluster.restore({ stack: 'shop' });
+  assert.deepEqual([restored.phase, origins(restored)], ['RESTORE_DONE', [`${source} ORIGIN_DUMP`]]);
 });
 
 test('the labels from `volume update` come back with the data, unless the volume has its own or is a copy', async (t) => {

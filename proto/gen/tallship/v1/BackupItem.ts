@@ -40,7 +40,7 @@ export interface BackupItemInput {
   'method'?: (string);
   'frozenMs'?: (number);
   /**
-   * For data: one source. For a dump: the sources that loading it fills. Before version 4, the run has no files of them.
+   * For data: one source. For a dump: the sources that it can be loaded into. Before version 4, the run has no files of them.
    */
   'sources'?: (_tallship_v1_BackupSourceInput)[];
   /**
@@ -93,7 +93,7 @@ export interface BackupItem {
   'method': (string);
   'frozenMs': (number);
   /**
-   * For data: one source. For a dump: the sources that loading it fills. Before version 4, the run has no files of them.
+   * For data: one source. For a dump: the sources that it can be loaded into. Before version 4, the run has no files of them.
    */
   'sources': (_tallship_v1_BackupSource)[];
   /**
