@@ -118,6 +118,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
           floatingIps: services.FloatingIps,
           backups: services.Backups,
           restores: services.Restores,
+          operations: services.Operations,
           replication: services.VolumeReplication,
           store,
           raft,

@@ -13,6 +13,7 @@ import { backupsService, type BackupsServiceOptions } from './api/backups.ts';
 import { certificatesService } from './api/certificates.ts';
 import { ingressService } from './api/ingress.ts';
 import { floatingServices, type FloatingServicesOptions } from './api/floating-ips.ts';
+import { operationsService } from './api/operations.ts';
 import { restoresService, type RestoresServiceOptions } from './api/restores.ts';
 import { stateEncryption } from './api/state-encryption.ts';
 import type { OpenTunnel } from './api/tunnel.ts';
@@ -67,6 +68,7 @@ export function createServices({
       | 'Notifications'
       | 'Backups'
       | 'Restores'
+      | 'Operations'
       | 'VolumeReplication'
     >
   > {
@@ -95,6 +97,7 @@ export function createServices({
     Backups: backupsService({ store, raft, leader, backups }),
     VolumeReplication: volumeReplication(store, leader, latestReports),
     Restores: restoresService({ store, raft, leader, restores }),
+    Operations: operationsService(store, raft, leader),
     Dispatcher: dispatcherService({
       dispatcher,
       view: () => store.view(),

@@ -61,6 +61,10 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     "Back up and restore the cluster's data",
     async () => (await import('./backup/index.ts')).backupCommand,
   ),
+  operation: inCluster(
+    'List, follow and cancel long work on data',
+    async () => (await import('./operation.ts')).operationCommand,
+  ),
   secret: inCluster('Manage secrets', async () => (await import('./data/index.ts')).secretCommand),
   config: inCluster('Manage configs', async () => (await import('./data/index.ts')).configCommand),
   network: {

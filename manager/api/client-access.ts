@@ -19,6 +19,7 @@ export interface ClientAccessOptions {
   readonly floatingIps: Implementation<'FloatingIps'>;
   readonly backups: Implementation<'Backups'>;
   readonly restores: Implementation<'Restores'>;
+  readonly operations: Implementation<'Operations'>;
   readonly replication: Implementation<'VolumeReplication'>;
   readonly store: Store;
   readonly raft: Pick<RaftNode, 'linearizableRead'>;
@@ -37,6 +38,7 @@ export function admitClients({
   floatingIps,
   backups,
   restores,
+  operations,
   replication,
   store,
   raft,
@@ -78,6 +80,10 @@ export function admitClients({
       ),
       FloatingIps: guard('FloatingIps', isAdmin ? floatingIps : readOnlyFloatingIps(floatingIps)),
       Restores: guard('Restores', isAdmin ? restores : { GetRestore: restores.GetRestore }),
+      Operations: guard(
+        'Operations',
+        isAdmin ? operations : { ListOperations: operations.ListOperations, GetOperation: operations.GetOperation },
+      ),
       VolumeReplication: guard('VolumeReplication', isAdmin ? replication : {}),
     };
     return { isValid, services };

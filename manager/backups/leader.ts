@@ -8,12 +8,15 @@ import { problemOfKey } from '../../proto/rpc/backup-keys.ts';
 import { problemOfTarget } from '../../proto/model/backup-target.ts';
 import { backupConfigId, isFinished, isRestorable, newestFirst, problemOf } from '../../proto/model/backups.ts';
 import type { BackupRun } from '../../proto/model/backups.ts';
+import { operationAdvice } from '../../proto/model/operations.ts';
+import type { Restore } from '../../proto/model/restore.ts';
 import { AppError, NotLeaderError } from '../../proto/rpc/index.ts';
 import { clusterVersion, type Batch, type Transaction, type View } from '../store/index.ts';
+import { JobSet, untilStored } from '../store/jobs.ts';
 import { configureTarget } from './configure.ts';
 import { RepositoryClient } from './repository.ts';
-import { endOf, executeRun, forgetRuns, type RunPorts } from './run.ts';
 import { applySettings, checkSettings, nextRetry, nextRunAfter, requireConfig, requireOn } from './settings.ts';
+import { endRun, executeRun, forgetRuns, type RunPorts } from './run.ts';
 
 export interface BackupLeaderOptions extends RunPorts {
   readonly log: Log;
@@ -27,14 +30,15 @@ export class BackupLeader implements Running {
   readonly #options: BackupLeaderOptions;
   readonly #queue = new SerialQueue();
   readonly #term = new AbortController();
-  readonly #following: ReturnType<typeof follow>;
-  /** Cancels the run that this leader has queued or is executing. */
-  #active: AbortController | undefined;
+  readonly #following: Running;
+  readonly #jobs: JobSet;
   #checkedAtMs = 0;
 
   constructor(options: BackupLeaderOptions) {
     const { store, clock, log } = options;
     this.#options = options;
+    const onError = (error: unknown, backup: string): void => log.warn({ backup, err: error }, 'backup interrupted');
+    this.#jobs = new JobSet({ clock, onError, backoff: { firstMs: 1000, maxMs: recheckPeriodMs } });
     this.#following = follow<Batch>({
       source: store.watch(),
       clock,
@@ -46,6 +50,7 @@ export class BackupLeader implements Running {
   async stop(): Promise<void> {
     this.#term.abort(new NotLeaderError('this manager is no longer the leader'));
     await this.#following.stop();
+    this.#jobs.runOnly([]);
     await this.#queue.settled();
   }
 
@@ -66,11 +71,8 @@ export class BackupLeader implements Running {
     }
     const problem = problemOfTarget(target) ?? (recoveryKey === undefined ? undefined : problemOfKey(recoveryKey));
     if (problem !== undefined) throw new AppError('invalid', problem);
-    if (this.#active?.signal.aborted === false)
-      throw new AppError(
-        'failedPrecondition',
-        'a backup is running; wait, or cancel it with `tsctl backup configure --off`',
-      );
+    const running = this.#currentRun(store.view());
+    if (running !== undefined) throw new AppError('failedPrecondition', `a backup is running; ${adviceOn(running)}`);
     return this.#exclusive(signal, (either) => configureTarget(this.#options, { ...request, target }, actor, either));
   }
 
@@ -95,8 +97,9 @@ export class BackupLeader implements Running {
       const { store, log, isRestoring } = this.#options;
       const run = store.view().get('BACKUP_RUN', id);
       if (run === undefined) throw new AppError('notFound', `backup ${id} not found`);
-      if (!isFinished(run)) throw new AppError('failedPrecondition', `backup ${id} has not finished`);
-      if (isRestoring(store.view())) throw new AppError('failedPrecondition', 'a restore is running; wait for it');
+      if (!isFinished(run)) throw new AppError('failedPrecondition', `backup ${id} has not finished; ${adviceOn(run)}`);
+      if (isRestoring(store.view()))
+        throw new AppError('failedPrecondition', 'a restore is running; see `tsctl operation ls`');
       requireOn(requireConfig(store.view()));
       log.info({ actor, backup: id }, 'removing a backup');
       if (isRestorable(run)) await forgetRuns(this.#options, this.#client(either), { runIds: [id], prune: true });
@@ -147,26 +150,18 @@ export class BackupLeader implements Running {
   async #work(): Promise<number | undefined> {
     const { store, clock, isRestoring } = this.#options;
     const view = store.view();
+    const run = this.#currentRun(view);
+    this.#jobs.runOnly(run === undefined ? [] : [{ key: run.id, run: (signal) => this.#execute(run.id, signal) }]);
     const config = view.get('BACKUP_CONFIG', backupConfigId);
-    if (config?.target === undefined) return undefined;
-    const next = unfinishedRuns(view).at(-1);
+    if (config?.target === undefined || run !== undefined) return undefined;
     if (config.paused !== '') {
-      this.#active?.abort(new AppError('cancelled', 'backups were turned off'));
-      if (next !== undefined && this.#active === undefined) await store.update((tx) => cancelRuns(tx, config.paused));
+      const reason = `backups are off (${config.paused})`;
+      if (unfinishedRuns(view).length > 0)
+        await store.update((tx) => unfinishedRuns(tx.view).forEach((one) => endRun(tx, one, reason)));
       return undefined;
     }
-    // A run would save data from both sides of a swap. It starts again afterwards.
-    if (isRestoring(view)) this.#active?.abort(new AppError('cancelled', 'a restore has begun'));
-    if (this.#active !== undefined) return undefined;
     const nowMs = clock.now();
-    const isCleaningUp = view
-      .list('RESTORE')
-      .some(({ unclean, updatedAtMs }) => unclean.length > 0 && Math.abs(nowMs - updatedAtMs) < recheckPeriodMs);
-    if (isRestoring(view) || isCleaningUp) return nowMs + recheckPeriodMs;
-    if (next !== undefined) {
-      this.#start(next.id);
-      return undefined;
-    }
+    if (isRestoring(view)) return nowMs + recheckPeriodMs;
     const { nextRunAtMs } = config;
     const isDue = nextRunAtMs > 0 && nextRunAtMs <= nowMs;
     const { atMs: retryAtMs = Infinity, retryOf = [] } = nextRetry(view) ?? {};
@@ -188,22 +183,28 @@ export class BackupLeader implements Running {
     return undefined;
   }
 
-  #start(id: string): void {
-    const { store, log } = this.#options;
-    const active = new AbortController();
-    this.#active = active;
-    this.#exclusive(active.signal, async (signal) => {
+  /** The run that is to be executed now. One that a restore interrupts starts again afterwards, or it would span the swap. */
+  #currentRun(view: View): BackupRun | undefined {
+    const config = view.get('BACKUP_CONFIG', backupConfigId);
+    if (config?.target === undefined || config.paused !== '' || this.#options.isRestoring(view)) return undefined;
+    const runs = unfinishedRuns(view);
+    return runs.find(({ state }) => state === 'BACKUP_RUNNING') ?? runs.at(-1);
+  }
+
+  async #execute(id: string, jobSignal: AbortSignal): Promise<undefined> {
+    const { store, clock, log } = this.#options;
+    const isCleaningUp = ({ unclean, updatedAtMs }: Restore): boolean =>
+      unclean.length > 0 && Math.abs(clock.now() - updatedAtMs) < recheckPeriodMs;
+    const options = { store, clock, signal: jobSignal, timeoutMs: recheckPeriodMs };
+    await untilStored((view) => !view.list('RESTORE').some(isCleaningUp), options);
+    await this.#exclusive(jobSignal, async (signal) => {
       await executeRun(this.#options, this.#client(signal), id, signal);
       const run = store.view().get('BACKUP_RUN', id);
       const problem = run && (problemOf(run) || run.retentionError);
       log[problem ? 'error' : 'info']({ backup: id, state: run?.state, problem }, 'backup finished');
       await store.update(tidy);
-    })
-      .catch((error: unknown) => log.warn({ backup: id, err: error }, 'backup interrupted'))
-      .finally(() => {
-        this.#active = undefined;
-        this.#following.wake();
-      });
+    });
+    return undefined;
   }
 }
 
@@ -211,9 +212,8 @@ function unfinishedRuns(view: View): BackupRun[] {
   return newestFirst(view.list('BACKUP_RUN').filter((run) => !isFinished(run)));
 }
 
-function cancelRuns(tx: Transaction, reason: string): void {
-  for (const run of unfinishedRuns(tx.view))
-    tx.patch('BACKUP_RUN', run.id, { ...endOf(run, `backups are off (${reason})`), finishedAtMs: tx.nowMs });
+function adviceOn(run: BackupRun): string {
+  return operationAdvice(run.id, { canCancel: !isRestorable(run) });
 }
 
 /** Failed runs are kept only for their errors. */

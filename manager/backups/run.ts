@@ -3,7 +3,7 @@ import { pastTime } from '../../proto/base/index.ts';
 import { backupConfigId, isRestorable, isSaved } from '../../proto/model/backups.ts';
 import type { BackupItem, BackupRun } from '../../proto/model/backups.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import type { View } from '../store/index.ts';
+import type { Transaction, View } from '../store/index.ts';
 import type { BackupPorts, RepositoryClient } from './repository.ts';
 import { defaultRetention, expiredRuns } from './retention.ts';
 import { saveItems } from './save.ts';
@@ -27,8 +27,11 @@ export async function executeRun(
   const { store, clock } = ports;
   const current = (): BackupRun | undefined => store.view().get('BACKUP_RUN', id);
   const patch = async (fields: Partial<BackupRun>): Promise<void> => {
-    signal.throwIfAborted();
-    await store.update((tx) => tx.patch('BACKUP_RUN', id, fields));
+    await store.update((tx) => {
+      signal.throwIfAborted();
+      if (tx.get('BACKUP_RUN', id)?.state === 'BACKUP_FAILED') throw new AppError('cancelled', 'the backup has ended');
+      tx.patch('BACKUP_RUN', id, fields);
+    });
   };
   const failureOf = (work: Promise<unknown>): Promise<string> =>
     work.then(
@@ -57,8 +60,12 @@ export async function executeRun(
   await patch({ ...endOf(run, error), retentionError, finishedAtMs: Math.floor(clock.now()) });
 }
 
+export function endRun(tx: Transaction, run: BackupRun, error: string): void {
+  tx.patch('BACKUP_RUN', run.id, { ...endOf(run, error), finishedAtMs: Math.floor(tx.nowMs) });
+}
+
 /** Without a manifest, no snapshot of the run counts. */
-export function endOf(run: BackupRun, error: string): Partial<BackupRun> {
+function endOf(run: BackupRun, error: string): Partial<BackupRun> {
   if (isRestorable(run)) return { state: stateOf(run.items) };
   return { state: 'BACKUP_FAILED', error, items: run.items.map((item) => ({ ...item, snapshotId: '' })) };
 }

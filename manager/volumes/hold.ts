@@ -2,7 +2,9 @@
  * Says who may touch a volume now. At most one operation holds a volume: each asks `holdOn` before it begins, in a transaction that
  * touches the `Volume`. The hold is derived from the operation's own record, so the two cannot disagree.
  */
+import { hash } from 'node:crypto';
 import { describeSource, type Task } from '../../proto/model/index.ts';
+import { operationAdvice } from '../../proto/model/operations.ts';
 import { holdsCopy, isBeingRestored } from '../../proto/model/restore.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
@@ -11,24 +13,24 @@ import { activePromotion, hostnameOf } from './replication/state.ts';
 
 export interface Hold {
   readonly operation: 'move' | 'restore' | 'promotion' | 'conversion';
+  /** As `tsctl operation` takes it. */
+  readonly id: string;
   /** Such as `volume data is being moved`. */
   readonly reason: string;
 }
 
-const advice: Readonly<Record<Hold['operation'], string>> = {
-  move: 'wait, or use `tsctl volume move --cancel`',
-  restore: 'wait, or use `tsctl backup restore --cancel`',
-  promotion: 'try again shortly',
-  conversion: 'try again shortly',
-};
+/** A conversion has no record of its own, so its ID follows from the volume's name. */
+export function conversionIdOf(source: string): string {
+  return hash('sha256', source).slice(0, 25);
+}
 
 /** `ownRestoreId` names a restore that asks about its own data. A directory is also held through those above and below it. */
 export function holdOn(source: string, view: View, ownRestoreId = ''): Hold | undefined {
   const what = describeSource(source);
-  if (view.list('VOLUME_MOVE').some((move) => isActive(move) && involves(move, source)))
-    return { operation: 'move', reason: `${what} is being moved` };
-  const restores = view.list('RESTORE').filter(({ id }) => id !== ownRestoreId);
-  if (isBeingRestored(restores, source)) return { operation: 'restore', reason: `${what} is being restored` };
+  const move = view.list('VOLUME_MOVE').find((one) => isActive(one) && involves(one, source));
+  if (move !== undefined) return { operation: 'move', id: move.id, reason: `${what} is being moved` };
+  const restore = view.list('RESTORE').find((one) => one.id !== ownRestoreId && isBeingRestored([one], source));
+  if (restore !== undefined) return { operation: 'restore', id: restore.id, reason: `${what} is being restored` };
   return replicationHoldOn(source, view);
 }
 
@@ -36,18 +38,23 @@ export function holdOn(source: string, view: View, ownRestoreId = ''): Hold | un
 export function replicationHoldOn(source: string, view: View): Hold | undefined {
   const record = view.get('REPLICATION', source);
   const promotion = activePromotion(record);
-  if (promotion !== undefined)
-    return {
-      operation: 'promotion',
-      reason: `volume ${source} is being promoted on ${hostnameOf(view, promotion.toId)}`,
-    };
+  if (promotion !== undefined) {
+    const reason = `volume ${source} is being promoted on ${hostnameOf(view, promotion.toId)}`;
+    return { operation: 'promotion', id: promotion.id, reason };
+  }
   if (!record?.convertingNodeId) return undefined;
-  return { operation: 'conversion', reason: `volume ${source} is being prepared for replication` };
+  const reason = `volume ${source} is being prepared for replication`;
+  return { operation: 'conversion', id: conversionIdOf(source), reason };
+}
+
+/** The error for a command that the hold refuses. */
+export function explainHold({ operation, id, reason }: Hold): string {
+  return `${reason}; ${operationAdvice(id, { canCancel: operation === 'move' || operation === 'restore' })}`;
 }
 
 export function requireNoHold(source: string, view: View, ownRestoreId = ''): void {
   const hold = holdOn(source, view, ownRestoreId);
-  if (hold !== undefined) throw new AppError('failedPrecondition', `${hold.reason}; ${advice[hold.operation]}`);
+  if (hold !== undefined) throw new AppError('failedPrecondition', explainHold(hold));
 }
 
 /**

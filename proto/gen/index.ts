@@ -149,6 +149,7 @@ import type * as ListCertificatesResponse_ from './tallship/v1/ListCertificatesR
 import type * as ListCredentialsRequest_ from './tallship/v1/ListCredentialsRequest.ts';
 import type * as ListFilter_ from './tallship/v1/ListFilter.ts';
 import type * as ListFloatingIpsRequest_ from './tallship/v1/ListFloatingIpsRequest.ts';
+import type * as ListOperationsRequest_ from './tallship/v1/ListOperationsRequest.ts';
 import type * as ListOutagesRequest_ from './tallship/v1/ListOutagesRequest.ts';
 import type * as ListRequest_ from './tallship/v1/ListRequest.ts';
 import type * as ListStackRevisionsRequest_ from './tallship/v1/ListStackRevisionsRequest.ts';
@@ -199,6 +200,9 @@ import type * as NotifyTargetSpec_ from './tallship/v1/NotifyTargetSpec.ts';
 import type * as NotifyTargetStatus_ from './tallship/v1/NotifyTargetStatus.ts';
 import type * as Object_ from './tallship/v1/Object.ts';
 import type * as ObjectList_ from './tallship/v1/ObjectList.ts';
+import type * as Operation_ from './tallship/v1/Operation.ts';
+import type * as OperationList_ from './tallship/v1/OperationList.ts';
+import type * as OperationReference_ from './tallship/v1/OperationReference.ts';
 import type * as OutageImpact_ from './tallship/v1/OutageImpact.ts';
 import type * as OutageList_ from './tallship/v1/OutageList.ts';
 import type * as OutagePath_ from './tallship/v1/OutagePath.ts';
@@ -520,6 +524,7 @@ export interface MessageTypes {
   ListCredentialsRequest: { input: ListCredentialsRequest_.ListCredentialsRequestInput; output: ListCredentialsRequest_.ListCredentialsRequest };
   ListFilter: { input: ListFilter_.ListFilterInput; output: ListFilter_.ListFilter };
   ListFloatingIpsRequest: { input: ListFloatingIpsRequest_.ListFloatingIpsRequestInput; output: ListFloatingIpsRequest_.ListFloatingIpsRequest };
+  ListOperationsRequest: { input: ListOperationsRequest_.ListOperationsRequestInput; output: ListOperationsRequest_.ListOperationsRequest };
   ListOutagesRequest: { input: ListOutagesRequest_.ListOutagesRequestInput; output: ListOutagesRequest_.ListOutagesRequest };
   ListRequest: { input: ListRequest_.ListRequestInput; output: ListRequest_.ListRequest };
   ListStackRevisionsRequest: { input: ListStackRevisionsRequest_.ListStackRevisionsRequestInput; output: ListStackRevisionsRequest_.ListStackRevisionsRequest };
@@ -570,6 +575,9 @@ export interface MessageTypes {
   NotifyTargetStatus: { input: NotifyTargetStatus_.NotifyTargetStatusInput; output: NotifyTargetStatus_.NotifyTargetStatus };
   Object: { input: Object_.ObjectInput; output: Object_.Object };
   ObjectList: { input: ObjectList_.ObjectListInput; output: ObjectList_.ObjectList };
+  Operation: { input: Operation_.OperationInput; output: Operation_.Operation };
+  OperationList: { input: OperationList_.OperationListInput; output: OperationList_.OperationList };
+  OperationReference: { input: OperationReference_.OperationReferenceInput; output: OperationReference_.OperationReference };
   OutageImpact: { input: OutageImpact_.OutageImpactInput; output: OutageImpact_.OutageImpact };
   OutageList: { input: OutageList_.OutageListInput; output: OutageList_.OutageList };
   OutagePath: { input: OutagePath_.OutagePathInput; output: OutagePath_.OutagePath };
@@ -827,6 +835,11 @@ export interface ServiceTypes {
     RemoveTarget: { kind: 'unary'; request: 'NotifyTargetRequest'; response: 'RemoveNotifyTargetResponse' };
     TestTarget: { kind: 'unary'; request: 'NotifyTargetRequest'; response: 'TestNotifyTargetResponse' };
     GetNotifications: { kind: 'unary'; request: 'GetNotificationsRequest'; response: 'NotificationOverview' };
+  };
+  Operations: {
+    ListOperations: { kind: 'unary'; request: 'ListOperationsRequest'; response: 'OperationList' };
+    GetOperation: { kind: 'unary'; request: 'OperationReference'; response: 'Operation' };
+    CancelOperation: { kind: 'unary'; request: 'OperationReference'; response: 'Operation' };
   };
   RaftTransport: {
     Stream: { kind: 'clientStream'; request: 'RaftBatch'; response: 'RaftStreamEnd' };

@@ -95,6 +95,7 @@ export interface RpcServer {
 /** The roles that may call each service; undefined if no certificate is needed. */
 const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefined>> = {
   Backups: ['manager', 'operator'],
+  Operations: ['manager', 'operator'],
   Restores: ['manager', 'operator'],
   CertificateAuthority: undefined,
   Certificates: ['manager', 'operator'],

@@ -34,6 +34,7 @@ const setUp: readonly Step[] = [
 const steps: readonly Step[] = [
   ['cluster join-token worker', /--token TSTKN/],
   ['backup ls -o json', /^\[/],
+  ['operation ls -o json', /^\[/],
   ['ingress nodes', /^h1 /m],
   ['node inspect -f {{.ManagerStatus.Reachability}} self', /^reachable$/m],
   [
@@ -122,6 +123,7 @@ const extraArguments: Readonly<Record<string, string>> = {
 /** Their rows come from periodic reports or need a configuration, so there may be none for a template to print. */
 const mayBeEmpty = new Set([
   'backup ls',
+  'operation ls',
   'cluster notify show',
   'ingress ls',
   'ingress cert ls',

@@ -1,20 +1,16 @@
 import { Command } from 'commander';
-import { newId, sleep, systemClock } from '../../../proto/base/index.ts';
-import { isFinished, problemOf, statusOf, type BackupRun } from '../../../proto/model/backups.ts';
+import { statusOf } from '../../../proto/model/backups.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
 import type { Context } from '../../context.ts';
-import { printList } from '../../output/list.ts';
-import { shortId } from '../../output/units.ts';
 import { forEachArgument } from '../shared/for-each.ts';
 import { callBackups } from './call.ts';
 import { configureCommand } from './configure.ts';
 import { keyCommand } from './key.ts';
-import { findRun, formatTime, itemListing, listCommand, totalOf } from './list.ts';
+import { findRun, formatTime, listCommand } from './list.ts';
 import { restoreCommand } from './restore.ts';
-
-const pollPeriodMs = 500;
+import { runCommand } from './run.ts';
 
 export function backupCommand(context: Context): Command {
   return new Command('backup')
@@ -26,32 +22,6 @@ export function backupCommand(context: Context): Command {
     .addCommand(verifyCommand(context))
     .addCommand(removeCommand(context))
     .addCommand(keyCommand(context));
-}
-
-function runCommand(context: Context): Command {
-  const { io } = context;
-  const ask = (id: string): Promise<BackupRun> =>
-    callBackups(context, (api, options) => api.runBackup({ id }, options));
-  return new Command('run')
-    .description('Back up everything now; fails unless every item was saved')
-    .option('-d, --detach', 'print the ID of the backup without waiting')
-    .action(async ({ detach }: { detach?: boolean }) => {
-      let run = await ask(newId());
-      const id = shortId(run.id);
-      if (detach) return print(io, id);
-      note(io, `Waiting for backup ${id}, which continues if you interrupt this command.`);
-      while (!isFinished(run)) {
-        await sleep(systemClock, pollPeriodMs, io.signal);
-        run = await ask(run.id);
-      }
-      if (run.state === 'BACKUP_FAILED')
-        throw new AppError('failedPrecondition', `backup ${id} failed: ${problemOf(run)}`);
-      await printList(io, itemListing, run.items, { trunc: false });
-      if (run.retentionError !== '') note(io, `warning: old backups were not removed: ${run.retentionError}`);
-      if (run.state === 'BACKUP_PARTIAL')
-        throw new AppError('failedPrecondition', `backup ${id} is partial: ${problemOf(run)}`);
-      note(io, `Backup ${id} is complete: ${totalOf(run, 'bytes')}, of which ${totalOf(run, 'addedBytes')} is new.`);
-    });
 }
 
 function verifyCommand(context: Context): Command {

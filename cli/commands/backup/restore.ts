@@ -85,7 +85,9 @@ export function restoreCommand(context: Context): Command {
     const status = flags.wait
       ? await call(context, (api, options) => api.getRestore({}, options))
       : await start(context, { source: source ?? '', ...(repository && { repository }) }, flags);
-    if (status !== undefined) await follow(context, status);
+    if (status === undefined) return;
+    await follow(context, status);
+    print(context.io, shortId(status.id));
   });
 }
 
@@ -165,10 +167,14 @@ async function createCluster(context: Context, { dryRun }: RestoreFlags): Promis
   }
 }
 
+export async function followRestoreById(context: Context, id: string): Promise<void> {
+  await follow(context, await call(context, (api, options) => api.getRestore({ id }, options)));
+}
+
 async function follow(context: Context, started: RestoreStatus): Promise<void> {
   const { io } = context;
   if (started.phase === 'RESTORE_STAGING')
-    note(io, 'Preparing the data. If you interrupt this, the restore continues; see --wait and --cancel.');
+    note(io, 'Preparing the data. If you interrupt this, the restore continues; see `tsctl operation ls`.');
   const status = await settle(context, started);
   const { subject, error, isSwitched } = status;
   if (!isSwitched)
@@ -177,7 +183,6 @@ async function follow(context: Context, started: RestoreStatus): Promise<void> {
   if (error !== '') throw new AppError('failedPrecondition', `the data is restored, but not every service: ${error}`);
   await waitUntilRunning(context, status);
   note(io, `Restored ${subject}.`);
-  print(io, shortId(status.id));
 }
 
 async function settle(context: Context, started: RestoreStatus): Promise<RestoreStatus> {

@@ -109,7 +109,7 @@ export function restoreCommand(context: Context): Command {
         const secret = await backupSecret(io, flags, 'decrypt');
         const { node, path, copies } = await locate(context, source);
         if (copies.some(({ status }) => status === 'moving'))
-          throw new AppError('conflict', `${source} is being moved`);
+          throw new AppError('conflict', `${source} is being moved; see \`tsctl operation ls\``);
         const size = input === '-' ? undefined : statSync(resolve(io.cwd, input), { throwIfNoEntry: false })?.size;
         const stream = Readable.from(
           decompressed(

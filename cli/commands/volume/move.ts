@@ -4,6 +4,7 @@ import { newId } from '../../../proto/base/id.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
 import type { Node } from '../../../proto/model/index.ts';
+import { operationAdvice } from '../../../proto/model/operations.ts';
 import { volumeOptionsOf } from '../../../proto/model/replication-options.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
@@ -48,13 +49,17 @@ export function moveCommand(context: Context): Command {
     });
 }
 
-export async function followMove(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {
+export async function followMoveById(context: Context, id: string, flags: MoveFlags = {}): Promise<void> {
+  await followMove(context, await callOrRefuse(await context.control(), 'moveVolume', { id }), flags);
+}
+
+async function followMove(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {
   const { io } = context;
   const { from, to, sources } = started;
   const names = sources.join(', ');
   note(io, `copying ${names} from ${from} to ${to}`);
   const move = await waitForMove(context, started).catch((cause: unknown) => {
-    note(io, 'the move continues in the cluster; follow or cancel it with `tsctl volume move`');
+    note(io, `the move continues in the cluster; ${operationAdvice(started.id, { canCancel: true })}`);
     throw cause;
   });
   const { phase, error, services, replicated } = move;

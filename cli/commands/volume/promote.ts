@@ -9,10 +9,9 @@ import { isTerminal, note, print } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
 import { serviceCall } from '../../client/call-service.ts';
 import type { Context } from '../../context.ts';
-import { callOrRefuse } from '../../legacy/managers.ts';
 import { timestamp } from '../../output/units.ts';
 import { untilHostIsOff } from '../shared/host-off.ts';
-import { followMove, waitForMoved } from './move.ts';
+import { followMoveById, waitForMoved } from './move.ts';
 
 interface PromoteFlags {
   readonly hostIsOff?: boolean;
@@ -89,8 +88,14 @@ async function checkForOlderLeader(context: Context, hostname: string): Promise<
 
 async function followAsMove(context: Context, { id, from }: PromotionStatus): Promise<void> {
   note(context.io, `${from} is up, so this is a move`);
-  await followMove(context, await callOrRefuse(await context.control(), 'moveVolume', { id }), {});
+  await followMoveById(context, id);
   note(context.io, 'nothing was lost');
+}
+
+export async function followPromotionById(context: Context, id: string, source: string): Promise<void> {
+  const status = await promote(context, { id, source, dryRun: true });
+  if (status.id !== id) throw new AppError('failedPrecondition', 'the promotion was superseded');
+  await follow(context, status, source);
 }
 
 async function follow(context: Context, started: PromotionStatus, source: string): Promise<void> {

@@ -2,6 +2,7 @@
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import { contentOf } from '../../../proto/model/content.ts';
 import { describeSource, isBindSource, isHostPath, normalizeSource } from '../../../proto/model/index.ts';
+import { operationAdvice } from '../../../proto/model/operations.ts';
 import { command } from '../../../proto/model/recovery-advice.ts';
 import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../../../proto/model/restore.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
@@ -16,13 +17,15 @@ import { namesOf } from './objects.ts';
 import { planRestore } from './plan.ts';
 import type { RestorerOptions } from './run.ts';
 import { isUp, restoresOf, statusOf, usersOf } from './state.ts';
-import { endRestore, makeCurrent, recordAnonymous, sourcesAround } from './transitions.ts';
+import { cancelRestore, makeCurrent, recordAnonymous, sourcesAround } from './transitions.ts';
 import { undoItems } from './undo.ts';
 
 /** How many can still be undone. */
 const restoresMax = 20;
 
-type RequestsOptions = Pick<RestorerOptions, 'store' | 'steps' | 'writer'> & { readonly latestReports?: LatestReports };
+type RequestsOptions = Pick<RestorerOptions, 'store' | 'clock' | 'steps' | 'writer'> & {
+  readonly latestReports?: LatestReports;
+};
 
 interface Draft {
   readonly restore: Restore;
@@ -65,23 +68,13 @@ export class RestoreRequests {
 
   async cancel(reference: string, actor: string): Promise<RestoreStatus> {
     const { id } = this.get(reference);
-    await this.#options.store.update((tx) => {
-      const { status } = findRestore(tx.view, id);
-      if (status.isSwitched)
-        throw new AppError('failedPrecondition', `restore ${id} has replaced the data already; use --undo ${id}`);
-      endRestore(tx, id, 'it was cancelled');
-    }, actor);
+    await this.#options.store.update((tx) => cancelRestore(tx, id), actor);
     return this.get(id);
   }
 
   async #draft(request: StartRestoreRequest, signal: AbortSignal): Promise<Draft> {
-    const { store, steps, writer } = this.#options;
-    const { repository, run, state, allRuns, ...found } = await findBackup({
-      store,
-      request,
-      steps,
-      signal,
-    });
+    const { store, writer } = this.#options;
+    const { repository, run, state, allRuns, ...found } = await findBackup({ ...this.#options, request, signal });
     const view = store.view();
     const node = request.node === '' ? undefined : findNode(view, request.node);
     const { items, dumps, objects, settings, nodeLabels, warnings } = planRestore({
@@ -195,11 +188,11 @@ function findRestore(view: View, reference: string): Restore {
 }
 
 function requireNone(view: View): void {
-  const { subject } = view.list('RESTORE').find(isUnderway)?.status ?? {};
-  if (subject === undefined) return;
-  const advice =
-    'follow it with `tsctl backup restore --wait`, or end it with --cancel; only one restore runs at a time';
-  throw new AppError('failedPrecondition', `${subject} is being restored; ${advice}`);
+  const running = view.list('RESTORE').find(isUnderway);
+  if (running === undefined) return;
+  const { subject, isSwitched } = running.status;
+  const advice = operationAdvice(running.id, { canCancel: !isSwitched });
+  throw new AppError('failedPrecondition', `${subject} is being restored; ${advice}; only one restore runs at a time`);
 }
 
 function requireFree(restore: Restore, view: View): void {

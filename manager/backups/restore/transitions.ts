@@ -1,6 +1,7 @@
 /** The changes of phase. Each is one transaction. */
 import { isWithin } from '../../../proto/model/content.ts';
 import { ancestorsOf, type Copy, type Node, type Volume } from '../../../proto/model/index.ts';
+import { cancelledError } from '../../../proto/model/operations.ts';
 import { isUnderway } from '../../../proto/model/restore.ts';
 import type { Restore, RestoreItem, RestoreStatus } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
@@ -124,6 +125,12 @@ function withRecord(volume: Volume, { data: { slot }, nodeId, claims, anonymous,
     ownerNodeId: slot === 0 ? nodeId : volume.ownerNodeId,
     projectKey: volume.projectKey || projectKey,
   };
+}
+
+export function cancelRestore(tx: Transaction, id: string): void {
+  if (tx.get('RESTORE', id)?.status.isSwitched)
+    throw new AppError('failedPrecondition', `restore ${id} has replaced the data already; use --undo ${id}`);
+  endRestore(tx, id, cancelledError);
 }
 
 /** Drops the credentials and the specs. Does nothing once the restore has ended. */

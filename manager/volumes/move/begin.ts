@@ -5,7 +5,7 @@ import { acceptsTasks } from '../../../proto/model/shutdown.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { copiesOf } from '../copies.ts';
-import { holdOn } from '../hold.ts';
+import { explainHold, holdOn } from '../hold.ts';
 import { isMissing, isRolledBack, stateOn } from '../inventory.ts';
 import { hasCleanupOn, standbyOn } from '../replication/state.ts';
 import { currentTasks, isLive, unfinishedTasks } from '../tasks.ts';
@@ -96,7 +96,7 @@ function nodeObstacle(node: Node, { sources }: MoveGroup, volumes: Volumes): str
   if (old !== undefined) return `${old.description.hostname} is too old to move volumes; upgrade it`;
   const others = volumes.moves.filter((move) => sources.some((source) => involves(move, source)));
   const hold = sources.map((source) => holdOn(source, volumes.view)).find(Boolean);
-  if (hold !== undefined) return hold.reason;
+  if (hold !== undefined) return explainHold(hold);
   const records = sources.flatMap((source) => volumes.view.get('REPLICATION', source) ?? []);
   const isUnclean =
     others.some(({ unclean }) => unclean.includes(node.id)) || records.some((record) => hasCleanupOn(record, node.id));

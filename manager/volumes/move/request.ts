@@ -7,7 +7,7 @@ import { hasCleanupOn } from '../replication/state.ts';
 import { beginMove, type MoveOptions } from './begin.ts';
 import { cleanUpOf } from './mover.ts';
 import { isActive, isReady } from './state.ts';
-import { failMove } from './transitions.ts';
+import { cancelMove } from './transitions.ts';
 
 /** Returns the id of the move concerned. Repeating a request joins the move that is under way. */
 export function applyMoveRequest(tx: Transaction, request: MoveOptions & { readonly cancel: boolean }): string {
@@ -17,7 +17,7 @@ export function applyMoveRequest(tx: Transaction, request: MoveOptions & { reado
     .filter((move) => isActive(move) && move.sources.includes(source))
     .find(({ fromId, toId }) => (from?.id ?? fromId) === fromId && (to?.id ?? toId) === toId);
   if (current !== undefined) {
-    if (request.cancel) failMove(tx, current.id, 'the move was cancelled');
+    if (request.cancel) cancelMove(tx, current.id);
     return current.id;
   }
   if (request.cancel) throw new AppError('notFound', `${describeSource(source)} is not being moved`);

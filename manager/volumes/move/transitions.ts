@@ -56,6 +56,10 @@ export function switchCopies(tx: Transaction, id: string, tryPlacement: TryPlace
   tx.put('VOLUME_MOVE', { ...activeMove(tx.view, id), phase: 'MOVE_DONE' });
 }
 
+export function cancelMove(tx: Transaction, id: string): void {
+  failMove(tx, id, 'the move was cancelled');
+}
+
 /** Releases the tasks to start on the source again. Does nothing once the move has ended. */
 export function failMove(tx: Transaction, id: string, error: string): void {
   const move = tx.get('VOLUME_MOVE', id);

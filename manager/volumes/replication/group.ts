@@ -2,7 +2,7 @@ import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { lackingPlacement, type Node, type Replication, type Task } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/format.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
-import { holdOn, stopUsers } from '../hold.ts';
+import { explainHold, holdOn, stopUsers } from '../hold.ts';
 import { moveGroupOf } from '../move/group.ts';
 import { hasMember } from '../move/state.ts';
 import { settingsOf } from '../settings/labels.ts';
@@ -71,7 +71,7 @@ export function standbyNodesOf({ records }: Group): string[] {
 export function explainBusy({ view, sources }: Group): string | undefined {
   for (const source of sources) {
     const hold = holdOn(source, view);
-    if (hold?.operation === 'move' || hold?.operation === 'restore') return hold.reason;
+    if (hold?.operation === 'move' || hold?.operation === 'restore') return explainHold(hold);
     if (view.get('VOLUME', source)?.isUnverified)
       return `it is not known which copy of volume ${source} is the newest since the cluster was restored`;
   }

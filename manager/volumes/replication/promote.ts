@@ -1,6 +1,7 @@
 /** `tsctl volume promote`. */
 import type { PromoteVolumeRequest } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
 import type { PromotionStatusInput } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
+import { operationAdvice } from '../../../proto/model/operations.ts';
 import { copiesLabel } from '../../../proto/model/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { previewTransaction, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
@@ -27,7 +28,7 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
   const current = activePromotion(view.get('REPLICATION', source));
   const known = statusOf(view, source, id, tx.nowMs) ?? (current && statusOf(view, source, current.id, tx.nowMs));
   if (current !== undefined && current.toId !== (toId ?? current.toId))
-    throw refusal(`it is being promoted on ${known?.to}`);
+    throw refusal(`it is being promoted on ${known?.to}; ${operationAdvice(current.id, { canCancel: false })}`);
   if (known !== undefined) return known;
   const group = groupOf(source, view);
   if (group === undefined) {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
 import { createControl } from '../../../manager/api/index.ts';
+import { operationsService } from '../../../manager/api/operations.ts';
 import { promoteVolume } from '../../../manager/api/volume-replication.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import type { LatestReports } from '../../../manager/volumes/index.ts';
@@ -53,6 +54,7 @@ export async function attachCli(
   const services: Implementations = {
     Control: { ...control, ...methods },
     VolumeReplication: { Promote: (request) => promoteVolume(cluster.store, request, undefined, latestReports) },
+    Operations: operationsService(cluster.store, raft, { isLeading: true, to: unused }),
     ...more,
   };
   const server = await serve({ address: `unix:${socket}`, services, onError: () => undefined });

@@ -66,7 +66,7 @@ test('forget and adopt are refused while a restore holds the volume', async (t) 
   await cluster.backUp();
   await cluster.begin({ source: 'data' });
   for (const change of [forgetVolume, adoptVolume])
-    await assert.rejects(change(store, { source: 'data', node: 'node1' }), /is being restored; wait, or use/);
+    await assert.rejects(change(store, { source: 'data', node: 'node1' }), /is being restored; follow it with/);
 });
 
 test('a restore is refused while the conversion is replacing the volume', async (t) => {

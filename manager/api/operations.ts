@@ -1,0 +1,59 @@
+import { hasEnded, type Operation } from '../../proto/model/operations.ts';
+import { AppError, type Implementation } from '../../proto/rpc/index.ts';
+import type { RaftNode } from '../raft/index.ts';
+import type { Store, Transaction, View } from '../store/index.ts';
+import { actorOf, requireOperator } from './access.ts';
+import { callByName, intercept } from './intercept.ts';
+import type { LeaderClient } from './leader-client.ts';
+import { operationRecords, type OperationRecord } from './operation-records.ts';
+
+type Operations = Implementation<'Operations'>;
+
+export function operationsService(
+  store: Store,
+  raft: Pick<RaftNode, 'linearizableRead'>,
+  leader: Pick<LeaderClient, 'isLeading' | 'to'>,
+): Operations {
+  const own: Operations = {
+    ListOperations: async () => ({ operations: runningOperations(store.view()) }),
+    GetOperation: async ({ id }) => present(findOperation(store.view(), id)),
+    async CancelOperation({ id }, context) {
+      await store.update((tx) => cancelOperation(tx, id), actorOf(context));
+      return present(findOperation(store.view(), id));
+    },
+  };
+  return intercept('Operations', own, async ({ name, input, context }, next) => {
+    requireOperator(context, store.view());
+    if (!leader.isLeading) return callByName(leader.to('Operations', context), name, input);
+    await raft.linearizableRead(context.signal);
+    return next(input, context);
+  });
+}
+
+function runningOperations(view: View): Operation[] {
+  return operationRecords(view)
+    .filter((record) => !hasEnded(record))
+    .toSorted((a, b) => (a.startedAtMs ?? 0) - (b.startedAtMs ?? 0))
+    .map(present);
+}
+
+function present({ cancel, ...operation }: OperationRecord): Operation {
+  return { ...operation, cancelObstacle: typeof cancel === 'string' ? cancel : '' };
+}
+
+function findOperation(view: View, reference: string): OperationRecord {
+  const matching = operationRecords(view).filter(({ id }) => reference !== '' && id.startsWith(reference));
+  const exact = matching.filter(({ id }) => id === reference);
+  const [found, other] = exact.length > 0 ? exact : matching;
+  if (other !== undefined) throw new AppError('invalid', `several operations start with ${reference}`);
+  if (found === undefined) throw new AppError('notFound', `no such operation: ${reference}`);
+  return found;
+}
+
+function cancelOperation(tx: Transaction, reference: string): void {
+  const { kind, subject, error, cancel } = findOperation(tx.view, reference);
+  if (typeof cancel !== 'string') return cancel(tx);
+  // A client repeats the call after a lost response.
+  if (error.endsWith('was cancelled')) return;
+  throw new AppError('failedPrecondition', `cannot cancel the ${kind} of ${subject}: ${cancel}`);
+}

@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: operations.proto
+
+
+export interface ListOperationsRequestInput {
+}
+
+export interface ListOperationsRequest {
+}
