@@ -4,18 +4,24 @@ import type { DirectoryTarget } from '../../proto/gen/tallship/v1/DirectoryTarge
 import type { BackupReply, ProbeMode } from '../../proto/model/backup-steps.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { stepDeadline, withDeadline } from '../store/jobs.ts';
 import { readyNodes, type BackupPorts } from './repository.ts';
 import { forEachLimited } from './save.ts';
 
+/** A network file system whose server is gone blocks for ever. */
+const probeMsMax = 5 * 60_000;
+
 /** Equal paths prove nothing, so one node leaves a file that the others must see. */
 export async function locateDirectory(
-  { store, steps }: BackupPorts,
+  { store, clock, steps }: BackupPorts,
   { path, nodeId }: DirectoryTarget,
   signal: AbortSignal,
 ): Promise<{ directory: DirectoryTarget; warnings: string[] }> {
   const token = newId();
   const probe = ({ id }: Node, mode: ProbeMode): Promise<BackupReply> =>
-    steps.run({ nodeId: id, step: { action: 'probe', path, token, mode } }, signal);
+    withDeadline({ clock, signal }, stepDeadline(store.view(), id, 'probe', probeMsMax), (limited) =>
+      steps.run({ nodeId: id, step: { action: 'probe', path, token, mode } }, limited),
+    );
   const having = async (nodes: readonly Node[], wanted: BackupReply['directory']): Promise<Node[]> => {
     const found = new Set<Node>();
     await forEachLimited(nodes, async (node) => {

@@ -7,6 +7,7 @@ import type { Node } from '../../proto/model/index.ts';
 import type { Steps } from '../../proto/model/steps.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Store, View } from '../store/index.ts';
+import { stepDeadline, withDeadline } from '../store/jobs.ts';
 import { currentNodes } from '../volumes/inventory.ts';
 
 export interface BackupPorts {
@@ -139,25 +140,20 @@ export class RepositoryClient {
     const repository = keysFor(store.view().get('NODE', nodeId), this.#repository);
     const access = { repository, repositoryId: this.#repositoryId, clusterId: this.clusterId };
     const call = { nodeId, step: { ...action, ...access, isLinked } };
+    const problemOf = (): string => this.#problemOf(nodeId) || (isLinked ? this.#problemOf(serverId) : '');
     const stop = new AbortController();
-    const signal = AbortSignal.any([this.#signal, stop.signal]);
-    const deadlineMs = clock.now() + limitsMs[action.action];
     let cancel: (() => void) | undefined;
     const check = (): void => {
-      const late =
-        clock.now() > deadlineMs ? `restic did not finish in ${limitsMs[action.action] / 60_000} minutes` : '';
-      const problem = this.#problemOf(nodeId) || (isLinked && this.#problemOf(serverId)) || late;
-      if (problem) stop.abort(new AppError('failedPrecondition', problem));
-      else cancel = clock.after(nodeCheckPeriodMs, check);
+      if (problemOf() === '') cancel = clock.after(nodeCheckPeriodMs, check);
+      else stop.abort(new AppError('failedPrecondition', problemOf()));
     };
-    try {
-      check();
+    check();
+    const deadline = stepDeadline(store.view(), nodeId, action.action, limitsMs[action.action]);
+    return withDeadline({ clock, signal: AbortSignal.any([this.#signal, stop.signal]) }, deadline, async (signal) => {
       signal.throwIfAborted();
-      if (!isLinked) return await steps.run(call, signal);
+      if (!isLinked) return steps.run(call, signal);
       return (await steps.pair(call, { nodeId: serverId, step: { action: 'serve', path } }, signal))[0];
-    } finally {
-      cancel?.();
-    }
+    }).finally(() => cancel?.());
   }
 
   #problemOf(nodeId: string): string {

@@ -33,6 +33,16 @@ interface JobSetOptions {
   readonly onError: (error: unknown, key: string) => void;
 }
 
+interface Deadline {
+  /** The subject of the error. */
+  readonly what: string;
+  readonly durationMs: number;
+}
+
+class DeadlineError extends AppError {}
+
+/** For a step that copies or reads all of the data, and for any other. */
+export const stepLimitsMs = { data: 72 * 3_600_000, other: 3_600_000 };
 /** Beyond the tasks' own grace periods. */
 const stopTimeoutMs = 120_000;
 const attemptsMax = 10;
@@ -80,13 +90,35 @@ export function startJobs({ store, clock, jobsOf, onError }: JobsOptions): Runni
   return { stop: () => following.stop().then(() => jobs.runOnly([])) };
 }
 
-/** Rides out an agent's restart, and its reconnection to a new leader. A refusal by an agent is final. */
+export function stepDeadline(view: View, nodeId: string, step: string, durationMs: number): Deadline {
+  return { what: `${view.get('NODE', nodeId)?.description.hostname ?? nodeId}: the step "${step}"`, durationMs };
+}
+
+/** A node can hang in a step and still send heartbeats, so every step of a job needs a deadline. Throws `timeout`. */
+export async function withDeadline<T>(
+  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+  { what, durationMs }: Deadline,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const deadline = new AbortController();
+  const cancel = clock.after(durationMs, () =>
+    deadline.abort(new DeadlineError('timeout', `${what} did not finish within ${Math.round(durationMs / 1000)}s`)),
+  );
+  try {
+    return await work(AbortSignal.any([signal, deadline.signal]));
+  } finally {
+    cancel();
+  }
+}
+
+/** Rides out an agent's restart, and its reconnection to a new leader. A refusal by an agent is final, and so is a missed deadline. */
 export async function retrySteps<T>(work: () => Promise<T>, clock: Clock, signal: AbortSignal): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await work();
     } catch (error) {
-      if (attempt === attemptsMax || toAppError(error).code === 'failedPrecondition') throw error;
+      const isFinal = error instanceof DeadlineError || toAppError(error).code === 'failedPrecondition';
+      if (isFinal || attempt === attemptsMax) throw error;
     }
     await sleep(clock, retryDelayMs, signal);
   }

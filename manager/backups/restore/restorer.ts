@@ -4,6 +4,7 @@ import { toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { startJobs, type Job } from '../../store/jobs.ts';
 import { loadersOf } from './loader.ts';
+import { runStep } from './repository.ts';
 import { referenceOf, removeLoaders, RestoreRun, type RestorerOptions } from './run.ts';
 import { isUp } from './state.ts';
 import { endRestore } from './transitions.ts';
@@ -38,16 +39,12 @@ function jobsOf(restore: Restore, options: RestorerOptions): [string, Job][] {
 }
 
 /** A restore that did not switch puts back whatever the node had, and only then lets tasks use it again. */
-async function cleanUp(
-  restore: Restore,
-  nodeId: string,
-  { store, steps }: RestorerOptions,
-  signal: AbortSignal,
-): Promise<void> {
+async function cleanUp(restore: Restore, nodeId: string, options: RestorerOptions, signal: AbortSignal): Promise<void> {
+  const { store } = options;
   const type = restore.status.isSwitched ? 'finish' : 'revert';
   const items = restore.status.items.filter((item) => item.nodeId === nodeId && item.origin !== 'ORIGIN_STALE');
   for (const item of store.view().get('NODE', nodeId) === undefined ? [] : items)
-    await steps.run({ nodeId, step: { type, ...referenceOf(restore, item) } }, signal);
+    await runStep(options, { nodeId, step: { type, ...referenceOf(restore, item) } }, signal);
   await store.update((tx) => {
     const { unclean = [] } = { ...tx.get('RESTORE', restore.id) };
     tx.patch('RESTORE', restore.id, { unclean: unclean.filter((id) => id !== nodeId) });

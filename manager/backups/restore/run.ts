@@ -10,7 +10,7 @@ import { stateOn } from '../../volumes/inventory.ts';
 import { describeScope } from './choose.ts';
 import { changeOf, createServices, deploymentsOf, type Writer } from './create.ts';
 import { loadersOf, loaderSpec, type Staged } from './loader.ts';
-import { RepositoryReader, type RestoreSteps } from './repository.ts';
+import { RepositoryReader, runStep, type RestoreSteps } from './repository.ts';
 import { suffixOf, usersOf } from './state.ts';
 import { beginSwap, endRestore, switchCopies, underway } from './transitions.ts';
 
@@ -194,7 +194,8 @@ export class RestoreRun {
 
   #call(type: ItemAction, item: RestoreItem): Promise<RestoreReply> {
     return this.#retrying(() =>
-      this.#options.steps.run(
+      runStep(
+        this.#options,
         { nodeId: item.nodeId, step: { type, ...referenceOf(this.#restore, item) } },
         this.#signal,
       ),

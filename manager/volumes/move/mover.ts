@@ -2,11 +2,11 @@ import { sleep, type Running } from '../../../proto/base/index.ts';
 import type { VolumeMove } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
-import { startJobs, type Job } from '../../store/jobs.ts';
+import { startJobs, stepLimitsMs, type Job } from '../../store/jobs.ts';
 import { reportsAll } from '../inventory.ts';
 import { moveStranded, strandedVolumes } from './drain.ts';
 import { hasMovedOn, isActive, isOriginalLost, isReady } from './state.ts';
-import { callOf, MoveRun, type MoverOptions } from './run.ts';
+import { callOf, MoveRun, runCalls, type MoverOptions } from './run.ts';
 import { failMove } from './transitions.ts';
 
 /** How long a client can still read the outcome of a move. */
@@ -66,11 +66,12 @@ export function cleanUpOf(
   return reportsAll(view, move.fromId, move.sources) ? 'discard' : 'nothing';
 }
 
-function cleanUpJobs(move: VolumeMove, nodeId: string, { store, runSteps }: MoverOptions): [string, Job][] {
+function cleanUpJobs(move: VolumeMove, nodeId: string, options: MoverOptions): [string, Job][] {
+  const { store } = options;
   const type = cleanUpOf(move, nodeId, store.view());
   if (type === 'wait') return [];
   const job: Job = async (signal) => {
-    if (type !== 'nothing') await runSteps([callOf(move, nodeId, { type })], signal);
+    if (type !== 'nothing') await runCalls(options, [callOf(move, nodeId, { type })], stepLimitsMs.other, signal);
     await store.update((tx) => {
       const latest = tx.get('VOLUME_MOVE', move.id) ?? move;
       tx.put('VOLUME_MOVE', { ...latest, unclean: latest.unclean.filter((id) => id !== nodeId) });

@@ -13,7 +13,7 @@ import {
 } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Store, TryPlacement, View } from '../../store/index.ts';
-import { retrySteps, untilStopped, untilStored } from '../../store/jobs.ts';
+import { retrySteps, stepDeadline, stepLimitsMs, untilStopped, untilStored, withDeadline } from '../../store/jobs.ts';
 import { reportsAll } from '../inventory.ts';
 import type { JobContext } from '../replication/context.ts';
 import { catchUp, fetchImages, findPooled, handOver, shortRoundMs } from './replicated.ts';
@@ -30,9 +30,22 @@ export interface MoverOptions {
 }
 
 const inventoryTimeoutMs = 30_000;
+/** How many times as long as the whole live copy a step may take while the services are stopped. */
+const stoppedStepFactor = 4;
 
 export function callOf(move: VolumeMove, nodeId: string, action: MoveAction): MoveCall {
   return { nodeId, step: { ...plainDataOf(move), ...action } };
+}
+
+/** Runs one step, or two that are connected to each other. */
+export function runCalls(
+  { store, clock, runSteps }: MoverOptions,
+  calls: readonly [MoveCall, ...MoveCall[]],
+  durationMs: number,
+  signal: AbortSignal,
+): Promise<MoveReply> {
+  const deadline = stepDeadline(store.view(), calls[0].nodeId, calls[0].step.type, durationMs);
+  return withDeadline({ clock, signal }, deadline, (limited) => runSteps(calls, limited));
 }
 
 /** What is copied file by file. */
@@ -50,6 +63,7 @@ export class MoveRun {
   readonly #id: string;
   readonly #options: MoverOptions;
   readonly #signal: AbortSignal;
+  #stepMsMax = stepLimitsMs.data;
 
   constructor(id: string, options: MoverOptions, signal: AbortSignal) {
     this.#id = id;
@@ -67,11 +81,13 @@ export class MoveRun {
   }
 
   async run(): Promise<void> {
-    const { store, tryPlacement } = this.#options;
+    const { store, clock, tryPlacement } = this.#options;
     // It is unknown how far the previous leader got, and the services are down.
     if (this.#move.phase === 'MOVE_STOPPED')
       throw new AppError('unavailable', 'the leader changed during the final pass');
+    const startMs = clock.now();
     await this.#retrying(() => this.#copyAllLive());
+    this.#stepMsMax = Math.max(stepLimitsMs.other, stoppedStepFactor * (clock.now() - startMs));
     await store.update((tx) => beginFinalPass(tx, this.#id, tryPlacement));
     await untilStopped((view) => remainingTasks(this.#move, view), { ...this.#options, signal: this.#signal });
     await this.#finishPlain();
@@ -123,7 +139,7 @@ export class MoveRun {
     const { clock } = this.#options;
     let transferMs = 0;
     const connect = (source: MoveAction, target: MoveAction): Promise<MoveReply> =>
-      this.#options.runSteps([callOf(move, move.fromId, source), callOf(move, move.toId, target)], this.#signal);
+      this.#run(callOf(move, move.fromId, source), callOf(move, move.toId, target));
     for (const item of itemsOf(plainDataOf(move))) {
       if (pass !== 'verify') await connect({ type: 'scan', item, pass }, { type: 'invalidate', item, pass });
       const startMs = clock.now();
@@ -150,7 +166,11 @@ export class MoveRun {
   }
 
   #call(side: 'fromId' | 'toId', action: MoveAction): Promise<MoveReply> {
-    return this.#options.runSteps([callOf(this.#move, this.#move[side], action)], this.#signal);
+    return this.#run(callOf(this.#move, this.#move[side], action));
+  }
+
+  #run(...calls: [MoveCall, ...MoveCall[]]): Promise<MoveReply> {
+    return runCalls(this.#options, calls, this.#stepMsMax, this.#signal);
   }
 
   #retrying<T>(work: () => Promise<T>): Promise<T> {

@@ -10,6 +10,7 @@ import type {
 import type { Steps } from '../../../proto/model/steps.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Store, Transaction, TryPlacement } from '../../store/index.ts';
+import { stepDeadline, withDeadline } from '../../store/jobs.ts';
 import { isReady } from '../move/state.ts';
 import { hostnameOf } from './state.ts';
 
@@ -28,23 +29,6 @@ export type JobContext = ReplicationPorts & StepContext;
 const stepMsMax = 2 * 60_000;
 const reconnect = { pollMs: 250, waitMsMax: 30_000 };
 
-/** A node can hang in a step and still send heartbeats. */
-export async function withDeadline<T>(
-  { clock, signal }: Pick<StepContext, 'clock' | 'signal'>,
-  { what, durationMs }: { readonly what: string; readonly durationMs: number },
-  work: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const deadline = new AbortController();
-  const cancel = clock.after(durationMs, () =>
-    deadline.abort(new AppError('timeout', `${what} did not finish within ${durationMs / 1000}s`)),
-  );
-  try {
-    return await work(AbortSignal.any([signal, deadline.signal]));
-  } finally {
-    cancel();
-  }
-}
-
 /** Waits for a node that is ready but has no session, as every node has after an election. */
 export async function runStep(
   context: StepContext,
@@ -53,7 +37,7 @@ export async function runStep(
   durationMs = stepMsMax,
 ): Promise<ReplicationReply> {
   const hostname = hostnameOf(context.store.view(), nodeId);
-  const limit = { what: `${hostname}: the step "${step.type}"`, durationMs };
+  const limit = stepDeadline(context.store.view(), nodeId, step.type, durationMs);
   for (let waitedMs = 0; ; waitedMs += reconnect.pollMs) {
     try {
       return await withDeadline(context, limit, (signal) => context.steps.run({ nodeId, step }, signal));

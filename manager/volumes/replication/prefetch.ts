@@ -2,7 +2,8 @@
 import { contentOf } from '../../../proto/model/content.ts';
 import type { PrefetchStep } from '../../../proto/model/prefetch.ts';
 import type { View } from '../../store/index.ts';
-import { withDeadline, type JobContext } from './context.ts';
+import { withDeadline } from '../../store/jobs.ts';
+import type { JobContext } from './context.ts';
 import { groupOf, type Group } from './group.ts';
 import { hostnameOf, standbyOn } from './state.ts';
 

@@ -61,12 +61,19 @@ class Replicator {
   async work(): Promise<number | undefined> {
     const { store, clock } = this.#options;
     for (const [source, { dueAtMs }] of this.#tracked) if (dueAtMs <= clock.now()) this.#dirty.add(source);
+    const errors: unknown[] = [];
     for (const source of this.#dirty) {
       const view = store.view();
-      if (this.#tracked.has(source) || view.get('REPLICATION', source) || wantsCopies(source, view))
-        await this.#review(source);
-      this.#dirty.delete(source);
+      try {
+        if (this.#tracked.has(source) || view.get('REPLICATION', source) || wantsCopies(source, view))
+          await this.#review(source);
+        this.#dirty.delete(source);
+      } catch (error) {
+        // The volume stays dirty, and must not keep the others from failing over.
+        errors.push(error);
+      }
     }
+    if (errors.length > 0) throw errors[0];
     return this.#tracked.size === 0
       ? undefined
       : Math.min(...[...this.#tracked.values()].map(({ dueAtMs }) => dueAtMs));

@@ -4,6 +4,7 @@ import type { Replication } from '../../../proto/model/index.ts';
 import { commonSnapshot, type ReplicaState } from '../../../proto/model/replication-steps.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
+import { withDeadline } from '../../store/jobs.ts';
 import { replicationHoldOn } from '../hold.ts';
 import { command } from '../messages.ts';
 import {
@@ -13,7 +14,6 @@ import {
   rethrowNamed,
   runStep,
   update,
-  withDeadline,
   type Inspection,
   type StepContext,
 } from './context.ts';

@@ -25,6 +25,8 @@ export class BackupCluster {
   readonly disks = new Map([['node1', 'usb']]);
   /** May throw, to fail a step. */
   onStep: (node: string, step: BackupStep, reply: BackupReply) => void = () => undefined;
+  /** Whether the node never answers the step. */
+  hangs: (step: BackupStep) => boolean = () => false;
   password: string | undefined;
   failingItem = '';
   isRestoring = false;
@@ -85,6 +87,7 @@ export class BackupCluster {
     const nameOf = (id: string): string => store.view().get('NODE', id)?.description.hostname ?? id;
     const run = async (nodeId: string, step: BackupStep, signal: AbortSignal, via = ''): Promise<BackupReply> => {
       this.steps.push(`${nameOf(nodeId)} ${step.action}${via}`);
+      if (this.hangs(step)) await sleep(this.clock, Infinity, signal);
       await (step.action === 'save' && this.saveMs > 0 ? sleep(this.clock, this.saveMs, signal) : undefined);
       const reply = this.#reply(nameOf(nodeId), step);
       this.onStep(nameOf(nodeId), step, reply);

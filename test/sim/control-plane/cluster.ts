@@ -15,6 +15,7 @@ import { Shutdowns } from '../../../manager/shutdowns/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { startMover, startReplicator, trackVolumes } from '../../../manager/volumes/index.ts';
 import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
+import { untilAborted } from '../../../proto/base/abort.ts';
 import type { NodeReport } from '../../../proto/model/telemetry.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
 import { SimulatedHost } from '../agent/host.ts';
@@ -45,6 +46,8 @@ class LeaderProcess extends SimProcess {
 /** The leader's components on an in-memory store, and real agents on simulated hosts. A seed always gives the same run. */
 export class SimulatedCluster {
   onMoveStep: ((step: MoveStep) => void) | undefined;
+  /** The step begins only once the result has resolved. */
+  delayMoveStep: ((step: MoveStep) => Promise<void> | undefined) | undefined;
   readonly world: World;
   readonly clock: Clock & { advance(durationMs: number): Promise<void> };
   readonly agents: readonly SimulatedHost[];
@@ -129,13 +132,17 @@ export class SimulatedCluster {
     });
     this.#dispatcher = dispatcher;
     const acknowledged = (networkId: string): number => dispatcher.acknowledgedVersion(networkId);
-    const runSteps = observeMoveSteps(
+    const runAtOnce = observeMoveSteps(
       () => dispatcher,
       (nodeId) => this.store.view().get('NODE', nodeId),
       this.agents,
       clock,
       (step) => this.onMoveStep?.(step),
     );
+    const runSteps: typeof runAtOnce = (calls, signal) => {
+      const delay = calls[0] && this.delayMoveStep?.(calls[0].step);
+      return delay ? untilAborted(delay, signal).then(() => runAtOnce(calls, signal)) : runAtOnce(calls, signal);
+    };
     const replication = { steps: this.replicas.steps, prefetchSteps: this.replicas.prefetchSteps };
     this.#components = [
       shutdowns,

@@ -1,0 +1,265 @@
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { backupsService } from '../../../manager/api/backups.ts';
+import { restoresService } from '../../../manager/api/restores.ts';
+import { moveVolume } from '../../../manager/api/volumes.ts';
+import type { Operation } from '../../../proto/model/operations.ts';
+import type { Implementations } from '../../../proto/rpc/index.ts';
+import { BackupCluster } from './backup-cluster.ts';
+import { attachCli } from './cli-cluster.ts';
+import { DataCluster } from './data-cluster.ts';
+import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
+
+const raft = { linearizableRead: async () => undefined };
+const leader = { isLeading: true, to: (): never => assert.fail() };
+const never = new Promise<void>(() => undefined);
+
+interface Cli {
+  /** Returns the standard output. */
+  readonly ok: (line: string) => Promise<string>;
+  /** Returns the error. */
+  readonly fails: (line: string, code?: number) => Promise<string>;
+  /** `kind: subject: phase` for each row of `operation ls`. */
+  readonly list: () => Promise<string[]>;
+  /** The ID of the only operation. */
+  readonly id: () => Promise<string>;
+}
+
+async function withCli({ sim }: DataCluster, use: (cli: Cli) => Promise<void>, more?: Implementations): Promise<void> {
+  const { tsctl, stop } = await attachCli(sim, more);
+  const run = async (line: string, expected: number): Promise<string> => {
+    const { code, out, err } = await tsctl(line);
+    assert.equal(code, expected, `${line}: ${out}${err}`);
+    return expected === 0 ? out : out + err;
+  };
+  const cli: Cli = {
+    ok: (line) => run(line, 0),
+    fails: (line, code = 1) => run(line, code),
+    async list() {
+      const operations: Operation[] = JSON.parse(await run('operation ls -o json', 0));
+      return operations.map(({ kind, subject, phase }) => `${kind}: ${subject}: ${phase}`);
+    },
+    id: async () => (await run('operation ls -q', 0)).trim(),
+  };
+  try {
+    await use(cli);
+  } finally {
+    await stop();
+  }
+}
+
+function suggested(action: 'wait' | 'cancel', error: string): string {
+  return new RegExp(`\`tsctl (operation ${action} \\w+)\``).exec(error)?.[1] ?? assert.fail(error);
+}
+
+/** A service `db` on node 1, whose volume `data` has the row `a`. */
+async function database(t: TestContext): Promise<DataCluster> {
+  const cluster = await DataCluster.start(t);
+  await cluster.setDisk(1, 'data', 'STORAGE_USED');
+  await cluster.deploy('db', ['data'], { task: { restart: { delayMs: 500 } } });
+  cluster.agent(1).disk.rows.set('data', ['a']);
+  return cluster;
+}
+
+describe('tsctl operation', { concurrency: true }, () => {
+  it('cancels or follows the move that an error names, after which the refused command works', async (t) => {
+    const cluster = await database(t);
+    const copy = Promise.withResolvers<void>();
+    cluster.sim.delayMoveStep = ({ type }) => (type === 'send' ? copy.promise : undefined);
+    await withCli(cluster, async ({ ok, fails, list }) => {
+      await ok('volume move -d data node2');
+      assert.match(
+        await ok('operation ls'),
+        /^ID +KIND +SUBJECT +PHASE .*\n\w{12} +move +volume data to node2 +copying/,
+      );
+      const cancel = suggested('cancel', await fails('volume move data node3'));
+      assert.equal(JSON.parse(await ok(`${cancel} -o json`)).phase, 'failed');
+      await ok(cancel);
+      assert.match(await fails(`${cancel.replace('cancel', 'wait')} -o json`), /"phase": "failed"[^]*stays on node1/);
+      assert.deepEqual([await list(), cluster.nodesOf('db')], [[], [1]]);
+
+      await ok('volume move -d data node3');
+      const wait = suggested('wait', await fails('volume move data node2'));
+      copy.resolve();
+      await ok(wait);
+      assert.match(await fails(wait.replace('wait', 'cancel')), /the data is already on node3/);
+      await ok('volume move data node2');
+      assert.deepEqual([cluster.nodesOf('db'), cluster.agent(2).disk.rows.get('data')], [[2], ['a']]);
+      assert.match(await fails('operation wait nothing', 3), /no such operation: nothing/);
+    });
+  });
+
+  it('cancels or follows the restore that an error names', async (t) => {
+    const data = await database(t);
+    const cluster = new RestoreCluster(t, data, new FakeRepository());
+    const manager = { raftId: 1, address: '', leader: true, voter: true, reachability: 'REACHABLE' } as const;
+    await data.sim.store.update((tx) => tx.patch('NODE', 'node3', { manager }));
+    await cluster.backUp();
+    data.agent(1).disk.rows.set('data', ['b']);
+    cluster.stepMs = 3_600_000;
+    await cluster.begin({ source: 'data' });
+    await data.settle();
+    cluster.stepMs = 0;
+    const Restores = restoresService({ store: data.sim.store, raft, leader, restores: () => cluster.requests });
+    const use = async ({ ok, fails, list }: Cli): Promise<void> => {
+      assert.deepEqual(await list(), ['restore: volume data: staging']);
+      const cancel = suggested('cancel', await fails('volume move data node2'));
+      assert.equal(suggested('cancel', await fails('backup restore data')), cancel);
+      await ok(cancel);
+      await ok('volume move data node2');
+      assert.deepEqual(cluster.seenBy('db', 'data'), ['node2: b']);
+
+      const { id } = await cluster.begin({ source: 'data' });
+      assert.equal(JSON.parse(await ok(`operation wait -o json ${id}`)).phase, 'done');
+      assert.deepEqual(cluster.seenBy('db', 'data'), ['node2: a']);
+      assert.match(await fails(`operation cancel ${id}`), /it has replaced the data already/);
+    };
+    await withCli(data, use, { Restores });
+  });
+
+  it('cancels a promotion while it waits for the fence', async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { volumes: ['data', 'logs'] });
+    await cluster.power(1, 'off');
+    // The promotion gets no further while nobody runs its steps.
+    await cluster.sim.abdicate();
+    await cluster.promote({ isConfirmed: true });
+    await withCli(cluster, async ({ ok, fails, list, id }) => {
+      assert.deepEqual(await list(), ['promotion: volume data, volume logs to node2: fencing']);
+      await ok(`operation cancel ${await id()}`);
+      assert.match(await fails('operation wait p1'), /cannot promote data, logs: it was cancelled/);
+    });
+    cluster.sim.lead();
+    await cluster.power(1, 'on');
+    assert.deepEqual([cluster.nodesOf('db'), cluster.rows(1)], [[1], ['a']]);
+  });
+
+  it('follows the failover that an error names, and says why it cannot be cancelled', async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: auto });
+    cluster.afterFirst('activate', () => cluster.sim.abdicate());
+    await cluster.power(1, 'off');
+    await cluster.wait(60);
+    await withCli(cluster, async ({ ok, fails, list, id }) => {
+      assert.deepEqual(await list(), ['promotion: volume data to node2: activating']);
+      assert.match(await fails(`operation cancel ${await id()}`), /node2 is taking the data over/);
+      const wait = suggested('wait', await fails('volume forget data node1'));
+      cluster.sim.lead();
+      await ok(wait);
+      assert.deepEqual([await list(), cluster.nodesOf('db')], [[], [2]]);
+    });
+  });
+
+  it('follows the conversion that an error names, and says why it cannot be cancelled', async (t) => {
+    const passes = { live: Promise.withResolvers<void>(), final: Promise.withResolvers<void>() };
+    const cluster = await ReplicatedCluster.create(t, {
+      prepare({ sim }) {
+        sim.replicas.beforeStep = (step) => step.type === 'convert' && passes[step.isFinal ? 'final' : 'live'].promise;
+      },
+    });
+    await withCli(cluster, async ({ fails, list, id }) => {
+      assert.deepEqual(await list(), ['conversion: volume data: copying']);
+      assert.match(await fails(`operation cancel ${await id()}`), /would start again .* tallship.copies/);
+    });
+    passes.live.resolve();
+    await cluster.settle();
+    await cluster.sim.abdicate();
+    await withCli(cluster, async ({ ok, fails, list }) => {
+      assert.deepEqual(await list(), ['conversion: volume data: stopped']);
+      const wait = suggested('wait', await fails('volume move data node2'));
+      assert.match(await fails(wait.replace('wait', 'cancel')), /is exchanging the volume/);
+      passes.final.resolve();
+      cluster.sim.lead();
+      await ok(wait);
+      await ok('volume move data node2');
+    });
+    assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a']]);
+  });
+
+  it('cancels a backup without turning backups off, and follows the next one', async (t) => {
+    const cluster = await BackupCluster.start(t);
+    await cluster.data.deploy('db', ['data']);
+    await cluster.tsctl('configure /mnt/usb');
+    cluster.saveMs = 3_600_000;
+    await cluster.run();
+    cluster.saveMs = 0;
+    const Backups = backupsService({ store: cluster.data.sim.store, raft, leader, backups: () => cluster.leader });
+    const use = async ({ ok, fails, list }: Cli): Promise<void> => {
+      assert.deepEqual(await list(), ['backup: the cluster: running']);
+      const cancel = suggested('cancel', await fails('backup configure /mnt/usb'));
+      await ok(cancel);
+      assert.match(await fails(cancel.replace('cancel', 'wait')), /failed: it was cancelled/);
+      await ok('backup configure /mnt/usb');
+      const id = (await ok('backup run -d')).trim();
+      assert.equal(await ok(`operation wait ${id}`), `${id}\n`);
+      assert.equal(cluster.manifests.size, 1);
+    };
+    await withCli(cluster.data, use, { Backups });
+  });
+});
+
+it('a volume whose record cannot be written delays the replication of no other', async (t) => {
+  const cluster = await ReplicatedCluster.create(t);
+  const { store } = cluster.sim;
+  for (const name of ['bad', 'good']) {
+    await cluster.setDisk(1, name, 'STORAGE_USED');
+    await cluster.deploy(name, [name]);
+  }
+  const update = store.update.bind(store);
+  store.update = (build, actor) =>
+    update((tx) => {
+      build(tx);
+      assert.equal(tx.get('REPLICATION', 'bad'), undefined);
+    }, actor);
+  await cluster.label({ 'tallship.copies': '2' }, ['bad', 'good']);
+  assert.equal(cluster.standbys('good').length, 1);
+});
+
+describe('a step that hangs on a node', { concurrency: true }, () => {
+  /** Turns timers of hours into as many minutes, because an hour of a simulated cluster is costly. */
+  function shortenHours(t: TestContext, { sim: { clock } }: DataCluster): void {
+    const after = clock.after.bind(clock);
+    clock.after = (delayMs, callback) => after(delayMs >= 3_600_000 ? delayMs / 60 : delayMs, callback);
+    t.after(() => void (clock.after = after));
+  }
+
+  it('fails its move, which restarts the service, and delays no other move', async (t) => {
+    const cluster = await database(t);
+    const { sim } = cluster;
+    await cluster.setDisk(1, 'other', 'STORAGE_USED');
+    await cluster.deploy('other', ['other']);
+    shortenHours(t, cluster);
+    sim.delayMoveStep = ({ id, type }) => (id === 'data' && type === 'seal' ? never : undefined);
+    for (const source of ['data', 'other'])
+      await moveVolume(sim.store, { id: source, source, node: 'node2', from: '', force: false, cancel: false });
+    await sim.clock.advance(20_000);
+    assert.deepEqual([cluster.nodesOf('db'), cluster.nodesOf('other')], [[], [2]]);
+    await sim.clock.advance(60_000);
+    assert.match(sim.store.view().get('VOLUME_MOVE', 'data')?.error ?? '', /^node1: the step "seal" did not finish/);
+    assert.deepEqual(cluster.nodesOf('db'), [1]);
+  });
+
+  it('fails its restore at the first deadline, and the service gets its data back', async (t) => {
+    const cluster = await RestoreCluster.start(t);
+    await cluster.data.deploy('db', ['data']);
+    cluster.data.agent(1).disk.rows.set('data', ['a']);
+    await cluster.backUp();
+    cluster.data.agent(1).disk.rows.set('data', ['b']);
+    shortenHours(t, cluster.data);
+    cluster.onStep = ({ type }) => void (cluster.stepMs = type === 'swap' ? 3_000_000 : 0);
+    const { error } = await cluster.restore({ source: 'data' }, 80_000);
+    assert.match(error, /^node1: the step "swap" did not finish/);
+    assert.deepEqual(cluster.seenBy('db', 'data'), ['node1: b']);
+  });
+
+  it('fails the configuration of backups, which then no longer keeps the repository to itself', async (t) => {
+    const cluster = await BackupCluster.start(t);
+    const probing = Promise.withResolvers<void>();
+    cluster.hangs = ({ action }) => action === 'probe' && (probing.resolve(), true);
+    const configuring = cluster.tsctl('configure /mnt/usb');
+    await probing.promise;
+    cluster.hangs = () => false;
+    await cluster.clock.advance(3_600_000);
+    assert.match((await configuring).err, /the step "probe" did not finish/);
+    assert.equal((await cluster.tsctl('configure /mnt/usb')).code, 0);
+  });
+});
