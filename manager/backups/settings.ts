@@ -10,6 +10,7 @@ import {
   type BackupConfig,
   type BackupTarget,
 } from '../../proto/model/backups.ts';
+import { cancelledError } from '../../proto/model/operations.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { timeAfter } from '../orchestrator/schedule.ts';
 import { clusterVersion, type Transaction, type View } from '../store/index.ts';
@@ -42,6 +43,7 @@ export function nextRetry(view: View): { atMs: number; retryOf: string[] } | und
   const runs = view.list('BACKUP_RUN').filter(({ isScheduled, state }) => isScheduled || state === 'BACKUP_COMPLETE');
   const [last, ...older] = newestFirst(runs);
   if (last === undefined || !isFinished(last) || last.state === 'BACKUP_COMPLETE') return undefined;
+  if (last.error === cancelledError) return undefined;
   const delayMs = retryDelaysMs[last.retryOf.length];
   if (delayMs === undefined || clusterVersion(view) < 4) return undefined;
   // A retry saves everything again, which is not worth it for items that also failed at the previous scheduled time.

@@ -180,7 +180,8 @@ describe('tsctl operation', { concurrency: true }, () => {
     await cluster.data.deploy('db', ['data']);
     await cluster.tsctl('configure /mnt/usb');
     cluster.saveMs = 3_600_000;
-    await cluster.run();
+    const { nextRunAtMs = 0 } = cluster.data.sim.store.view().list('BACKUP_CONFIG')[0] ?? {};
+    await cluster.clock.advance(nextRunAtMs - cluster.clock.now() + 1000);
     cluster.saveMs = 0;
     const Backups = backupsService({ store: cluster.data.sim.store, raft, leader, backups: () => cluster.leader });
     const use = async ({ ok, fails, list }: Cli): Promise<void> => {
@@ -188,6 +189,8 @@ describe('tsctl operation', { concurrency: true }, () => {
       const cancel = suggested('cancel', await fails('backup configure /mnt/usb'));
       await ok(cancel);
       assert.match(await fails(cancel.replace('cancel', 'wait')), /failed: it was cancelled/);
+      await cluster.clock.advance(3_600_000);
+      assert.equal(cluster.runs().length, 1, 'a cancelled backup is not retried');
       await ok('backup configure /mnt/usb');
       const id = (await ok('backup run -d')).trim();
       assert.equal(await ok(`operation wait ${id}`), `${id}\n`);
