@@ -78,12 +78,12 @@ export class BackupLeader implements Running {
 
   /** A run that has not started yet serves every request. */
   async run(id: string, actor: string): Promise<BackupRun> {
-    if (!/^[a-z\d]{25}$/.test(id)) throw new AppError('invalid', 'a backup needs an ID of 25 letters and digits');
     const { store } = this.#options;
     const find = (view: View): BackupRun | undefined =>
       view.get('BACKUP_RUN', id) ?? view.list('BACKUP_RUN').find(({ state }) => state === 'BACKUP_QUEUED');
     let run = store.view().get('BACKUP_RUN', id);
     if (run !== undefined) return run;
+    if (!/^[a-z\d]{25}$/.test(id)) throw new AppError('invalid', 'a backup needs an ID of 25 letters and digits');
     await store.update((tx) => {
       requireOn(requireConfig(tx));
       run = find(tx.view) ?? tx.create('BACKUP_RUN', { id });
