@@ -5,6 +5,7 @@ import type { Dialer, Engine } from './client/engine.ts';
 import type { Link } from './client/remote/link.ts';
 import type { Remote } from './client/remote/remote.ts';
 import { hasManager, isDenied, lockReasonOf, settingsOf } from './client/settings.ts';
+import type { ShortfallWatch } from './client/shortfall-watch.ts';
 import { actorOf, dockerHostWarning, resolveTarget, type Target, type TargetFlags } from './client/target.ts';
 import { note, type Io } from './base/io.ts';
 import type { Failover } from './machine/failover.ts';
@@ -16,6 +17,9 @@ const lockedHostCommands = /^(volume|inspect|events|system events)\b/;
 /** Commands for which any manager's Engine API will do. All others act on one particular host. */
 const anyHostCommands =
   /^(stack|compose|service|task|node|secret|config|version|events|inspect|cluster (update|ca|token|inspect))\b/;
+/** Commands that cannot lower the protection of data, and so skip the check for it. */
+const harmlessCommands =
+  /^(secret|config|network|context|dashboard|container|image|run|exec|build)\b|\b(ls|ps|inspect|info|logs|status|stats|history|diff|events|version)$/;
 
 /**
  * What every command gets. Connections are made, and their code is loaded, on first use: a command that only talks to the
@@ -29,6 +33,8 @@ export class Context {
   node: string | undefined;
   /** The values of `--context` and `--host`. */
   targetFlags: TargetFlags = {};
+  /** Shared with the contexts that the command reopens. */
+  shortfalls: { watch?: ShortfallWatch } = {};
   #command = '';
   #target: Target | undefined;
   #remote: Remote | undefined;
@@ -134,6 +140,12 @@ export class Context {
     return this.isRemote ? (await this.#hostLink()).sendFile(path) : path;
   }
 
+  /** Called after the action, also if it has failed. Says where data now has less protection than was asked for. */
+  async warnOfShortfalls(): Promise<void> {
+    const warnings = await this.shortfalls.watch?.finish(() => this.control(), this.io.signal);
+    for (const warning of warnings ?? []) note(this.io, `warning: ${warning}`);
+  }
+
   close(): void {
     this.#control?.then((control) => control.close()).catch(() => undefined);
     this.#remote?.close();
@@ -144,20 +156,22 @@ export class Context {
     const actor = this.#actor ?? actorOf(this.io, this.target);
     const load = async (): Promise<typeof Control> => (await import('./client/control.ts')).Control;
     if (!this.isRemote && (manager !== undefined || !isDenied(managerSocket)))
-      return new (await load())(this.io, actor);
+      return new (await load())(this.io, actor, { watch: await this.#openWatch() });
     const remote = await this.#openRemote();
     const first = this.#dialed ?? remote.dialManager();
     this.#dialed = undefined;
     // Loading gRPC blocks this process, so it happens while ssh waits for the host.
     await Promise.race([first, remote.sshStarted]);
     const { openRelay } = await import('./client/remote/relay.ts');
-    const [Client, failover] = await Promise.all([load(), this.#openFailover()]);
-    const control = new Client(
-      this.io,
-      actor,
-      await openRelay(first, (isAdditional) => remote.dialManager({ isAdditional })),
-      failover && { wantsNodes: failover.wantsNodes, onNodes: (nodes) => failover.learn(remote.clusterId, nodes) },
-    );
+    const [Client, failover, watch] = await Promise.all([load(), this.#openFailover(), this.#openWatch()]);
+    const control = new Client(this.io, actor, {
+      relay: await openRelay(first, (isAdditional) => remote.dialManager({ isAdditional })),
+      observer: failover && {
+        wantsNodes: failover.wantsNodes,
+        onNodes: (nodes) => failover.learn(remote.clusterId, nodes),
+      },
+      watch,
+    });
     try {
       await control.connected(first);
       return control;
@@ -165,6 +179,12 @@ export class Context {
       control.close();
       throw error;
     }
+  }
+
+  async #openWatch(): Promise<ShortfallWatch | undefined> {
+    if (harmlessCommands.test(this.#command)) return undefined;
+    const { ShortfallWatch } = await import('./client/shortfall-watch.ts');
+    return (this.shortfalls.watch ??= new ShortfallWatch());
   }
 
   /** Only contexts learn, and not those of a socket, which may be forwarded to another cluster each time. */
@@ -207,5 +227,5 @@ export class Context {
 /** New connections, which see changes to the saved context. */
 export function reopen(context: Context, targetFlags = context.targetFlags): Context & Disposable {
   const fresh = new Context(context.io);
-  return Object.assign(fresh, { targetFlags, [Symbol.dispose]: () => fresh.close() });
+  return Object.assign(fresh, { targetFlags, shortfalls: context.shortfalls, [Symbol.dispose]: () => fresh.close() });
 }

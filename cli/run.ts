@@ -44,6 +44,7 @@ export async function run(args: readonly string[], io: Io, context = new Context
     // Commands that run a program set their own exit code for failures.
     return context.exitCode === 0 ? exitCodeOf(known) : context.exitCode;
   } finally {
+    await context.warnOfShortfalls();
     context.close();
   }
 }

@@ -1,6 +1,7 @@
 import { isFinal } from '../proto/model/index.ts';
 import { AppError, type CallContext, type Implementations } from '../proto/rpc/index.ts';
 import type { Bus } from './bus/index.ts';
+import { shortfallsOfLeaving } from './protection/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { retainedContainers, type Store, type View } from './store/index.ts';
 import { remoteVolumes, retainedVolumes, standbyContainers } from './volumes/index.ts';
@@ -31,6 +32,11 @@ export function nodeServices({ store, raft, bus }: NodeServicesOptions): Impleme
       },
     },
     VolumeRetention: {
+      async PlanLeave(_request, context) {
+        const nodeId = requireMember(store.view(), context);
+        await catchUp(true);
+        return { shortfalls: shortfallsOfLeaving(store.view(), nodeId) };
+      },
       async List({ volumes }, context) {
         const nodeId = requireMember(store.view(), context);
         await catchUp(false);

@@ -100,6 +100,8 @@ describe('the recovery of a cluster', () => {
     const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never };
     const volumes = {
       ListVolumes: never,
+      ListData: never,
+      ListShortfalls: never,
       PlanVolumes: never,
       PlanDeployment: never,
       ForgetVolume: never,

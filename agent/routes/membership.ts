@@ -3,7 +3,7 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { ClusterSpecInput } from '../../proto/gen/tallship/v1/ClusterSpec.ts';
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../../proto/model/index.ts';
-import { AppError, decode, encode } from '../../proto/rpc/index.ts';
+import { AppError, connect, decode, encode } from '../../proto/rpc/index.ts';
 import type { StateEncryption } from '../encryption/index.ts';
 import { flag, integer, nil, text, texts, type Exchange } from '../engine-api/index.ts';
 import { setAvailability, swarmSpec, toClusterSpec, type ClusterOptions } from '../engine-api/swarm/index.ts';
@@ -11,6 +11,8 @@ import type { Membership } from '../membership/index.ts';
 import { route, type AgentRoute } from './route.ts';
 
 /** The routes that join and leave a cluster, mostly at Docker's paths (`/swarm/*`). */
+
+const planLeaveTimeoutMs = 3000;
 
 const addresses = {
   ListenAddr: text,
@@ -53,7 +55,7 @@ export function clusterOptions({ membership, encryption, clock }: MembershipPart
 }
 
 export function membershipRoutes(parts: MembershipParts): AgentRoute[] {
-  const { membership, encryption } = parts;
+  const { membership } = parts;
   return [
     route('admin', 'POST', '/swarm/init', (exchange) => init(exchange, parts)),
     route('admin', 'POST', '/swarm/join', (exchange) => join(exchange, parts)),
@@ -64,21 +66,38 @@ export function membershipRoutes(parts: MembershipParts): AgentRoute[] {
       await (request.TakeOver === true ? membership.takeOver(managers) : membership.reconnect(managers));
       exchange.send(200);
     }),
-    route('admin', 'POST', '/swarm/leave', async (exchange) => {
-      if (encryption.lockReason !== undefined && exchange.flag('force')) await encryption.discard();
-      else {
-        refuseLocked(parts);
-        refuseLeaving(exchange, membership);
-        await membership.leave(exchange.flag('force'));
-      }
-      exchange.send(200);
-    }),
+    route('admin', 'POST', '/swarm/leave', (exchange) => leave(exchange, parts)),
     route('admin', 'POST', '/tallship/address', async (exchange) => {
       refuseLocked(parts);
       await membership.move(addressesOf(await exchange.json(z.object(addresses))));
       exchange.send(200, { AdvertiseAddr: membership.member?.advertiseAddress });
     }),
   ];
+}
+
+async function leave(exchange: Exchange, parts: MembershipParts): Promise<void> {
+  const { membership, encryption } = parts;
+  if (encryption.lockReason !== undefined && exchange.flag('force')) {
+    await encryption.discard();
+    return exchange.send(200);
+  }
+  refuseLocked(parts);
+  refuseLeaving(exchange, membership);
+  const Warnings = await shortfallsOfLeaving(membership);
+  await membership.leave(exchange.flag('force'));
+  // Docker's response has no body.
+  exchange.send(200, Warnings.length === 0 ? undefined : { Warnings });
+}
+
+/** A host must be able to leave a cluster whose managers are gone or too old, so it then leaves without an answer. */
+async function shortfallsOfLeaving(membership: Membership): Promise<string[]> {
+  if (membership.member === undefined) return [];
+  const credentials = membership.credentials();
+  const clients = membership.managerAddresses.map((address) => connect('VolumeRetention', { address, credentials }));
+  const answers = clients.map((client) => client.planLeave({}, { timeoutMs: planLeaveTimeoutMs }));
+  const answer = await Promise.any(answers).catch(() => undefined);
+  for (const client of clients) client.close();
+  return answer?.shortfalls ?? [];
 }
 
 function refuseLocked({ encryption: { lockReason } }: MembershipParts): void {

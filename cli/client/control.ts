@@ -30,6 +30,7 @@ import { objectOfKind } from './object-of-kind.ts';
 import type { Relay } from './remote/relay.ts';
 import { isTransient, retry } from './retry.ts';
 import { hasManager, lockReasonOf, settingsOf, type Settings } from './settings.ts';
+import type { ShortfallWatch } from './shortfall-watch.ts';
 
 /** A manager that knows no leader for longer than an election takes may be cut off from the others. */
 const leaderlessMsMax = 3000;
@@ -43,6 +44,12 @@ export interface NodeObserver {
   onNodes(nodes: readonly Node[]): void;
 }
 
+export interface ControlOptions {
+  readonly relay?: Relay;
+  readonly observer?: NodeObserver | undefined;
+  readonly watch?: ShortfallWatch | undefined;
+}
+
 /** The Control API with typed objects, and with retries across a change of leader. */
 export class Control {
   readonly api: Client<'Control'>;
@@ -50,6 +57,7 @@ export class Control {
   readonly #relay: Relay | undefined;
   readonly #destination: ConnectOptions;
   readonly #observer: NodeObserver | undefined;
+  readonly #watch: ShortfallWatch | undefined;
   #isNodeListDue: boolean;
   readonly #services = new Map<ServiceName, { close(): void }>();
   #leaderlessSinceMs: number | undefined;
@@ -58,14 +66,15 @@ export class Control {
   readonly #noted = new Set<'waiting' | 'lostMajority'>();
 
   /** Without a relay, connects to the local manager or to TALLSHIP_MANAGER. */
-  constructor(io: Io, actor: string, relay?: Relay, observer?: NodeObserver) {
+  constructor(io: Io, actor: string, { relay, observer, watch }: ControlOptions = {}) {
+    this.#watch = watch;
     this.#observer = observer;
     this.#isNodeListDue = observer?.wantsNodes === true;
     this.#relay = relay;
     this.#io = io;
     const destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address };
     this.#destination = { ...destination, actor: () => actor };
-    this.api = connect('Control', this.#destination);
+    this.api = this.#connect('Control');
   }
 
   get telemetry(): Client<'Telemetry'> {
@@ -74,7 +83,7 @@ export class Control {
 
   /** Another service of the same manager, connected on first use. */
   service<Name extends ServiceName>(name: Name): Client<Name> {
-    const client = this.#services.get(name) ?? connect(name, this.#destination);
+    const client = this.#services.get(name) ?? this.#connect(name);
     this.#services.set(name, client);
     return client as Client<Name>;
   }
@@ -168,6 +177,11 @@ export class Control {
     return this.#withRetries(() => send(this.api, { signal: this.signal }));
   }
 
+  #connect<Name extends ServiceName>(name: Name): Client<Name> {
+    const client = connect(name, this.#destination);
+    return this.#watch?.wrap(name, client, () => this.#watch?.begin(this.api, this.signal)) ?? client;
+  }
+
   /** Never throws: the next command tries again. */
   async #reportNodes(): Promise<void> {
     if (!this.#isNodeListDue || this.#observer === undefined) return;
@@ -188,6 +202,7 @@ export class Control {
     try {
       // Sent together with the call, so that it adds no round trip.
       const reported = this.#reportNodes();
+      this.#watch?.begin(this.api, this.signal);
       const result = await retry(call, shouldRetry, this.signal);
       await reported;
       // The call may have changed a node.

@@ -33,7 +33,11 @@ export async function runCommand(context: Context, [group, ...args]: readonly st
   const command = await load();
   // A usage error must not end the dashboard's process.
   for (const one of [command, ...command.commands]) one.exitOverride();
-  await command.parseAsync(args, { from: 'user' });
+  try {
+    await command.parseAsync(args, { from: 'user' });
+  } finally {
+    await context.warnOfShortfalls();
+  }
 }
 
 function parsePort(text: string): number {

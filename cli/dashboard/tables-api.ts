@@ -36,7 +36,9 @@ export interface Rated {
 
 /** One node's copy of a volume or bind directory. */
 export interface Volume {
+  /** For an anonymous volume, its service and mount point. */
   readonly name: string;
+  readonly source: string;
   readonly host: string;
   readonly services: readonly string[];
   readonly verdict: Rated;

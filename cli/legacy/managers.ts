@@ -26,6 +26,7 @@ const refusals = {
   listStackRevisions: noStackHistory,
   recordStackRevision: noStackHistory,
   listVolumes: noVolumeTracking,
+  listData: "the managers are too old to list a service's data; upgrade all of them",
   planVolumes: noVolumeTracking,
   planDeployment: noRehearsal,
   forgetVolume: noVolumeTracking,

@@ -197,6 +197,8 @@ export class FakeManager {
       SubmitDeployment: unsupported,
       WatchDeployment: unsupported,
       ListVolumes: async () => ({}),
+      ListData: async () => ({}),
+      ListShortfalls: async () => ({}),
       PlanVolumes: async () => ({}),
       PlanDeployment: async () => ({}),
       ForgetVolume: async () => ({}),

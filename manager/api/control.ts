@@ -9,6 +9,7 @@ import { select } from '../../proto/rpc/select.ts';
 import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import { createCredential, createToken, listCredentials, revokeCredential } from '../ca/index.ts';
+import { listData, listShortfalls } from '../protection/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { findDuplicateRoutes } from '../routes/index.ts';
 import { planMoves } from '../scheduler/index.ts';
@@ -195,6 +196,8 @@ function stackAndVolumeMethods({ store, raft, openTunnel, latestReports }: Contr
       copies: withProtection(listCopies(store.view()), store.view(), Date.now()),
       anonymous: anonymousHolders(store.view(), serviceIds),
     }),
+    ListData: async ({ serviceIds }) => ({ data: listData(store.view(), serviceIds, Date.now()) }),
+    ListShortfalls: async () => listShortfalls(store.view()),
     PlanVolumes: async (request) => planVolumes(store, request),
     ForgetVolume: (request, context) => forgetVolume(store, request, actorOf(context), latestReports),
     MoveVolume: (request, context) => moveVolume(store, request, actorOf(context)),

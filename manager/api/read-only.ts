@@ -22,6 +22,8 @@ export function readOnlyControl(control: Control, findNode?: (reference: string)
     Logs: (request, context) => control.Logs(request, context),
     Metrics: (request, context) => control.Metrics(request, context),
     ListVolumes: (request, context) => control.ListVolumes(request, context),
+    ListData: (request, context) => control.ListData(request, context),
+    ListShortfalls: (request, context) => control.ListShortfalls(request, context),
     ListStackRevisions: (request, context) => control.ListStackRevisions(request, context),
     WatchDeployment: (request, context) => control.WatchDeployment(request, context),
     PlanVolumes: (request, context) => control.PlanVolumes(requireDryRun(request), context),

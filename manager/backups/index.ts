@@ -1,3 +1,4 @@
+export { dataCopiesOf, type DataCopy } from './copies.ts';
 export { BackupLeader } from './leader.ts';
 export { addBackupMetrics } from './metrics.ts';
 export { overviewOf, requireConfig } from './settings.ts';

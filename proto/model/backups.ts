@@ -81,6 +81,14 @@ export function newestFirst(runs: readonly BackupRun[]): BackupRun[] {
   return runs.toSorted((a, b) => timeOf(b) - timeOf(a) || a.id.localeCompare(b.id));
 }
 
+/** The items that have each source, in the order of the runs. */
+export function itemsBySource(runs: readonly BackupRun[]): Map<string, { run: BackupRun; item: BackupItem }[]> {
+  return Map.groupBy(
+    runs.flatMap((run) => run.items.flatMap((item) => item.sources.map(({ source }) => ({ source, run, item })))),
+    ({ source }) => source,
+  );
+}
+
 /** Why a finished run is not complete, in one line. */
 export function problemOf({ error, items }: BackupRun): string {
   const failed = items.filter((item) => item.error !== '');

@@ -23,6 +23,7 @@ export const hotPaths: Readonly<Partial<Record<string, HotPath>>> = {
   'Control/Watch': { benchmarks: ['control-api', 'scale'], direct: 'optional' },
   'Control/Tunnel': { benchmarks: ['transfer'] },
   'Control/PlanDeployment': { benchmarks: ['remote'] },
+  'Control/ListShortfalls': { benchmarks: ['remote'] },
   'Control/PlanVolumes': { benchmarks: ['remote'] },
   'Control/SubmitDeployment': { benchmarks: ['remote'] },
   'Control/WatchDeployment': { benchmarks: ['remote'] },

@@ -23,6 +23,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['orchestrator', 'allocator', 'scheduler', 'volumes', 'dispatcher', 'ca', 'bus', 'notifications'],
     ['deployments', 'autoscaler', 'certificates', 'floating', 'shutdowns'],
     ['backups'],
+    ['protection'],
     ['api'],
   ],
   agent: [

@@ -25,6 +25,8 @@ async function clusterThatThrows(t: TestContext, errorOf: () => AppError): Promi
   const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never };
   const volumes = {
     ListVolumes: never,
+    ListData: never,
+    ListShortfalls: never,
     PlanVolumes: never,
     PlanDeployment: never,
     ForgetVolume: never,

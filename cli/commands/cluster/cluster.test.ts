@@ -19,7 +19,7 @@ describe('tsctl cluster', () => {
     engine = await FakeEngine.start({
       'POST /swarm/init': () => id,
       'POST /swarm/join': undefined,
-      'POST /swarm/leave': undefined,
+      'POST /swarm/leave': { Warnings: ['fewer copies'] },
       'POST /tallship/address': { AdvertiseAddr: '10.0.0.9' },
     });
     manager = await FakeManager.start();
@@ -44,6 +44,14 @@ describe('tsctl cluster', () => {
     const { code, out, err } = await runTsctl('cluster init', { env });
     assert.deepEqual([code, out], [0, 'node-1\n']);
     assert.match(err, /tsctl cluster token /);
+  });
+
+  it('says what protection the cluster loses when this host leaves', async () => {
+    assert.deepEqual(await tsctl('cluster leave'), {
+      code: 0,
+      out: 'This host has left the cluster.\n',
+      err: 'warning: fewer copies\n',
+    });
   });
 
   it('recovers the cluster with this host as its only manager', async () => {

@@ -168,7 +168,9 @@ function leaveCommand(context: Context): Command {
     .description("Leave the cluster; this node's tasks are rescheduled")
     .option('-f, --force', 'leave even as a manager, at the risk of losing quorum')
     .action(async ({ force = false }: { force?: boolean }) => {
-      await (await context.engine()).json('POST', '/swarm/leave', { query: { force } });
+      const engine = await context.engine();
+      const left = await engine.json<{ Warnings: string[] } | undefined>('POST', '/swarm/leave', { query: { force } });
+      for (const warning of left?.Warnings ?? []) note(context.io, `warning: ${warning}`);
       print(context.io, 'This host has left the cluster.');
     });
 }

@@ -1,3 +1,4 @@
+import type { DataStatus } from '../../../proto/gen/tallship/v1/DataStatus.ts';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import { describeCrashLoop } from '../../../proto/model/crash-loop.ts';
 import { formatRoute } from '../../../proto/model/domain-name.ts';
@@ -34,6 +35,8 @@ export interface ServiceStatus extends Verdict {
   readonly images: readonly string[];
   readonly addresses: readonly string[];
   readonly nodes: readonly string[];
+  /** Absent if the managers are too old to list it. */
+  readonly data?: readonly DataStatus[];
 }
 
 interface Verdict {

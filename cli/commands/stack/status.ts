@@ -1,10 +1,12 @@
 import { Command } from 'commander';
 import { ifFound } from '../../base/if-found.ts';
-import { columnsOf, note, printVerbatim } from '../../base/io.ts';
+import { columnsOf, note, printVerbatim, type Io } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
+import { callIfSupported } from '../../legacy/managers.ts';
 import { listLines, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { listSome } from '../../output/units.ts';
 import { findPortProblems } from '../service/listeners.ts';
+import { dataListing, dataRowsOf } from './data-status.ts';
 import { latestDeployment } from './follow.ts';
 import { listRevisions } from './revisions.ts';
 import { hasProjectFlags, selectServices, stackArgument, withStackFlags, type StackFlags } from './select.ts';
@@ -37,15 +39,19 @@ function versionOf(image: string): string {
 
 export function statusCommand(context: Context): Command {
   const command = new Command('status')
-    .description('Show the health, version and address of each service, and the cause of any problem')
+    .description(
+      'Show the health, version and address of each service, the cause of any problem, and how its data is protected',
+    )
     .argument(...stackArgument);
   return withStackFlags(withListFlags(command)).action(
     async (given: string | undefined, flags: ListFlags & StackFlags) => {
       const { io } = context;
       const { stack, services } = await selectServices(context, flags, [], given);
       const control = await context.control();
-      const [tasks, nodes, revisions, latest] = await Promise.all([
-        control.list('TASK', { serviceIds: services.map(({ id }) => id) }),
+      const serviceIds = services.map(({ id }) => id);
+      const [tasks, inventory, nodes, revisions, latest] = await Promise.all([
+        control.list('TASK', { serviceIds }),
+        callIfSupported(control, 'listData', { serviceIds }),
         control.list('NODE'),
         listRevisions(context, stack),
         services.some(({ stopped }) => stopped) ? ifFound(latestDeployment(context, stack)) : undefined,
@@ -62,16 +68,29 @@ export function statusCommand(context: Context): Command {
       const ports = await findPortProblems(context, services, tasks, true);
       const rows = services.map((service) => {
         const row = statusOf(service, byService.get(service.id) ?? [], view);
-        return { ...row, cause: [row.cause, ports.get(service.id)?.text].filter(Boolean).join('; ') };
+        const cause = [row.cause, ports.get(service.id)?.text].filter(Boolean).join('; ');
+        return {
+          ...row,
+          cause,
+          ...(inventory && { data: inventory.data.filter((one) => one.service === row.service) }),
+        };
       });
-      const hasDetails = flags.format !== undefined || rows.some(({ cause }) => cause !== '');
-      const columns = listing.columns.filter(({ detail }) => hasDetails || !detail);
-      const width =
-        Number.isFinite(columnsOf(io.stdout)) || flags.format !== undefined ? columnsOf(io.stdout) : widthDefault;
-      for (const line of await listLines({ ...listing, columns }, rows, flags, width)) printVerbatim(io, line);
+      await printStatus(io, rows, flags);
       const last = revisions?.at(-1);
       if (last?.status === 'failed')
         note(io, `revision ${last.revision} failed; see \`tsctl stack history${view.flag}\``);
     },
   );
+}
+
+async function printStatus(io: Io, rows: readonly ServiceStatus[], flags: ListFlags): Promise<void> {
+  const { format, quiet, output = 'table' } = flags;
+  const hasDetails = format !== undefined || rows.some(({ cause }) => cause !== '');
+  const columns = listing.columns.filter(({ detail }) => hasDetails || !detail);
+  const width = Number.isFinite(columnsOf(io.stdout)) || format !== undefined ? columnsOf(io.stdout) : widthDefault;
+  const lines = await listLines({ ...listing, columns }, rows, flags, width);
+  const data = dataRowsOf(rows.flatMap((row) => row.data ?? []));
+  if (data.length > 0 && format === undefined && !quiet && ['table', 'wide'].includes(output))
+    lines.push('', ...(await listLines(dataListing(data, Date.now()), data, flags, width)));
+  for (const line of lines) printVerbatim(io, line);
 }

@@ -113,12 +113,13 @@ export class ClusterSource implements Source, Tables {
   }
 
   async volumes(): Promise<Volumes> {
-    const [list, backups] = await Promise.all([
+    const [list, backups, inventory] = await Promise.all([
       this.#control.api.listVolumes({}, callOptions).catch(ifTooOld),
       this.#control.service('Backups').getBackups({}, callOptions).catch(ifTooOld),
+      this.#control.api.listData({}, callOptions).catch(ifTooOld),
     ]);
     if (list === undefined) throw new AppError('unsupported', 'the managers are too old to list volumes; upgrade them');
-    return describeVolumes(list.copies, backups, this.#nowMs());
+    return describeVolumes(list.copies, backups, this.#nowMs(), inventory?.data);
   }
 
   async domains(): Promise<Domain[]> {

@@ -48,6 +48,29 @@ test('a volume is unprotected until a copy or a restorable backup exists', () =>
   assert.equal(verdicts([standby({ ageMs: 0 })], { runs: [saved] }), 'Copied, backed up');
 });
 
+test("the volumes include all of a service's data, and say what is left out or has less protection than asked", () => {
+  const base = { service: 'web', nodeId: 'a', hostname: 'vm' };
+  const inventory = [
+    { ...base, source: 'data', problems: ['it needs 2 nodes'] },
+    { ...base, source: 'f3a9', target: '/uploads', isAnonymous: true },
+    { ...base, source: 'cache', exclusion: 'it is disposable' },
+    { service: 'web', source: 'new' },
+  ];
+  const { copies } = decode('VolumeList', encode('VolumeList', { copies: [{ ...base, source: 'data' }] }));
+  const overview = decode('BackupOverview', encode('BackupOverview', { repository: '/b', runs: [saved] }));
+  const { data } = decode('DataList', encode('DataList', { data: inventory }));
+  const { volumes } = describeVolumes(copies, overview, nowMs, data);
+  assert.deepEqual(
+    volumes.map(({ name, services, verdict, reasons }) => [name, ...services, verdict.text, ...reasons].join(' | ')),
+    [
+      'data | web | Less than asked | it needs 2 nodes',
+      'web:/uploads | web | Unprotected | It was not in the last backup',
+      'cache | web | Left out | Left out of backups: it is disposable',
+      'new | web | Not created | No host has reported it',
+    ],
+  );
+});
+
 test('a backup is stale if the last run missed it, or no next run is coming', () => {
   assert.equal(verdicts([{}], { runs: [run({ error: 'full' }), saved] }), 'Stale backup: The last backup failed: full');
   assert.match(

@@ -1,6 +1,14 @@
 import type { BackupOverview } from '../../../proto/gen/tallship/v1/BackupOverview.ts';
+import type { DataStatus } from '../../../proto/gen/tallship/v1/DataStatus.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
-import { isFinished, isRestorable, isSaved, overdueMs, problemOf } from '../../../proto/model/backups.ts';
+import {
+  isFinished,
+  isRestorable,
+  isSaved,
+  itemsBySource,
+  overdueMs,
+  problemOf,
+} from '../../../proto/model/backups.ts';
 import type { BackupItem, BackupRun } from '../../../proto/model/backups.ts';
 import { volumeOptionsOf } from '../../../proto/model/replication-options.ts';
 import { ago } from '../../output/units.ts';
@@ -18,6 +26,7 @@ const states: Readonly<Record<string, Pick<Volume, 'verdict' | 'reasons'>>> = {
     reasons: ['Its host was restored from a disk snapshot; adopt or restore it'],
   },
   reserved: { verdict: unknown('Being created'), reasons: [] },
+  unreported: { verdict: unknown('Not created'), reasons: ['No host has reported it'] },
   stale: { verdict: unknown('Left over'), reasons: ['It was given up, replaced or moved away; no task uses it'] },
   unpinned: { verdict: unknown('Not managed'), reasons: ['It is on a network file system, or disposable'] },
 };
@@ -29,16 +38,17 @@ const replaced = {
 
 /** Rates each copy by what would be left of it if its host were lost. `overview` is undefined if the managers have no backups. */
 export function describeVolumes(
-  copies: readonly VolumeCopy[],
+  listed: readonly VolumeCopy[],
   overview: BackupOverview | undefined,
   nowMs: number,
+  data: readonly DataStatus[] = [],
 ): Volumes {
   const lapse = overview?.repository ? lapseOf(overview, nowMs) : 'Backups are not configured';
   const runs = overview?.runs.filter(isFinished) ?? [];
-  const itemsBySource = Map.groupBy(
-    runs.flatMap((run) => run.items.flatMap((item) => item.sources.map(({ source }) => ({ source, run, item })))),
-    ({ source }) => source,
-  );
+  const items = itemsBySource(runs);
+  const uses = Map.groupBy(data, keyOf);
+  const keys = new Set(listed.map(keyOf));
+  const copies = [...listed, ...[...uses].flatMap(([key, [first]]) => (first && !keys.has(key) ? copyOf(first) : []))];
   const inUse = Map.groupBy(
     copies.filter(({ status }) => status !== 'stale'),
     ({ source }) => source,
@@ -46,10 +56,24 @@ export function describeVolumes(
   const volumes = copies.map((copy) => {
     // The backups of a volume's only copy still count after a move.
     const isOnly = copy.status !== 'stale' && inUse.get(copy.source)?.length === 1;
-    const own = (itemsBySource.get(copy.source) ?? []).filter(({ item }) => isOnly || item.nodeId === copy.nodeId);
-    return describeVolume(copy, backupOf(own, runs[0], lapse, nowMs), overview?.servedBy);
+    const own = (items.get(copy.source) ?? []).filter(({ item }) => isOnly || item.nodeId === copy.nodeId);
+    const users = uses.get(keyOf(copy)) ?? [];
+    // A dump may save what is excluded as files.
+    const isDumped = own.some(({ run, item }) => run === runs[0] && isSaved(item));
+    const exclusion = !isDumped && users[0]?.exclusion && `Left out of backups: ${users[0].exclusion}`;
+    return describeVolume(copy, users, backupOf(own, runs[0], exclusion || lapse, nowMs), overview?.servedBy);
   });
   return { volumes, backups: summaryOf(overview, lapse, nowMs) };
+}
+
+function keyOf({ nodeId, source }: Pick<VolumeCopy, 'nodeId' | 'source'>): string {
+  return `${nodeId} ${source}`;
+}
+
+/** For data that `volume ls --cluster` does not list, such as most anonymous volumes. */
+function copyOf({ source, nodeId, hostname, exclusion }: DataStatus): VolumeCopy {
+  const status = nodeId === '' && exclusion === '' ? 'unreported' : 'active';
+  return { source, nodeId, hostname, status, services: [], projectKey: '' };
 }
 
 function lapseOf({ paused, nextRunAtMs }: BackupOverview, nowMs: number): string {
@@ -94,10 +118,13 @@ function backupOf(
 }
 
 function describeVolume(
-  { source, hostname, services, status, protection }: VolumeCopy,
+  { source, hostname, services: pinned, status, protection }: VolumeCopy,
+  users: readonly DataStatus[],
   backup: Backup,
   backupHost?: string,
 ): Volume {
+  const [use] = users;
+  const services = [...new Set([...pinned, ...users.map(({ service }) => service)])];
   const lateMs = Math.max(late.msMin, late.intervals * volumeOptionsOf(protection?.labels ?? {}).intervalMs);
   const standbys = (protection?.standbys ?? []).map(({ hostname: host, ageMs, error }) => {
     const problem = error || (ageMs === undefined ? 'not made yet' : ageMs > lateMs ? 'late' : '');
@@ -109,17 +136,22 @@ function describeVolume(
   const hasBackup = backup.shown.atMs !== undefined;
   const isBeside = hasBackup && !hasCopy && backupHost === hostname;
   const verdict = (): Rated => {
+    if (use?.exclusion && backup.problem && standbys.length === 0) return unknown('Left out');
     if (!hasCopy && !hasBackup) return failed('Unprotected');
     if (hasBackup && backup.problem) return degraded('Stale backup');
     if (ofCopies.length > 0) return degraded('Stale copy');
+    if (use?.problems.length) return degraded('Less than asked');
     if (isBeside) return degraded('One host only');
     // A copy repeats a deletion within seconds.
     return hasBackup ? ok(hasCopy ? 'Copied, backed up' : 'Backed up') : degraded('No backup');
   };
-  const reasons = [backup.problem, ...ofCopies, isBeside ? 'The backups are on the same host' : ''].filter(Boolean);
+  const known = [backup.problem, ...ofCopies, isBeside ? 'The backups are on the same host' : ''].filter(Boolean);
+  // The leader's problems would repeat these in other words.
+  const reasons = ofCopies.length > 0 || (hasBackup && backup.problem) ? known : [...known, ...(use?.problems ?? [])];
   const isReplaced = services.length === 0 && /-before-restore-\d{8}-\d{6}$/.test(source);
   return {
-    name: source,
+    name: use?.isAnonymous ? `${use.service}:${use.target}` : source,
+    source,
     host: hostname,
     services,
     standbys: standbys.map(({ shown }) => shown),

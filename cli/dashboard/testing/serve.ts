@@ -5,6 +5,7 @@
 import { parseArgs } from 'node:util';
 import { loadAssets } from '../assets.ts';
 import { serveDashboard } from '../server.ts';
+import { sampleTables } from '../source/testing/sample-tables.ts';
 import { demoCluster } from './demo-cluster.ts';
 import { demoSource } from './demo-source.ts';
 
@@ -28,5 +29,10 @@ const snapshot = demoCluster({
   cuts: cut,
 });
 const source = demoSource(() => snapshot);
-const { url } = await serveDashboard({ port: numberOf(port) ?? 0, assets: await loadAssets(), source });
+const { url } = await serveDashboard({
+  port: numberOf(port) ?? 0,
+  assets: await loadAssets(),
+  source,
+  tables: sampleTables(snapshot),
+});
 console.log(url);

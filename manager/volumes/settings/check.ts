@@ -1,6 +1,5 @@
 /** Whether a volume's labels can work with the services that mount it, and with the cluster as it is. */
 import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
-import { versionOf } from '../../../proto/model/format.ts';
 import { isGlobal, mountsOf, optionsOf, type VolumeUser } from '../../../proto/model/index.ts';
 import { checkLabels } from '../../../proto/model/labels/check.ts';
 import {
@@ -14,10 +13,10 @@ import {
 import { outagePolicyLabel } from '../../../proto/model/service-options.ts';
 import type { View } from '../../store/index.ts';
 import { currentNodes, pinsNothing, stateOn } from '../inventory.ts';
-import { isEligible } from '../pin.ts';
 import { asksForOneCopy } from '../sharing.ts';
 import { isSingle, slotsOf } from '../users.ts';
 import { namedMountsOf } from './labels.ts';
+import { predictShortfalls } from './shortfalls.ts';
 
 export interface Findings {
   readonly errors: string[];
@@ -37,8 +36,6 @@ interface Use {
   readonly mount: Mount;
 }
 
-const failoverManagersMin = 3;
-
 export function checkSettings(name: string, context: CheckContext): Findings {
   const labels = context.labelsOf(name);
   const { copies, failover } = volumeOptionsOf(labels);
@@ -52,11 +49,8 @@ export function checkSettings(name: string, context: CheckContext): Findings {
       obstacleOnNodes(name, context.view) ??
       uses.map((use) => obstacleOfUse(name, use, uses, context.view)).find(Boolean);
     if (obstacle !== undefined) errors.push(`${copiesLabel} cannot be used on ${obstacle}`);
-    warnings.push(...nodeWarnings(copies, context.view));
-    if (failover === 'auto') {
-      errors.push(...uses.flatMap(failoverErrors));
-      warnings.push(...managerWarnings(context.view), ...uses.flatMap((use) => failoverWarnings(use, context)));
-    }
+    if (failover === 'auto') errors.push(...uses.flatMap(failoverErrors));
+    warnings.push(...predictShortfalls(name, { ...context, users: uses.map(({ user }) => user) }));
   }
   const named = (messages: string[]): string[] => [...new Set(messages)].map((text) => `volume ${name}: ${text}`);
   return { errors: named(errors), warnings: named(warnings) };
@@ -93,33 +87,4 @@ function failoverErrors({ user }: Use): string[] {
   return optionsOf(user).outagePolicy === 'OUTAGE_WAIT'
     ? [`${start} ${outagePolicyLabel}=wait on service ${name}`]
     : [];
-}
-
-function nodeWarnings(copies: number, view: View): string[] {
-  const nodes = currentNodes(view);
-  const usable = nodes.filter((node) => versionOf(node) >= 3).length;
-  if (usable >= copies) return [];
-  const cause = usable < nodes.length ? `only ${usable} can keep one; upgrade the others` : `the cluster has ${usable}`;
-  return [
-    `${copiesLabel}=${copies} needs ${copies} nodes, but ${cause}; the missing copies are made once there are enough`,
-  ];
-}
-
-function managerWarnings(view: View): string[] {
-  const managers = currentNodes(view).filter(({ spec }) => spec.role === 'MANAGER').length;
-  if (managers >= failoverManagersMin) return [];
-  return [
-    `${failoverLabel}=auto needs ${failoverManagersMin} managers, but the cluster has ${managers}; until then, fail over with \`tsctl volume promote\``,
-  ];
-}
-
-function failoverWarnings({ user }: Use, { view, labelsOf }: CheckContext): string[] {
-  const start = `service ${user.spec.name} cannot fail over`;
-  const nodes = currentNodes(view);
-  if (nodes.length > 1 && nodes.filter((node) => isEligible(user, node)).length < 2)
-    return [`${start}, because its placement allows no second node`];
-  return mountsOf(user, slotsOf(user, view)[0] ?? 1)
-    .filter(({ source }) => volumeOptionsOf(labelsOf(source)).failover !== 'auto')
-    .filter(({ source }) => !nodes.some((node) => pinsNothing(stateOn(view, node, source))))
-    .map(({ source }) => `${start} while it also keeps data in ${source}, which lacks ${failoverLabel}=auto`);
 }

@@ -1,4 +1,5 @@
 export { startSettingsFollower } from './follower.ts';
 export { labelsOfVolume, settingsOf } from './labels.ts';
 export { applyMountLabels, describeSettingsChanges, previewSettings, updateVolumeLabels } from './update.ts';
-export { addReplicationMetrics, withProtection } from './protection.ts';
+export { addReplicationMetrics, protectionOf, withProtection } from './protection.ts';
+export { isUp, shortfallsByVolume } from './shortfalls.ts';

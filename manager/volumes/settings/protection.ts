@@ -20,7 +20,7 @@ export function withProtection(copies: readonly VolumeCopy[], view: View, nowMs:
   });
 }
 
-function protectionOf(name: string, view: View, nowMs: number): VolumeProtection | undefined {
+export function protectionOf(name: string, view: View, nowMs: number): VolumeProtection | undefined {
   const labels = labelsOfVolume(view, name);
   const record = view.get('REPLICATION', name);
   const { standbys = [], lastFailover } = record ?? {};

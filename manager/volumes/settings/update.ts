@@ -118,14 +118,9 @@ export function updateVolumeLabels(tx: Transaction, { name, addLabels, removeLab
   if (!isKnownVolume(name, view))
     throw new AppError('notFound', `no such named volume: ${name}; see \`tsctl volume ls --cluster\``);
   const labelsOf = (other: string): Labels => (other === name ? labels : labelsOfVolume(view, other));
-  const context = { view, users: liveServices(view), labelsOf };
-  const { errors, warnings } = checkSettings(name, context);
+  const { errors, warnings } = checkSettings(name, { view, users: liveServices(view), labelsOf });
   if (errors.length > 0) throw new AppError('invalid', errors.join('\n'));
   tx.put('VOLUME_SETTINGS', { id: name, ...before, labels });
   retryPreparation(tx, name);
-  // A volume fails over only with all the others of its services.
-  const namesOfUsers = context.users.map((user) => namedMountsOf(user, view).map(([one]) => one));
-  const others = new Set(namesOfUsers.filter((names) => names.includes(name)).flat());
-  others.delete(name);
-  return [...warnings, ...[...others].flatMap((other) => checkSettings(other, context).warnings)];
+  return warnings;
 }

@@ -41,7 +41,11 @@ export async function attachCli(
   const stopped = new AbortController();
   const directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
   const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');
-  const raft = { status: () => ({ members: [] }) as unknown as RaftStatus, linearizableRead: async () => undefined };
+  const members = cluster.store
+    .view()
+    .managers()
+    .map(({ id, manager }) => ({ ...manager, nodeId: id }));
+  const raft = { status: () => ({ members }) as unknown as RaftStatus, linearizableRead: async () => undefined };
   const control = createControl({
     store: cluster.store,
     raft,

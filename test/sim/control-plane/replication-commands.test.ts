@@ -204,7 +204,10 @@ describe('commands for replicated volumes', { concurrency: true }, () => {
       assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a', 'b']]);
       const atSend: number[] = [];
       cluster.sim.replicas.beforeStep = ({ type }) => type === 'snapshot' && atSend.push(cluster.nodesOf('db').length);
-      assert.doesNotMatch(await run('node update --availability drain node2'), /stays on|warning/);
+      assert.doesNotMatch(
+        await run('node update --availability drain node2'),
+        /stays on|warning: (?!volume data: it has 1 of 2 usable copies)/,
+      );
       assert.deepEqual([cluster.nodesOf('db'), cluster.rows(1), atSend[0]], [[1], ['a', 'b'], 1]);
       await run('node update --availability pause node3');
       assert.match(

@@ -154,7 +154,7 @@ describe('volume labels', { concurrency: true }, () => {
     const pinned = { deploy: { placement: { constraints: ['node.hostname==node1'] } } };
     assert.match(
       await shop.deploy({ labels: auto }, { db: pinned, flags: '--dry-run' }),
-      /placement allows no second node/,
+      /needs 2 nodes, but 1 can keep a copy: the placement of service shop_db excludes node2/,
     );
   });
 

@@ -69,7 +69,10 @@ function volumesOf(users: readonly Service[]): ReturnType<typeof describeVolumes
     runs: [run(5 * hourMs, (index) => index !== 3), run(77 * hourMs, () => true)],
   };
   const list = decode('VolumeList', encode('VolumeList', { copies }));
-  return describeVolumes(list.copies, decode('BackupOverview', encode('BackupOverview', overview)), nowMs);
+  const cache = { source: 'f3a9', target: '/tmp/cache', isAnonymous: true, exclusion: 'it is disposable' };
+  const inventory = users.slice(0, 1).map(({ name }) => ({ ...cache, service: name, nodeId: 'h2', hostname: 'h2' }));
+  const { data } = decode('DataList', encode('DataList', { data: inventory }));
+  return describeVolumes(list.copies, decode('BackupOverview', encode('BackupOverview', overview)), nowMs, data);
 }
 
 function domainOf(

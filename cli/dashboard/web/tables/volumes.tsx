@@ -18,8 +18,8 @@ const columns: Column<Volume>[] = [
     title: 'Volume',
     class: 'text',
     key: ({ name }) => name,
-    cell: ({ name, services }) => [
-      <div title={name}>
+    cell: ({ name, source, services }) => [
+      <div title={source}>
         <b>{name}</b>
       </div>,
       <small>{services.join(', ') || 'no service is pinned to it'}</small>,
@@ -65,7 +65,7 @@ export function VolumeTable(props: TableProps): VNode {
   };
   const rows = data?.volumes.toSorted(byName).map((volume) => ({
     ...volume,
-    id: `${volume.host} ${volume.name}`,
+    id: `${volume.host} ${volume.source}`,
     health: volume.verdict.health,
     stack: stacksOf(volume).find((stack) => stack === props.route.stack) ?? stacksOf(volume)[0] ?? '',
     words: [volume.name, volume.host, volume.verdict.text, ...volume.services],

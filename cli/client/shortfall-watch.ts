@@ -1,0 +1,83 @@
+import type { ShortfallList } from '../../proto/gen/tallship/v1/ShortfallList.ts';
+import { copiesLabel } from '../../proto/model/replication-options.ts';
+import { toAppError } from '../../proto/rpc/error.ts';
+import type { Client } from '../../proto/rpc/index.ts';
+import { serviceDefinition, type ServiceName } from '../../proto/rpc/protocol.ts';
+import { isTransient, retry } from './retry.ts';
+
+type Api = Pick<Client<'Control'>, 'listShortfalls'>;
+type Send = (request: object, options?: object) => Promise<{ warnings?: string[] }>;
+
+/** Any other unary method, except a plan, may lower a volume's protection. */
+const readingMethods = /^(Get|List|Metrics)/;
+
+/** Long enough for an election, which a demotion may cause. */
+const checkMsMax = 5000;
+
+/**
+ * Finds what a command has done to the protection of data, by comparing the leader's shortfalls before its first change and after its
+ * end. The first question travels beside the command's own first call. Only a cluster that asks for protection gets the second.
+ */
+export class ShortfallWatch {
+  #before: Promise<ShortfallList | undefined> | undefined;
+  #hasChanged = false;
+  #asksForCopies = false;
+  /** The warnings of plans and other responses, which the command prints itself. */
+  readonly #known = new Set<string>();
+
+  begin(api: Api, signal: AbortSignal): void {
+    if (this.#hasChanged) return;
+    this.#before ??= api.listShortfalls({}, { signal, timeoutMs: checkMsMax }).catch((error: unknown) =>
+      // After another failure, such as an election, the next call of the command asks again.
+      toAppError(error).code === 'unsupported' ? { shortfalls: [], isRequested: false } : (this.#before = undefined),
+    );
+  }
+
+  /** Returns a client whose changes wait until the earlier shortfalls are known. */
+  wrap<Name extends ServiceName>(service: Name, client: Client<Name>, begin: () => void): Client<Name> {
+    const names = Object.entries(serviceDefinition(service))
+      .filter(
+        ([name, { requestStream, responseStream }]) => !requestStream && !responseStream && !readingMethods.test(name),
+      )
+      .map(([name]) => name.charAt(0).toLowerCase() + name.slice(1));
+    const methods = names.map((name) => [
+      name,
+      async (request: object, options?: object): Promise<unknown> => {
+        const isChange = !name.startsWith('plan');
+        if (isChange) {
+          begin();
+          // A change whose response is lost may have been stored.
+          if ((await this.#before) !== undefined) this.#hasChanged = true;
+          this.#asksForCopies ||= hasKey(request, copiesLabel);
+        }
+        const response = await (Reflect.get(client, name) as Send)(request, options);
+        this.#hasChanged ||= isChange;
+        for (const warning of response.warnings ?? []) this.#known.add(warning);
+        return response;
+      },
+    ]);
+    return { ...client, ...Object.fromEntries(methods) };
+  }
+
+  /** The warnings to print. Never throws, because the command's own result stands. */
+  async finish(connect: () => Promise<{ api: Api }>, signal: AbortSignal): Promise<string[]> {
+    if (!this.#hasChanged || signal.aborted) return [];
+    const before = await this.#before;
+    if (before?.isRequested === false && !this.#asksForCopies) return [];
+    const ask = async (): Promise<ShortfallList> =>
+      (await connect()).api.listShortfalls({}, { signal, timeoutMs: checkMsMax });
+    try {
+      const { shortfalls } = await retry(ask, (error) => isTransient(error, signal), signal, checkMsMax);
+      return shortfalls.filter((text) => !before?.shortfalls.includes(text) && !this.#known.has(text));
+    } catch (error) {
+      const { code, message } = toAppError(error);
+      if (code === 'unsupported' || before === undefined || signal.aborted) return [];
+      return [`cannot check whether volumes are still protected: ${message}; see \`tsctl volume ls --cluster\``];
+    }
+  }
+}
+
+function hasKey(value: unknown, key: string): boolean {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return false;
+  return key in value || Object.values(value).some((inner) => hasKey(inner, key));
+}

@@ -1,0 +1,29 @@
+import type { DataStatus } from '../../../proto/gen/tallship/v1/DataStatus.ts';
+import type { Listing } from '../../output/list.ts';
+import { ago } from '../../output/units.ts';
+
+/** A volume that several services use has one row. */
+export function dataRowsOf(data: readonly DataStatus[]): DataStatus[] {
+  return [...new Map(data.map((row) => [`${row.nodeId} ${row.source}`, row])).values()];
+}
+
+export function dataListing(rows: readonly DataStatus[], nowMs: number): Listing<DataStatus> {
+  const columns: Listing<DataStatus>['columns'] = [
+    { title: 'DATA', value: (row, full) => (row.isAnonymous && !full ? `${row.service}:${row.target}` : row.source) },
+    { title: 'NODE', value: ({ hostname }) => hostname || 'none' },
+    {
+      title: 'NEWEST COPY',
+      value: ({ newestCopy: copy }) => (copy ? `${copy.hostname} (${ago(0, copy.ageMs ?? 0)})` : 'none'),
+    },
+    {
+      title: 'NEWEST BACKUP',
+      value: ({ newestBackup: backup }) => (backup ? ago(backup.capturedAtMs, nowMs) : 'none'),
+    },
+    { title: 'NOTE', detail: true, value: noteOf },
+  ];
+  return { id: ({ source }) => source, columns: columns.filter(({ detail }) => !detail || rows.some(noteOf)) };
+}
+
+function noteOf({ exclusion, problems }: DataStatus): string {
+  return [exclusion && `left out of backups: ${exclusion}`, ...problems].filter(Boolean).join('; ');
+}

@@ -1,0 +1,63 @@
+import type { DataStatus } from '../../proto/gen/tallship/v1/DataStatus.ts';
+import { isRestorable, isSaved, itemsBySource, newestFirst } from '../../proto/model/backups.ts';
+import type { Service } from '../../proto/model/index.ts';
+import { dataCopiesOf, type DataCopy } from '../backups/index.ts';
+import type { View } from '../store/index.ts';
+import { dataOf, type DataEntry } from '../volumes/data-inventory.ts';
+import { protectionOf, shortfallsByVolume } from '../volumes/settings/index.ts';
+import { explainNoBackups, explainUnreachable } from './shortfalls.ts';
+
+/** A row for each copy of each entry in the services' inventories, or one without a node for an entry that has no copy. */
+export function listData(view: View, serviceIds: readonly string[], nowMs: number): DataStatus[] {
+  const services =
+    serviceIds.length === 0 ? view.list('SERVICE') : serviceIds.flatMap((id) => view.get('SERVICE', id) ?? []);
+  const entries = services.filter(({ removing }) => !removing).flatMap((service) => entriesOf(service, view));
+  if (entries.length === 0) return [];
+  const copies = Map.groupBy(dataCopiesOf(view), ({ source }) => source);
+  const items = itemsBySource(newestFirst(view.list('BACKUP_RUN')).filter(isRestorable));
+  const shortfalls = shortfallsByVolume(view);
+  const noBackups = explainNoBackups(view);
+  return entries.flatMap(({ service, entry }) => {
+    const { source, target, anonymous } = entry;
+    const found = copiesOfEntry(entry, copies.get(source) ?? [], view);
+    return (found.length === 0 ? [undefined] : found).map((copy): DataStatus => {
+      const exclusion = copy?.skipped ?? entry.exclusion;
+      // The backups of a volume's only copy still count after a move.
+      const isOnly = found.length === 1 && entry.exclusion === '';
+      const saved = items.get(source)?.find(({ item }) => isSaved(item) && (isOnly || item.nodeId === copy?.nodeId));
+      const { standbys = [], error = '' } = (copy && protectionOf(source, view, nowMs)) ?? {};
+      const [newestCopy] = standbys
+        .filter(({ nodeId, takenAtMs }) => takenAtMs !== undefined && view.get('NODE', nodeId) !== undefined)
+        .toSorted((a, b) => Number(b.takenAtMs) - Number(a.takenAtMs));
+      const ofStandbys = standbys.map((one) => one.error && `copy on ${one.hostname}: ${one.error}`);
+      // The replicator's errors would repeat a shortfall in other words.
+      const ofCopies = shortfalls.get(source)?.length ? shortfalls.get(source) : [error, ...ofStandbys];
+      const ofBackups = exclusion === '' && (noBackups ?? (copy && (copy.error || explainUnreachable(copy, view))));
+      return {
+        service,
+        source,
+        target,
+        isAnonymous: anonymous !== undefined,
+        nodeId: copy?.nodeId ?? '',
+        hostname: copy?.hostname ?? '',
+        ...(newestCopy && { newestCopy }),
+        ...(saved && { newestBackup: { id: saved.run.id, capturedAtMs: saved.item.capturedAtMs } }),
+        exclusion,
+        problems: [...(ofCopies ?? []), ofBackups].flatMap((text) => text || []),
+      };
+    });
+  });
+}
+
+/** Slots that share a volume have one entry. */
+function entriesOf(service: Service, view: View): { service: string; entry: DataEntry }[] {
+  const unique = new Map(dataOf(service, view).map((entry) => [`${entry.nodeId} ${entry.source}`, entry]));
+  return [...unique.values()].map((entry) => ({ service: service.spec.name, entry }));
+}
+
+/** A node may have an unrelated volume of the same name, which the service does not use. */
+function copiesOfEntry({ source, nodeId }: DataEntry, copies: readonly DataCopy[], view: View): DataCopy[] {
+  const nodeIds =
+    nodeId === undefined ? (view.get('VOLUME', source)?.copies.map((copy) => copy.nodeId) ?? []) : [nodeId];
+  return copies.filter((copy) => nodeIds.length === 0 || nodeIds.includes(copy.nodeId));
+}

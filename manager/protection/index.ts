@@ -1,0 +1,2 @@
+export { listData } from './data-status.ts';
+export { listShortfalls, shortfallsOfLeaving } from './shortfalls.ts';

@@ -1,0 +1,57 @@
+import type { ShortfallList } from '../../proto/gen/tallship/v1/ShortfallList.ts';
+import { backupConfigId } from '../../proto/model/backups.ts';
+import { describeSource } from '../../proto/model/index.ts';
+import { dataCopiesOf, type DataCopy } from '../backups/index.ts';
+import type { View } from '../store/index.ts';
+import { isUp, shortfallsByVolume } from '../volumes/settings/index.ts';
+
+/** `leavingId` is a node to count as down. */
+export function listShortfalls(view: View, leavingId?: string): ShortfallList {
+  const byVolume = shortfallsByVolume(view, leavingId);
+  const ofVolumes = [...byVolume].flatMap(([name, own]) => own.map((text) => `volume ${name}: ${text}`));
+  if (!hasBackups(view)) return { shortfalls: ofVolumes, isRequested: byVolume.size > 0 };
+  const ofBackups = explainNoBackups(view, leavingId) ?? unreadableData(view, leavingId);
+  return { shortfalls: [ofVolumes, ofBackups].flat(), isRequested: true };
+}
+
+/** A node that has left cannot ask afterwards. */
+export function shortfallsOfLeaving(view: View, nodeId: string): string[] {
+  const before = new Set(listShortfalls(view).shortfalls);
+  return listShortfalls(view, nodeId).shortfalls.filter((text) => !before.has(text));
+}
+
+function hasBackups(view: View): boolean {
+  return view.get('BACKUP_CONFIG', backupConfigId)?.target !== undefined;
+}
+
+/** Why nothing is backed up, although backups are configured. */
+export function explainNoBackups(view: View, leavingId?: string): string | undefined {
+  const { target, paused } = view.get('BACKUP_CONFIG', backupConfigId) ?? {};
+  if (target === undefined) return undefined;
+  if (paused !== '')
+    return `no volume is backed up: backups are off (${paused}); run \`tsctl backup configure --resume\``;
+  const serverId = target.directory?.nodeId ?? '';
+  const server = view.get('NODE', serverId);
+  if (serverId === '' || isUp(server, leavingId)) return undefined;
+  const state = server === undefined ? 'was removed' : `(${server.description.hostname}) is unavailable`;
+  return `no volume is backed up: the node with the backup directory ${state}`;
+}
+
+/** Why a backup cannot reach a copy that it should save. */
+export function explainUnreachable(copy: DataCopy, view: View, leavingId?: string): string | undefined {
+  const node = view.get('NODE', copy.nodeId);
+  if (!hasBackups(view) || copy.skipped !== '' || isUp(node, leavingId)) return undefined;
+  return `it cannot be backed up, because ${copy.hostname} ${node === undefined ? 'was removed' : 'is unavailable'}`;
+}
+
+function unreadableData(view: View, leavingId: string | undefined): string[] {
+  const isLost = ({ nodeId }: { nodeId: string }): boolean => !isUp(view.get('NODE', nodeId), leavingId);
+  // Listing the copies reads every service, which a healthy cluster is spared.
+  const isHealthy =
+    view.list('NODE').every((node) => isUp(node, leavingId)) &&
+    !view.list('VOLUME').some(({ copies }) => copies.some((copy) => copy.state !== 'COPY_STALE' && isLost(copy)));
+  return (isHealthy ? [] : dataCopiesOf(view)).flatMap((copy) => {
+    const reason = explainUnreachable(copy, view, leavingId);
+    return reason === undefined ? [] : `${describeSource(copy.source)}: ${reason}`;
+  });
+}

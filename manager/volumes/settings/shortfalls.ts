@@ -1,0 +1,130 @@
+/**
+ * Why a volume has fewer copies than its labels ask for, or no automatic failover. It judges by the roles and availabilities that users
+ * have set, so the answer is right as soon as a change is stored, before the replicator has reacted to it.
+ */
+import { versionOf } from '../../../proto/model/format.ts';
+import { lackingPlacement, mountsOf, type Node, type VolumeUser } from '../../../proto/model/index.ts';
+import { copiesLabel, failoverLabel, volumeOptionsOf, type Labels } from '../../../proto/model/replication-options.ts';
+import type { View } from '../../store/index.ts';
+import { currentNodes, pinsNothing, stateOn } from '../inventory.ts';
+import { explainPartial } from '../replication/failover.ts';
+import { managersMin, wantsFailover } from '../replication/fence.ts';
+import { groupOf, wantsCopies } from '../replication/group.ts';
+import { slotsOf } from '../users.ts';
+import { labelsOfVolume, namedMountsOf, settingsOf } from './labels.ts';
+import { liveServices } from './presence.ts';
+
+export interface ShortfallContext {
+  readonly view: View;
+  /** The services that mount the volume. */
+  readonly users: readonly VolumeUser[];
+  readonly labelsOf: (name: string) => Labels;
+  /** A node to count as down. */
+  readonly leavingId?: string | undefined;
+}
+
+const reasonsMax = 3;
+
+/** The shortfalls of the stored services, by volume. Anonymous volumes share those of the volume that they are replicated with. */
+export function shortfallsByVolume(view: View, leavingId?: string): Map<string, string[]> {
+  const names = view.list('VOLUME_SETTINGS').flatMap(({ id }) => (wantsCopies(id, view) ? id : []));
+  if (names.length === 0) return new Map();
+  const uses = Map.groupBy(
+    liveServices(view).flatMap((user) => namedMountsOf(user, view).map(([name]) => ({ name, user }))),
+    ({ name }) => name,
+  );
+  const labelsOf = (name: string): Labels => labelsOfVolume(view, name);
+  return new Map(
+    names.map((name) => {
+      const context = { view, users: uses.get(name)?.map(({ user }) => user) ?? [], labelsOf, leavingId };
+      const copies = lackOfNodes(name, context) ?? lackOfStandbys(name, context) ?? [];
+      const failover = lackOfFailover(name, context);
+      return [name, [copies, failover.length > 0 ? failover : partialFailover(name, view)].flat()];
+    }),
+  );
+}
+
+/** The shortfalls that follow from specs and nodes alone, for specs and labels that may not be stored yet. */
+export function predictShortfalls(name: string, context: ShortfallContext): string[] {
+  return [lackOfNodes(name, context) ?? [], lackOfFailover(name, context)].flat();
+}
+
+export function isUp(node: Node | undefined, leavingId: string | undefined): boolean {
+  return node?.status.state === 'READY' && node.id !== leavingId;
+}
+
+/** Why the node cannot keep a copy that the services could use; undefined if it can. */
+function explainUnusable(name: string, node: Node, { view, users, leavingId }: ShortfallContext): string | undefined {
+  const { hostname } = node.description;
+  if (!isUp(node, leavingId)) return `${hostname} ${node.id === leavingId ? 'has left' : 'is down'}`;
+  if (node.spec.availability === 'DRAIN') return `${hostname} is drained`;
+  // A paused owner keeps its tasks.
+  if (node.spec.availability === 'PAUSE' && view.get('VOLUME', name)?.ownerNodeId !== node.id)
+    return `${hostname} is paused`;
+  if (versionOf(node) < 3) return `${hostname} needs an upgrade`;
+  const excluding = users.find(({ spec }) => lackingPlacement(node, spec.task) !== undefined);
+  return excluding && `the placement of service ${excluding.spec.name} excludes ${hostname}`;
+}
+
+function lackOfNodes(name: string, context: ShortfallContext): string | undefined {
+  const { copies } = volumeOptionsOf(context.labelsOf(name));
+  const nodes = currentNodes(context.view);
+  const reasons = nodes.flatMap((node) => explainUnusable(name, node, context) ?? []).toSorted();
+  const usable = nodes.length - reasons.length;
+  if (usable >= copies) return undefined;
+  const listed = reasons.slice(0, reasonsMax).join(', ') + (reasons.length > reasonsMax ? ', and more' : '');
+  const cause = listed === '' ? `the cluster has ${usable}` : `${usable} can keep a copy: ${listed}`;
+  return `${copiesLabel}=${copies} needs ${copies} nodes, but ${cause}`;
+}
+
+/** There are enough nodes, but a standby has yet to be replaced, or the replicator has found none that is suitable. */
+function lackOfStandbys(name: string, context: ShortfallContext): string | undefined {
+  const { view } = context;
+  const { standbys = [], shortage = '' } = view.get('REPLICATION', name) ?? {};
+  const isUsable = (nodeId: string): boolean => {
+    const node = view.get('NODE', nodeId);
+    return node !== undefined && explainUnusable(name, node, context) === undefined;
+  };
+  const ownerId = view.get('VOLUME', name)?.ownerNodeId ?? '';
+  const holders = [{ nodeId: ownerId, snapshot: true }, ...standbys].filter(({ nodeId }) => nodeId !== '');
+  const usable = holders.filter(({ nodeId }) => isUsable(nodeId));
+  const complete = usable.filter(({ snapshot }) => snapshot).length;
+  const { copies } = settingsOf(view, name);
+  // A first copy that is under way is no shortfall.
+  if (complete >= copies || (usable.length === holders.length && shortage === '')) return undefined;
+  return `it has ${complete} of ${copies} usable copies until another is made; see \`tsctl volume ls --cluster\``;
+}
+
+function lackOfFailover(name: string, context: ShortfallContext): string[] {
+  const { view, users, labelsOf } = context;
+  const isAuto = (source: string): boolean => volumeOptionsOf(labelsOf(source)).failover === 'auto';
+  if (!isAuto(name)) return [];
+  const nodes = currentNodes(view);
+  const others = users.flatMap((user) =>
+    mountsOf(user, slotsOf(user, view)[0] ?? 1)
+      .filter(({ source }) => !isAuto(source) && !nodes.some((node) => pinsNothing(stateOn(view, node, source))))
+      .map(
+        ({ source }) =>
+          `service ${user.spec.name} cannot fail over while it also keeps data in ${source}, which lacks ${failoverLabel}=auto`,
+      ),
+  );
+  return [...lackOfManagers(nodes, context), ...new Set(others)];
+}
+
+/** The managers must keep their quorum when the owner's host, which may be one of them, fails. */
+function lackOfManagers(nodes: readonly Node[], { leavingId }: ShortfallContext): string[] {
+  const managers = nodes.filter(({ spec }) => spec.role === 'MANAGER');
+  const needed = Math.max(managersMin, Math.floor(managers.length / 2) + 2);
+  const up = managers.filter((node) => isUp(node, leavingId)).length;
+  if (up >= needed) return [];
+  const cause = `the cluster has ${up}${up < managers.length ? ' in working order' : ''}`;
+  return [
+    `${failoverLabel}=auto needs ${needed} managers, but ${cause}; until then, fail over with \`tsctl volume promote\``,
+  ];
+}
+
+function partialFailover(name: string, view: View): string[] {
+  const group = wantsFailover(name, view) ? groupOf(name, view) : undefined;
+  const reason = group && explainPartial(group);
+  return reason === undefined ? [] : [`no automatic failover: ${reason}`];
+}

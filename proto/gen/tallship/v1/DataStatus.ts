@@ -1,0 +1,73 @@
+// @ts-nocheck
+// Original file: protection.proto
+
+import type { StandbyStatusInput as _tallship_v1_StandbyStatusInput, StandbyStatus as _tallship_v1_StandbyStatus } from '../../tallship/v1/StandbyStatus.ts';
+import type { DataBackupInput as _tallship_v1_DataBackupInput, DataBackup as _tallship_v1_DataBackup } from '../../tallship/v1/DataBackup.ts';
+
+/**
+ * One node's copy of something that a service writes to.
+ */
+export interface DataStatusInput {
+  'service'?: (string);
+  /**
+   * As in Volume.id.
+   */
+  'source'?: (string);
+  /**
+   * Where the service mounts it.
+   */
+  'target'?: (string);
+  'isAnonymous'?: (boolean);
+  /**
+   * Both are empty if no node has reported it.
+   */
+  'nodeId'?: (string);
+  'hostname'?: (string);
+  /**
+   * The standby copy with the newest data.
+   */
+  'newestCopy'?: (_tallship_v1_StandbyStatusInput);
+  'newestBackup'?: (_tallship_v1_DataBackupInput);
+  /**
+   * Why backups leave it out; empty if they do not.
+   */
+  'exclusion'?: (string);
+  /**
+   * Why it has less protection than was asked for.
+   */
+  'problems'?: (string)[];
+}
+
+/**
+ * One node's copy of something that a service writes to.
+ */
+export interface DataStatus {
+  'service': (string);
+  /**
+   * As in Volume.id.
+   */
+  'source': (string);
+  /**
+   * Where the service mounts it.
+   */
+  'target': (string);
+  'isAnonymous': (boolean);
+  /**
+   * Both are empty if no node has reported it.
+   */
+  'nodeId': (string);
+  'hostname': (string);
+  /**
+   * The standby copy with the newest data.
+   */
+  'newestCopy'?: (_tallship_v1_StandbyStatus);
+  'newestBackup'?: (_tallship_v1_DataBackup);
+  /**
+   * Why backups leave it out; empty if they do not.
+   */
+  'exclusion': (string);
+  /**
+   * Why it has less protection than was asked for.
+   */
+  'problems': (string)[];
+}

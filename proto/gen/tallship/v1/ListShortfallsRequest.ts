@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: protection.proto
+
+
+export interface ListShortfallsRequestInput {
+}
+
+export interface ListShortfallsRequest {
+}

@@ -1,0 +1,148 @@
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import type { ServiceStatus } from '../../../cli/commands/stack/service-status.ts';
+import { backupsService } from '../../../manager/api/backups.ts';
+import { listShortfalls, shortfallsOfLeaving } from '../../../manager/protection/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import type { Implementations } from '../../../proto/rpc/index.ts';
+import { BackupCluster } from './backup-cluster.ts';
+import { attachCli, type CliCluster } from './cli-cluster.ts';
+import type { DataCluster } from './data-cluster.ts';
+import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+
+const inStack = { labels: { [stackLabel]: 'shop' } };
+
+/** The cluster's clock runs only during the command. */
+async function run({ sim }: DataCluster, line: string, more?: Implementations): ReturnType<CliCluster['tsctl']> {
+  const cli = await attachCli(sim, more);
+  const outcome = await cli.tsctl(line);
+  await cli.stop();
+  assert.equal(outcome.code, 0, outcome.err);
+  return outcome;
+}
+
+async function warnings(...command: Parameters<typeof run>): Promise<string> {
+  const { out, err } = await run(...command);
+  assert.doesNotMatch(out, /warning/);
+  return (err.match(/(?<=^warning: ).*/gm) ?? []).join('\n');
+}
+
+async function withFailover(t: TestContext, volumes = ['data']): Promise<ReplicatedCluster> {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto, volumes, spec: inStack });
+  await cluster.sim.store.update((tx) => {
+    for (const { id, spec } of tx.view.list('NODE')) tx.patch('NODE', id, { spec: { ...spec, role: 'MANAGER' } });
+  });
+  assert.deepEqual(listShortfalls(cluster.sim.store.view()).shortfalls, []);
+  return cluster;
+}
+
+async function withBackups(t: TestContext): Promise<BackupCluster> {
+  const cluster = await BackupCluster.start(t);
+  const labels = { ...inStack.labels, 'tallship.backup.exclude': '/logs' };
+  await cluster.data.deploy('db', ['pgdata', { target: '/queue' }, { source: 'logs', target: '/logs' }], {
+    on: 2,
+    labels,
+  });
+  assert.equal((await cluster.tsctl('configure /mnt/usb')).code, 0);
+  return cluster;
+}
+
+describe('a command that lowers protection says so', { concurrency: true }, () => {
+  it('a demotion ends automatic failover; later commands do not repeat that', async (t) => {
+    const cluster = await withFailover(t);
+    assert.match(
+      await warnings(cluster, 'node demote -f node3'),
+      /^volume data: .*auto needs 3 managers, but .* 2;.*$/,
+    );
+    assert.equal(await warnings(cluster, 'node update --label-add a=b node3'), '');
+    assert.equal(await warnings(cluster, 'node promote node3'), '');
+  });
+
+  for (const [availability, state] of [
+    ['pause', 'paused'],
+    ['drain', 'drained'],
+  ])
+    it(`a ${availability} takes a standby away`, async (t) => {
+      const cluster = await ReplicatedCluster.create(t);
+      const change = `node update --availability ${availability}`;
+      assert.equal(await warnings(cluster, `${change} node3`), '');
+      assert.equal(
+        await warnings(cluster, `${change} node2`),
+        `volume data: tallship.copies=2 needs 2 nodes, but 1 can keep a copy: node2 is ${state}, node3 is ${state}`,
+      );
+    });
+
+  it('the removal of a node, but not of one that has no copy', async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { managers: 1 });
+    assert.equal(await warnings(cluster, 'node rm -f node3'), '');
+    assert.match(await warnings(cluster, 'node rm -f node2'), /^volume data: .*needs 2 nodes, but the cluster has 1$/);
+  });
+
+  it('a node that is about to leave learns what it takes away', async (t) => {
+    const view = (await withFailover(t)).sim.store.view();
+    assert.match(shortfallsOfLeaving(view, 'node2').join('\n'), /^.*1 of 2 usable copies.*\n.*2 in working order.*$/);
+    assert.match(shortfallsOfLeaving(view, 'node3').join('\n'), /^.*2 in working order.*$/);
+  });
+
+  it('a service update, once, although its response predicts the same', async (t) => {
+    const cluster = await withFailover(t);
+    assert.match(
+      await warnings(cluster, 'service update -d --constraint-add node.hostname==node1 db'),
+      /^volume data: .* the placement of service db excludes node2, .*$/,
+    );
+  });
+
+  it('the first label of a cluster that asked for nothing', async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies': '1' } });
+    assert.equal(listShortfalls(cluster.sim.store.view()).isRequested, false);
+    assert.match(await warnings(cluster, 'volume update -d --label-add tallship.copies=4 data'), /^.*needs 4 nodes.*$/);
+  });
+
+  it('turning backups off, and removing a node that they need', async (t) => {
+    const cluster = await withBackups(t);
+    const { store } = cluster.data.sim;
+    const leader = { isLeading: true, to: (): never => assert.fail() };
+    const raft = { linearizableRead: async () => undefined };
+    const more = { Backups: backupsService({ store, raft, leader, backups: () => cluster.leader }) };
+    assert.match(
+      await warnings(cluster.data, 'backup configure --off -o json', more),
+      /^no volume is backed up: .* off/,
+    );
+    assert.equal(await warnings(cluster.data, 'backup configure --resume', more), '');
+    assert.match(
+      shortfallsOfLeaving(store.view(), 'node1').join('\n'),
+      /the backup directory \(node1\) is unavailable$/,
+    );
+    const removed = await warnings(cluster.data, 'node rm -f node2');
+    assert.match(removed, /^volume pgdata: it cannot be backed up, because node2 was removed$/m);
+    assert.doesNotMatch(removed, /logs/);
+  });
+});
+
+describe('stack status', { concurrency: true }, () => {
+  it('shows the newest copy, and a shortfall', async (t) => {
+    const cluster = await withFailover(t);
+    const table = /\n\nDATA +NODE +NEWEST COPY +NEWEST BACKUP\ndata +node1 +node2 \(.+ ago\) +none\n$/;
+    assert.match((await run(cluster, 'stack status shop')).out, table);
+    await run(cluster, 'node demote -f node3');
+    assert.match((await run(cluster, 'stack status shop')).out, /^data +node1 .*\n +tallship.failover=auto needs 3/m);
+    for (const flags of ['-q', '--format {{.Service}}'])
+      assert.equal((await run(cluster, `stack status ${flags} shop`)).out, 'db\n');
+  });
+
+  it('shows the newest backup of named and anonymous volumes, or why one is left out', async (t) => {
+    const cluster = await withBackups(t);
+    const { id } = await cluster.run();
+    cluster.failingItem = 'pgdata';
+    const newer = await cluster.run();
+    const { out } = await run(cluster.data, 'stack status shop');
+    assert.match(out, /^pgdata +node2 +none +.* ago$/m);
+    assert.match(out, /^db:\/queue +node2 +none +.* ago$/m);
+    assert.match(out, /^logs +node2 +none +none\s+left out of backups: service db excludes it$/m);
+    const [row]: ServiceStatus[] = JSON.parse((await run(cluster.data, 'stack status -o json shop')).out);
+    assert.deepEqual(
+      Object.fromEntries(row?.data?.map(({ target, newestBackup }) => [target, newestBackup?.id]) ?? []),
+      { '/mount0': id, '/queue': newer.id, '/logs': undefined },
+    );
+  });
+});
