@@ -34,12 +34,18 @@ export class Staging {
     const { root, driver, pool } = this.#options;
     const inside = (directory: string): string[] =>
       driver.list(directory).flatMap((name) => (name.startsWith(temporaryPrefix) ? [join(directory, name)] : []));
+    const spared: string[] = [];
     for (const file of inside(root).filter((path) => path.endsWith(journalSuffix))) {
       const record = readJsonIfValid<SwapRecord>(file);
-      // A swap on a disk that is not mounted cannot be taken back. What it has set aside stays on that disk.
-      if (record !== undefined) await this.#endSwap(file, record).catch((error: unknown) => this.#warn(error));
+      if (record === undefined) continue;
+      await this.#endSwap(file, record).catch((err: unknown) => {
+        this.#options.log?.warn({ err, path: record.live, kept: record.kept }, 'cannot take back an interrupted swap');
+        // The next start tries again, except in a mount point, where containers may have written by then.
+        if (record.moving === undefined) spared.push(file, record.kept);
+      });
     }
-    for (const path of inside(root)) await this.#delete(path).catch((error: unknown) => this.#warn(error));
+    for (const path of inside(root).filter((one) => !spared.includes(one)))
+      await this.#delete(path).catch((error: unknown) => this.#warn(error));
     const paths = driver.list(root).flatMap((name) => (name.startsWith('.') ? [] : [join(root, name)]));
     for (const path of paths.filter((one) => pool?.holds(one) === true && driver.exists(one)).flatMap(inside))
       await driver.remove(path).catch((error: unknown) => this.#warn(error));

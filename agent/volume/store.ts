@@ -262,11 +262,19 @@ class LocalVolumes implements VolumeStore {
         await markKept(directory, name);
       }
       const kept = isKept ? this.#directory(keepAs) : this.#staging.pathOf();
-      if (staged !== undefined) await this.#staging.swap({ incoming: staged, live: directory, kept });
-      else if (isKept) this.driver.rename(directory, kept);
-      if (isKept) this.load(keepAs);
-      if (staged !== undefined) this.load(name);
-      else if (old !== undefined) this.#forget(old);
+      try {
+        if (staged !== undefined) await this.#staging.swap({ incoming: staged, live: directory, kept });
+        else if (isKept) this.driver.rename(directory, kept);
+      } catch (error) {
+        if (isKept && old !== undefined && !this.driver.exists(kept))
+          await updateVolume(directory, { labels: old.labels });
+        throw error;
+      } finally {
+        // A swap can be complete although the removal of its journal has failed.
+        if (isKept && this.driver.exists(kept)) this.load(keepAs);
+        if (staged !== undefined && !this.driver.exists(staged) && this.driver.exists(directory)) this.load(name);
+      }
+      if (staged === undefined && old !== undefined) this.#forget(old);
       if (!isKept) this.#staging.discardLater(staged === undefined ? directory : kept);
       await fsyncPath(this.#options.root);
     });

@@ -54,3 +54,17 @@ test('a swap changes nothing if a container has started meanwhile', async (t) =>
   );
   assert.deepEqual([contents(), journals()], [untouched, []]);
 });
+
+test('the old data stays if a swap cannot be taken back', async (t) => {
+  const { paths, open, journals } = setUp(t);
+  const kept = (await open()).stagingOf('kept');
+  const rename = (from: string, to: string): void =>
+    to === paths.live ? assert.fail('crashed') : fs.renameSync(from, to);
+  await assert.rejects((await open({ rename, exchange: () => false })).swap({ ...paths, kept }, () => undefined));
+  fs.writeFileSync(paths.live, 'other');
+  await open();
+  assert.equal(fs.readFileSync(kept, 'utf8'), 'old');
+  fs.rmSync(paths.live);
+  await open();
+  assert.deepEqual([fs.readFileSync(paths.live, 'utf8'), journals()], ['old', []]);
+});

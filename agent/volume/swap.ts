@@ -54,7 +54,7 @@ export class Swap {
     return inode !== undefined && inodeOf(this.#paths.live) === inode;
   }
 
-  /** `requireUnused` runs once the journal is on disk, so that no container can start between it and the renames. */
+  /** `requireUnused` runs once the journal is on disk, right before the first rename. */
   async apply(requireUnused?: () => void): Promise<void> {
     const { incoming, live, kept } = this.#paths;
     const state = this.#journal.read();
@@ -80,6 +80,7 @@ export class Swap {
     if (inodeOf(live) === inode && !this.#exchange(live, kept)) this.#driver.rename(live, incoming);
     if (inodeOf(kept) === inode) this.#driver.rename(kept, incoming);
     if (inodeOf(live) === undefined && inodeOf(kept) !== undefined) this.#driver.rename(kept, live);
+    if (inodeOf(kept) !== undefined) throw new AppError('failedPrecondition', `cannot move ${kept} back to ${live}`);
     await fsyncPath(dirname(live));
   }
 
@@ -101,6 +102,10 @@ export class Swap {
       await this.#note({ moving: 'in' });
     }
     copyOwner(incoming, live);
+    // An archive of another mount point can have such entries too.
+    for (const name of this.#driver.list(incoming).filter((one) => /^(lost\+found$|\.before-restore-)/.test(one)))
+      if (this.#driver.contentOf(join(live, name)) !== 'filled')
+        this.#driver.rename(join(incoming, name), join(live, name));
     await this.#moveEntries(incoming, live);
   }
 

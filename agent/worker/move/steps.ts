@@ -154,8 +154,12 @@ export class MoveSteps {
     await item.marker.write(staged, step.id, streams);
     const { volumes } = this.#options;
     const paths = { incoming: staged, live: tree.root, kept: join(staging.work, 'replaced') };
-    await volumes.swap(paths, () => item.requireUnused());
-    if (!isBindSource(source)) volumes.load(source);
+    try {
+      await volumes.swap(paths, () => item.requireUnused());
+    } finally {
+      // A swap can be complete although the removal of its journal has failed.
+      if (!isBindSource(source) && !this.#driver.exists(staged) && this.#driver.exists(tree.root)) volumes.load(source);
+    }
   }
 
   /** Deletes an installed copy only if this move put it there and nothing has used it. */
