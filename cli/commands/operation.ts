@@ -83,8 +83,7 @@ async function wait(context: Context, reference: string, { output }: OutputFlags
 async function follow(context: Context, { id, kind, sources: [source = ''] }: Operation): Promise<void> {
   switch (kind) {
     case 'move':
-      // The move may have been forced onto a node on which its services cannot run yet.
-      return followMoveById(context, id, { force: true });
+      return followMoveById(context, id, {});
     case 'restore':
       return followRestoreById(context, id);
     case 'promotion':

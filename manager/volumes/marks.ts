@@ -1,5 +1,6 @@
 /** Each node keeps a mark for each of its copies. Marks outlive a restore of the cluster, so they tell which copy is the newest. */
 import type { CopyMark } from '../../proto/gen/tallship/v1/CopyMark.ts';
+import { versionOf } from '../../proto/model/format.ts';
 import type { Copy, Node, Volume } from '../../proto/model/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { entryOn, localSource } from './inventory.ts';
@@ -62,7 +63,7 @@ export function pendingMarks(source: string, view: View): PendingMark[] {
     if (node === undefined || entry === undefined || mark === undefined) return [];
     const { isStale, sinceMs, slot } = { ...entry.mark };
     const isReported = isStale === mark.isStale && sinceMs === mark.sinceMs && (isStale || slot === mark.slot);
-    const lacksDatabase = mark.database !== undefined && entry.database === undefined;
+    const lacksDatabase = mark.database !== undefined && entry.database === undefined && versionOf(node) >= 4;
     return isReported && !lacksDatabase ? [] : [{ nodeId: node.id, source: localSource(node, source), mark }];
   });
 }

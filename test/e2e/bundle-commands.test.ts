@@ -219,6 +219,8 @@ describe('the bundled tsctl', { skip }, () => {
     for (const [path, command] of distinct.values()) {
       // A domain would start the proxy on the cluster that other files share.
       if (path === 'ingress inspect') continue;
+      // These need a running operation. The simulation checks their output.
+      if (path === 'operation wait' || path === 'operation cancel') continue;
       const args = command.registeredArguments
         .filter(({ required }) => required)
         .map((one) => samples[one.name()] ?? 'all');
