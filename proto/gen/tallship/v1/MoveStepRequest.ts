@@ -10,7 +10,7 @@ export interface MoveStepRequestInput {
   'id'?: (string);
   'sources'?: (string)[];
   /**
-   * By `<service id>.<slot>`.
+   * By `<service id>.<slot>`. The gate skips it, because version 2 agents know it although its message is newer.
    */
   'anonymous'?: ({[key: string]: _tallship_v1_AnonymousVolumesInput});
   /**
@@ -35,7 +35,7 @@ export interface MoveStepRequest {
   'id': (string);
   'sources': (string)[];
   /**
-   * By `<service id>.<slot>`.
+   * By `<service id>.<slot>`. The gate skips it, because version 2 agents know it although its message is newer.
    */
   'anonymous': ({[key: string]: _tallship_v1_AnonymousVolumes});
   /**
