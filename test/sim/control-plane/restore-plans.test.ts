@@ -1,0 +1,188 @@
+/** What a restore takes from a backup: files or a dump, volume settings, scheduled jobs, and the differences that it names. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { updateVolumeLabels } from '../../../manager/volumes/settings/index.ts';
+import type { RestoreStatus } from '../../../proto/model/restore.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { repository, RestoreCluster } from './restore-cluster.ts';
+
+const labels = { [stackLabel]: 'shop' };
+const dumps = { ...labels, 'tallship.backup.dump': '["dump"]', 'tallship.backup.restore': '["load"]' };
+const onlyDumps = { ...dumps, 'tallship.backup.exclude': 'shop_data' };
+
+function origins({ items }: RestoreStatus): string[] {
+  return items.map(({ data, origin }) => `${data.source} ${origin}`).toSorted();
+}
+
+test('a restore takes the files, and the dump only if they are lacking or --load asks for it', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const plan = (request: object = {}): Promise<RestoreStatus> =>
+    cluster.begin({ dryRun: true, stack: 'shop', ...request });
+  const [files, dump] = [['shop_data ORIGIN_FILES'], ['shop_data ORIGIN_DUMP']];
+  await cluster.data.deploy('shop_db', ['shop_data'], { labels: dumps, on: 1 });
+  cluster.data.agent(1).disk.rows.set('shop_data', ['row']);
+  const first = await cluster.backUp('shop_data');
+  assert.deepEqual(origins(await plan()), dump);
+  // The release 0.2.0 had no item for the files.
+  const items = first.items.filter(({ name }) => name !== 'shop_data');
+  await cluster.data.sim.store.update((tx) => tx.patch('BACKUP_RUN', first.id, { items }));
+  const released = await cluster.restore({ stack: 'shop' });
+  assert.deepEqual([released.phase, origins(released)], ['RESTORE_DONE', dump]);
+  assert.match(
+    released.warnings.join(),
+    /shop_data gets only the dump of shop_db; its other files are not in the backup/,
+  );
+
+  const [whole, undumped] = [await cluster.backUp(), await cluster.backUp('dump of shop_db')];
+  const unasked = await plan();
+  assert.deepEqual([unasked.backupId, origins(unasked), unasked.warnings], [undumped.id, files, []]);
+  const asked = await plan({ loadCommands: { shop_db: 'other' } });
+  assert.deepEqual([asked.backupId, origins(asked)], [whole.id, dump]);
+  const { out } = await cluster.tsctl('--stack shop --as trial --load trial_db --dry-run');
+  assert.match(out, /trial_data on node\d, from a dump.*its other files are left out because of --load/s);
+
+  const partial = await cluster.backUp('shop_data');
+  assert.equal((await plan()).backupId, undumped.id);
+  await cluster.data.remove('shop_db');
+  const rest = await plan({ backup: partial.id });
+  assert.deepEqual([origins(rest), rest.created], [dump, ['service shop_db']]);
+});
+
+test('a dump that may belong in several volumes replaces none of them unasked', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const deploy = (more = {}): Promise<unknown> =>
+    cluster.data.deploy('shop_db', ['shop_data', 'shop_uploads'], { labels: onlyDumps, on: 1, ...more });
+  await deploy();
+  for (const name of ['shop_data', 'shop_uploads']) cluster.data.agent(1).disk.rows.set(name, ['row']);
+  await cluster.backUp();
+  const unasked = await cluster.restore({ stack: 'shop' });
+  assert.deepEqual([unasked.phase, origins(unasked)], ['RESTORE_DONE', ['shop_uploads ORIGIN_FILES']]);
+  const advice = /shop_db excludes it; if the dump of shop_db belongs there, add --load shop_db$/;
+  assert.match(unasked.warnings.join(), advice);
+  await assert.rejects(cluster.begin({ source: 'shop_data' }), advice);
+  const loadCommands = { shop_db: '' };
+  const asked = await cluster.restore({ stack: 'shop', loadCommands });
+  assert.deepEqual(
+    [asked.phase, origins(asked)],
+    ['RESTORE_DONE', ['shop_data ORIGIN_DUMP', 'shop_uploads ORIGIN_FILES']],
+  );
+  const partial = await cluster.backUp('shop_uploads');
+  assert.deepEqual(origins(await cluster.begin({ stack: 'shop', backup: partial.id, dryRun: true })), []);
+  await deploy({ replicas: 0 });
+  assert.equal((await cluster.backUp()).items.find(({ name }) => name === 'shop_data')?.snapshotId, '');
+  await deploy({ labels: dumps });
+  await cluster.backUp();
+  const one = await cluster.begin({ source: 'shop_data', loadCommands, dryRun: true });
+  assert.deepEqual(origins(one), ['shop_data ORIGIN_DUMP']);
+});
+
+test('a dump is loaded into an excluded anonymous volume', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const excluding = { ...dumps, 'tallship.backup.exclude': '/tables' };
+  await cluster.data.deploy('shop_db', [{ source: '', target: '/tables' }], { labels: excluding, on: 1 });
+  const source = cluster.data.agent(1).containers.list()[0]?.mounts[0]?.name ?? assert.fail();
+  cluster.data.agent(1).disk.rows.set(source, ['row']);
+  await cluster.data.sim.clock.advance(5000);
+  await cluster.backUp();
+  const restored = await cluster.restore({ stack: 'shop' });
+  assert.deepEqual([restored.phase, origins(restored)], ['RESTORE_DONE', [`${source} ORIGIN_DUMP`]]);
+});
+
+test('the labels from `volume update` come back with the data, unless the volume has its own or is a copy', async (t) => {
+  const old = await RestoreCluster.start(t);
+  const volumeLabels = { ...labels, 'tallship.backup': 'false' };
+  const mounts = [{ source: 'shop_data', volumeLabels }, 'shop_cache'];
+  const [saved, uncopied] = [
+    { 'tallship.backup': 'true', 'tallship.copies.interval': '60s' },
+    { 'tallship.backup': 'false' },
+  ];
+  const update = ({ data }: RestoreCluster, name: string, addLabels: Record<string, string>): Promise<unknown> =>
+    data.sim.store.update((tx) => updateVolumeLabels(tx, { name, addLabels, removeLabels: [] }));
+  const labelsOf = ({ data }: RestoreCluster, name: string): unknown =>
+    data.sim.store.view().get('VOLUME_SETTINGS', name)?.labels;
+  await old.data.deploy('shop_db', mounts, { labels, on: 1 });
+  old.data.agent(1).disk.rows.set('shop_data', ['row']);
+  await old.data.sim.store.update((tx) => tx.put('VOLUME_SETTINGS', { id: 'shop_data', declared: uncopied }));
+  await update(old, 'shop_data', saved);
+  await update(old, 'shop_cache', uncopied);
+  await old.backUp();
+  for (const scope of [{ stack: 'shop' }, { cluster: true }, { source: 'shop_data' }]) {
+    const cluster = await RestoreCluster.start(t, old.bucket);
+    assert.equal((await cluster.restore({ ...scope, repository })).phase, 'RESTORE_DONE');
+    assert.deepEqual(
+      [labelsOf(cluster, 'shop_data'), labelsOf(cluster, 'shop_cache')],
+      [saved, 'source' in scope ? undefined : uncopied],
+    );
+  }
+  await update(old, 'shop_data', { 'tallship.copies.interval': '90s' });
+  const { warnings } = await old.restore({ source: 'shop_data' });
+  assert.match(warnings.join(), /does not get the backup's labels \(tallship.copies.interval: 60s -> 90s\)/);
+  assert.deepEqual(labelsOf(old, 'shop_data'), { ...saved, 'tallship.copies.interval': '90s' });
+  await old.restore({ stack: 'shop', name: 'trial' });
+  await old.restore({ source: 'shop_data', name: 'copy' });
+  assert.deepEqual([labelsOf(old, 'trial_data'), labelsOf(old, 'copy')], [undefined, undefined]);
+});
+
+test("a rehearsal's scheduled jobs wait for the command that its plan names", async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { store, clock } = cluster.data.sim;
+  await cluster.data.deploy('shop_web', [], { labels });
+  const schedule = { ...labels, 'tallship.schedule': '* * * * *' };
+  await cluster.data.deploy('shop_bill', [], { labels: schedule, mode: 'REPLICATED_JOB' });
+  await cluster.backUp();
+  const runs = (): number =>
+    store
+      .view()
+      .list('TASK')
+      .filter(({ serviceName }) => serviceName === 'trial_bill').length;
+  const { warnings } = await cluster.restore({ stack: 'shop', name: 'trial' }, 70_000);
+  const [, line = ''] =
+    /created stopped: trial_bill; to start them, run `tsctl (.*?)`/.exec(warnings.join()) ?? assert.fail();
+  assert.equal(runs(), 0);
+  const { code, err } = await cluster.run(line);
+  assert.equal(code, 0, err);
+  await clock.advance(70_000);
+  assert.ok(runs() > 0);
+});
+
+test('the plan names the images, secrets and configs that have changed, but shows no content', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('shop_db', ['shop_data'], { labels, on: 1 });
+  await data.deploy('shop_web', ['/srv/files'], { labels, on: 2 });
+  data.agent(1).disk.rows.set('shop_data', ['row']);
+  data.agent(2).disk.rows.set('/srv/files', ['row']);
+  const deploy = async (image: string, password: string): Promise<void> => {
+    await data.deploy('shop_db', ['shop_data'], { labels });
+    let container = {};
+    await data.sim.store.update((tx) => {
+      const file = (kind: 'SECRET' | 'CONFIG', name: string, text: string): { source: string; target: string } => {
+        const earlier = tx.view.byName(kind, name);
+        if (earlier !== undefined) tx.remove(kind, earlier.id);
+        return { source: tx.create(kind, { spec: { name, data: Buffer.from(text) } }).id, target: name };
+      };
+      const secrets = [file('SECRET', 'password', password), file('SECRET', 'token', 'same')];
+      container = { image, secrets, configs: [file('CONFIG', 'tuning', image)] };
+    });
+    await data.deploy('shop_db', ['shop_data'], { labels, container });
+  };
+  const named = async (request: object): Promise<string[]> => {
+    const { warnings } = await cluster.begin({ ...request, dryRun: true });
+    assert.doesNotMatch(warnings.join(), /hunter/);
+    return warnings.flatMap((text) => /^\w+ \S+(?= differs)|^.* keeps the image .*/.exec(text) ?? []);
+  };
+  await deploy('db:16', 'hunter1');
+  await cluster.backUp();
+  assert.deepEqual(await named({ stack: 'shop' }), []);
+  await deploy('db:17', 'hunter2');
+  const files = ['secret password', 'config tuning'];
+  const image = 'service shop_db keeps the image db:17, but the backup was made with db:16';
+  for (const scope of [{ source: 'shop_data' }, { stack: 'shop' }, { cluster: true }])
+    assert.deepEqual(await named(scope), [image, ...files]);
+  assert.deepEqual(await named({ source: '/srv/files' }), []);
+  assert.deepEqual(await named({ stack: 'shop', name: 'trial' }), files);
+  for (const name of ['shop_db', 'shop_web']) await data.remove(name);
+  assert.deepEqual(await named({ stack: 'shop' }), files);
+  cluster.onStep = ({ type }) => type === 'state' && assert.fail('the state is unreadable');
+  assert.match((await cluster.restore({ source: 'shop_data' })).warnings.join(), /secrets and configs are unknown/);
+});
