@@ -6,7 +6,7 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** The agent's own state files. Its volumes are behind the storage driver. */
 const agentFiles =
-  /^agent\/(host\/files|runtime\/watchdog|worker\/(fence|log-spool|task-store|move\/marker|replica\/replica|storage\/(state|file-writes)))\.ts$/;
+  /^agent\/(host\/files|runtime\/watchdog|volume\/(staging|swap)|worker\/(fence|log-spool|task-store|move\/marker|replica\/replica|storage\/(state|file-writes)))\.ts$/;
 
 const backupFiles = /^agent\/backup\/(repository|restic|tree-copy|restore\/(place|steps))\.ts$/;
 
