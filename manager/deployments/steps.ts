@@ -15,6 +15,8 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
+import { stableRunMs } from '../../proto/model/crash-loop.ts';
+import { hasFailed } from '../../proto/model/task-status.ts';
 import { keepsScale, restoredSpec } from '../../proto/model/kept-scale.ts';
 import { canShare, releaseNetwork } from '../../proto/model/shared-network.ts';
 import { changesOf, extrasOf, filesOf, keepInactive } from '../../proto/model/stack-changes.ts';
@@ -123,9 +125,16 @@ function detachedSteps(view: View, writes: DeploymentStepInput[], handovers: Han
 
 /** Fails the deploy if an unchanged service is down. This wait comes last, so that it holds up no other step. */
 function runningSteps(view: View, unchanged: readonly Service[]): DeploymentStepInput[] {
-  const isCrashing = unchanged.some(({ id }) => view.tasksOfService(id).some((task) => isWanted(task) && task.crashes));
+  const watchMs = unchanged.reduce((most, { id }) => Math.max(most, watchMsOf(view.tasksOfService(id))), 0);
   const conditions = unchanged.map(({ id, spec: { name } }) => ({ id, name, until: 'UNTIL_ANY_RUNNING' as const }));
-  return waitSteps(conditions).map((step) => ({ ...step, settleMs: isCrashing ? settleMs : 0 }));
+  return waitSteps(conditions).map((step) => ({ ...step, settleMs: watchMs }));
+}
+
+/** A service that keeps crashing counts as running only once a task has outlived those that crashed. */
+function watchMsOf(tasks: readonly Task[]): number {
+  if (!tasks.some((task) => isWanted(task) && task.crashes)) return 0;
+  const runsMs = tasks.filter(hasFailed).map(({ status: { atMs, goodSinceMs } }) => goodSinceMs && atMs - goodSinceMs);
+  return settleMs + runsMs.reduce((most, ms) => (ms < stableRunMs ? Math.max(most, ms) : most), 0);
 }
 
 export function isRunningCheck(step: DeploymentStep | undefined): boolean {

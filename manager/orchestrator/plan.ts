@@ -1,3 +1,4 @@
+import { stableRunMs } from '../../proto/model/crash-loop.ts';
 import { pastTime } from '../../proto/base/index.ts';
 import { isGlobal, isJob, isWanted, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { hasFailed, isFailingCheck } from '../../proto/model/task-status.ts';
@@ -9,7 +10,7 @@ import { planJob } from './job.ts';
 import type { OutageFacts } from './outage-facts.ts';
 import { planOutage } from './outage.ts';
 import { restorableTask } from './restore.ts';
-import { attemptsUntil, crashesUntil, delayOf, restartTime, stableRunMs } from './restart.ts';
+import { attemptsUntil, crashesUntil, delayOf, restartTime } from './restart.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
 import {
   describeSlot,

@@ -1,5 +1,5 @@
 import type { RestartPolicy } from '../../proto/gen/tallship/v1/RestartPolicy.ts';
-import { crashLoopFailuresMin } from '../../proto/model/crash-loop.ts';
+import { crashLoopFailuresMin, stableRunMs } from '../../proto/model/crash-loop.ts';
 import { isFinal, isWanted, type Task } from '../../proto/model/index.ts';
 import { hasFailed } from '../../proto/model/task-status.ts';
 import type { Slot } from './slot.ts';
@@ -10,8 +10,6 @@ const attemptsMax = 1000;
 
 /** The delay of a crash loop grows from at least `baseMsMin` up to `msMax`. */
 const backoff = { baseMsMin: 100, msMax: 60_000 };
-/** A task that has been healthy for this long ends a series of crashes. */
-export const stableRunMs = 30_000;
 
 /**
  * The wait before a restart, which doubles with each crash of a crash loop. A limit on attempts keeps the configured delay:

@@ -218,6 +218,28 @@ test('a broken service causes a rollback only until it has been part of a health
   assert.deepEqual([stack.status(waiting).state, stack.running()], ['DEPLOYMENT_SUPERSEDED', ['web', 'worker']]);
 });
 
+test('a deploy fails while an unchanged service crashes a few seconds after each start', async (t) => {
+  const stack = await Stack.start(t);
+  const { store, clock } = stack.cluster;
+  const services = [service('worker', 'v1')];
+  await stack.mustDeploy({ services });
+  let crashes = 0;
+  stack.onTick = () => {
+    for (const { containers } of stack.cluster.agents)
+      for (const { id, status, config } of containers.list()) {
+        const sinceMs = store.view().get('TASK', config.taskId ?? '')?.status.goodSinceMs ?? 0;
+        if (status !== 'running' || sinceMs === 0 || clock.now() - sinceMs < 4000) continue;
+        containers.exit(id, 1);
+        crashes += 1;
+      }
+  };
+  await stack.until(() => crashes === 1 && stack.running().length === 1);
+  assert.equal((await stack.deploy({ services }, { timeoutMs: 30_000 })).error?.code, 'timeout');
+  assert.ok(crashes > 1);
+  stack.onTick = () => undefined;
+  await stack.mustDeploy({ services });
+});
+
 test('a deploy fails while the node of an unchanged database is down, but not for a service without replicas', async (t) => {
   const stack = await Stack.start(t);
   const services = [service('db', 'v1', { volume: 'data' }), { ...service('idle', 'v1'), replicas: 0 }];
