@@ -4,7 +4,7 @@
  */
 import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
 import { versionOf } from '../../proto/model/format.ts';
-import { isEqual, optionsOf, type Copy, type Node, type Task, type Volume } from '../../proto/model/index.ts';
+import { isEqual, mountsOf, optionsOf, type Copy, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { mountsAnonymous } from './anonymous.ts';
 import { slotVolumesOn } from './data-inventory.ts';
@@ -99,7 +99,18 @@ export function isRecordObsolete({ id, anonymous, database, ownerNodeId }: Volum
   const node = anonymous === undefined || database !== undefined ? undefined : volumes.view.get('NODE', ownerNodeId);
   if (node === undefined || entryOn(volumes.view, node, id)?.slotMount === undefined) return false;
   const isHeld = (holdOn(id, volumes.view) ?? explainBlocked(id, node.id, volumes.view)) !== undefined;
-  return !isHeld && replicatedMountOf(id, node, volumes) === undefined;
+  return !isHeld && replicatedMountOf(id, node, volumes) === undefined && !hasStandbysBeside(anonymous, node, volumes);
+}
+
+/** Standby copies outlast their label while the owner is lost, and a promotion must then take the anonymous volume along. */
+function hasStandbysBeside(anonymous: AnonymousMount | undefined, node: Node, volumes: Volumes): boolean {
+  const service = anonymous && volumes.view.byName('SERVICE', anonymous.service);
+  if (anonymous === undefined || service === undefined || service.removing) return false;
+  return mountsOf(service, anonymous.slot).some(
+    ({ source }) =>
+      volumes.get(source).ownerNodeId === node.id &&
+      (volumes.view.get('REPLICATION', source)?.standbys.length ?? 0) > 0,
+  );
 }
 
 /** The anonymous volumes whose record depends on this volume. */

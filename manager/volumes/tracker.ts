@@ -62,7 +62,7 @@ class VolumeTracker implements DataRules {
     const isRemoved = event.action === 'removed';
     if (kind === 'TASK') return this.#observeTask(object, previous, isRemoved);
     if (kind === 'SERVICE') return this.#observeService(object, previous);
-    if (kind === 'REPLICATION') return !isEqual(placementPartOf(object), previous && placementPartOf(previous));
+    if (kind === 'REPLICATION') return this.#observeReplication(object, previous);
     if (kind === 'NODE') this.#observeNode(object, isRemoved ? undefined : previous);
     else if (kind === 'NODE_STORAGE') this.#observeStorage(object.id, object, isRemoved ? undefined : previous);
     else if (kind === 'VOLUME' || kind === 'VOLUME_SETTINGS') this.#dirtySources.add(object.id);
@@ -159,6 +159,12 @@ class VolumeTracker implements DataRules {
     if (service.removing) this.#requests.serviceRemoved(service.id);
     if (service.removing || isSpecChanged(service, previous)) this.#dirtyServices.add(service.spec.name);
     return service.removing;
+  }
+
+  #observeReplication(record: Replication, previous: Replication | undefined): boolean {
+    // The record of an anonymous volume may last only as long as the standby copies beside it.
+    if (record.standbys.length === 0 && previous?.standbys.length !== 0) this.#dirtySources.add(record.id);
+    return !isEqual(placementPartOf(record), previous && placementPartOf(previous));
   }
 
   #observeTask(task: Task, previous: Task | undefined, isRemoved: boolean): boolean {

@@ -73,7 +73,10 @@ export class Volumes {
     if (pinsNothing(stateOn(this.view, node, source))) return;
     const before = slot === 0 ? this.#withOriginal(this.get(source)) : this.get(source);
     const copy = copyOn(before, node.id) ?? newCopy(this.view, node, source);
+    // This pass may have dropped the record that led the task to its anonymous volume.
+    const { anonymous } = { ...this.view.get('VOLUME', source) };
     const volume = {
+      ...(anonymous && { anonymous }),
       ...withCopy(before, { ...copy, isGlobal: copy.isGlobal || slot === 0 }),
       projectKey: mount.project?.dataRoot === mount.source ? mount.project.key : before.projectKey,
     };

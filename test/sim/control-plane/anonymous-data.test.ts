@@ -4,6 +4,8 @@ import { forgetVolume, moveVolume } from '../../../manager/api/volumes.ts';
 import { DataPreview, leftBehind } from '../../../manager/volumes/index.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
+import { anonymousMountsOf } from '../../../manager/volumes/anonymous.ts';
+import { emptyVolume, Volumes } from '../../../manager/volumes/volumes.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
 
@@ -68,6 +70,16 @@ test('an anonymous volume fails over with the replicated volume of its slot', as
   assert.deepEqual(messagesOf(cluster)[1], ['third']);
 });
 
+test('it is still promoted with that volume if the label is removed while the owner is down', async (t) => {
+  const cluster = await replicated(t);
+  await cluster.power(1, 'off');
+  await cluster.label({});
+  await cluster.wait(5);
+  await cluster.promote({ isConfirmed: true });
+  await cluster.wait(20);
+  assert.deepEqual(messagesOf(cluster), [2, ['first', 'second']]);
+});
+
 test('it moves as a snapshot, there and back', async (t) => {
   const cluster = await replicated(t);
   for (const node of [2, 1]) {
@@ -111,6 +123,17 @@ test('it loses its record with the label, and with its service', async (t) => {
       [1, undefined],
     ],
   );
+});
+
+test('a record that is dropped while its task is placed stays that of an anonymous volume', async (t) => {
+  const cluster = await replicated(t);
+  const [view, { name }] = [cluster.sim.store.view(), queueOf(cluster)];
+  const task = view.list('TASK').at(-1) ?? assert.fail();
+  const mount = anonymousMountsOf(task, view)[0] ?? assert.fail();
+  const volumes = new Volumes(view);
+  volumes.set(emptyVolume(name));
+  volumes.claim(task, mount, view.get('NODE', 'node1') ?? assert.fail());
+  assert.deepEqual(volumes.get(name).anonymous, { service: 'db', slot: 1, target: '/queue' });
 });
 
 test('a disposable anonymous volume is neither replicated nor backed up', async (t) => {
