@@ -1,33 +1,48 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../proto/base/random.ts';
 
-export const databases = ['postgres', 'sqlite'] as const;
+/** The databases that have a service of their own. `uploads` is a plain file in a named volume, to which several replicas append. */
+export const served = ['postgres', 'sqlite', 'uploads'] as const;
+export type Served = (typeof served)[number];
+
+/** `queue` is a plain file in an anonymous volume of PostgreSQL's service. */
+export const databases = [...served, 'queue'] as const;
 export type Database = (typeof databases)[number];
 
-/** The first host is the manager. All of them run tasks. */
+/** The databases in named volumes. */
+export const named = ['postgres', 'uploads'] as const;
+export type Named = (typeof named)[number];
+
+/** The first host is always a manager. All of them run tasks. */
 export const hosts = ['h1', 'h2', 'h3'] as const;
 export type Host = (typeof hosts)[number];
 
-/** `server` and `second` are on the manager. `laptop` has a database of its own, and `ci` has no data directory. */
+/** `server` and `second` are on the first host. `laptop` has a database of its own, and `ci` has no data directory. */
 export const checkouts = ['server', 'second', 'laptop', 'ci'] as const;
 export type Checkout = (typeof checkouts)[number];
 
 export const stack = 'shop';
-export const volumeName = `${stack}_data`;
+export const volumeNames = { postgres: `${stack}_data`, uploads: `${stack}_uploads` } as const;
 
 /** A rename switches between a service's two names. */
-export const serviceNames = { postgres: ['db', 'postgres'], sqlite: ['app', 'web'] } as const;
+export const serviceNames = {
+  postgres: ['db', 'postgres'],
+  sqlite: ['app', 'web'],
+  uploads: ['site', 'blog'],
+} as const;
 
 /** A node by its role when the command runs: the one where the database last wrote, or one of the two after it. */
-export interface Place {
-  readonly database: Database;
+export interface Place<D extends Served = Served> {
+  readonly database: D;
   readonly offset: number;
 }
 
 export interface Deploy {
   readonly kind: 'deploy';
   readonly checkout: Checkout;
-  readonly rename: Database | 'nothing';
+  readonly rename: Served | 'nothing';
+  /** Of the service with the uploads. Absent, the file keeps its number. */
+  readonly replicas?: number;
   readonly prune: boolean;
   readonly startFirst: boolean;
   readonly detach: boolean;
@@ -35,6 +50,7 @@ export interface Deploy {
 
 export interface Protect {
   readonly kind: 'protect';
+  readonly database: Named;
   readonly copies: number;
   readonly failover: 'manual' | 'auto';
   readonly via: 'compose' | 'volume-update';
@@ -42,7 +58,7 @@ export interface Protect {
 
 export interface RestoreBackup {
   readonly kind: 'backup-restore';
-  readonly subject: Database | 'stack';
+  readonly subject: Served | 'stack';
   /** Passes the time of that many backups before the newest. */
   readonly back: number;
   /** The offset of a `Place`. With 0, the cluster chooses the node. */
@@ -57,24 +73,26 @@ export type ProtectionCommand =
   | RestoreBackup
   | { readonly kind: 'managers'; readonly count: 1 | 3 }
   /** With offset 0, the cluster chooses the node. */
-  | ({ readonly kind: 'promote'; readonly detach: boolean } & Place)
+  | ({ readonly kind: 'promote'; readonly detach: boolean } & Place<Named>)
   | ({ readonly kind: 'destroy' } & Place)
   /** Undoes the restore that is that many before the latest. */
   | { readonly kind: 'undo'; readonly back: number }
-  | { readonly kind: 'backup' | 'stack-rm-volumes' | 'wait' | 'await-failover' };
+  | { readonly kind: 'backup' | 'stack-rm-volumes' | 'wait' }
+  | { readonly kind: 'await-failover'; readonly database: Named };
 
 export type Command = BasicCommand | ProtectionCommand;
 
 export type BasicCommand =
   | Deploy
-  | { readonly kind: 'scale'; readonly database: Database; readonly replicas: number; readonly detach: boolean }
-  | { readonly kind: 'update'; readonly database: Database; readonly startFirst: boolean; readonly detach: boolean }
-  | { readonly kind: 'service-rollback'; readonly database: Database; readonly detach: boolean }
+  | { readonly kind: 'scale'; readonly database: Served; readonly replicas: number; readonly detach: boolean }
+  | { readonly kind: 'update'; readonly database: Served; readonly startFirst: boolean; readonly detach: boolean }
+  | { readonly kind: 'service-rollback'; readonly database: Served; readonly detach: boolean }
   | { readonly kind: 'stack-rollback'; readonly detach: boolean }
   | ({ readonly kind: 'move'; readonly detach: boolean } & Place)
   | ({ readonly kind: 'drain'; readonly moveVolumes: boolean } & Place)
-  | ({ readonly kind: 'constrain' | 'prune' | 'power-cycle' | 'power-off' } & Place)
-  | { readonly kind: 'stack-rm' | 'remove-stale' | 'forget' | 'snapshot' | 'restore' | 'undrain' | 'power-on' };
+  | ({ readonly kind: 'constrain' | 'prune' | 'reboot' | 'power-cycle' | 'power-off' } & Place)
+  | { readonly kind: 'remove-stale' | 'forget'; readonly database: Named }
+  | { readonly kind: 'stack-rm' | 'snapshot' | 'restore' | 'undrain' | 'power-on' };
 
 /** What a user runs to get the stack back as it is in the file. */
 export function plainDeploy(checkout: Checkout): Deploy {
@@ -90,28 +108,34 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
   const random = createRandom(seed);
   const chance = (probability: number): boolean => random() < probability;
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random() * items.length)] ?? assert.fail();
-  const service = () => ({ database: pick(databases), detach: chance(0.4) });
-  const place = (...offsets: number[]): Place => ({ database: pick(databases), offset: pick(offsets) });
+  const service = () => ({ database: pick(served), detach: chance(0.4) });
+  const place = (...offsets: number[]): Place => ({ database: pick(served), offset: pick(offsets) });
   const deploy = (rename: Deploy['rename']): Command => ({
     kind: 'deploy',
     checkout: pick(checkouts),
     rename,
+    replicas: pick([1, 2, 3]),
     prune: chance(0.75),
     startFirst: chance(0.25),
     detach: chance(0.3),
   });
   const move = (detach: boolean): Command => ({ kind: 'move', ...place(1, 2), detach });
-  const stop: Command = { kind: 'scale', database: 'postgres', replicas: 0, detach: false };
-  const holder: Place = { database: 'postgres', offset: 0 };
+  // The runs of one sequence all work on the same named volume.
+  const database = pick(['postgres', ...named] as const);
+  const holder: Place<Named> = { database, offset: 0 };
+  const stop: Command = { kind: 'scale', database, replicas: 0, detach: false };
+  const removeStale: Command = { kind: 'remove-stale', database };
+  const scaleUploads = (replicas: number): Command => ({ kind: 'scale', ...service(), database: 'uploads', replicas });
   const weighted: [number, () => Command[]][] = [
     [6, () => [deploy('nothing')]],
-    [6, () => [deploy(pick(databases))]],
+    [6, () => [deploy(pick(served))]],
     [4, () => [{ kind: 'scale', ...service(), replicas: pick([0, 1, 2, 3]) }]],
+    [2, () => [scaleUploads(3), scaleUploads(pick([1, 2]))]],
     [4, () => [{ kind: 'update', ...service(), startFirst: chance(0.5) }]],
     [1, () => [{ kind: 'constrain', ...place(0, 1, 2) }]],
     [3, () => [{ kind: 'service-rollback', ...service() }]],
     [3, () => [{ kind: 'stack-rollback', detach: chance(0.4) }]],
-    [1, () => [{ kind: 'stack-rm' }, deploy(pick(['nothing', ...databases]))]],
+    [1, () => [{ kind: 'stack-rm' }, deploy(pick(['nothing', ...served]))]],
     [2, () => [{ kind: 'prune', ...place(0, 0, 1, 2) }]],
     [
       1,
@@ -125,11 +149,13 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
     [1, () => [{ kind: 'undrain' }]],
     [3, () => [move(chance(0.3))]],
     [1, () => [move(true), { kind: 'power-cycle', ...place(0, 1, 2) }]],
-    [2, () => [{ kind: 'remove-stale' }]],
-    [1, () => [stop, { kind: 'forget' }]],
+    [2, () => [removeStale]],
+    [1, () => [stop, { kind: 'forget', database }]],
     [2, () => [{ kind: 'snapshot' }]],
     [1, () => [{ kind: 'restore' }]],
-    [1, () => [{ kind: 'snapshot' }, move(false), { kind: 'remove-stale' }, { kind: 'restore' }]],
+    [1, () => [{ kind: 'snapshot' }, move(false), removeStale, { kind: 'restore' }]],
+    [3, () => [{ kind: 'reboot', ...place(0, 0, 1, 2) }]],
+    [1, () => [move(true), { kind: 'reboot', ...place(0, 1, 2) }]],
     [3, () => [{ kind: 'power-cycle', ...place(0, 0, 1, 2) }]],
     [1, () => [{ kind: 'power-off', ...place(0, 0, 1, 2) }]],
     [1, () => [{ kind: 'power-on' }]],
@@ -138,6 +164,7 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
   const any = (): Command[] => (chance(0.5) ? [] : pick(chance(0.6) ? basic : protection)());
   const protect = (copies: number, failover: Protect['failover']): Command => ({
     kind: 'protect',
+    database,
     copies,
     failover,
     via: pick(['compose', 'volume-update']),
@@ -154,7 +181,7 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
   const promote = (): Command => ({ kind: 'promote', ...holder, offset: pick([0, 0, 1, 2]), detach: chance(0.25) });
   const restore = (fields: Partial<RestoreBackup> = {}): Command => ({
     kind: 'backup-restore',
-    subject: pick(['postgres', 'postgres', 'sqlite', 'stack']),
+    subject: pick([database, database, 'sqlite', 'stack']),
     back: pick([0, 0, 1, 2]),
     to: pick([0, 0, 0, 1, 2]),
     isRehearsal: false,
@@ -163,7 +190,7 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
   });
   const away: Command = {
     kind: 'backup-restore',
-    subject: 'postgres',
+    subject: database,
     back: 0,
     to: 1,
     isRehearsal: false,
@@ -177,14 +204,24 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
     [2, () => [promote()]],
     [2, () => [...replicate('manual'), promote()]],
     [4, () => [...replicate('manual'), lose(), ...any(), promote(), ...any()]],
-    [3, () => [{ kind: 'managers', count: 3 }, ...replicate('auto'), lose(), ...any(), { kind: 'await-failover' }]],
+    [
+      3,
+      () => [
+        { kind: 'managers', count: 3 },
+        ...replicate('auto'),
+        lose(),
+        ...any(),
+        { kind: 'await-failover', database },
+      ],
+    ],
     [1, () => [...replicate('manual'), { kind: 'drain', ...holder, moveVolumes: false }]],
+    [2, () => [...replicate(pick(['manual', 'auto'])), { kind: 'reboot', ...holder, offset: pick([0, 0, 1]) }]],
     [1, () => [{ kind: 'destroy', ...place(0, 1, 2) }]],
     [3, () => [backup]],
     [2, () => [restore()]],
     [3, () => [backup, ...any(), restore(), ...any()]],
     [3, () => [backup, restore(), ...any(), undo()]],
-    [2, () => [backup, lose(), restore({ subject: pick(['postgres', 'stack']) }), ...any()]],
+    [2, () => [backup, lose(), restore({ subject: pick([database, 'stack']) }), ...any()]],
     [1, () => [backup, { kind: 'stack-rm-volumes' }, restore({ subject: 'stack' })]],
     [2, () => [backup, restore({ isRehearsal: true })]],
     [1, () => [undo()]],
@@ -193,7 +230,7 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
       () => [
         backup,
         away,
-        { kind: 'remove-stale' },
+        removeStale,
         { kind: 'move', ...holder, offset: 2, detach: false },
         away,
         { kind: 'undo', back: 1 },
@@ -233,24 +270,34 @@ export function describeCommand({ kind, ...options }: Command): string {
   return [kind, ...Object.entries(options).map(([name, value]) => `${name}=${String(value)}`)].join(' ');
 }
 
-export function databaseOf(service: string): Database | undefined {
-  return databases.find((database) => serviceNames[database].some((name) => service === `${stack}_${name}`));
+export function databaseOf(service: string): Served | undefined {
+  return served.find((database) => serviceNames[database].some((name) => service === `${stack}_${name}`));
+}
+
+/** The database whose service writes this one. */
+export function serverOf(database: Database): Served {
+  return database === 'queue' ? 'postgres' : database;
+}
+
+/** All that the database's service writes. */
+export function writtenWith(database: Served): Database[] {
+  return databases.filter((one) => serverOf(one) === database);
 }
 
 /** The Compose file as it is edited from one deploy to the next. */
 export class Release {
   version = 0;
-  volumeLabels: Record<string, string> = {};
-  readonly #names: Record<Database, string> = { postgres: serviceNames.postgres[0], sqlite: serviceNames.sqlite[0] };
+  readonly volumeLabels: Record<Named, Record<string, string>> = { postgres: {}, uploads: {} };
+  readonly replicas: Record<Served, number> = { postgres: 1, sqlite: 1, uploads: 1 };
+  readonly #renamed = new Set<Served>();
 
-  edit({ rename }: Deploy): void {
+  edit({ rename, replicas = this.replicas.uploads }: Deploy): void {
     this.version += 1;
-    if (rename === 'nothing') return;
-    const [first, second] = serviceNames[rename];
-    this.#names[rename] = this.#names[rename] === first ? second : first;
+    this.replicas.uploads = replicas;
+    if (rename !== 'nothing' && !this.#renamed.delete(rename)) this.#renamed.add(rename);
   }
 
-  nameOf(database: Database): string {
-    return this.#names[database];
+  nameOf(database: Served): string {
+    return serviceNames[database][this.#renamed.has(database) ? 1 : 0];
   }
 }

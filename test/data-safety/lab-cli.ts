@@ -1,8 +1,8 @@
 import * as lab from '../../deploy/lab/index.ts';
 import { tsctl, waitLimitMs } from '../e2e/cluster.ts';
 import type { Cluster } from '../e2e/cluster.ts';
-import { volumeName } from './commands.ts';
-import type { Database } from './commands.ts';
+import { volumeNames } from './commands.ts';
+import type { Served } from './commands.ts';
 
 /** The user interrupts a command that takes longer. */
 export const timeoutSeconds = 20;
@@ -19,8 +19,8 @@ export class LabCli {
     this.#cluster = cluster;
   }
 
-  async source(database: Database): Promise<string> {
-    if (database === 'postgres') return volumeName;
+  async source(database: Served): Promise<string> {
+    if (database !== 'sqlite') return volumeNames[database];
     return (await this.copies()).find(({ source }) => source.endsWith('/data'))?.source ?? 'none';
   }
 

@@ -3,17 +3,27 @@ import { listNodes, tryTsctl, tsctl, waitLimitMs, type Cluster, type Node } from
 import { hosts, type Host } from './commands.ts';
 
 const others = hosts.slice(1);
+const polling = { timeoutMs: waitLimitMs, pauseMs: 250 };
+
+/** What the systemd units do when a host shuts down. A release without the hand-over only stops its services. */
+const shutdown = `! tsagent --help | grep -q -e --hand-over || tsagent --hand-over
+  touch /run/lab/agent.off; agent=$(cat /run/lab/agent.pid); kill $agent
+  while [ -e /proc/$agent ]; do sleep 0.1; done
+  tsagent --stop-containers`;
+/** Each of the hand-over's four steps may take a minute. */
+const shutdownMsMax = 300_000;
 
 /** What a user does to the hosts and managers of a lab. Commands run on the first host, which is always a manager. */
 export class LabHosts {
   readonly #cluster: Cluster;
   readonly #work: string;
   readonly #destroyed = new Set<Host>();
-  #managers = 1;
+  #managers: number;
 
   constructor(cluster: Cluster, work: string) {
     this.#cluster = cluster;
     this.#work = work;
+    this.#managers = cluster.lab.spec.managerCount;
   }
 
   async isOn(host: string): Promise<boolean> {
@@ -37,6 +47,15 @@ export class LabHosts {
     if (how === 'destroy') this.#destroyed.add(host);
     if (how === 'power-cycle' || host === 'h1') await this.powerOn([host]);
     else await this.#untilManaged();
+  }
+
+  /** Returns the hand-over's output if one of its steps ran out of time. */
+  async reboot(host: Host): Promise<string | undefined> {
+    if (!(await this.isOn(host))) return 'the host is off';
+    if (this.#managers > 1) await this.powerOn(hosts);
+    const output = await lab.exec(this.#cluster.lab, host, ['sh', '-ec', shutdown], { timeoutMs: shutdownMsMax });
+    await this.cut(host, 'power-cycle');
+    return output.includes('gave up') ? output.replaceAll('\n', ' | ') : undefined;
   }
 
   async powerOn(names: readonly Host[]): Promise<undefined> {
@@ -88,9 +107,7 @@ export class LabHosts {
   }
 
   async #untilManaged(): Promise<void> {
-    await lab.until('the manager responds', () => listNodes(this.#cluster).catch(() => undefined), {
-      timeoutMs: waitLimitMs,
-    });
+    await lab.until('the manager responds', () => listNodes(this.#cluster).catch(() => undefined), polling);
   }
 
   async #untilNode(host: string, holds: (node: Node) => boolean): Promise<void> {
@@ -98,7 +115,7 @@ export class LabHosts {
       (await listNodes(this.#cluster).catch(() => [])).find(
         (node) => node.description.hostname === host && holds(node),
       );
-    await lab.until(`the cluster sees the change of ${host}`, find, { timeoutMs: waitLimitMs });
+    await lab.until(`the cluster sees the change of ${host}`, find, polling);
   }
 
   async #retry(what: string, args: readonly string[]): Promise<void> {

@@ -13,12 +13,15 @@ import {
   hosts,
   labelChangesOf,
   labelsOf,
+  named,
   plainDeploy,
   Release,
+  served,
+  serverOf,
   stack,
-  volumeName,
+  volumeNames,
 } from './commands.ts';
-import type { Checkout, Command, Database, Deploy, Host, Protect, Repertoire } from './commands.ts';
+import type { Checkout, Command, Database, Deploy, Host, Named, Protect, Repertoire, Served } from './commands.ts';
 import { flag, LabCli, longTimeoutSeconds, refusalOf, timeoutSeconds, type Refusal } from './lab-cli.ts';
 import { LabHosts } from './lab-hosts.ts';
 import { LabRecovery } from './lab-recovery.ts';
@@ -33,10 +36,19 @@ import {
   serviceInTheWay,
   type Player,
 } from './play.ts';
-import { composeFile, listenToWriters, locate, preparations, writersImage } from './project.ts';
+import { composeFile, listenToWriters, locate, preparations, scriptOf, writersImage } from './project.ts';
 
 /** How long a database may be silent during recovery before the user steps in again. */
 const silenceMs = 10_000;
+
+interface LabOptions {
+  readonly seed: number;
+  readonly repertoire: Repertoire;
+  /** Every sequence starts with this many. */
+  readonly managerCount: number;
+  /** Without it, the lab runs the sources. */
+  readonly programs: string | undefined;
+}
 
 /** Plays commands with `tsctl`. For the basic ones, it uses only what released versions have. */
 export class LabPlayer implements Player {
@@ -64,9 +76,9 @@ export class LabPlayer implements Player {
     this.#home = home;
   }
 
-  /** Starts a lab in which both databases take writes. Without `programs`, it runs the sources. */
-  static async start(name: string, seed: number, repertoire: Repertoire, programs?: string): Promise<LabPlayer> {
-    const size = { hostCount: hosts.length, managerCount: 1, ...(programs === undefined ? {} : { programs }) };
+  /** Starts a lab in which all databases take writes. */
+  static async start(name: string, { seed, repertoire, managerCount, programs }: LabOptions): Promise<LabPlayer> {
+    const size = { hostCount: hosts.length, managerCount, ...(programs === undefined ? {} : { programs }) };
     const cluster = await openOwnCluster(name, size);
     const work = await mkdtemp(join(tmpdir(), 'tallship-data-safety-'));
     const player = new LabPlayer(cluster, work, seed % 2 === 0 ? 'server' : 'ci', repertoire);
@@ -133,13 +145,15 @@ export class LabPlayer implements Player {
       case 'move':
         return this.#move(command.database, host, command.detach);
       case 'remove-stale':
-        return this.#removeStale();
+        return this.#removeStale(command.database);
       case 'forget':
-        return this.#recovery.forget('postgres', this.ledgers.postgres.host);
+        return this.#recovery.forget(command.database, this.ledgers[command.database].host);
       case 'snapshot':
         return this.#hosts.snapshot();
       case 'restore':
         return this.#hosts.restore();
+      case 'reboot':
+        return this.#hosts.reboot(host);
       case 'power-cycle':
       case 'power-off':
         return this.#hosts.cut(host, command.kind);
@@ -150,7 +164,7 @@ export class LabPlayer implements Player {
       case 'managers':
         return this.#hosts.setManagers(command.count);
       case 'promote':
-        return this.#recovery.promote(flag(command.offset > 0, host), command.detach);
+        return this.#recovery.promote(command.database, flag(command.offset > 0, host), command.detach);
       case 'destroy':
         if (host === 'h1') return 'the user works on this host';
         await this.#hosts.cut(host, 'destroy');
@@ -170,12 +184,13 @@ export class LabPlayer implements Player {
       case 'wait':
         return sleep(5000, undefined);
       case 'await-failover':
-        return (await this.#takesWrites('postgres', 70_000)) ? undefined : 'the database takes no writes';
+        return (await this.#takesWrites(command.database, 70_000)) ? undefined : 'the database takes no writes';
     }
   }
 
   async recoverAndCheck(): Promise<void> {
     await this.#hosts.powerOn(hosts);
+    await this.#hosts.setManagers(this.#cluster.lab.spec.managerCount);
     await this.#undrain();
     const deadlineMs = performance.now() + waitLimitMs;
     const unchecked = new Set(databases);
@@ -219,7 +234,7 @@ export class LabPlayer implements Player {
   /** Deploys again if a service is gone or stays silent, and adopts the newest copy where a task's message offers that. */
   async #resolveWaits(round: number): Promise<Refusal> {
     // A new, empty database needs a node without a stale copy.
-    if (this.ledgers.postgres.isGivenUp) await this.#removeStale();
+    for (const database of named) if (this.ledgers[database].isGivenUp) await this.#removeStale(database);
     for (const { status, serviceName } of await listTasks(this.#cluster)) {
       const database = databaseOf(serviceName);
       if (round === 0 || database === undefined || status.state !== 'PENDING') continue;
@@ -232,12 +247,12 @@ export class LabPlayer implements Player {
       const own = await this.#cli.source(database);
       const lost = (await this.#cli.copies()).find((copy) => copy.source === own && isGone(copy, ledger));
       const recovery = lost && offeredRecovery(status.message);
-      if (recovery === 'promote') return this.#recovery.promote([], false);
+      if (recovery === 'promote' && database !== 'sqlite') return this.#recovery.promote(database, [], false);
       if (recovery === 'restore')
         return this.#recovery.restoreBackup({ subject: database, back: 0, to: 0, isRehearsal: false, detach: false });
       if (recovery === 'forget') return this.#recovery.forget(database, lost?.hostname ?? '');
     }
-    const services = await Promise.all(databases.map((database) => this.#services(database)));
+    const services = await Promise.all(served.map((database) => this.#services(database)));
     const isStopped = services.some((list) => list.every(({ spec }) => spec.replicas === 0));
     // A later deploy would interrupt a start that is merely slow, so it changes nothing in the file.
     if (!isStopped && round % 2 === 0) return undefined;
@@ -251,8 +266,8 @@ export class LabPlayer implements Player {
     if (!(await this.#takesWrites(database, silenceMs))) return false;
     await this.#judge();
     const compare = this.ledgers[database].expectRows();
-    for (const { spec } of await this.#services(database)) {
-      const check = ['tsctl', 'task', 'exec', spec.name, `check-${database}`];
+    for (const { spec } of await this.#services(serverOf(database))) {
+      const check = ['tsctl', 'task', 'exec', spec.name, ...scriptOf('check', database)];
       const { code, stdout, stderr } = await lab.execResult(this.#cluster.lab, 'h1', check, { timeoutMs: waitLimitMs });
       const isDamaged = /^ERROR: |malformed|not a database|no such table/m.test(stderr);
       if (code !== 0 && !isDamaged) continue;
@@ -292,32 +307,35 @@ export class LabPlayer implements Player {
   }
 
   /** After a restore, a move no longer replaces the copy that an earlier one left, so the user removes it as told. */
-  async #move(database: Database, host: Host, detach: boolean): Promise<Refusal> {
+  async #move(database: Served, host: Host, detach: boolean): Promise<Refusal> {
     const args = ['volume', 'move', ...flag(detach, '--detach'), await this.#cli.source(database), host];
     const refusal = await this.#cli.try(...args);
-    if (refusal?.includes(`${host} already has other data in volume ${volumeName}`) !== true) return refusal;
-    return (await this.#removeCopy(host)) ?? this.#cli.try(...args);
+    const other = named.find((one) =>
+      refusal?.includes(`${host} already has other data in volume ${volumeNames[one]}`),
+    );
+    if (other === undefined) return refusal;
+    return (await this.#removeCopy(other, host)) ?? this.#cli.try(...args);
   }
 
   /** Trusts the cluster about which copies are stale, as a user would. */
-  async #removeStale(): Promise<Refusal> {
+  async #removeStale(database: Named): Promise<Refusal> {
     const stale = (await this.#cli.copies()).filter(
-      ({ source, status }) => source === volumeName && status === 'stale',
+      ({ source, status }) => source === volumeNames[database] && status === 'stale',
     );
     let refusal: Refusal = 'no copy is stale';
-    for (const { hostname } of stale) refusal = await this.#removeCopy(hostname);
+    for (const { hostname } of stale) refusal = await this.#removeCopy(database, hostname);
     return refusal;
   }
 
-  async #removeCopy(host: string): Promise<Refusal> {
-    const refusal = await this.#cli.try('--node', host, 'volume', 'rm', volumeName);
-    if (refusal === undefined) this.ledgers.postgres.staleRemoved(host);
+  async #removeCopy(database: Named, host: string): Promise<Refusal> {
+    const refusal = await this.#cli.try('--node', host, 'volume', 'rm', volumeNames[database]);
+    if (refusal === undefined) this.ledgers[database].staleRemoved(host);
     return refusal;
   }
 
   #protect(command: Protect): Promise<Refusal> {
     if (command.via === 'compose') {
-      this.#release.volumeLabels = labelsOf(command);
+      this.#release.volumeLabels[command.database] = labelsOf(command);
       return this.#deploy(plainDeploy(this.#home), ['--quiet', '--timeout', '5s']);
     }
     const { addLabels, removeLabels } = labelChangesOf(command);
@@ -327,11 +345,11 @@ export class LabPlayer implements Player {
       'update',
       ...added,
       ...removeLabels.flatMap((key) => ['--label-rm', key]),
-      volumeName,
+      volumeNames[command.database],
     );
   }
 
-  async #services(database: Database): Promise<Service[]> {
+  async #services(database: Served): Promise<Service[]> {
     return (await listServices(this.#cluster)).filter(({ spec }) => databaseOf(spec.name) === database);
   }
 }

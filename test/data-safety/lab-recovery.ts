@@ -1,9 +1,9 @@
-import { hosts, stack, volumeName } from './commands.ts';
-import type { Database, RestoreBackup } from './commands.ts';
+import { hosts, stack, volumeNames } from './commands.ts';
+import type { Named, RestoreBackup, Served } from './commands.ts';
 import { flag, type LabCli, longTimeoutSeconds, type Refusal } from './lab-cli.ts';
 import type { LabHosts } from './lab-hosts.ts';
 import type { LabReports } from './lab-reports.ts';
-import type { Ledgers } from './ledger.ts';
+import { giveUp, giveUpVolumes, type Ledgers } from './ledger.ts';
 import { hostAt } from './play.ts';
 
 /** The commands by which a user gets data back, or gives it up. */
@@ -20,28 +20,30 @@ export class LabRecovery {
     this.#reports = reports;
   }
 
-  async forget(database: Database, host: string): Promise<Refusal> {
+  async forget(database: Served, host: string): Promise<Refusal> {
     const source = await this.#cli.source(database);
-    return this.#ledgers[database].giveUp(() => this.#cli.try('volume', 'forget', source, host));
+    return giveUp(this.#ledgers, database, () => this.#cli.try('volume', 'forget', source, host));
   }
 
-  /** The command also deletes what was set aside from the stack's volumes, and names each. It may fail halfway. */
+  /** The command also deletes what was set aside from the stack's volumes, and names each. */
   async removeWithVolumes(): Promise<Refusal> {
-    const { postgres } = this.#ledgers;
-    let refusal: Refusal;
-    await postgres.giveUp(
-      async () => void (refusal = await this.#cli.tryFor(longTimeoutSeconds, 'stack', 'rm', '--volumes', stack)),
-    );
-    for (const host of hosts) if (await this.#hosts.isOn(host)) postgres.keptDeleted(host);
+    const given = giveUpVolumes(this.#ledgers);
+    const refusal = await this.#cli.tryFor(longTimeoutSeconds, 'stack', 'rm', '--volumes', stack);
+    for (const host of hosts) if (await this.#hosts.isOn(host)) for (const ledger of given) ledger.keptDeleted(host);
     return refusal;
   }
 
   /** The user confirms that the owner's host is off only if it is. */
-  async promote(node: readonly string[], detach: boolean): Promise<Refusal> {
-    const { host, destroyed } = this.#ledgers.postgres;
+  async promote(database: Named, node: readonly string[], detach: boolean): Promise<Refusal> {
+    const { host: lastWriter, destroyed } = this.#ledgers[database];
+    // A move may have given the volume to a host that was lost before its first row.
+    const lost = (await this.#cli.copies()).find(
+      ({ source, status }) => source === volumeNames[database] && status === 'unavailable',
+    );
+    const host = lost?.hostname ?? lastWriter;
     const isOff = destroyed.has(host) || !(await this.#hosts.isOn(host));
     await this.#hosts.untilNoticed();
-    const args = ['volume', 'promote', ...flag(isOff, '--host-is-off'), volumeName, ...node];
+    const args = ['volume', 'promote', ...flag(isOff, '--host-is-off'), volumeNames[database], ...node];
     return this.#cli.tryFor(detach ? 3 : longTimeoutSeconds, ...args);
   }
 

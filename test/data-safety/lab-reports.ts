@@ -4,12 +4,13 @@ import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { RestoreStatus } from '../../proto/model/restore.ts';
 import { connect, toAppError } from '../../proto/rpc/index.ts';
 import { tsctl, waitLimitMs, type Cluster } from '../e2e/cluster.ts';
-import { databases, volumeName, type Database } from './commands.ts';
+import { databases, named, volumeNames, type Database } from './commands.ts';
 import type { Ledgers, Loss, Rows } from './ledger.ts';
-import { rewindOfFailover, rewindOfRestore } from './reports.ts';
+import { scriptOf } from './project.ts';
+import { reportFailover, reportRestore } from './reports.ts';
 
 /** Reading a kept copy starts a container, so older losses are no longer checked. */
-const lossesMax = 3;
+const lossesMax = 4;
 
 interface Request {
   readonly sinceMs: number;
@@ -23,6 +24,7 @@ export class LabReports {
   readonly #cluster: Cluster;
   readonly #ledgers: Ledgers;
   readonly #restores = new Map<string, Request>();
+  readonly #reported = new Set<string>();
   #request: Request = { sinceMs: 0 };
 
   constructor(cluster: Cluster, ledgers: Ledgers) {
@@ -42,78 +44,82 @@ export class LabReports {
 
   /** Returns the latest restore. */
   async collect(): Promise<RestoreStatus | undefined> {
-    const [status, copies] = await Promise.all([
-      this.#latestRestore(),
-      this.#json<VolumeCopy[]>('volume', 'ls', '--cluster'),
-    ]);
-    const failover = copies.find(({ source, protection }) => source === volumeName && protection)?.protection
-      ?.lastFailover;
-    if (failover !== undefined) this.#ledgers.postgres.rewound(rewindOfFailover(failover));
+    const { copies, status } = await this.#ask();
+    for (const database of named) {
+      const copy = copies.find(({ source, protection }) => source === volumeNames[database] && protection);
+      reportFailover(this.#ledgers, database, copy?.protection?.lastFailover);
+    }
     if (status === undefined) return undefined;
     const request = this.#restores.get(status.id) ?? this.#request;
     this.#restores.set(status.id, request);
     // A rehearsal excuses no loss.
-    if (status.isSwitched && request.isRehearsal !== true) await this.#report(status, request);
+    if (status.isSwitched && request.isRehearsal !== true && !this.#reported.has(status.id))
+      await this.#report(status, request);
     return status;
   }
 
-  backups(): Promise<BackupRun[]> {
-    return this.#json('backup', 'ls');
+  async backups(): Promise<BackupRun[]> {
+    return JSON.parse(await tsctl(this.#cluster, ['backup', 'ls', '-o', 'json']));
   }
 
   async checkKept(image: string, sqliteSource: string): Promise<void> {
-    for (const database of databases) {
-      const ledger = this.#ledgers[database];
-      for (const loss of ledger.losses.slice(-lossesMax))
-        ledger.expectKept(loss, await this.#read(database, loss, image, sqliteSource));
-    }
+    const losses = databases.flatMap((database) => this.#ledgers[database].losses.map((loss) => ({ database, loss })));
+    for (const { database, loss } of losses
+      .toSorted((a, b) => a.loss.rewind.atMs - b.loss.rewind.atMs)
+      .slice(-lossesMax))
+      this.#ledgers[database].expectKept(loss, await this.#read(database, loss, image, sqliteSource));
   }
 
   async #report({ id, backupId, items }: RestoreStatus, { sinceMs, undo }: Request): Promise<void> {
     const saved: BackupItem[] = (await this.backups()).find((run) => run.id === backupId)?.items ?? [];
-    for (const item of items) {
-      const { source } = item.data;
-      const timeMs = saved.find(({ sources }) => sources[0]?.source === source)?.capturedAtMs ?? NaN;
+    this.#reported.add(id);
+    reportRestore(this.#ledgers, items, ({ from }) => {
+      const timeMs = saved.find(({ snapshotId }) => snapshotId === from)?.capturedAtMs ?? NaN;
       const to = undo === undefined ? { timeMs } : { undo: `restore ${undo}` };
-      const rewind = rewindOfRestore(item, { id: `restore ${id}`, sinceMs, atMs: Date.now(), to });
-      if (source === volumeName) this.#ledgers.postgres.rewound(rewind);
-      else if (source.endsWith('/data')) this.#ledgers.sqlite.rewound(rewind);
-    }
+      return { id: `restore ${id}`, sinceMs, atMs: Date.now(), to };
+    });
   }
 
   async #read(database: Database, { rewind }: Loss, image: string, path: string): Promise<Map<string, Rows>> {
     const { keptOn, keptAs } = rewind;
-    const list = database === 'postgres' ? `tsctl volume ls --quiet | grep ^${volumeName}` : `ls -d ${path}*`;
+    const prefixes = { ...volumeNames, queue: '[0-9a-f]{64}' };
+    const list =
+      database === 'sqlite' ? `ls -d ${path}*` : `tsctl volume ls --quiet | grep -E '^${prefixes[database]}'`;
     const { stdout } = await lab.execResult(this.#cluster.lab, keptOn, ['sh', '-c', list]);
     const names = stdout.split('\n').filter(Boolean);
     const copies = new Map<string, Rows>();
     for (const name of names.includes(keptAs) ? [keptAs] : names) {
-      const run = ['run', '--rm', '--network', 'none', '-v', `${name}:/kept:ro`, image, `read-${database}`];
       // Only `--node` lets a container mount a stale copy.
-      const line = ['tsctl', '--node', keptOn, ...run];
-      const result = await lab.execResult(this.#cluster.lab, 'h1', line, { timeoutMs: waitLimitMs });
+      const run = ['tsctl', '--node', keptOn, 'run', '--rm', '--network', 'none', '-v', `${name}:/kept:ro`, image];
+      const result = await lab.execResult(this.#cluster.lab, 'h1', [...run, ...scriptOf('read', database)], {
+        timeoutMs: waitLimitMs,
+      });
       if (result.code !== 0 && name === keptAs) throw new Error(`cannot read ${name} on ${keptOn}: ${result.stderr}`);
       copies.set(name, parseRows(result.stdout.trim().split('\n')));
     }
     return copies;
   }
 
-  /** The command prints a restore only as text, and only if it has waited for it. */
-  async #latestRestore(): Promise<RestoreStatus | undefined> {
+  /** Asks the manager directly, which is cheaper than `tsctl`. It retries while the managers elect a leader. */
+  async #ask(): Promise<{ copies: readonly VolumeCopy[]; status: RestoreStatus | undefined }> {
     const address = `unix:/proc/${await lab.initOf(this.#cluster.lab, 'h1')}/root/run/tallship/manager.sock`;
-    const client = connect('Restores', { address });
-    try {
-      return await client.getRestore({}, { signal: AbortSignal.timeout(waitLimitMs) });
-    } catch (error) {
-      if (toAppError(error).code === 'notFound') return undefined;
-      throw error;
-    } finally {
-      client.close();
-    }
-  }
-
-  async #json<T>(...args: string[]): Promise<T> {
-    return JSON.parse(await tsctl(this.#cluster, [...args, '-o', 'json']));
+    const attempt = async () => {
+      const [control, restores] = [connect('Control', { address }), connect('Restores', { address })];
+      const options = { timeoutMs: 5000 };
+      try {
+        const status = await restores.getRestore({}, options).catch((error: unknown) => {
+          if (toAppError(error).code !== 'notFound') throw error;
+          return undefined;
+        });
+        return { status, copies: (await control.listVolumes({}, options)).copies };
+      } catch {
+        return undefined;
+      } finally {
+        control.close();
+        restores.close();
+      }
+    };
+    return lab.until('the manager lists volumes and restores', attempt, { timeoutMs: waitLimitMs, pauseMs: 500 });
   }
 }
 

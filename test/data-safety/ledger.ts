@@ -1,4 +1,4 @@
-import { hosts, type Database, type Host } from './commands.ts';
+import { hosts, named, writtenWith, type Database, type Host, type Served } from './commands.ts';
 
 /** A database as it was read: the writer of each row. */
 export type Rows = ReadonlyMap<number, string>;
@@ -59,7 +59,9 @@ export class Ledger {
   losses: Loss[] = [];
   readonly #database: Database;
   readonly #now: () => number;
-  #branch: Branch = { sinceMs: -Infinity, rows: new Map(), doubtful: [], isGivenUp: false };
+  /** Of an anonymous volume: its service, and when that began to write. */
+  #service = { id: '', sinceMs: -Infinity };
+  #branch = emptyBranch(-Infinity);
   readonly #branches = [this.#branch];
   /** By the ID of the rewind that ended them. */
   readonly #ended = new Map<string, Branch>();
@@ -102,7 +104,20 @@ export class Ledger {
       const { rows, isGivenUp } = this.#branch;
       if (rows.size > 0 && !isGivenUp)
         this.#fail(`${writer} on ${host} started empty, after ${rows.size} acknowledged rows`);
-      this.#begin({ sinceMs: atMs, rows: new Map(), doubtful: [], isGivenUp: false });
+      this.#begin(emptyBranch(atMs));
+    });
+  }
+
+  /** A writer starts on an anonymous volume. That volume ends with its service, so another service may find any rows, or none. */
+  startedIn(serviceId: string): void {
+    this.#enqueue((atMs) => {
+      if (serviceId !== this.#service.id) this.#branch.isGivenUp = true;
+      if (this.#branch.isGivenUp) this.#service = { id: serviceId, sinceMs: atMs };
+      for (const rewind of this.#rewinds.filter(({ sinceMs }) => sinceMs <= atMs))
+        if (rewind === this.#rewinds[0] && this.#predatesService(rewind)) this.#rewind(atMs);
+      if (!this.#branch.isGivenUp) return;
+      this.losses = [];
+      this.#begin(emptyBranch(atMs));
     });
   }
 
@@ -110,11 +125,9 @@ export class Ledger {
     this.#fail(`${writer} on ${host} started while another server had the data directory`);
   }
 
-  /** Runs a command that gives up the data by name. Unless it is refused, that allows one empty start. */
-  async giveUp(command: () => Promise<string | undefined>): Promise<string | undefined> {
-    let refusal: string | undefined;
-    this.#enqueue(() => void (this.#branch.isGivenUp ||= refusal === undefined));
-    return (refusal = await command());
+  /** A command gives up the data by name. Unless it turns out to be refused, that allows one empty start. */
+  giveUp(isAccepted: () => boolean): void {
+    this.#enqueue(() => void (this.#branch.isGivenUp ||= isAccepted()));
   }
 
   /** A repeated report is ignored. */
@@ -171,11 +184,11 @@ export class Ledger {
 
   /** Checks the keptOn's copies, by name. A copy has another name until its host has set it aside, or if that was overtaken. */
   expectKept({ rewind: { id, keptOn, keptAs }, rows, mayBeRemoved }: Loss, copies: ReadonlyMap<string, Rows>): void {
-    const named = copies.get(keptAs);
-    if (named === undefined && mayBeRemoved) return;
+    const kept = copies.get(keptAs);
+    if (kept === undefined && mayBeRemoved) return;
     const lost = rows.filter(({ number, writer }) => this.#branch.rows.get(number)?.writer !== writer);
     const hasAll = (copy: Rows): boolean => lost.every((row) => has(copy, row));
-    if (lost.length > 0 && !(named === undefined ? [...copies.values()] : [named]).some(hasAll))
+    if (lost.length > 0 && !(kept === undefined ? [...copies.values()] : [kept]).some(hasAll))
       this.#fail(`${keptOn} has not kept the ${lost.length} rows that ${id} took in ${keptAs || 'a stale copy'}`);
   }
 
@@ -196,12 +209,23 @@ export class Ledger {
     return !this.#branch.rows.has(number) && (hasPrevious(this.#branch) || !this.#branches.some(hasPrevious));
   }
 
+  #baseOf({ to }: Rewind): Branch | undefined {
+    return 'undo' in to ? this.#ended.get(to.undo) : this.#branches.findLast(({ sinceMs }) => sinceMs <= to.timeMs);
+  }
+
+  /** Such a rewind has no data of the current service, which may then find any rows, or none. */
+  #predatesService(rewind: Rewind): boolean {
+    return (this.#baseOf(rewind)?.sinceMs ?? -Infinity) < this.#service.sinceMs;
+  }
+
   #rewind(latestMs: number): void {
     const rewind = this.#rewinds.shift();
     if (rewind === undefined) return;
     const { id, to, lostMs = Infinity } = rewind;
     const timeMs = 'timeMs' in to ? to.timeMs : Infinity;
-    const base = 'undo' in to ? this.#ended.get(to.undo) : this.#branches.findLast(({ sinceMs }) => sinceMs <= timeMs);
+    const sinceMs = Math.min(rewind.atMs, latestMs);
+    if (this.#predatesService(rewind)) return this.#begin({ ...emptyBranch(sinceMs), isGivenUp: true });
+    const base = this.#baseOf(rewind);
     if (base === undefined) return this.#fail(`${id} undoes a restore that was not reported`);
     // Undoing a restore over data that was given up brings back whatever the node had.
     const isGivenUp = 'undo' in to && base.isGivenUp;
@@ -218,7 +242,6 @@ export class Ledger {
     if (lost.length > 0 && (this.#clearedAtMs.get(rewind.keptOn) ?? -Infinity) < lastMs)
       this.losses.push({ rewind, rows: lost, mayBeRemoved: false });
     this.#ended.set(id, before);
-    const sinceMs = Math.min(rewind.atMs, latestMs);
     this.#begin({ rewind, sinceMs, rows, doubtful: [...late, ...base.doubtful], isGivenUp });
   }
 
@@ -233,6 +256,10 @@ export class Ledger {
   }
 }
 
+function emptyBranch(sinceMs: number): Branch {
+  return { sinceMs, rows: new Map(), doubtful: [], isGivenUp: false };
+}
+
 function has(rows: Rows, { number, writer }: Row): boolean {
   return rows.get(number) === writer;
 }
@@ -240,7 +267,30 @@ function has(rows: Rows, { number, writer }: Row): boolean {
 export type Ledgers = Readonly<Record<Database, Ledger>>;
 
 export function createLedgers(now: () => number): Ledgers {
-  return { postgres: new Ledger('postgres', now), sqlite: new Ledger('sqlite', now) };
+  const of = (database: Database): Ledger => new Ledger(database, now);
+  return { postgres: of('postgres'), sqlite: of('sqlite'), uploads: of('uploads'), queue: of('queue') };
+}
+
+/** Runs a command that gives up a database, and with it the anonymous volume beside it. Returns its refusal. */
+export async function giveUp(
+  ledgers: Ledgers,
+  database: Served,
+  command: () => Promise<string | undefined>,
+): Promise<string | undefined> {
+  let refusal: string | undefined;
+  for (const one of writtenWith(database)) ledgers[one].giveUp(() => refusal === undefined);
+  return (refusal = await command());
+}
+
+/** `stack rm --volumes` may fail halfway, so it gives up the volumes whatever its result. */
+export function giveUpVolumes(ledgers: Ledgers): Ledger[] {
+  const given = named.flatMap(writtenWith).map((database) => ledgers[database]);
+  for (const ledger of given) ledger.giveUp(() => true);
+  return given;
+}
+
+export function rowCountOf(ledgers: Ledgers): number {
+  return Object.values(ledgers).reduce((sum, { count }) => sum + count, 0);
 }
 
 export function problemsOf(ledgers: Ledgers): string[] {

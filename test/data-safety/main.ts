@@ -4,12 +4,14 @@ import { currentPrograms, releasePrograms } from '../e2e/bundles.ts';
 import { Tally } from '../sim/tally.ts';
 import { generateSequence } from './commands.ts';
 import { LabPlayer } from './lab-player.ts';
+import { rowCountOf } from './ledger.ts';
 import { describeOutcome, play } from './play.ts';
 
 const usage = `npm run data-safety -- [--sequences N] [--seed S]
   --sequences N     number of sequences, with consecutive seeds (default: 10)
   --seed S          seed of the first one (default: random)
   --labs N          labs that run in parallel, each with its own range of seeds (default: 1)
+  --managers N      1 or 3: the managers with which every sequence starts (default: 3)
   --release COMMIT  test that commit instead of the working tree
   --programs DIR    test the programs of a bundle instead
   --basic           leave out replication and backups, as --release does
@@ -20,6 +22,7 @@ const { values } = parseArgs({
     sequences: { type: 'string', default: '10' },
     seed: { type: 'string', default: `${Math.floor(Math.random() * 1e6)}` },
     labs: { type: 'string', default: '1' },
+    managers: { type: 'string', default: '3' },
     release: { type: 'string' },
     programs: { type: 'string' },
     basic: { type: 'boolean', default: false },
@@ -39,14 +42,11 @@ function integer(name: 'sequences' | 'seed' | 'labs', min: number): number {
 }
 
 const [sequences, firstSeed, labs] = [integer('sequences', 1), integer('seed', 0), integer('labs', 1)];
+const managerCount = Number(values.managers);
+if (managerCount !== 1 && managerCount !== 3) throw new Error('--managers must be 1 or 3');
 if (values.release !== undefined && values.programs !== undefined)
   throw new Error('give --release or --programs, not both');
-const target =
-  process.argv
-    .slice(2)
-    .join(' ')
-    .match(/ ?--(release|programs)[ =]\S+/)?.[0]
-    .trim() ?? '';
+const replayFlags = process.argv.join(' ').match(/--(release|programs|managers)[ =]\S+|--basic/g) ?? [];
 const repertoire = values.basic || values.release !== undefined ? 'basic' : 'all';
 const tally = new Tally();
 const totals = { passed: 0, failed: 0, rows: 0 };
@@ -55,7 +55,12 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => (isInterr
 
 /** Plays seeds on one lab, each from the state that the previous one left. Stops at a failure, and returns the next seed. */
 async function playOnLab(programs: string, first: number, end: number): Promise<number> {
-  const player = await LabPlayer.start(`data-${process.pid}-${first}`, first, repertoire, programs);
+  const player = await LabPlayer.start(`data-${process.pid}-${first}`, {
+    seed: first,
+    repertoire,
+    managerCount,
+    programs,
+  });
   try {
     for (let seed = first; seed < end; seed += 1) {
       if (isInterrupted) break;
@@ -71,13 +76,13 @@ async function playOnLab(programs: string, first: number, end: number): Promise<
       const logs = resolve(`dist/test-logs/data-safety-${seed}`);
       await player.saveLogs(logs);
       console.log(
-        `logs: ${logs}\nreplay: npm run data-safety -- --seed ${first} --sequences ${seed - first + 1} ${target}${values.basic ? ' --basic' : ''}`,
+        `logs: ${logs}\nreplay: npm run data-safety -- --seed ${first} --sequences ${seed - first + 1} ${replayFlags.join(' ')}`,
       );
       return seed + 1;
     }
     return end;
   } finally {
-    totals.rows += player.ledgers.postgres.count + player.ledgers.sqlite.count;
+    totals.rows += rowCountOf(player.ledgers);
     await player.stop();
   }
 }

@@ -9,7 +9,7 @@ export interface Player {
   readonly ledgers: Ledgers;
   /** Returns why the command was refused or did not finish, or else undefined. */
   run(command: Command): Promise<string | undefined>;
-  /** Ends all waits without giving up data, and checks both databases once they take writes again. Throws if they never do. */
+  /** Ends all waits without giving up data, and checks all databases once they take writes again. Throws if they never do. */
   recoverAndCheck(): Promise<void>;
 }
 

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { routerName } from '../../deploy/lab/index.ts';
 import { run } from '../../deploy/lab/run.ts';
 import type { ImageRecipe } from '../../deploy/stacks/make-image.ts';
-import type { Checkout, Database, Deploy, Release } from './commands.ts';
+import type { Checkout, Database, Deploy, Release, Served } from './commands.ts';
 import type { Ledger } from './ledger.ts';
 
 /** This machine's PostgreSQL and SQLite, with the scripts in `image/bin`. */
@@ -23,6 +23,11 @@ export function writersImage(): ImageRecipe {
     environment: [`PATH=${postgres}/bin:/usr/bin:/bin`],
     command: [],
   };
+}
+
+/** The command line of one of the scripts in `image/bin`. */
+export function scriptOf(verb: 'serve' | 'check' | 'read', database: Database): string[] {
+  return database === 'postgres' || database === 'sqlite' ? [`${verb}-${database}`] : [`${verb}-file`, database];
 }
 
 /** Lab hosts share most of the machine's file system. These directories are each host's own, and survive a power failure. */
@@ -44,20 +49,26 @@ export const preparations: Readonly<Record<Checkout, string>> = {
 
 export function composeFile(release: Release, { startFirst }: Deploy, image: string, ledgerDirectory: string): string {
   const policy = { monitor: '200ms', order: startFirst ? 'start-first' : 'stop-first' };
-  const service = (database: Database, mount: string): object => ({
+  const service = (database: Served, ...mounts: string[]): object => ({
     image,
-    command: [`serve-${database}`],
-    environment: { NODE: '{{.Node.Hostname}}', RELEASE: `${release.version}` },
+    command: scriptOf('serve', database),
+    environment: { NODE: '{{.Node.Hostname}}', SERVICE: '{{.Service.ID}}', RELEASE: `${release.version}` },
     // A read-only bind pins nothing, and a FIFO in it can still be written.
-    volumes: [mount, `${ledgerDirectory}:/ledger:ro`],
-    deploy: { update_config: policy, rollback_config: policy, restart_policy: { delay: '200ms' } },
+    volumes: [...mounts, `${ledgerDirectory}:/ledger:ro`],
+    deploy: {
+      replicas: release.replicas[database],
+      update_config: policy,
+      rollback_config: policy,
+      restart_policy: { delay: '200ms' },
+    },
   });
   return JSON.stringify({
     services: {
-      [release.nameOf('postgres')]: service('postgres', 'data:/var/lib/postgresql/data'),
+      [release.nameOf('postgres')]: service('postgres', 'data:/var/lib/postgresql/data', '/queue'),
       [release.nameOf('sqlite')]: service('sqlite', './data:/data'),
+      [release.nameOf('uploads')]: service('uploads', 'uploads:/uploads'),
     },
-    volumes: { data: { labels: release.volumeLabels } },
+    volumes: { data: { labels: release.volumeLabels.postgres }, uploads: { labels: release.volumeLabels.uploads } },
   });
 }
 
@@ -70,6 +81,7 @@ export async function listenToWriters(path: string, ledger: Ledger): Promise<Soc
     const [event, writer = '', host = '', row, previous = ''] = line.split(' ');
     if (event === 'row') ledger.acknowledge(Number(row), writer, host, previous);
     else if (event === 'empty') ledger.startedEmpty(writer, host);
+    else if (event === 'service') ledger.startedIn(writer);
     else if (event === 'overlap') ledger.overlapped(writer, host);
     else ledger.problems.push(`unexpected output of a writer: ${line}`);
   });

@@ -5,12 +5,13 @@ import { LabPlayer } from '../data-safety/lab-player.ts';
 import { describeOutcome, play } from '../data-safety/play.ts';
 import { Tally } from '../sim/tally.ts';
 
-const seeds = [2, 3, 4];
+const seeds = [2, 3];
 
-describe('random commands while PostgreSQL and SQLite take writes', () => {
+describe('random commands while databases and plain files take writes', () => {
   let player: LabPlayer;
   before(async () => {
-    player = await LabPlayer.start('data', seeds[0] ?? 0, 'basic', process.env['TALLSHIP_TEST_BUNDLE']);
+    const programs = process.env['TALLSHIP_TEST_BUNDLE'];
+    player = await LabPlayer.start('data', { seed: seeds[0] ?? 0, repertoire: 'basic', managerCount: 1, programs });
   });
   after(() => player.stop());
 

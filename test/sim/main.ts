@@ -5,7 +5,7 @@ const usage = `npm run sim -- [--seed N] [--minutes M] [--trace]
   --seed N      seed of the first run (default: random)
   --world W     core: the Raft state machine; raft: Raft with disk and network; cluster: full managers and agents;
                 replicated: the same with replicated volumes, failovers, backups and restores;
-                agent: an agent crash at every step of a task's life; data: random user commands on two databases (default: all)
+                agent: an agent crash at every step of a task's life; data: random user commands on four databases (default: all)
   --minutes M   keep running consecutive seeds for this long (default: one seed)
   --trouble S   simulated seconds of fault injection per run (default: 40)
   --trace       print every event`;

@@ -61,6 +61,19 @@ export class SimulatedHosts {
     if (returns) await this.powerOn([agent]);
   }
 
+  /** The agent hands its work over, and the host then boots again. */
+  async reboot(host: Host): Promise<void> {
+    const agent = this.agent(host);
+    if (!agent.hasAgent) throw new AppError('failedPrecondition', 'the host is off');
+    const progress = { isDone: false, lines: [] as string[] };
+    const report = (line: string): void => void progress.lines.push(line);
+    agent.inAgent(({ node }) => node.handOver({ balancerDelayMs: 0, report }).then(() => (progress.isDone = true)));
+    while (!progress.isDone) await this.#sim.clock.advance(500);
+    await this.cutPower(host, true);
+    if (progress.lines.some((line) => line.startsWith('gave up')))
+      throw new AppError('timeout', progress.lines.join(' | '));
+  }
+
   destroy(host: Host): void {
     if (host === 'h1') throw new AppError('failedPrecondition', 'the user works on this host');
     const agent = this.agent(host);

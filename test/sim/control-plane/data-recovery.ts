@@ -4,8 +4,9 @@ import { isRestoring } from '../../../manager/backups/restore/index.ts';
 import { listCopies } from '../../../manager/volumes/index.ts';
 import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
-import { databaseOf, stack, volumeName } from '../../data-safety/commands.ts';
-import type { Database, RestoreBackup } from '../../data-safety/commands.ts';
+import { databaseOf, stack, volumeNames } from '../../data-safety/commands.ts';
+import type { Named, RestoreBackup, Served } from '../../data-safety/commands.ts';
+import { giveUp } from '../../data-safety/ledger.ts';
 import { hostAt, isGone, offeredAdoption, offeredRecovery, olderCopyToForget } from '../../data-safety/play.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { hostnameOf, type SimulatedHosts } from './data-hosts.ts';
@@ -24,22 +25,28 @@ export class SimulatedRecovery {
     this.#writers = writers;
   }
 
-  async forget(database: Database, node: string): Promise<void> {
+  async forget(database: Served, node: string): Promise<void> {
     const request = { source: sources[database], node };
-    const refusal = await this.#writers.ledgers[database].giveUp(() =>
+    const refusal = await giveUp(this.#writers.ledgers, database, () =>
       refusalOf(forgetVolume(this.#sim.store, request)),
     );
     if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
   }
 
   /** The user confirms that the owner's host is off only if it is, and waits until the cluster has noticed. */
-  async promote(node: string): Promise<void> {
+  async promote(database: Named, node: string): Promise<void> {
     const { store, agents } = this.#sim;
-    const ownerId = store.view().get('VOLUME', volumeName)?.ownerNodeId ?? '';
+    const ownerId = store.view().get('VOLUME', volumeNames[database])?.ownerNodeId ?? '';
     const isConfirmed = !agents.some(({ nodeId, isOn }) => nodeId === ownerId && isOn);
     if (isConfirmed) await this.#untilNoticed();
     const id = `p${(this.#requests += 1)}`;
-    const { phase } = await promoteVolume(store, { id, source: volumeName, node, isConfirmed, dryRun: false });
+    const { phase } = await promoteVolume(store, {
+      id,
+      source: volumeNames[database],
+      node,
+      isConfirmed,
+      dryRun: false,
+    });
     if (phase === 'PROMOTION_UNCONFIRMED') throw new AppError('failedPrecondition', 'the host is not off');
   }
 
@@ -91,7 +98,7 @@ export class SimulatedRecovery {
       const recovery = lost && offeredRecovery(message);
       if (source !== undefined) await refusalOf(adoptVolume(store, { source, node: this.#hosts.agent(host).nodeId }));
       else if (older !== undefined) await refusalOf(this.forget(database, older));
-      else if (recovery === 'promote') await refusalOf(this.promote(''));
+      else if (recovery === 'promote' && database !== 'sqlite') await refusalOf(this.promote(database, ''));
       else if (recovery === 'restore') await refusalOf(this.restore({ source: sources[database] }));
       else if (recovery === 'forget') await refusalOf(this.forget(database, lost?.nodeId ?? ''));
     }

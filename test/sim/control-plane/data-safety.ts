@@ -19,13 +19,15 @@ import {
   hosts,
   labelChangesOf,
   labelsOf,
+  named,
   plainDeploy,
   Release,
+  served,
   stack,
-  volumeName,
+  volumeNames,
 } from '../../data-safety/commands.ts';
-import type { Command, Database, Deploy, Host } from '../../data-safety/commands.ts';
-import type { Ledgers } from '../../data-safety/ledger.ts';
+import type { Command, Deploy, Host, Served } from '../../data-safety/commands.ts';
+import { giveUpVolumes, rowCountOf, type Ledgers } from '../../data-safety/ledger.ts';
 import { describeOutcome, hostAt, play, serviceInTheWay, type Player } from '../../data-safety/play.ts';
 import { hostOf } from '../../data-safety/reports.ts';
 import type { SimulatedHost } from '../agent/host.ts';
@@ -37,7 +39,7 @@ import { raft } from './data-backups.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { hostnameOf, SimulatedHosts } from './data-hosts.ts';
 import { refusalOf, SimulatedRecovery } from './data-recovery.ts';
-import { SimulatedWriters, sources, writePeriodMs } from './data-writers.ts';
+import { SimulatedWriters, sources, targetOf, writePeriodMs } from './data-writers.ts';
 
 const sequencesPerRun = 5;
 
@@ -69,6 +71,7 @@ class SimulatedPlayer implements Player {
 
   async recoverAndCheck(): Promise<void> {
     await this.#perform({ kind: 'power-on' });
+    await this.hosts.setManagers(hosts.length);
     await this.#perform({ kind: 'undrain' });
     await this.#removeServices(
       this.#sim.store
@@ -87,7 +90,8 @@ class SimulatedPlayer implements Player {
       }
       await this.#recovery.followOffers();
       // A new, empty database needs a node without a stale copy.
-      if (this.ledgers.postgres.isGivenUp) await this.#perform({ kind: 'remove-stale' });
+      for (const database of named)
+        if (this.ledgers[database].isGivenUp) await this.#perform({ kind: 'remove-stale', database });
       if (round % 3 === 0) refusal = await refusalOf(this.#deploy(plainDeploy('ci')));
       await this.#removeServices(this.#services().filter(({ spec }) => spec.name === serviceInTheWay(refusal)));
     }
@@ -137,17 +141,19 @@ class SimulatedPlayer implements Player {
       case 'remove-stale':
         for (const { source, nodeId, hostname, status } of listCopies(store.view())) {
           const holder = this.#sim.agents.find((one) => one.nodeId === nodeId && one.isOn);
-          if (source !== volumeName || status !== 'stale' || holder === undefined) continue;
+          if (source !== sources[command.database] || status !== 'stale' || holder === undefined) continue;
           holder.disk.remove([source]);
-          this.ledgers.postgres.staleRemoved(hostOf(hostname));
+          this.ledgers[command.database].staleRemoved(hostOf(hostname));
         }
         return undefined;
       case 'forget':
-        return this.#recovery.forget('postgres', this.#agent(this.ledgers.postgres.host).nodeId);
+        return this.#recovery.forget(command.database, this.#agent(this.ledgers[command.database].host).nodeId);
       case 'snapshot':
         return this.hosts.snapshot();
       case 'restore':
         return this.hosts.restore();
+      case 'reboot':
+        return this.hosts.reboot(host);
       case 'power-cycle':
       case 'power-off':
         return this.hosts.cutPower(host, command.kind === 'power-cycle');
@@ -155,16 +161,18 @@ class SimulatedPlayer implements Player {
         return this.hosts.powerOn();
       case 'protect':
         if (command.via === 'volume-update')
-          return updateVolume(store, { name: volumeName, ...labelChangesOf(command) });
-        this.#release.volumeLabels = labelsOf(command);
+          return updateVolume(store, { name: sources[command.database], ...labelChangesOf(command) });
+        this.#release.volumeLabels[command.database] = labelsOf(command);
         return this.#deploy(plainDeploy('ci'));
       case 'managers':
         return this.hosts.setManagers(command.count);
       case 'promote':
-        await this.#recovery.promote(command.offset === 0 ? '' : agent.nodeId);
+        await this.#recovery.promote(command.database, command.offset === 0 ? '' : agent.nodeId);
         return (
           command.detach ||
-          this.#recovery.until(() => store.view().get('REPLICATION', volumeName)?.promotion?.error !== '')
+          this.#recovery.until(
+            () => store.view().get('REPLICATION', sources[command.database])?.promotion?.error !== '',
+          )
         );
       case 'destroy':
         this.hosts.destroy(host);
@@ -178,24 +186,35 @@ class SimulatedPlayer implements Player {
       case 'undo':
         return this.#recovery.restore({ undo: [...this.#writers.restores.keys()].at(-1 - command.back) ?? 'none' });
       case 'stack-rm-volumes':
-        return this.ledgers.postgres.giveUp(() => this.#removeWithVolumes());
+        return this.#removeWithVolumes();
       case 'wait':
         return undefined;
       case 'await-failover':
-        if (await this.#recovery.until(() => this.#writers.servers('postgres').length > 0)) return undefined;
-        throw new AppError('timeout', store.view().get('REPLICATION', volumeName)?.failoverError ?? 'no copies');
+        if (await this.#recovery.until(() => this.#writers.servers(command.database).length > 0)) return undefined;
+        throw new AppError(
+          'timeout',
+          store.view().get('REPLICATION', sources[command.database])?.failoverError ?? 'no copies',
+        );
     }
   }
 
   #deploy({ prune, startFirst, detach }: Deploy): Promise<void> {
     const policy = { monitorMs: 200, order: startFirst ? 'START_FIRST' : 'STOP_FIRST' } as const;
-    const services = databases.map((database) =>
+    const services = served.map((database) =>
       specOf(
         `${stack}_${this.#release.nameOf(database)}`,
-        [{ source: sources[database], volumeLabels: database === 'postgres' ? this.#release.volumeLabels : {} }],
+        [
+          {
+            source: sources[database],
+            target: targetOf(database),
+            volumeLabels: database === 'sqlite' ? {} : this.#release.volumeLabels[database],
+          },
+          ...(database === 'postgres' ? [{ source: '', target: targetOf('queue') }] : []),
+        ],
         {
-          labels: { [stackLabel]: stack },
-          container: { image: `writers:${this.#release.version}` },
+          replicas: this.#release.replicas[database],
+          labels: { [stackLabel]: stack, 'tallship.behavior': 'compose' },
+          container: { labels: { [stackLabel]: stack }, image: `writers:${this.#release.version}` },
           update: policy,
           rollback: policy,
         },
@@ -209,7 +228,7 @@ class SimulatedPlayer implements Player {
     await submitDeployment(this.#sim.store, raft, decode('SubmitDeploymentRequest', request), 'user');
   }
 
-  #update(database: Database, change: (spec: Service['spec']) => ServiceSpecInput): Promise<void> {
+  #update(database: Served, change: (spec: Service['spec']) => ServiceSpecInput): Promise<void> {
     const { id, spec } = this.#service(database);
     return this.#change({ action: 'UPDATE', object: { service: { id, spec: change(spec) } } });
   }
@@ -225,7 +244,7 @@ class SimulatedPlayer implements Player {
   }
 
   async #drain(agent: SimulatedHost, moveVolumes: boolean): Promise<void> {
-    for (const database of moveVolumes ? databases : []) {
+    for (const database of moveVolumes ? served : []) {
       if (this.#agent(this.ledgers[database].host) !== agent) continue;
       await this.#move(sources[database], this.#agent(hostAt(this.ledgers, { database, offset: 1 })));
       await this.#sim.clock.advance(3000);
@@ -241,6 +260,7 @@ class SimulatedPlayer implements Player {
   /** The command also deletes what was set aside from the stack's volumes, and names each. */
   async #removeWithVolumes(): Promise<undefined> {
     const { store } = this.#sim;
+    const given = giveUpVolumes(this.ledgers);
     await this.#removeServices(this.#services());
     await this.#recovery.until(() =>
       store
@@ -250,10 +270,11 @@ class SimulatedPlayer implements Player {
     );
     for (const host of hosts.filter((one) => this.#agent(one).isOn)) {
       const own = listCopies(store.view()).filter(
-        ({ source, nodeId }) => source.startsWith(volumeName) && nodeId === this.#agent(host).nodeId,
+        ({ source, nodeId }) =>
+          named.some((one) => source.startsWith(volumeNames[one])) && nodeId === this.#agent(host).nodeId,
       );
       this.#agent(host).disk.remove(own.map(({ source }) => source));
-      this.ledgers.postgres.keptDeleted(host);
+      for (const ledger of given) ledger.keptDeleted(host);
       for (const { source, nodeId, status } of own)
         if (status === 'missing' || status === 'reserved')
           await refusalOf(forgetVolume(store, { source, node: nodeId }));
@@ -269,7 +290,7 @@ class SimulatedPlayer implements Player {
     return servicesOfStack(this.#sim.store.view(), stack).filter(({ removing }) => !removing);
   }
 
-  #service(database: Database): Service {
+  #service(database: Served): Service {
     const service = this.#services().find(({ spec }) => databaseOf(spec.name) === database);
     if (service === undefined) throw new AppError('notFound', 'no such service');
     return service;
@@ -285,7 +306,6 @@ export async function runDataSafety({ seed, listener }: ChaosOptions): Promise<O
   const sim = await SimulatedCluster.start({ seed, nodes: hosts.length, listener });
   await new DataCluster(sim).upgrade();
   const player = new SimulatedPlayer(sim);
-  await player.hosts.setManagers(1);
   await player.recoverAndCheck();
   await player.run({ kind: 'snapshot' });
   const tally = new Tally();
@@ -305,6 +325,6 @@ export async function runDataSafety({ seed, listener }: ChaosOptions): Promise<O
   }
   await player.hosts.backups.abdicate();
   await (violation === undefined ? sim.stop() : sim.abdicate());
-  const summary = `${sequencesPerRun} sequences, ${player.ledgers.postgres.count + player.ledgers.sqlite.count} rows`;
+  const summary = `${sequencesPerRun} sequences, ${rowCountOf(player.ledgers)} rows`;
   return { violation, digest: sim.world.digest, summary, tally };
 }

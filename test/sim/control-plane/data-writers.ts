@@ -1,8 +1,10 @@
+import assert from 'node:assert/strict';
 import { isBindSource } from '../../../proto/model/index.ts';
 import type { RestoreStatus } from '../../../proto/model/restore.ts';
-import { databases, hosts, volumeName, type Database, type Host } from '../../data-safety/commands.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { databases, hosts, named, stack, volumeNames, type Database, type Host } from '../../data-safety/commands.ts';
 import { createLedgers, type Ledgers, type Rows } from '../../data-safety/ledger.ts';
-import { rewindOfFailover, rewindOfRestore } from '../../data-safety/reports.ts';
+import { reportFailover, reportRestore } from '../../data-safety/reports.ts';
 import type { SimulatedHost } from '../agent/host.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { dataOf, rootOf } from './data-backups.ts';
@@ -10,10 +12,17 @@ import { dataOf, rootOf } from './data-backups.ts';
 export const writePeriodMs = 200;
 
 /** Simulated agents have no project files, so SQLite is in a host directory and all checkouts are alike. */
-export const sources = { postgres: volumeName, sqlite: '/srv/shop/data' };
+export const sources = { ...volumeNames, sqlite: '/srv/shop/data' };
 
-/** The name and content of the file by which the agent recognizes each database. */
-const markers = { postgres: ['PG_VERSION', '15'], sqlite: ['app.db', 'SQLite format 3\0'] } as const;
+export function targetOf(database: Database): string {
+  return `/${database}`;
+}
+
+/** The name and content of the file by which the agent recognizes a database. */
+const markers: Partial<Record<Database, readonly [string, string]>> = {
+  postgres: ['PG_VERSION', '15'],
+  sqlite: ['app.db', 'SQLite format 3\0'],
+};
 
 /** Feeds the ledgers with what containers write and what the cluster reports. A row is a line in a file of the fake storage driver. */
 export class SimulatedWriters {
@@ -21,6 +30,7 @@ export class SimulatedWriters {
   /** The restores that the user has asked to replace data, with the ID of the one that each undoes. */
   readonly restores = new Map<string, string>();
   readonly #sim: SimulatedCluster;
+  readonly #started = new Set<string>();
 
   constructor(sim: SimulatedCluster) {
     this.#sim = sim;
@@ -39,31 +49,40 @@ export class SimulatedWriters {
       const ledger = this.ledgers[database];
       for (const { host, directory } of this.servers(database))
         ledger.expectRows()(new Map(rowsIn(this.#agent(host), directory).entries()), 'ok');
-      for (const loss of ledger.losses) ledger.expectKept(loss, this.#copiesOn(loss.rewind.keptOn, sources[database]));
+      for (const loss of ledger.losses) ledger.expectKept(loss, this.#copiesOn(loss.rewind.keptOn, database));
     }
   }
 
-  servers(database: Database): { host: Host; writer: string; directory: string }[] {
+  servers(database: Database): { host: Host; writer: string; directory: string; serviceId: string }[] {
     return hosts.flatMap((host) =>
       this.#agent(host)
         .containers.list()
         .filter(({ status }) => status === 'running')
-        .flatMap(({ id, mounts }) => mounts.map(({ name, source }) => ({ id, name, source })))
-        .filter(({ name, source }) => (name || source) === sources[database])
-        .map(({ id, source }) => ({ host, writer: `${host}.${id}`, directory: source })),
+        .flatMap(({ id, mounts, config: { labels = {} } }) =>
+          mounts
+            .filter(({ destination }) => destination === targetOf(database) && labels[stackLabel] === stack)
+            .map(({ source }) => ({
+              host,
+              writer: `${host}.${id}`,
+              directory: source,
+              serviceId: labels['com.docker.swarm.service.id'] ?? assert.fail(),
+            })),
+        ),
     );
   }
 
   /** Every running container adds a row to the copy that it has mounted. */
   #write(): void {
     for (const database of databases) {
-      const ledger = this.ledgers[database];
-      for (const [at, { host, writer, directory }] of this.servers(database).entries()) {
+      const [ledger, marker] = [this.ledgers[database], markers[database]];
+      for (const [at, { host, writer, directory, serviceId }] of this.servers(database).entries()) {
         const { disk } = this.#agent(host).machine;
         const rows = rowsIn(this.#agent(host), directory);
         if (database === 'postgres' && at > 0) ledger.overlapped(writer, host);
+        if (database === 'queue' && !this.#started.has(writer)) ledger.startedIn(serviceId);
+        if (database === 'queue') this.#started.add(writer);
         if (rows.length === 0) ledger.startedEmpty(writer, host);
-        disk.put(`${directory}/${markers[database][0]}`, markers[database][1]);
+        if (marker !== undefined) disk.put(`${directory}/${marker[0]}`, marker[1]);
         disk.put(`${directory}/rows`, [...rows, writer].join('\n'));
         disk.syncNames();
         ledger.acknowledge(rows.length, writer, host, rows.at(-1) ?? '');
@@ -77,8 +96,8 @@ export class SimulatedWriters {
     for await (const _ of store.watch()) {
       const view = store.view();
       for (const { status } of view.list('RESTORE')) if (status.isSwitched) this.#reportRestore(status);
-      const failover = view.get('REPLICATION', volumeName)?.lastFailover;
-      if (failover !== undefined) this.ledgers.postgres.rewound(rewindOfFailover(failover));
+      for (const database of named)
+        reportFailover(this.ledgers, database, view.get('REPLICATION', volumeNames[database])?.lastFailover);
     }
   }
 
@@ -86,13 +105,12 @@ export class SimulatedWriters {
     const [undo, atMs] = [this.restores.get(id), this.#sim.clock.now()];
     if (undo === undefined) return;
     const to = undo === '' ? { timeMs: backupAtMs } : { undo: `restore ${undo}` };
-    for (const item of items)
-      for (const database of databases.filter((one) => sources[one] === item.data.source))
-        this.ledgers[database].rewound(rewindOfRestore(item, { id: `restore ${id}`, sinceMs: atMs, atMs, to }));
+    reportRestore(this.ledgers, items, () => ({ id: `restore ${id}`, sinceMs: atMs, atMs, to }));
   }
 
-  /** The source, and what was set aside from it. */
-  #copiesOn(host: string, source: string): Map<string, Rows> {
+  /** The source, and what was set aside from it. Any volume may be a copy of the anonymous one. */
+  #copiesOn(host: string, database: Database): Map<string, Rows> {
+    const source = database === 'queue' ? '' : sources[database];
     const agent = this.#agent(host);
     const parent = rootOf(source).replace(/\/[^/]*$/, '');
     const names = agent.disk.driver.list(parent).map((name) => (isBindSource(source) ? `${parent}/${name}` : name));
