@@ -24,7 +24,7 @@ import {
 import type { RestoreItem } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
-import { dataOf } from '../../volumes/data-inventory.ts';
+import { dataOf, slotVolumesOn } from '../../volumes/data-inventory.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import { Users } from '../../volumes/users.ts';
 import { copyOn, Volumes } from '../../volumes/volumes.ts';
@@ -206,7 +206,7 @@ class Planner {
       .filter((one) => one.previousNodeId !== '' && this.#home(one) === undefined)
       .flatMap(({ original, previousNodeId }) => {
         const hostname = this.#volumes.hostnameOf(previousNodeId, original);
-        return moveGroupOf([original], previousNodeId, this.#volumes).sources.flatMap((source) => {
+        return this.#usedWith(original, previousNodeId).flatMap((source) => {
           if ([...known].some((one) => isWithin(source, one))) return [];
           const saved = itemsIn(this.#input.run, { source, stack: '', name: '', loadCommands: {} }).filter(isSaved);
           const found = this.#wanted(saved).filter((one) => one.previousNodeId === previousNodeId);
@@ -216,6 +216,18 @@ class Planner {
           return found;
         });
       });
+  }
+
+  /** Includes the anonymous volumes without a record, which only the node knows. */
+  #usedWith(source: string, nodeId: string): string[] {
+    const { view } = this.#input;
+    const { sources, members } = moveGroupOf([source], nodeId, this.#volumes);
+    const anonymous = members.flatMap(({ serviceId, slot }) => {
+      const service = view.get('SERVICE', serviceId);
+      const entries = service === undefined ? [] : slotVolumesOn(nodeId, service, view);
+      return entries.filter((entry) => entry.slot === slot && entry.exclusion === '');
+    });
+    return [...sources, ...anonymous.map((entry) => entry.source)];
   }
 
   /** The node that has the current copy, if the restore stays there. */
