@@ -24,7 +24,7 @@ import {
 import type { RestoreItem } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
-import { dataOf, slotVolumesOn } from '../../volumes/data-inventory.ts';
+import { dataOf } from '../../volumes/data-inventory.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import { Users } from '../../volumes/users.ts';
 import { copyOn, Volumes } from '../../volumes/volumes.ts';
@@ -224,8 +224,8 @@ class Planner {
     const { sources, members } = moveGroupOf([source], nodeId, this.#volumes);
     const anonymous = members.flatMap(({ serviceId, slot }) => {
       const service = view.get('SERVICE', serviceId);
-      const entries = service === undefined ? [] : slotVolumesOn(nodeId, service, view);
-      return entries.filter((entry) => entry.slot === slot && entry.exclusion === '');
+      const entries = service === undefined ? [] : dataOf(service, view);
+      return entries.filter((entry) => entry.nodeId === nodeId && entry.slot === slot && entry.exclusion === '');
     });
     return [...sources, ...anonymous.map((entry) => entry.source)];
   }
