@@ -1,12 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
+import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { StorageDriver } from '../volume/index.ts';
 
 /** Marks the directories of this process. */
 const ownPrefix = `${randomUUID()}.`;
 
 /** The deletions in progress, by state directory. A client may start its next backup before they have freed the space. */
-const deletions = new Map<string, Promise<unknown>>();
+const deletions = new KeyedLock();
 
 function stagingRoot(stateDirectory: string): string {
   return join(stateDirectory, 'backup', 'staging');
@@ -25,18 +26,12 @@ export async function withStaging<T>(
   driver: StorageDriver,
   work: (directory: string) => Promise<T>,
 ): Promise<T> {
-  await deletions.get(stateDirectory);
-  await sweepStaging(stateDirectory, driver);
+  await deletions.run(stateDirectory, () => sweepStaging(stateDirectory, driver));
   const directory = join(stagingRoot(stateDirectory), ownPrefix + randomUUID());
   driver.create(directory, 0o700);
   try {
     return await work(directory);
   } finally {
-    const deletion = driver.remove(directory);
-    deletions.set(
-      stateDirectory,
-      Promise.allSettled([deletions.get(stateDirectory), deletion]).then(() => undefined),
-    );
-    await deletion;
+    await deletions.run(stateDirectory, () => driver.remove(directory));
   }
 }

@@ -33,7 +33,7 @@ const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readon
   { from: backupFiles, name: /^node:fs\/promises$/, to: 'fs-promises' },
   { from: backupFiles, name: /^node:fs$/, to: 'fs' },
   { from: backupFiles, name: /\/host\/index\.ts$/, to: 'host' },
-  { from: /^agent\/host\/files\.ts$/, name: /\/keyed-lock\.ts$/, to: 'keyed-lock' },
+  { from: /^agent\/(host\/files|backup\/staging)\.ts$/, name: /\/keyed-lock\.ts$/, to: 'keyed-lock' },
   { from: /^agent\/(session|worker|legacy)\//, name: /\/proto\/rpc\/index\.ts$/, to: 'rpc' },
 ];
 
