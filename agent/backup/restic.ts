@@ -91,8 +91,8 @@ export class Restic {
       stderr = stderr.slice(-stderrTailCharacters) + text;
       if (refusedRequest.test(stderr) || giveUpOn?.test(stderr)) hopeless.abort();
     };
-    const any = AbortSignal.any([this.#options.signal, hopeless.signal, ...(signal === undefined ? [] : [signal])]);
-    return runStreaming('setpriv', command, { ...call, env, onStderr, signal: any }).catch((error: unknown) => {
+    const stop = AbortSignal.any([this.#options.signal, hopeless.signal, ...(signal === undefined ? [] : [signal])]);
+    return runStreaming('setpriv', command, { ...call, env, onStderr, signal: stop }).catch((error: unknown) => {
       if (error !== hopeless.signal.reason) throw error;
       return { code: null, stderr };
     });

@@ -15,7 +15,7 @@ const journalSuffix = '.swap';
 type SwapRecord = SwapPaths & SwapState;
 type StagingOptions = Pick<VolumeStoreOptions, 'root' | 'pool' | 'log'> & { readonly driver: StorageDriver };
 
-/** The entries of the store's directory that are not volumes yet, or no longer. None of them outlasts a restart. */
+/** The entries of the store's directory that are not volumes yet, or no longer. A restart deletes them, unless a swap cannot be taken back. */
 export class Staging {
   readonly #options: StagingOptions;
   readonly #deletions = new SerialQueue();

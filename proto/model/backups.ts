@@ -59,7 +59,7 @@ export function canFill(dump: BackupItem, files: BackupItem): boolean {
   return dump.sources.some(({ source }) => source === files.sources[0]?.source);
 }
 
-/** The saved dump that can stand in for an item's files. */
+/** The saved dump that is the fallback for an item's files. */
 export function dumpFor(files: BackupItem, items: readonly BackupItem[]): BackupItem | undefined {
   return items.find((item) => isSaved(item) && canFill(item, files));
 }

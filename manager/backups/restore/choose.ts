@@ -134,7 +134,7 @@ export function candidatesOf(all: readonly BackupRun[], choice: Choice): Candida
     const time = new Date(oldest === undefined ? 0 : timeOf(oldest, choice)).toISOString();
     throw new AppError('notFound', `no backup of ${describeScope(choice)} is that old; the oldest is from ${time}`);
   }
-  // A dump stands in for files that failed, unless another backup has them.
+  // A dump is the fallback for files that failed, unless another backup has them.
   const saved = new Set(timely.flatMap(({ items }) => items.filter(isSaved).map(({ name }) => name)));
   const runs = timely.filter((run) =>
     failedItems(run, choice).every((item) => !saved.has(item.name) && dumpFor(item, itemsIn(run, choice))),
