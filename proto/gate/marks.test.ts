@@ -11,6 +11,8 @@ import { skipUnless } from '../testing/requirements.ts';
 const releases = ['c87447e', 'dd273dc', '105f4fcf'];
 const project = resolve(import.meta.dirname, '../..');
 const directory = 'proto/tallship/v1';
+/** Up to this version, steps travel as JSON. Their marks name the first version whose JSON has the field, so no released proto has them. */
+const jsonSteps = { lastVersion: 3, file: 'node-steps.proto' };
 
 interface Member {
   /** What a peer relies on: the number and the type. */
@@ -72,7 +74,10 @@ function differencesFromRelease(members: Members, released: Members, version: nu
 
 describe('the protos', () => {
   const files = readdirSync(join(project, directory));
-  const current = parse(files.map((name) => readFileSync(join(project, directory, name), 'utf8')));
+  const parseFiles = (names: readonly string[]): Members =>
+    parse(names.map((name) => readFileSync(join(project, directory, name), 'utf8')));
+  const current = parseFiles(files);
+  const withoutSteps = parseFiles(files.filter((name) => name !== jsonSteps.file));
 
   it('mark every field, enum value and method with a version up to the current one', () => {
     assert.ok(['ContainerSpec.image', 'Kind.NODE', 'Control.Get'].every((name) => current.has(name)));
@@ -85,7 +90,9 @@ describe('the protos', () => {
     const hasRelease = spawnSync('git', ['-C', project, 'cat-file', '-e', commit]).status === 0;
     const skip = skipUnless(hasRelease, `commit ${commit} is not in this clone; fetch the full history`);
     it(`agree with version ${index + 1} as released in ${commit}`, { skip }, () => {
-      assert.deepEqual(differencesFromRelease(current, parseRelease(commit), index + 1), []);
+      const version = index + 1;
+      const members = version > jsonSteps.lastVersion ? current : withoutSteps;
+      assert.deepEqual(differencesFromRelease(members, parseRelease(commit), version), []);
     });
   }
 });
