@@ -109,10 +109,13 @@ export class AnonymousVolumes {
     return new Map(mounts);
   }
 
-  /** Forgets slots whose volumes are gone, and lists the others. */
+  /** Lists the slots that have a current volume, and forgets those without any. A stale one may become current again by an undo. */
   slots(): string[] {
-    for (const slot of this.#slots.keys()) if (Object.keys(this.#of(slot)).length === 0) this.#slots.delete(slot);
-    return [...this.#slots.keys()];
+    for (const slot of this.#slots.keys()) {
+      const names = Object.values(this.#slots.get(slot) ?? {});
+      if (names.every((name) => this.#volumes.find(name) === undefined)) this.#slots.delete(slot);
+    }
+    return [...this.#slots.keys()].filter((slot) => Object.keys(this.#of(slot)).length > 0);
   }
 
   /** Removes those volumes of the services that no container uses, except databases. A slot that fails holds up no other. */

@@ -13,19 +13,10 @@ import {
   type BackupSource,
 } from '../../../proto/model/backups.ts';
 import { isWithin } from '../../../proto/model/content.ts';
-import {
-  describeSource,
-  isBindSource,
-  isEqual,
-  mountsOf,
-  normalizeSource,
-  type Node,
-} from '../../../proto/model/index.ts';
+import { describeSource, isBindSource, mountsOf, normalizeSource, type Node } from '../../../proto/model/index.ts';
 import type { RestoreItem } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
-import { dataOf } from '../../volumes/data-inventory.ts';
-import { moveGroupOf } from '../../volumes/move/group.ts';
 import { Users } from '../../volumes/users.ts';
 import { copyOn, Volumes } from '../../volumes/volumes.ts';
 import { adviseLoad, itemsIn, leftOut, type Scope } from './choose.ts';
@@ -34,6 +25,7 @@ import { currentHolder, requireUsable, Successors } from './hosts.ts';
 import { hasStack, isSingleRun, objectsOf, savedServices, stackOf, withoutExisting, type Objects } from './objects.ts';
 import { asPlainCopy, Rehearsal } from './rehearsal.ts';
 import { SavedState } from './repository.ts';
+import { placeInSlot, usedWith } from './slots.ts';
 import { isUp } from './state.ts';
 
 export interface PlanInput extends Scope {
@@ -152,7 +144,7 @@ class Planner {
   #wanted(items: readonly BackupItem[]): Wanted[] {
     const { source, name } = this.#input;
     const renamed = (data: BackupSource): BackupSource => {
-      if (this.#rehearsal !== undefined || name === '') return this.#rehearsal?.dataOf(data) ?? this.#inUse(data);
+      if (this.#rehearsal !== undefined) return this.#rehearsal.dataOf(data);
       if (data.source !== source) {
         const advice = 'rehearse the stack with --stack and --as';
         throw new AppError('invalid', `the dump of ${source} also fills ${data.source}; ${advice}`);
@@ -164,21 +156,16 @@ class Planner {
     // A directory brings along those inside it.
     const isInner = ({ nodeId }: BackupItem, path: string): boolean =>
       items.some((other) => other.nodeId === nodeId && other.sources.some((one) => path.startsWith(`${one.source}/`)));
+    const wantedOf = (backup: BackupItem, saved: BackupSource): Wanted => {
+      const data = name === '' ? saved : renamed(saved);
+      const slot = name === '' ? placeInSlot(saved, backup, this.#input.run, this.#volumes) : undefined;
+      const previousNodeId = slot?.nodeId || currentHolder(this.#volumes, data, backup.nodeId);
+      return { backup, original: saved.source, data: { ...data, source: slot?.source ?? data.source }, previousNodeId };
+    };
     return items
-      .flatMap((backup) => backup.sources.map((data) => ({ backup, original: data.source, data: renamed(data) })))
+      .flatMap((backup) => backup.sources.map((saved) => wantedOf(backup, saved)))
       .filter(({ backup, original }) => !isInner(backup, original))
-      .map((one) => ({ ...one, previousNodeId: currentHolder(this.#volumes, one.data, one.backup.nodeId) }))
       .toSorted((a, b) => Number(b.data.slot === 0) - Number(a.data.slot === 0));
-  }
-
-  /** A slot that has got a new anonymous volume since the backup gets the data in that one. */
-  #inUse(data: BackupSource): BackupSource {
-    const { view } = this.#input;
-    const service = data.anonymous && view.byName('SERVICE', data.anonymous.service);
-    const current = (service ? dataOf(service, view) : []).find(
-      ({ anonymous, exclusion }) => exclusion === '' && isEqual(anonymous, data.anonymous),
-    );
-    return current === undefined ? data : { ...data, source: current.source };
   }
 
   #requireSeparate(wanted: readonly Wanted[], { services, networks }: Objects): void {
@@ -201,33 +188,31 @@ class Planner {
 
   /** A task needs all its data on one node. So what it has on a node that the restore leaves comes from the same backup. */
   #companions(wanted: readonly Wanted[]): Wanted[] {
-    const known = new Set(wanted.map(({ original }) => original));
+    const { run } = this.#input;
+    const known = new Set(wanted.map(({ data }) => data.source));
+    const isKnown = (source: string): boolean => [...known].some((one) => isWithin(source, one));
     return wanted
       .filter((one) => one.previousNodeId !== '' && this.#home(one) === undefined)
-      .flatMap(({ original, previousNodeId }) => {
-        const hostname = this.#volumes.hostnameOf(previousNodeId, original);
-        return this.#usedWith(original, previousNodeId).flatMap((source) => {
-          if ([...known].some((one) => isWithin(source, one))) return [];
-          const saved = itemsIn(this.#input.run, { source, stack: '', name: '', loadCommands: {} }).filter(isSaved);
-          const found = this.#wanted(saved).filter((one) => one.previousNodeId === previousNodeId);
-          for (const one of [source, ...found.map(({ data }) => data.source)]) known.add(one);
-          const fate = found.length > 0 ? 'is restored too' : 'is not in the backup, so its services will wait';
-          this.#warnings.push(`${describeSource(source)} is used with ${original} on ${hostname}, and ${fate}`);
+      .flatMap(({ data: { source: leaving }, previousNodeId }) => {
+        const hostname = this.#volumes.hostnameOf(previousNodeId, leaving);
+        const { saved, current } = usedWith(leaving, previousNodeId, run, this.#volumes);
+        const note = (source: string, fate: string): void => {
+          known.add(source);
+          this.#warnings.push(`${describeSource(source)} is used with ${leaving} on ${hostname}, and ${fate}`);
+        };
+        const companions = saved.flatMap((source) => {
+          const items = itemsIn(run, { source, stack: '', name: '', loadCommands: {} }).filter(isSaved);
+          const found = this.#wanted(items).filter(
+            (one) => one.previousNodeId === previousNodeId && !isKnown(one.data.source),
+          );
+          for (const { data } of found) note(data.source, 'is restored too');
           return found;
         });
+        for (const { source, pins } of current)
+          if (!isKnown(source))
+            note(source, `is not in the backup, so its services will ${pins ? 'wait' : 'start with an empty one'}`);
+        return companions;
       });
-  }
-
-  /** Includes the anonymous volumes without a record, which only the node knows. */
-  #usedWith(source: string, nodeId: string): string[] {
-    const { view } = this.#input;
-    const { sources, members } = moveGroupOf([source], nodeId, this.#volumes);
-    const anonymous = members.flatMap(({ serviceId, slot }) => {
-      const service = view.get('SERVICE', serviceId);
-      const entries = service === undefined ? [] : dataOf(service, view);
-      return entries.filter((entry) => entry.nodeId === nodeId && entry.slot === slot && entry.exclusion === '');
-    });
-    return [...sources, ...anonymous.map((entry) => entry.source)];
   }
 
   /** The node that has the current copy, if the restore stays there. */
