@@ -25,7 +25,13 @@ import { requireUpgraded } from './feature-gate.ts';
 import { refuse } from './object-change.ts';
 import { checkRollbackData } from './plan-deploy.ts';
 import { rehearse } from './rehearse.ts';
-import { listRevisions, recordRevision, unverifiedServices } from './stack-history.ts';
+import {
+  listRevisions,
+  recordCrashLoops,
+  recordRevision,
+  servicesOfStack,
+  unverifiedServices,
+} from './stack-history.ts';
 import { stackWriter } from './stack-writer.ts';
 
 /** Per stack. Finished ones are kept so that a client that was cut off still learns its outcome. */
@@ -141,6 +147,10 @@ function startDeploy(
     unverified,
   });
   takeOver(tx, raft, stack, { by: `a later deploy by ${actor}`, keep: 0 });
+  const updated = plan.services.flatMap(
+    ({ action, name }) => (action === 'update' && view.byName('SERVICE', name)) || [],
+  );
+  recordCrashLoops(tx, stack, updated);
   writer.change(tx, data);
   const services = desired.services
     .flatMap(({ name }) => view.byName('SERVICE', name) ?? [])
@@ -201,6 +211,7 @@ function startRollback(tx: Transaction, raft: Raft, request: SubmitDeploymentReq
   const target = tx.view.get('REVISION', `${stack}/${revision}`);
   if (target === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
   checkRollbackData(tx.view, target);
+  recordCrashLoops(tx, stack, servicesOfStack(tx.view, stack));
   const update = new DeploymentUpdate(
     tx,
     stackWriter(raft),

@@ -1,12 +1,13 @@
 import type { RecordStackRevisionRequest } from '../../proto/gen/tallship/v1/RecordStackRevisionRequest.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { StackHistory } from '../../proto/gen/tallship/v1/StackHistory.ts';
-import { isEqual, optionsOf, type Service } from '../../proto/model/index.ts';
+import { isInCrashLoop } from '../../proto/model/crash-loop.ts';
+import { isEqual, optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import { isVerified } from '../../proto/model/revisions.ts';
 import { stackLabel, withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { namesIn, type RecordOptions } from '../deployments/index.ts';
-import { hasWorked, isScaledToZero } from '../orchestrator/index.ts';
+import { crashPeriodMsMax, hasWorked, isScaledToZero } from '../orchestrator/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 
 const revisionsMax = 10;
@@ -23,22 +24,59 @@ export function revisionsOf(view: View, stack: string): Revision[] {
   return view.lookup('REVISION', 'stack', stack);
 }
 
-export function listRevisions(view: View, stack: string, records = revisionsOf(view, stack)): StackHistory {
+export function listRevisions(
+  view: View,
+  stack: string,
+  records: readonly Revision[] = revisionsOf(view, stack),
+): StackHistory {
   const live = liveSpecs(view, stack);
+  const running = servicesOfStack(view, stack);
   const revisions = records.map((record) => {
     const { services } = record;
     const namesOf = (kind: 'secrets' | 'configs'): string[] => [
       ...new Set(services.flatMap(({ task }) => task.container[kind].map(({ source }) => source))),
     ];
+    const current = matches(record, live);
     return {
       ...record.summary,
-      current: matches(record, live),
+      ...(current && disproof(view, record, running)),
+      current,
       images: Object.fromEntries(services.map(({ name, task }) => [name, task.container.image])),
       secrets: namesOf('secrets'),
       configs: namesOf('configs'),
     };
   });
   return { revisions };
+}
+
+/** Stores what `listRevisions` shows, before a deployment replaces these services and with them the evidence. */
+export function recordCrashLoops(tx: Transaction, stack: string, replaced: readonly Service[]): void {
+  const live = liveSpecs(tx.view, stack);
+  for (const record of revisionsOf(tx.view, stack).flatMap(({ id }) => tx.get('REVISION', id) ?? [])) {
+    const outcome = disproof(tx.view, record, replaced);
+    if (outcome && matches(record, live)) tx.patch('REVISION', record.id, { summary: withOutcome(record, outcome) });
+  }
+}
+
+/**
+ * The outcome of a healthy revision, if one of these services has been in a crash loop for most of the revision's life.
+ * A revision that worked for long stays healthy: the cause is then likely elsewhere, and a rollback must not skip it.
+ */
+function disproof(
+  view: View,
+  { summary, updatedAtMs }: Revision,
+  services: readonly Service[],
+): Pick<Summary, 'status' | 'error'> | undefined {
+  if (summary.status !== 'healthy') return undefined;
+  // A task that recovered before the verdict keeps its count of crashes for a while.
+  const neverSettled = (task: Task): boolean =>
+    isInCrashLoop(task) &&
+    task.createdAtMs > updatedAtMs &&
+    task.createdAtMs - summary.createdAtMs <= (task.crashes ?? 0) * crashPeriodMsMax;
+  const failing = services.find(
+    ({ id, spec }) => !summary.optionalServices.includes(spec.name) && view.tasksOfService(id).some(neverSettled),
+  );
+  return failing && { status: 'unverified', error: `${failing.spec.name} failed repeatedly after the deploy` };
 }
 
 /** Returns the new history. Idempotent, unless `isEarly` is set. A stack without services has no history. */

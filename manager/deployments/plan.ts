@@ -5,7 +5,9 @@ import { compareTaskStates, isEqual, type Deployment, type Service } from '../..
 import { stuckMs } from '../../proto/model/judge.ts';
 import { stackLabel, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
+import { monitorMsDefault } from '../orchestrator/index.ts';
 import type { View } from '../store/index.ts';
+import { monitoredUntil } from './monitor.ts';
 import { assess, isOpen, type Assessment } from './progress.ts';
 import { isRunningCheck } from './steps.ts';
 
@@ -87,8 +89,13 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   ]);
   const preparingAtMs = open.some(({ isPreparing }) => isPreparing) ? nowMs : moment.stable?.preparingAtMs;
   const stable = { key, sinceMs: moment.stable?.key === key ? moment.stable.sinceMs : nowMs, preparingAtMs };
+  const isDefault = [0, defaultTimeoutMs].includes(deployment.options.timeoutMs);
+  const extendedMs = preparingAtMs === undefined || !isDefault ? 0 : preparingAtMs + defaultTimeoutMs;
+  const deadlineMs = Math.max(deadlineOf(deployment, moment.leaderSinceMs), extendedMs);
   if (open.length === 0) {
-    const untilMs = stable.sinceMs + step.settleMs;
+    // Tasks that became healthy in time do not time out. The timeout only cuts a long monitor period short.
+    const monitoredMs = Math.min(monitorEndOf(view, deployment, step, all), deadlineMs + monitorMsDefault);
+    const untilMs = Math.max(stable.sinceMs + step.settleMs, monitoredMs);
     if (nowMs < untilMs) return { type: 'wait', untilMs, stable };
     const unwell = all.filter(({ state }) => state !== 'done');
     return {
@@ -97,15 +104,21 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
       warnings: unwell.map(({ problem }) => `an unchanged service is not healthy: ${problem}`),
     };
   }
-  const isDefault = [0, defaultTimeoutMs].includes(deployment.options.timeoutMs);
-  const extendedMs = preparingAtMs === undefined || !isDefault ? 0 : preparingAtMs + defaultTimeoutMs;
-  const deadlineMs = Math.max(deadlineOf(deployment, moment.leaderSinceMs), extendedMs);
   if (nowMs >= deadlineMs) return giveUp(deployment, open, 'timeout', progress);
   if (!open.every(({ isUnplaced }) => isUnplaced)) return { type: 'wait', untilMs: deadlineMs, stable };
   if (nowMs < stable.sinceMs + stuckMs)
     return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
   if (!isStopping(view, deployment.status.stack)) return giveUp(deployment, open, failureCode, progress);
   return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
+}
+
+/** Only the wait that verifies a deploy or a rollback monitors tasks. The wait for a dependency does not, so dependents start at once. */
+function monitorEndOf(view: View, deployment: Deployment, step: DeploymentStep, all: readonly Assessment[]): number {
+  if (step.settleMs === 0 || deployment.recorded === 'exempt' || isRunningCheck(step)) return 0;
+  return all
+    .flatMap(({ condition }) => (condition.unchanged ? [] : (view.byName('SERVICE', condition.name) ?? [])))
+    .map((service) => monitoredUntil(service, view.tasksOfService(service.id), deployment.stepStartedAtMs))
+    .reduce((latest, atMs) => Math.max(latest, atMs), 0);
 }
 
 function isRequired({ condition }: Assessment): boolean {

@@ -29,7 +29,7 @@ import { Handovers, stopped as stoppedSpec, type Handover } from './handover.ts'
 import { startOrder, type Batch, type StartOrder } from './start-order.ts';
 import { storedStack, type ViewedStack } from './stored-stack.ts';
 
-/** Even a program that exits immediately is briefly running. */
+/** The shortest watch, whatever the monitor period: even a program that exits immediately is briefly running. */
 export const settleMs = 2000;
 
 const nothing = { services: [], networks: [], secrets: [], configs: [] };

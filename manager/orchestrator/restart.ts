@@ -11,6 +11,9 @@ const attemptsMax = 1000;
 /** The delay of a crash loop grows from at least `baseMsMin` up to `msMax`. */
 const backoff = { baseMsMin: 100, msMax: 60_000 };
 
+/** The longest time between two crashes of a crash loop, unless the configured delay is longer. */
+export const crashPeriodMsMax = stableRunMs + backoff.msMax;
+
 /**
  * The wait before a restart, which doubles with each crash of a crash loop. A limit on attempts keeps the configured delay:
  * a longer one would spread the attempts beyond their `window`.

@@ -8,7 +8,7 @@ import type { IsDirty } from './dirty.ts';
 import { restartTime } from './restart.ts';
 import { isGood, isUp, type Slot } from './slot.ts';
 
-const monitorMsDefault = 5000;
+export const monitorMsDefault = 5000;
 /** How long a new task may stay unhealthy while a deployment waits for it, unless `monitor` is longer. */
 export const slowStartMs = 60_000;
 

@@ -4,6 +4,7 @@ import { deploymentsOf } from '../../../manager/api/deployments.ts';
 import { retainedContainers } from '../../../manager/store/index.ts';
 import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isInCrashLoop } from '../../../proto/model/crash-loop.ts';
 import { keepScaleLabel } from '../../../proto/model/kept-scale.ts';
 import { encode } from '../../../proto/rpc/index.ts';
 import { chain, labels, service, Stack } from './stack.ts';
@@ -218,24 +219,74 @@ test('a broken service causes a rollback only until it has been part of a health
   assert.deepEqual([stack.status(waiting).state, stack.running()], ['DEPLOYMENT_SUPERSEDED', ['web', 'worker']]);
 });
 
-test('a deploy fails while an unchanged service crashes a few seconds after each start', async (t) => {
-  const stack = await Stack.start(t);
-  const { store, clock } = stack.cluster;
-  const services = [service('worker', 'v1')];
-  await stack.mustDeploy({ services });
+/** From now on, the image's containers exit with an error once they have run for `lifeMs`. Returns the count so far. */
+function crashAfter(stack: Stack, image: string, lifeMs: number): () => number {
+  const { store, clock, agents } = stack.cluster;
   let crashes = 0;
   stack.onTick = () => {
-    for (const { containers } of stack.cluster.agents)
+    for (const { containers } of agents)
       for (const { id, status, config } of containers.list()) {
-        const sinceMs = store.view().get('TASK', config.taskId ?? '')?.status.goodSinceMs ?? 0;
-        if (status !== 'running' || sinceMs === 0 || clock.now() - sinceMs < 4000) continue;
+        const task = store.view().get('TASK', config.taskId ?? '');
+        const sinceMs = task?.spec.container.image === image ? task.status.goodSinceMs : 0;
+        if (status !== 'running' || sinceMs === 0 || clock.now() - sinceMs < lifeMs) continue;
         containers.exit(id, 1);
         crashes += 1;
       }
   };
-  await stack.until(() => crashes === 1 && stack.running().length === 1);
+  return () => crashes;
+}
+
+test('a first deploy fails if its tasks exit within the monitor period', async (t) => {
+  for (const [lifeMs, update] of [
+    [3000, {}],
+    [8000, { monitorMs: 10_000 }],
+  ] as const) {
+    const stack = await Stack.start(t);
+    crashAfter(stack, 'v1', lifeMs);
+    const { error } = await stack.deploy({ services: [{ ...service('cache', 'v1'), update }] });
+    assert.deepEqual([error?.code, error?.serviceName], ['failedPrecondition', 'cache']);
+    assert.deepEqual(stack.history(), ['deploy failed']);
+  }
+});
+
+test('new services are monitored together, and the period delays no dependent, scaling or timeout', async (t) => {
+  const stack = await Stack.start(t);
+  const { clock } = stack.cluster;
+  const slow = (name: string): ServiceSpecInput => ({ ...service(name, 'v1'), update: { monitorMs: 60_000 } });
+  const minutesOf = async (desired: DesiredStackInput, timeoutMs = 0): Promise<number> => {
+    const startMs = clock.now();
+    assert.equal((await stack.deploy(desired, { timeoutMs })).error, undefined);
+    return Math.floor((clock.now() - startMs) / 60_000);
+  };
+  assert.equal(await minutesOf(chain(slow('db'), slow('api'), slow('web'))), 1);
+  assert.equal(await minutesOf({ services: [{ ...slow('web'), replicas: 2 }] }), 0);
+  assert.equal(await minutesOf({ services: [slow('late')] }, 10_000), 0);
+});
+
+for (const [age, workedMs, status, target] of [
+  ['soon', 0, 'unverified', 1],
+  ['long', 600_000, 'healthy', 2],
+] as const)
+  test(`a revision whose service enters a crash loop ${age} after the deploy is ${status}`, async (t) => {
+    const stack = await Stack.start(t);
+    await stack.mustDeploy({ services: [service('web', 'v1')] });
+    await stack.mustDeploy({ services: [service('web', 'v2')] });
+    await stack.cluster.clock.advance(workedMs);
+    crashAfter(stack, 'v2', 10_000);
+    await stack.until(() => stack.cluster.store.view().list('TASK').some(isInCrashLoop));
+    assert.deepEqual(stack.history(), ['deploy healthy', `deploy ${status}`]);
+    const { workingRevision } = await stack.deploy({ services: [service('web', 'bad')] });
+    assert.deepEqual([workingRevision, stack.history()[1]], [target, `deploy ${status}`]);
+  });
+
+test('a deploy fails while an unchanged service crashes a few seconds after each start', async (t) => {
+  const stack = await Stack.start(t);
+  const services = [service('worker', 'v1')];
+  await stack.mustDeploy({ services });
+  const crashes = crashAfter(stack, 'v1', 4000);
+  await stack.until(() => crashes() === 1 && stack.running().length === 1);
   assert.equal((await stack.deploy({ services }, { timeoutMs: 30_000 })).error?.code, 'timeout');
-  assert.ok(crashes > 1);
+  assert.ok(crashes() > 1);
   stack.onTick = () => undefined;
   await stack.mustDeploy({ services });
 });
