@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { extendsBridge } from '../../proto/model/attachable.ts';
 import { checkLabels, errorsOf } from '../../proto/model/labels/check.ts';
+import { checkNetworkOptions } from '../../proto/model/network-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { isGatewayName, type NetworkInfo } from '../network/index.ts';
 import { describeNetwork, driverOf, type NetworkName } from './resource-events.ts';
@@ -169,10 +170,12 @@ function checkNetwork({ IPAM }: NetworkBody): void {
 async function create(context: ApiContext, exchange: Exchange, cluster?: ClusterNetworks): Promise<void> {
   const body = await exchange.json(createBody);
   checkNetwork(body);
-  if (cluster !== undefined && (body.Driver === 'overlay' || body.Scope === 'swarm')) {
-    return exchange.send(201, { Id: await cluster.create(body), Warning: '' });
-  }
-  const [problem] = errorsOf(checkLabels('network', body.Labels ?? {}));
+  const inCluster = cluster !== undefined && (body.Driver === 'overlay' || body.Scope === 'swarm');
+  const driver = body.Driver || (inCluster ? 'overlay' : 'bridge');
+  const findings = checkNetworkOptions({ driver, driverOptions: body.Options ?? {} });
+  const Warning = findings.map(({ message }) => message).join('; ');
+  if (inCluster) return exchange.send(201, { Id: await cluster.create(body), Warning });
+  const [problem] = errorsOf([...checkLabels('network', body.Labels ?? {}), ...findings]);
   if (problem !== undefined) throw new AppError('invalid', problem);
   const subnets = subnetsOf(body);
   const network = await context.networks.createNetwork(
@@ -188,7 +191,7 @@ async function create(context: ApiContext, exchange: Exchange, cluster?: Cluster
     }),
   );
   context.events.emit('network', 'create', network.id, { name: network.name, type: network.driver });
-  exchange.send(201, { Id: network.id, Warning: '' });
+  exchange.send(201, { Id: network.id, Warning });
 }
 
 export function subnetsOf({ IPAM }: NetworkBody) {

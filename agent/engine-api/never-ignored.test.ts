@@ -29,6 +29,17 @@ if (inOwnMounts(import.meta.filename)) {
   const warningsOf = async (path: string, body: object): Promise<string> =>
     String((await post(path, body))['Warnings']);
 
+  test('options without effect cause a warning, or are refused if they promise protection', async () => {
+    const secured = (option: string): Promise<string> =>
+      warningsOf('/containers/create', { Image: 'box', HostConfig: { SecurityOpt: [option] } });
+    assert.match(await secured('label=type:web_t'), /label=type:web_t has no effect: .*SELinux/);
+    assert.equal(await secured('label=disable'), '');
+    const Options = { 'com.docker.network.bridge.host_binding_ipv4': '127.0.0.1' };
+    assert.match(String((await post('/networks/create', { Name: 'a', Options }))['message']), /on every address/);
+    const { Warning } = await post('/networks/create', { Name: 'b', Options: { icc: 'false', mtu: '1400' } });
+    assert.equal(Warning, 'option icc has no effect: the bridge driver has no such option');
+  });
+
   test('on cgroup v2, create and update warn of v1-only limits and of labels that do nothing', async () => {
     const HostConfig = { MemorySwappiness: 0, OomKillDisable: true };
     assert.match(

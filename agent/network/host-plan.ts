@@ -2,6 +2,7 @@ import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { NodeNetwork } from '../../proto/gen/tallship/v1/NodeNetwork.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
+import { isTurnedOff, masqueradeOption } from '../../proto/model/network-options.ts';
 import { mainTable } from '../host/index.ts';
 import type { BridgeRules, FirewallState, PortRule, ServiceRule } from './firewall-plan.ts';
 import { ingressMark, ingressMask, type IngressPeer } from './peer-rules.ts';
@@ -254,7 +255,7 @@ function bridgeRules(network: NetworkRecord): BridgeRules {
     subnets: subnets.map(({ cidr }) => cidr),
     internal,
     isIccEnabled: isIccEnabled(network),
-    masquerade: options['com.docker.network.bridge.enable_ip_masquerade'] !== 'false',
+    masquerade: !isTurnedOff(options[masqueradeOption]),
   };
 }
 

@@ -5,6 +5,7 @@ import { SerialQueue, type Reconciler } from '../../proto/base/index.ts';
 import { formatAddress, formatCidr, overlaps, sizeOf, type Cidr } from '../../proto/model/cidr.ts';
 import { subnetsOverlap } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { bridgeNameOption, iccOption } from '../../proto/model/network-options.ts';
 import { createLink, hasIpv6 } from '../host/index.ts';
 import type { BaseContext } from './base-context.ts';
 import { selectPeers } from './increments.ts';
@@ -13,7 +14,7 @@ import { readAddresses, readLinks } from './kernel.ts';
 import type { NetworkModel } from './model.ts';
 import { defaultPools, nextSubnet, uniqueLocalSubnet, type AddressPool } from './pool.ts';
 import { attempted, tap, startReconciler } from './reconciling.ts';
-import { defaultNetworkName, drivers, gatewayNetworkName, iccOption, isGatewayName } from './records.ts';
+import { defaultNetworkName, drivers, gatewayNetworkName, isGatewayName } from './records.ts';
 import type { Driver, NetworkRecord, SubnetRecord } from './records.ts';
 import { hostCidr, readUplinks } from './uplinks.ts';
 
@@ -298,8 +299,6 @@ export class Networks {
     return name;
   }
 }
-
-const bridgeNameOption = 'com.docker.network.bridge.name';
 
 export function networksOverlap(one: NetworkRecord, other: NetworkRecord): boolean {
   return one.subnets.some((a) => other.subnets.some((b) => subnetsOverlap(a.cidr, b.cidr)));

@@ -1,3 +1,4 @@
+import { iccOption, isTurnedOff } from '../../proto/model/network-options.ts';
 import type { AttachmentRequest, Endpoint, NameServerHandle, PortBinding, SandboxRequest } from './types.ts';
 
 /** PURE. The stored records of networks and containers. */
@@ -72,11 +73,9 @@ export function isBridge(network: NetworkRecord): boolean {
 
 export const isOverlay = (network: NetworkRecord): boolean => network.driver === 'overlay';
 
-export const iccOption = 'com.docker.network.bridge.enable_icc';
-
 /** Whether the network's containers may connect to each other. */
 export function isIccEnabled({ options }: NetworkRecord): boolean {
-  return options[iccOption] !== 'false';
+  return !isTurnedOff(options[iccOption]);
 }
 
 export const withoutPrefixLength = (address: string): string => address.split('/')[0] ?? '';

@@ -24,7 +24,7 @@ function parseOption(option: string): Security {
       return value === '' || value === 'default' ? {} : { apparmor: value };
     case 'systempaths':
       return value === 'unconfined' ? { maskedPaths: [], readonlyPaths: [] } : {};
-    // Accepted without effect: containers get no SELinux label, and only privileged ones can write to their cgroup.
+    // These have no effect, which `securityOptionWarnings` tells the user.
     case 'label':
     case 'writable-cgroups':
       return {};

@@ -22,7 +22,8 @@ export function withRelocatedLabels(view: View, change: Change): Change {
   const moved = relocateLabels(labels, task.container.labels, view.byName('SERVICE', name)?.spec.task.container.labels);
   refuse(
     moved.conflicts.map(
-      (key) => `service ${name}: container label ${key} has another value on the service; set only one of them`,
+      (key) =>
+        `service ${name}: container label ${key} has another value on the service; set only one of them, or change the service's with --label-add`,
     ),
   );
   const container = { ...task.container, labels: moved.container };

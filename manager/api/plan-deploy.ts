@@ -20,6 +20,8 @@ import { lostPolicyWarnings, policyWarnings } from './network-policy.ts';
 import { parseChange, type AnyObjectChange } from './object-change.ts';
 import { rehearse, rehearseChanges } from './rehearse.ts';
 import { find } from '../../proto/rpc/find.ts';
+import { checkNetworkOptions } from '../../proto/model/network-options.ts';
+import { securityOptionWarnings } from '../../proto/model/ignored-security-options.ts';
 import { revisionsOf, servicesOfStack } from './stack-history.ts';
 import type { OpenTunnel } from './tunnel.ts';
 
@@ -52,6 +54,8 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
   const labels = checkChangedLabels(before, transactions.flat());
   const problems = [
     ...labels.errors,
+    // The client has warned of the other options, with their place in the file.
+    ...checkNewNetworks(transactions.flat()).errors,
     ...allocationProblems(before, after),
     ...capacityProblems(before, after),
     ...findDuplicateRoutes(before, writtenServices(before, after)),
@@ -70,11 +74,30 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
   return [
     ...new Set([...hosts.warnings, ...ingress.warnings]),
     ...labels.warnings,
+    ...securityWarnings(desired.services),
     ...left.warnings,
     ...lostPolicyWarnings(before, desired.services),
     ...policyWarnings(after, desired.services, desired.inactiveServices),
     ...manualScaleWarnings(desired.services, storedOf, deployed?.services ?? []),
   ];
+}
+
+/** Existing networks, and those that a rollback or a restore creates again, keep whatever options a release has stored. */
+function checkNewNetworks(changes: readonly AnyObjectChange[]): { errors: string[]; warnings: string[] } {
+  const result: Record<'errors' | 'warnings', string[]> = { errors: [], warnings: [] };
+  for (const { kind, action, object } of changes) {
+    if (kind !== 'NETWORK' || action !== 'CREATE') continue;
+    const { name, driver, driverOptions } = object.spec;
+    for (const { message, isWarning } of checkNetworkOptions({ driver: driver || 'overlay', driverOptions }))
+      result[isWarning ? 'warnings' : 'errors'].push(`network ${name}: ${message}`);
+  }
+  return result;
+}
+
+function securityWarnings(specs: readonly ServiceSpec[]): string[] {
+  return specs.flatMap(({ name, task }) =>
+    securityOptionWarnings(task.container.securityOpt).map((warning) => `service ${name}: ${warning}`),
+  );
 }
 
 /** Refuses a requested rollback that would take a service off its database. */
@@ -97,9 +120,12 @@ export async function checkChanges(options: CheckOptions, changes: readonly AnyO
   // Removing a service by its name is no rename.
   const left = leftBehind(before, written, { pruned: written.length === 0 ? [] : removed });
   const labels = checkChangedLabels(before, changes);
-  refuseAll([...labels.errors, ...left.errors].map(invalid));
+  const networks = checkNewNetworks(changes);
+  refuseAll([...labels.errors, ...networks.errors, ...left.errors].map(invalid));
   const warnings = [
     ...labels.warnings,
+    ...networks.warnings,
+    ...securityWarnings(written),
     ...left.warnings,
     ...lostPolicyWarnings(before, written),
     ...policyWarnings(before, written),

@@ -1,4 +1,5 @@
 import { v1LimitWarnings } from '../../../proto/model/cgroup-limits.ts';
+import { securityOptionWarnings } from '../../../proto/model/ignored-security-options.ts';
 import { checkLabels } from '../../../proto/model/labels/check.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Container, Limits, StopOptions } from '../../runtime/index.ts';
@@ -105,6 +106,7 @@ async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   const container = await context.runtime.create(withLinkedContainers(context, config));
   const lost = config.network?.mode === 'host' && !isEmpty(config.network.ports);
   const warnings = lost ? ['Published ports are discarded when using host network mode'] : [];
+  warnings.push(...securityOptionWarnings(config.securityOpt ?? []));
   const ofVolumes = (config.mounts ?? []).flatMap((mount) =>
     mount.type === 'volume' ? checkLabels('volume', mount.labels ?? {}) : [],
   );

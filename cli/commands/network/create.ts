@@ -4,7 +4,7 @@ import { containsAddress, parseAddress, parseCidr } from '../../../proto/model/c
 import { AppError } from '../../../proto/rpc/error.ts';
 import { pairsOf } from '../../values/pairs.ts';
 import type { Context } from '../../context.ts';
-import { print } from '../../base/io.ts';
+import { note, print } from '../../base/io.ts';
 import { repeated } from '../shared/repeated.ts';
 import { notSupported, withUnsupported } from '../shared/unsupported.ts';
 import { isCluster, withScope, type ScopeFlags } from './scope.ts';
@@ -144,5 +144,8 @@ async function createOnHost(
     Labels: spec.labels,
     IPAM: { Driver: 'default', Config: config },
   };
-  return (await (await context.engine()).json<{ Id: string }>('POST', '/networks/create', { body })).Id;
+  const engine = await context.engine();
+  const created = await engine.json<{ Id: string; Warning?: string }>('POST', '/networks/create', { body });
+  if (created.Warning) note(context.io, `warning: ${created.Warning}`);
+  return created.Id;
 }

@@ -2,6 +2,7 @@ import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec
 import type { FileReference } from '../../../proto/gen/tallship/v1/FileReference.ts';
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isServiceLabel } from '../../../proto/model/labels/check.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { withDefaults } from '../../client/defaults.ts';
 import { parseMount } from '../../values/mount.ts';
@@ -84,6 +85,12 @@ function pairList(
       delete mapOf(spec)[key];
     },
   });
+}
+
+/** A label of the service that was given as a container label has been moved to the service. */
+function removeContainerLabel(spec: ServiceSpec, key: string): void {
+  const { labels } = container(spec);
+  delete (isServiceLabel(key) && !(key in labels) ? spec.labels : labels)[key];
 }
 
 function removeWhere<T>(list: T[], matches: (item: T) => boolean): void {
@@ -260,7 +267,15 @@ export const listFlags: readonly ServiceFlag[] = [
   ...textList('group', 'a supplementary group', (spec) => container(spec).groups),
   ...textList('device', 'a host device, such as /dev/x:/dev/y:rw', (spec) => container(spec).devices),
   ...textList('security-opt', 'a security option, such as no-new-privileges', (spec) => container(spec).securityOpt),
+  // Before the service's labels, so that `--container-label-rm` does not undo a `--label-add`.
+  ...listFlag({
+    name: 'container-label',
+    value: 'key=value',
+    key: 'key',
+    description: 'a container label',
+    add: (spec, value) => void Object.assign(container(spec).labels, pairOf(value)),
+    remove: removeContainerLabel,
+  }),
   ...pairList('label', 'a service label', (spec) => spec.labels, 'l'),
-  ...pairList('container-label', 'a container label', (spec) => container(spec).labels),
   ...pairList('sysctl', 'a sysctl', (spec) => container(spec).sysctls),
 ];

@@ -1,6 +1,7 @@
 import type { NetworkSpecInput } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
 import type { SubnetInput } from '../../../proto/gen/tallship/v1/Subnet.ts';
 import { attachableLabel } from '../../../proto/model/attachable.ts';
+import { checkNetworkOptions } from '../../../proto/model/network-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { Fields } from '../fields.ts';
 import { problemsOfEncryptedOption } from '../../../proto/model/encryption.ts';
@@ -50,10 +51,6 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
   if (!['overlay', 'bridge', 'macvlan'].includes(driver)) {
     fields.refuse('driver', `unsupported driver '${driver}'; use bridge, overlay or macvlan`);
   }
-  for (const option of Object.keys(fields.pairs('driver_opts'))) {
-    if (!option.startsWith('com.docker.network.bridge.')) continue;
-    conversion.warn(fields.positionOf('driver_opts'), `${option} has no effect: the network is an overlay`);
-  }
   const attachable = fields.parsed('attachable', parseFlag);
   const spec: NetworkSpecInput = {
     name,
@@ -69,6 +66,8 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
     ipv6: fields.parsed('enable_ipv6', parseFlag) ?? false,
     subnets: fields.section('ipam', subnetsOf) ?? [],
   };
+  // Only the leader knows whether the network is new. It refuses a new one that would lack a protection.
+  for (const { message } of checkNetworkOptions(spec)) conversion.warn(fields.positionOf('driver_opts'), message);
   for (const problem of problemsOfEncryptedOption(spec)) fields.refuse('driver_opts', problem);
   if (fields.parsed('enable_ipv4', parseFlag) === false)
     conversion.warn(fields.positionOf('enable_ipv4'), 'enable_ipv4: false has no effect: networks always have IPv4');
