@@ -7,6 +7,7 @@ import { statusOf } from '../deployments/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { deploymentsOf } from './deployments.ts';
+import { servicesOfStack } from './stack-history.ts';
 
 const periodMs = 100;
 /** A leader that is cut off sees no more changes. Its client must learn of that, to ask another manager. */
@@ -30,6 +31,8 @@ export async function* watchDeployment(
     const view = store.view();
     const deployment = view.get('DEPLOYMENT', id ?? '');
     if (deployment === undefined) {
+      if (deploymentsOf(view, stack).length + servicesOfStack(view, stack).length === 0)
+        throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);
       const what = number === 0 ? 'no deployment' : `no deployment ${number}`;
       throw new AppError('notFound', `stack ${stack} has ${what}; see \`tsctl stack history ${stack}\``);
     }

@@ -82,7 +82,9 @@ export function assessRollout(
   if (failures.length > policy.maxFailureRatio * slots.length && policy.failureAction !== 'FAILURE_CONTINUE') {
     const pauses = update.state === 'UPDATING' && policy.failureAction !== 'FAILURE_ROLLBACK';
     const sequel =
-      pauses && restartsOld({ ...update, state: 'UPDATE_PAUSED' }) ? '; going back to the previous version' : '';
+      pauses && restartsOld({ ...update, state: 'UPDATE_PAUSED' })
+        ? '; the failed replicas use the previous version until the next update or rollback'
+        : '';
     return fail(service, update, policy, describeFailures(failures, slots.length) + sequel, plan);
   }
   // A rollback restores a spec that has worked.

@@ -25,7 +25,8 @@ test('rejects an invalid schedule, one that never matches, and one on a service 
     ).join();
   assert.equal(problems('@daily'), '');
   assert.match(problems('every day'), /"every day" is not a cron expression/);
-  assert.match(problems('CRON_TZ=Nowhere/Land 0 3 * * *'), /is not a cron expression/);
+  assert.match(problems('CRON_TZ=Nowhere/Land 0 3 * * *'), /: unknown time zone "Nowhere\/Land"; use a name/);
+  assert.doesNotMatch(problems('61 3 * * *'), /CronPattern/);
   assert.match(problems('0 0 31 2 *'), /never matches/);
   assert.match(problems('0 3 * * *', 'REPLICATED'), /backup is not a job/);
 });

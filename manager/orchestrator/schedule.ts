@@ -14,11 +14,21 @@ export function problemsOfSchedule(spec: ServiceSpec, nowMs: number): string[] {
   if (!isJob(spec.mode))
     return [`${scheduleLabel}: service ${spec.name} is not a job; use mode replicated-job or global-job`];
   const text = spec.labels[scheduleLabel];
+  if (!isTimeZone(schedule.timezone))
+    return [`${scheduleLabel}: unknown time zone "${schedule.timezone}"; use a name such as Europe/Berlin or UTC`];
   try {
     return timeAfter(schedule, nowMs) === undefined ? [`${scheduleLabel}: "${text}" never matches a date`] : [];
   } catch (error) {
     return [
-      `${scheduleLabel}: "${text}" is not a cron expression such as "0 3 * * *" (${error instanceof Error ? error.message : 'unreadable'})`,
+      `${scheduleLabel}: "${text}" is not a cron expression such as "0 3 * * *" (${error instanceof Error ? error.message.replace(/^Cron\w*: /, '') : 'unreadable'})`,
     ];
+  }
+}
+
+function isTimeZone(timeZone: string): boolean {
+  try {
+    return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone !== '';
+  } catch {
+    return false;
   }
 }

@@ -12,9 +12,12 @@ export function isInCrashLoop(task: Task): boolean {
   return (task.crashes ?? 0) >= crashLoopFailuresMin && isWanted(task) && !isFinal(task.status.state);
 }
 
-/** `crash loop: 4 failures in a row; next start in 20s`, or undefined for a task that is not in one. */
+/**
+ * `4 failures in a row; next start in 20s`, or undefined for a task that is not in a crash loop.
+ * Messages avoid the word "crash", because tasks that never started count too, as after a failed pull.
+ */
 export function describeCrashLoop(task: Task, nowMs: number): string | undefined {
   if (!isInCrashLoop(task)) return undefined;
   const waitSeconds = task.desiredState === 'TASK_READY' ? Math.ceil((task.notBeforeMs - nowMs) / 1000) : 0;
-  return `crash loop: ${task.crashes} failures in a row${waitSeconds > 0 ? `; next start in ${waitSeconds}s` : ''}`;
+  return `${task.crashes} failures in a row${waitSeconds > 0 ? `; next start in ${waitSeconds}s` : ''}`;
 }

@@ -1,6 +1,16 @@
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { compareErrors, describeCanary } from './canary.ts';
-import { isFinal, isGlobal, isJob, isUpToDate, isWanted, optionsOf, type Service, type Task } from './index.ts';
+import {
+  compareTaskStates,
+  isFinal,
+  isGlobal,
+  isJob,
+  isUpToDate,
+  isWanted,
+  optionsOf,
+  type Service,
+  type Task,
+} from './index.ts';
 import { awaitsOtherPort, portOfSpec } from './routes.ts';
 import { stackLabel } from './stack.ts';
 import { hasFailed, isActive, isFailingCheck, isUnplaced, slotOf } from './task-status.ts';
@@ -111,7 +121,7 @@ export function judge(
     ? undefined
     : (unhealthy[0] ?? current.find((task) => !isGood(task, goal) && !hasOldPort(task, service)));
   if (waiting === undefined) return { state: done ? 'done' : 'working', ...shown, detail: '' };
-  return { state: 'working', ...shown, detail: waitingFor(waiting), isUnplaced: isUnplaced(waiting) };
+  return { state: 'working', ...shown, detail: waitingFor(waiting, own), isUnplaced: isUnplaced(waiting) };
 }
 
 /** It fails because of a label that has been corrected, and is being replaced. Clients get tasks without their options. */
@@ -160,7 +170,10 @@ export function completedTasks(service: Service, own: readonly Task[]): readonly
   // Each spec version runs a job again, even if its task spec is unchanged.
   if (isJob(service.spec.mode)) return ended.filter((task) => task.specVersion === service.specVersion);
   if (service.spec.task.restart.condition === 'RESTART_ANY') return [];
-  return ended.filter((task) => isWanted(task) && isUpToDate(task, service));
+  // After a rollback, a slot has the restored spec's earlier run beside its new one.
+  const runs = own.filter((task) => isWanted(task) && isUpToDate(task, service));
+  const newest = new Map(runs.toSorted((a, b) => a.createdAtMs - b.createdAtMs).map((task) => [slotOf(task), task]));
+  return [...newest.values()].filter((task) => task.status.state === 'COMPLETE');
 }
 
 /** Whether the spec that had `specVersion` has given way to its predecessor. */
@@ -202,8 +215,13 @@ function reasonOf({ id, serviceName, slot, status }: Task): string {
   return `task ${name} (${id.slice(0, 12)}) ${state}: ${why === '' ? 'no reason given' : why}${exit}`;
 }
 
-function waitingFor(waiting: Task): string {
+function waitingFor(waiting: Task, own: readonly Task[]): string {
   const { state, message, error } = waiting.status;
+  // The state of a replacement that has not started yet says nothing about the cause.
+  const isRestart = waiting.crashes !== undefined && error === '' && compareTaskStates(state, 'STARTING') < 0;
+  const crashed = isRestart && latestOf(own.filter((task) => hasFailed(task) && slotOf(task) === slotOf(waiting)));
+  if (crashed && !isUnplaced(waiting)) return `restarting after ${reasonOf(crashed)}`;
+  if (state === 'TASK_READY' && error === '') return 'waiting to start';
   if (state === 'RUNNING' && isReloading(waiting)) return 'reloading';
   const label = state === 'RUNNING' ? 'waiting until healthy' : state.toLowerCase().replace('task_', '');
   const why = error === '' ? message : error;

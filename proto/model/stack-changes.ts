@@ -45,9 +45,10 @@ export function listChanges(plan: StackPlan, prunes: boolean): PlannedChange[] {
 
 const signs = { create: '+', update: '~', unchanged: '=', extra: '-' } as const;
 
-/** `web:2@sha256:…` becomes `web:2@` and 12 hexadecimal digits, as image IDs are shown. */
-function shorten(line: string): string {
+/** A difference for people to read. Internal fields get words, and digests are cut to 12 digits, as image IDs are shown. */
+export function describeDifference(line: string): string {
   return line
+    .replace(/^task\.forceUpdate: .*/, 'tasks: replaced, even if nothing else changes')
     .replace(`task.container.labels.${imageLabel}:`, 'built image:')
     .replace(/sha256:([0-9a-f]{12})[0-9a-f]{52}\b/g, '$1');
 }
@@ -73,7 +74,8 @@ export function planLines(plan: StackPlan, prunes: boolean): string[] {
           ? 'remove'
           : 'keep (not in the file; --prune removes it)';
       const words = { create: 'create', update: 'update', unchanged: 'unchanged', extra }[step.action];
-      const differences = step.action === 'update' ? step.differences.map((line) => `      ${shorten(line)}`) : [];
+      const differences =
+        step.action === 'update' ? step.differences.map((line) => `      ${describeDifference(line)}`) : [];
       const served = section === 'services' ? (domains.get(step.name) ?? []) : [];
       return [`  ${signs[step.action]} ${kind} ${step.name}: ${words}`, ...served, ...differences];
     }),

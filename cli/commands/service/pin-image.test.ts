@@ -90,3 +90,10 @@ test('a missing credential helper does not stop a deployment, but fails a login'
   assert.match(login.err, /tsctl: the credential helper docker-credential-absent cannot be run/);
   assert.equal(login.code, 1);
 });
+
+test('services that share a local image cause one warning, which names a fix', async () => {
+  writeFileSync(join(manager.directory, 'local.yaml'), 'services: { a: { image: built }, b: { image: built } }');
+  const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket, DOCKER_CONFIG: engine.directory };
+  const { err } = await runTsctl('stack deploy --detach -c local.yaml local', { env, cwd: manager.directory });
+  assert.equal(err.match(/warning: image built .* push it to a registry/g)?.length, 1, err);
+});

@@ -35,8 +35,21 @@ export async function resolveImage(context: Context, image: string, flags: PinFl
   const unresolved: ResolvedImage = { image, platforms: [] };
   if (!flags.resolveImage || image === '') return unresolved;
   if (!(await isLocalImage(context, image))) return await queryRegistry(context, image);
-  note(context.io, `warning: image ${image} was built, loaded or tagged on this node; other nodes need their own copy`);
+  warnOfLocalImage(context, image);
   return unresolved;
+}
+
+/** The images that each command has warned about. Several services of a stack may share one. */
+const warnedImages = new WeakMap<Context, Set<string>>();
+
+function warnOfLocalImage(context: Context, image: string): void {
+  const warned = warnedImages.get(context) ?? new Set<string>();
+  if (warned.has(image)) return;
+  warnedImages.set(context, warned.add(image));
+  note(
+    context.io,
+    `warning: image ${image} was built, loaded or tagged on this node, so other nodes cannot pull it; push it to a registry, or run \`tsctl image load\` on each node`,
+  );
 }
 
 /** Asks the image's registry through the connected node. */

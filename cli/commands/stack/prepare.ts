@@ -18,6 +18,7 @@ import { planStack, type StackPlan, type StackSpecs, type StoredStack } from '..
 import { narrowProject } from '../../compose/narrow.ts';
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
+import { withHeldNotes } from '../../base/held-notes.ts';
 import { note, print } from '../../base/io.ts';
 import { callIfSupported, noRehearsal } from '../../legacy/managers.ts';
 import { previewPolicies } from '../network/policy-preview.ts';
@@ -119,22 +120,25 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
     differences: [],
   }));
   report.changes = [...builds, ...listChanges(plan, prune)];
-  print(context.io, `stack ${project.name}`);
-  for (const { name } of builds) print(context.io, `  * image ${name}: build; its services are updated if it changes`);
-  for (const line of [...planLines(plan, prune), ...fileLines]) print(context.io, line);
-  const blocked = await previewPolicies(context, specs.services, stored);
-  if (blocked.length > 0) report.blockedFlows = blocked;
-  warnOfRotatedData(context, plan);
-  const desired = desiredStack(project, specs, { prune, inactiveServices });
-  const askVolumes = (): Promise<VolumeAnswer> => askVolumePlan(context, project.name, specs.services, dryRun);
-  // That call also announces changed services, which a failed rehearsal must prevent.
-  const volumes = dryRun || report.changes.length === 0 ? askVolumes() : undefined;
-  volumes?.catch(() => undefined);
-  // From here on, an error is the cluster's rejection of the deploy.
-  if (!dryRun) report.outcome = 'failed';
-  const rehearsal = await callIfSupported(control, 'planDeployment', { stack: project.name, desired });
-  for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
-  await showVolumePlan(context, specs.services, volumes ?? askVolumes());
+  await withHeldNotes(context, async () => {
+    print(context.io, `stack ${project.name}`);
+    for (const { name } of builds)
+      print(context.io, `  * image ${name}: build; its services are updated if it changes`);
+    for (const line of [...planLines(plan, prune), ...fileLines]) print(context.io, line);
+    const blocked = await previewPolicies(context, specs.services, stored);
+    if (blocked.length > 0) report.blockedFlows = blocked;
+    warnOfRotatedData(context, plan);
+    const desired = desiredStack(project, specs, { prune, inactiveServices });
+    const askVolumes = (): Promise<VolumeAnswer> => askVolumePlan(context, project.name, specs.services, dryRun);
+    // That call also announces changed services, which a failed rehearsal must prevent.
+    const volumes = dryRun || report.changes.length === 0 ? askVolumes() : undefined;
+    volumes?.catch(() => undefined);
+    // From here on, an error is the cluster's rejection of the deploy.
+    if (!dryRun) report.outcome = 'failed';
+    const rehearsal = await callIfSupported(control, 'planDeployment', { stack: project.name, desired });
+    for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
+    await showVolumePlan(context, specs.services, volumes ?? askVolumes());
+  });
   const pruned = prune && !dryRun ? stored.filter(({ id }) => extrasOf(plan.services).includes(id)) : [];
   if (pruned.length > 0) for (const line of await describeRemovedData(control, pruned)) note(context.io, line);
   return { project, specs, stored, inactiveServices, leaderDeploys, planned };

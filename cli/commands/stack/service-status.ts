@@ -64,7 +64,7 @@ export interface StackView {
   readonly flag: string;
   readonly nodes: ReadonlyMap<string, Node>;
   readonly nowMs: number;
-  /** The deployment that is running. It is only looked up if a service is stopped. */
+  /** The deployment that is running. It is only needed if a service is stopped. */
   readonly deployment?: DeploymentStatus | undefined;
 }
 
@@ -94,6 +94,30 @@ export function statusOf(service: Service, tasks: readonly Task[], view: StackVi
     addresses: service.stopped ? [] : [...urlsOf(service), ...addressesOf(service, up, view)],
     nodes: distinct(up.flatMap(({ nodeId }) => view.nodes.get(nodeId)?.description.hostname ?? [])),
   };
+}
+
+/** Pure. Rows for the services that a failed deploy was to create, and that do not exist. A rollback gives them up. */
+export function missingServices(
+  latest: DeploymentStatus | undefined,
+  services: readonly Service[],
+  { stack, flag }: StackView,
+): ServiceStatus[] {
+  if (latest?.state !== 'DEPLOYMENT_FAILED' || latest.rollback !== undefined) return [];
+  const existing = new Set(services.map(({ spec }) => spec.name));
+  return latest.changes
+    .filter(({ kind, action, name }) => kind === 'service' && action === 'create' && !existing.has(name))
+    .map(({ name }) => ({
+      name: shortName(stack, name),
+      service: name,
+      running: 0,
+      desired: 0,
+      health: 'failed',
+      cause: 'it does not exist: the deploy that adds it failed',
+      next: `tsctl stack deploy${flag}`,
+      images: [],
+      addresses: [],
+      nodes: [],
+    }));
 }
 
 function verdictOf(service: Service, tasks: readonly Task[], desired: number, view: StackView): Verdict {

@@ -8,9 +8,10 @@ import { listSome } from '../../output/units.ts';
 import { findPortProblems } from '../service/listeners.ts';
 import { dataListing, dataRowsOf } from './data-status.ts';
 import { latestDeployment } from './follow.ts';
+import { runsDeployments } from './legacy/version.ts';
 import { listRevisions } from './revisions.ts';
 import { hasProjectFlags, selectServices, stackArgument, withStackFlags, type StackFlags } from './select.ts';
-import { statusOf, type ServiceStatus } from './service-status.ts';
+import { missingServices, statusOf, type ServiceStatus } from './service-status.ts';
 
 const widthDefault = 80;
 const shownMax = 3;
@@ -49,13 +50,16 @@ export function statusCommand(context: Context): Command {
       const { stack, services } = await selectServices(context, flags, [], given);
       const control = await context.control();
       const serviceIds = services.map(({ id }) => id);
-      const [tasks, inventory, nodes, revisions, latest] = await Promise.all([
+      const [tasks, inventory, nodes, revisions] = await Promise.all([
         control.list('TASK', { serviceIds }),
         callIfSupported(control, 'listData', { serviceIds }),
         control.list('NODE'),
         listRevisions(context, stack),
-        services.some(({ stopped }) => stopped) ? ifFound(latestDeployment(context, stack)) : undefined,
       ]);
+      const last = revisions?.at(-1);
+      const isUnfinished = (last !== undefined && last.status !== 'healthy') || services.some(({ stopped }) => stopped);
+      const latest =
+        isUnfinished && (await runsDeployments(context)) ? await ifFound(latestDeployment(context, stack)) : undefined;
       const isImplied = given === undefined && !hasProjectFlags(flags);
       const view = {
         stack,
@@ -75,8 +79,11 @@ export function statusCommand(context: Context): Command {
           ...(inventory && { data: inventory.data.filter((one) => one.service === row.service) }),
         };
       });
-      await printStatus(io, rows, flags);
-      const last = revisions?.at(-1);
+      const missing = missingServices(latest, services, view).map((row) => ({
+        ...row,
+        ...(inventory && { data: [] }),
+      }));
+      await printStatus(io, [...rows, ...missing], flags);
       if (last?.status === 'failed')
         note(io, `revision ${last.revision} failed; see \`tsctl stack history${view.flag}\``);
     },

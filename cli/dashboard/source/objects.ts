@@ -117,7 +117,7 @@ function taskStatus(
   if (status.state === 'RUNNING' && status.healthy) return { state, health: 'ok', message: loop ?? '' };
   if (loop !== undefined)
     return {
-      state: 'crash loop',
+      state: 'failing',
       health: 'failed',
       message: [loop, previous?.status.error].filter(Boolean).join('; '),
     };

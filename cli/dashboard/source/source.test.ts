@@ -75,7 +75,7 @@ test('a task in a crash loop is shown as such', () => {
   };
   assert.deepEqual(
     describeObjects(objectsWith(task), 0).tasks.map(({ state, health, message }) => [state, health, message]),
-    [['crash loop', 'failed', 'crash loop: 3 failures in a row; next start in 9s']],
+    [['failing', 'failed', '3 failures in a row; next start in 9s']],
   );
 });
 

@@ -199,7 +199,7 @@ function withFaults(snapshot: Snapshot, members: readonly Member[]): Snapshot {
     ...snapshot,
     services: snapshot.services.map((service) => ({ ...service, ...changes.get(service.id) })),
     tasks: snapshot.tasks.map((task) =>
-      isCrashing(task.serviceId) ? { ...task, state: 'crash loop', health: 'failed', message: 'exit code 137' } : task,
+      isCrashing(task.serviceId) ? { ...task, state: 'failing', health: 'failed', message: 'exit code 137' } : task,
     ),
     flows: [
       ...snapshot.flows.map((flow) => (isCrashing(flow.to.id) ? { ...flow, refused: 120, bytesPerSecond: 0 } : flow)),

@@ -35,7 +35,7 @@ export const crashLoop: Check = {
     if (crashing === 0) return unknown;
     const description = {
       object: name,
-      title: `service ${name} is in a crash loop`,
+      title: `service ${name} keeps failing`,
       cause: `a task failed ${crashLoopFailuresMin} or more times in a row${lastFailure(view.tasksOfService(id))}`,
       command: tsctl('service', 'logs', '--tail', '50', name),
     };

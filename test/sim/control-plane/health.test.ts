@@ -101,7 +101,7 @@ for (const order of ['STOP_FIRST', 'START_FIRST'] as const) {
         if (timeoutMs === 0) {
           assert.equal(error?.message.includes('start_period'), check === 'false', error?.message);
           assert.equal(
-            error?.message.endsWith('going back to the previous version'),
+            error?.message.endsWith('use the previous version until the next update or rollback'),
             order === 'STOP_FIRST',
             error?.message,
           );

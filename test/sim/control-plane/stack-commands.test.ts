@@ -335,3 +335,35 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     for (const line of text.split('\n')) assert.ok(line.length <= 80, line);
   });
 });
+
+describe('the messages of a deploy', { concurrency: 3 }, () => {
+  it('count a migration once after a rollback has run it again', async (t) => {
+    const shop = await Shop.deploy(t, { db, migrate });
+    await shop.write({ db, migrate: { ...migrate, image: 'bad' } });
+    const counts = (await shop.run(`${deploy} --rollback-on-failure`, 6)).match(/\d\/1 completed/g);
+    assert.deepEqual(counts, ['1/1 completed']);
+  });
+
+  it('list a service that the failed deploy never created', async (t) => {
+    const shop = await Shop.deploy(t, { db });
+    await shop.write({ db, migrate: { ...migrate, image: 'bad' }, web });
+    await shop.run(deploy, 1);
+    assert.match(String((await shop.status('web'))?.cause), /it does not exist/);
+    assert.match(await shop.run('stack wait nosuch', 3), /no such stack: nosuch/);
+  });
+
+  it('give the last failure as the cause of a timeout during the restart delay', async (t) => {
+    const shop = await Shop.deploy(t, { db });
+    await shop.write({ db, app: { image: 'bad', deploy: { restart_policy: { delay: '1h' } } } });
+    assert.match(await shop.run(`${deploy} --timeout 20s`, 5), /not converged: .*restarting after task .* failed: /);
+  });
+
+  it('show the whole plan, without internal fields, before any warning', async (t) => {
+    const data = { image: 'db', volumes: ['/srv/db:/data'], labels: { 'tallship.host': 'nowhere' } };
+    const shop = await Shop.deploy(t, { db });
+    await shop.write({ db, data });
+    // With JSON output, the plan shares standard error with the warnings, as on a terminal.
+    const { err } = await shop.cli.tsctl(`${deploy} --dry-run --force-recreate -o json`);
+    assert.match(err, /tasks: replaced[^]*used by shop_data\n[^]*warning: .*no such node/);
+  });
+});

@@ -1,0 +1,21 @@
+import { Writable } from 'node:stream';
+import type { Io } from './io.ts';
+
+/** Runs an action that prints one block of text. Its notes follow the block, also if it throws, instead of interrupting it. */
+export async function withHeldNotes(context: { io: Io }, action: () => Promise<void>): Promise<void> {
+  const { io } = context;
+  const held: Buffer[] = [];
+  const stderr = new Writable({
+    write(chunk: Buffer, _encoding, done) {
+      held.push(chunk);
+      done();
+    },
+  });
+  context.io = { ...io, stderr };
+  try {
+    await action();
+  } finally {
+    context.io = io;
+    for (const chunk of held) io.stderr.write(chunk);
+  }
+}
