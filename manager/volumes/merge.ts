@@ -1,11 +1,13 @@
 import type { VolumeMerge } from '../../proto/gen/tallship/v1/VolumeMerge.ts';
 import { isOlderThan } from '../../proto/model/format.ts';
 import { describeSource, isGlobal, mountsOf, type Node, type Service } from '../../proto/model/index.ts';
+import { itemsAround } from '../../proto/model/restore.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import { find } from '../../proto/rpc/find.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { adoptCopy, copiesOf } from './copies.ts';
+import { explainBlocked, requireNoHold } from './hold.ts';
 import { entryOn } from './inventory.ts';
 import { command } from './messages.ts';
 import { isEligible } from './pin.ts';
@@ -18,6 +20,7 @@ export function mergeCopies(tx: Transaction, source: string, reference: string):
   const volumes = new Volumes(view);
   const refuse = (reason: string): AppError =>
     new AppError('failedPrecondition', `cannot merge ${describeSource(source)}: ${reason}`);
+  requireNoHold(source, view);
   const copies = copiesOf(source, volumes).filter(({ status }) => status !== 'stale' && status !== 'unpinned');
   if (copies.length < 2) throw refuse('it has no separate copies; see `tsctl volume ls --cluster`');
   if (source.includes('{{')) throw refuse('its name asks for a separate copy on each node');
@@ -27,6 +30,8 @@ export function mergeCopies(tx: Transaction, source: string, reference: string):
     const forget = command('volume', 'forget', source, hostname);
     throw refuse(`the copy on ${hostname} is ${status}; try again when it is back, or give it up with ${forget}`);
   }
+  const blocked = copies.map(({ nodeId }) => explainBlocked(source, nodeId, view)).find(Boolean);
+  if (blocked !== undefined) throw refuse(`${blocked}; try again shortly`);
   const nodes = copies.map(({ nodeId }) => find(view, 'NODE', nodeId));
   if (volumes.get(source).database !== undefined || nodes.some((one) => entryOn(view, one, source)?.database)) {
     const forget = command('volume', 'forget', source, 'NODE');
@@ -49,9 +54,18 @@ export function mergeCopies(tx: Transaction, source: string, reference: string):
   for (const other of nodes.filter(({ id }) => id !== node.id))
     volume = withCopy(volume, { ...(copyOn(volume, other.id) ?? newCopy(view, other, source)), state: 'COPY_STALE' });
   tx.put('VOLUME', { ...volume, claims: volume.claims.map((claim) => ({ ...claim, nodeId: node.id })) });
-  // Starting a service changes its version, and its tasks may then write to a copy that the client has already read.
-  const token = [...nodes.map(({ id }) => id), ...users.map(({ id, version }) => `${id}@${version}`)].join();
-  return { target, others: copies.filter((copy) => copy !== target), token };
+  return { target, others: copies.filter((copy) => copy !== target), token: tokenOf(source, nodes, users, view) };
+}
+
+/**
+ * The client adds the files, and may never come back, so a merge takes no hold. Instead, it fails if anything may have changed a copy
+ * since its preview. Starting a service changes the service's version, and every hold changes that of the volume. A restore is listed
+ * too, because it can swap data in and out of a volume that has no record.
+ */
+function tokenOf(source: string, nodes: readonly Node[], users: readonly Service[], view: View): string {
+  const restores = view.list('RESTORE').filter((restore) => itemsAround(restore, source).length > 0);
+  const versions = [...users, new Volumes(view).get(source)].map(({ id, version }) => `${id}@${version}`);
+  return [...[...nodes, ...restores].map(({ id }) => id), ...versions].join();
 }
 
 /** Why the services could not all run beside one copy on this node. */

@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test';
 import type { ApiContext } from '../../../agent/engine-api/context.ts';
 import type { BackupParts } from '../../../agent/routes/backup.ts';
 import type { Volume, VolumeStore } from '../../../agent/volume/index.ts';
-import { mergeVolume } from '../../../manager/api/volumes.ts';
+import { mergeVolume, moveVolume } from '../../../manager/api/volumes.ts';
 import { remoteVolumes } from '../../../manager/volumes/index.ts';
 import { systemClock as clock } from '../../../proto/base/index.ts';
 import { isFinal } from '../../../proto/model/index.ts';
@@ -17,6 +17,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { find } from '../../../proto/rpc/find.ts';
 import { attachCli, type CliCluster } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
+import { RestoreCluster } from './restore-cluster.ts';
 
 // After `cluster.ts` has put the simulated machine in place.
 const { checkClusterVolumes } = await import('../../../agent/engine-api/containers/cluster-volumes.ts');
@@ -281,6 +282,35 @@ test('a merge is refused for a global service, an excluded node, a database, and
   const [forget = ''] = await hosts.refused('volume merge uploads', /database would corrupt it/);
   for (const hostname of ['node1', 'node3']) await hosts.run(forget.replace('NODE', hostname));
   await hosts.refused('volume merge uploads', /it has no separate copies/);
+});
+
+test('a merge waits for a move or a restore, and fails if one has run since its preview', async (t) => {
+  const restores = await RestoreCluster.start(t);
+  const { data: cluster } = restores;
+  const { store } = cluster.sim;
+  const merge = (token = ''): ReturnType<typeof mergeVolume> =>
+    mergeVolume(store, { source: 'uploads', node: '', token });
+  await cluster.deploy('web', ['uploads'], { replicas: 2, labels: swarm });
+  const [first = 0, second = 0] = cluster.nodesOf('web');
+  for (const node of [first, second]) cluster.agent(node).disk.rows.set('uploads', [`of ${node}`]);
+  await restores.backUp();
+  await cluster.deploy('web', ['uploads'], { replicas: 0, labels: swarm });
+
+  const beforeRestore = await merge();
+  await restores.begin({ source: 'uploads' });
+  await assert.rejects(merge(beforeRestore.token), /is being restored; follow it/);
+  await cluster.sim.clock.advance(20_000);
+  await assert.rejects(merge(beforeRestore.token), /changed during the merge; repeat/);
+
+  const beforeMove = await merge();
+  const route = { source: 'uploads', from: `node${second}`, node: `node${6 - first - second}` };
+  await moveVolume(store, { ...route, id: 'm', force: false, cancel: false });
+  await assert.rejects(merge(beforeMove.token), /is being moved; follow it/);
+  await moveVolume(store, { ...route, id: 'c', force: false, cancel: true });
+  await cluster.settle();
+  await assert.rejects(merge(beforeMove.token), /changed during the merge; repeat/);
+  await merge((await merge()).token);
+  await assert.rejects(merge(), /it has no separate copies/);
 });
 
 test("commands on another node do not take a new volume for a service's", options, async (t) => {

@@ -7,7 +7,7 @@ export interface VolumeMergeInput {
   'target'?: (_tallship_v1_VolumeCopyInput);
   'others'?: (_tallship_v1_VolumeCopyInput)[];
   /**
-   * Changes with the set of copies, and when a service that mounts them is started.
+   * Changes with the set of copies, when a service that mounts them is started, and when an operation holds them.
    */
   'token'?: (string);
 }
@@ -16,7 +16,7 @@ export interface VolumeMerge {
   'target': (_tallship_v1_VolumeCopy);
   'others': (_tallship_v1_VolumeCopy)[];
   /**
-   * Changes with the set of copies, and when a service that mounts them is started.
+   * Changes with the set of copies, when a service that mounts them is started, and when an operation holds them.
    */
   'token': (string);
 }
