@@ -1,17 +1,14 @@
 import { Command, Option } from 'commander';
 import { sleep, systemClock } from '../../proto/base/clock.ts';
 import { hasEnded, type Operation } from '../../proto/model/operations.ts';
-import { AppError } from '../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { note, print } from '../base/io.ts';
 import { serviceCall } from '../client/call-service.ts';
 import type { Context } from '../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
 import { ago, shortId } from '../output/units.ts';
 import { followRestoreById } from './backup/restore.ts';
-import { requireComplete, waitForRun } from './backup/run.ts';
-import { followMoveById } from './volume/move.ts';
-import { waitForRestart } from './volume/update.ts';
-import { followPromotionById } from './volume/promote.ts';
+import { waitForMoved } from './volume/move.ts';
 
 interface OutputFlags {
   readonly output?: 'json';
@@ -80,34 +77,38 @@ async function wait(context: Context, reference: string, { output }: OutputFlags
   else print(context.io, shortId(operation.id));
 }
 
-async function follow(context: Context, { id, kind, sources: [source = ''] }: Operation): Promise<void> {
-  switch (kind) {
-    case 'move':
-      return followMoveById(context, id, {});
-    case 'restore':
-      return followRestoreById(context, id);
-    case 'promotion':
-      return followPromotionById(context, id, source);
-    case 'backup':
-      return requireComplete(context, await waitForRun(context, id));
-    case 'conversion':
-      await waitForRestart(context, source);
-      // The wait also ends when the owner goes down, or when the label is removed.
-      if (await get(context, id).then(hasEnded, () => false)) return;
-      throw new AppError('failedPrecondition', `volume ${source} was not converted; see \`tsctl volume ls --cluster\``);
-    default:
-      throw new AppError('unsupported', `this tsctl is too old to follow a ${kind}; upgrade it`);
+async function follow(context: Context, started: Operation): Promise<void> {
+  const { id, kind, subject } = started;
+  // A restore goes on to start stacks, and says how to undo it.
+  if (kind === 'restore') return followRestoreById(context, id);
+  if (!hasEnded(started)) note(context.io, `waiting for the ${kind} of ${subject}`);
+  const { error, services } = await untilEnded(context, started).catch((cause: unknown) => {
+    // A promotion can be superseded, and a conversion ends with its label or when its node goes down.
+    if (toAppError(cause).code !== 'notFound') throw cause;
+    return { error: 'it was abandoned; see `tsctl volume ls --cluster`', services: [] };
+  });
+  if (error !== '') throw new AppError('failedPrecondition', `the ${kind} of ${subject} failed: ${error}`);
+  if (services.length > 0) await waitForMoved(context, services);
+}
+
+/** Also returns at a failure that the leader retries. Until the nodes have cleaned up, the next operation on the data would be refused. */
+async function untilEnded(context: Context, started: Operation): Promise<Operation> {
+  let operation = started;
+  for (let cleanUpPolls = 0; !hasEnded(operation) && cleanUpPolls < cleanUpPollsMax;) {
+    if (operation.phase === 'retrying') break;
+    if (operation.phase === 'cleaning') cleanUpPolls += 1;
+    await sleep(systemClock, pollPeriodMs, context.io.signal);
+    operation = await get(context, operation.id);
   }
+  return operation;
 }
 
 async function cancel(context: Context, id: string, { output }: OutputFlags): Promise<void> {
   const { io } = context;
-  let operation = await call(context, (api, options) => api.cancelOperation({ id }, options));
-  // Until the nodes have cleaned up, the next operation on the same data would be refused.
-  for (let polls = 0; !hasEnded(operation) && polls < cleanUpPollsMax; polls += 1) {
-    await sleep(systemClock, pollPeriodMs, io.signal);
-    operation = await get(context, operation.id);
-  }
+  const operation = await untilEnded(
+    context,
+    await call(context, (api, options) => api.cancelOperation({ id }, options)),
+  );
   note(io, `cancelled the ${operation.kind} of ${operation.subject}`);
   print(io, output === 'json' ? JSON.stringify(operation, undefined, 2) : shortId(operation.id));
 }

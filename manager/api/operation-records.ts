@@ -13,11 +13,11 @@ import { moveStatusOf } from '../volumes/move/request.ts';
 import { isActive } from '../volumes/move/state.ts';
 import { cancelMove } from '../volumes/move/transitions.ts';
 import { failPromotion } from '../volumes/replication/failover.ts';
-import { wantsCopies } from '../volumes/replication/group.ts';
+import { groupOf, wantsCopies } from '../volumes/replication/group.ts';
 import { preparationOf } from '../volumes/replication/preparation.ts';
 import { hostnameOf } from '../volumes/replication/state.ts';
 
-export interface OperationRecord extends Omit<Operation, 'cancelObstacle'> {
+export interface OperationRecord extends Omit<Operation, 'cancelObstacle' | 'services'> {
   /** Cancels the operation, or says why that is not possible in this phase. */
   readonly cancel: ((tx: Transaction) => void) | string;
 }
@@ -34,6 +34,13 @@ export function operationRecords(view: View): OperationRecord[] {
   ];
   // Each volume of a group has a copy of the group's promotion.
   return [...new Map(all.map((one) => [one.id, one])).values()];
+}
+
+/** Costly, and therefore not part of the record. */
+export function servicesOf({ id, kind, sources: [source = ''] }: OperationRecord, view: View): string[] {
+  const isReplication = kind === 'promotion' || kind === 'conversion';
+  const { members = [] } = (isReplication ? groupOf(source, view) : view.get('VOLUME_MOVE', id)) ?? {};
+  return [...new Set(members.map(({ serviceName }) => serviceName))];
 }
 
 function describeTransfer(sources: readonly string[], hostname: string): string {

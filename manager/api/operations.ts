@@ -5,7 +5,7 @@ import type { Store, Transaction, View } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { callByName, intercept } from './intercept.ts';
 import type { LeaderClient } from './leader-client.ts';
-import { operationRecords, type OperationRecord } from './operation-records.ts';
+import { operationRecords, servicesOf, type OperationRecord } from './operation-records.ts';
 
 type Operations = Implementation<'Operations'>;
 
@@ -16,10 +16,10 @@ export function operationsService(
 ): Operations {
   const own: Operations = {
     ListOperations: async () => ({ operations: runningOperations(store.view()) }),
-    GetOperation: async ({ id }) => present(findOperation(store.view(), id)),
+    GetOperation: async ({ id }) => present(findOperation(store.view(), id), store.view()),
     async CancelOperation({ id }, context) {
       await store.update((tx) => cancelOperation(tx, id), actorOf(context));
-      return present(findOperation(store.view(), id));
+      return present(findOperation(store.view(), id), store.view());
     },
   };
   return intercept('Operations', own, async ({ name, input, context }, next) => {
@@ -34,11 +34,12 @@ function runningOperations(view: View): Operation[] {
   return operationRecords(view)
     .filter((record) => !hasEnded(record))
     .toSorted((a, b) => (a.startedAtMs ?? 0) - (b.startedAtMs ?? 0))
-    .map(present);
+    .map((record) => present(record, view));
 }
 
-function present({ cancel, ...operation }: OperationRecord): Operation {
-  return { ...operation, cancelObstacle: typeof cancel === 'string' ? cancel : '' };
+function present(record: OperationRecord, view: View): Operation {
+  const { cancel, ...operation } = record;
+  return { ...operation, services: servicesOf(record, view), cancelObstacle: typeof cancel === 'string' ? cancel : '' };
 }
 
 function findOperation(view: View, reference: string): OperationRecord {

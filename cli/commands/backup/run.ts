@@ -29,7 +29,7 @@ function ask(context: Context, id: string): Promise<BackupRun> {
   return callBackups(context, (api, options) => api.runBackup({ id }, options));
 }
 
-export async function waitForRun(context: Context, id: string): Promise<BackupRun> {
+async function waitForRun(context: Context, id: string): Promise<BackupRun> {
   note(context.io, `Waiting for backup ${shortId(id)}, which continues if you interrupt this command.`);
   for (;;) {
     const run = await ask(context, id);
@@ -39,7 +39,7 @@ export async function waitForRun(context: Context, id: string): Promise<BackupRu
 }
 
 /** Reports the outcome of a run that has finished. */
-export function requireComplete({ io }: Context, run: BackupRun): void {
+function requireComplete({ io }: Context, run: BackupRun): void {
   const id = shortId(run.id);
   if (run.state === 'BACKUP_FAILED') throw new AppError('failedPrecondition', `backup ${id} failed: ${problemOf(run)}`);
   if (run.retentionError !== '') note(io, `warning: old backups were not removed: ${run.retentionError}`);

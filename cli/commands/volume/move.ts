@@ -49,8 +49,8 @@ export function moveCommand(context: Context): Command {
     });
 }
 
-export async function followMoveById(context: Context, id: string, flags: MoveFlags = {}): Promise<void> {
-  await followMove(context, await callOrRefuse(await context.control(), 'moveVolume', { id }), flags);
+export async function followMoveById(context: Context, id: string): Promise<void> {
+  await followMove(context, await callOrRefuse(await context.control(), 'moveVolume', { id }), {});
 }
 
 async function followMove(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {

@@ -92,12 +92,6 @@ async function followAsMove(context: Context, { id, from }: PromotionStatus): Pr
   note(context.io, 'nothing was lost');
 }
 
-export async function followPromotionById(context: Context, id: string, source: string): Promise<void> {
-  const status = await promote(context, { id, source, dryRun: true });
-  if (status.id !== id) throw new AppError('failedPrecondition', 'the promotion was superseded');
-  await follow(context, status, source);
-}
-
 async function follow(context: Context, started: PromotionStatus, source: string): Promise<void> {
   const { io } = context;
   if (started.phase === 'PROMOTION_FENCING') note(io, `waiting until no task can be running on ${started.from}`);

@@ -41,7 +41,7 @@ export function updateCommand(context: Context): Command {
     });
 }
 
-export async function waitForRestart(context: Context, name: string): Promise<void> {
+async function waitForRestart(context: Context, name: string): Promise<void> {
   await waitForMoved(context, await waitForPreparation(context, ({ source }) => source === name));
 }
 

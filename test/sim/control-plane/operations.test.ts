@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { backupsService } from '../../../manager/api/backups.ts';
+import { operationsService } from '../../../manager/api/operations.ts';
 import { restoresService } from '../../../manager/api/restores.ts';
+import { promoteVolume } from '../../../manager/api/volume-replication.ts';
 import { moveVolume } from '../../../manager/api/volumes.ts';
 import type { Operation } from '../../../proto/model/operations.ts';
-import type { Implementations } from '../../../proto/rpc/index.ts';
+import { AppError, type Implementations } from '../../../proto/rpc/index.ts';
 import { BackupCluster } from './backup-cluster.ts';
 import { attachCli } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
@@ -26,9 +28,26 @@ interface Cli {
   readonly id: () => Promise<string>;
 }
 
-async function withCli({ sim }: DataCluster, use: (cli: Cli) => Promise<void>, more?: Implementations): Promise<void> {
-  const { tsctl, stop } = await attachCli(sim, more);
+/** `operation wait` has only the rights of a read-only credential. */
+async function withCli(
+  { sim }: DataCluster,
+  use: (cli: Cli) => Promise<void>,
+  more: Implementations = {},
+): Promise<void> {
+  let isAdmin = true;
+  const asAdmin = <T>(work: () => T): T =>
+    isAdmin ? work() : assert.fail(new AppError('forbidden', 'permission denied'));
+  const { Backups } = more;
+  const services: Implementations = {
+    ...more,
+    ...(Backups && { Backups: { ...Backups, RunBackup: (...input) => asAdmin(() => Backups.RunBackup(...input)) } }),
+    VolumeReplication: { Promote: (request) => asAdmin(() => promoteVolume(sim.store, request)) },
+  };
+  const { tsctl, stop } = await attachCli(sim, services, undefined, {
+    MoveVolume: (request) => asAdmin(() => moveVolume(sim.store, request)),
+  });
   const run = async (line: string, expected: number): Promise<string> => {
+    isAdmin = !line.startsWith('operation wait');
     const { code, out, err } = await tsctl(line);
     assert.equal(code, expected, `${line}: ${out}${err}`);
     return expected === 0 ? out : out + err;
@@ -76,13 +95,13 @@ describe('tsctl operation', { concurrency: true }, () => {
       const cancel = suggested('cancel', await fails('volume move data node3'));
       assert.equal(JSON.parse(await ok(`${cancel} -o json`)).phase, 'failed');
       await ok(cancel);
-      assert.match(await fails(`${cancel.replace('cancel', 'wait')} -o json`), /"phase": "failed"[^]*stays on node1/);
+      assert.match(await fails(`${cancel.replace('cancel', 'wait')} -o json`), /"phase": "failed"[^]*was cancelled/);
       assert.deepEqual([await list(), cluster.nodesOf('db')], [[], [1]]);
 
       await ok('volume move -d data node3');
       const wait = suggested('wait', await fails('volume move data node2'));
       copy.resolve();
-      await ok(wait);
+      assert.deepEqual([JSON.parse(await ok(`${wait} -o json`)).services, cluster.nodesOf('db')], [['db'], [3]]);
       assert.match(await fails(wait.replace('wait', 'cancel')), /the data is already on node3/);
       await ok('volume move data node2');
       assert.deepEqual([cluster.nodesOf('db'), cluster.agent(2).disk.rows.get('data')], [[2], ['a']]);
@@ -127,7 +146,7 @@ describe('tsctl operation', { concurrency: true }, () => {
     await withCli(cluster, async ({ ok, fails, list, id }) => {
       assert.deepEqual(await list(), ['promotion: volume data, volume logs to node2: fencing']);
       await ok(`operation cancel ${await id()}`);
-      assert.match(await fails('operation wait p1'), /cannot promote data, logs: it was cancelled/);
+      assert.match(await fails('operation wait p1'), /the promotion of .* failed: it was cancelled/);
     });
     cluster.sim.lead();
     await cluster.power(1, 'on');
@@ -173,6 +192,34 @@ describe('tsctl operation', { concurrency: true }, () => {
       await ok('volume move data node2');
     });
     assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a']]);
+  });
+
+  it('reports a conversion that ends with its label', async (t) => {
+    const cluster = await ReplicatedCluster.create(t, {
+      prepare: ({ sim }) => (sim.replicas.beforeStep = ({ type }) => type === 'convert' && never),
+    });
+    const { store } = cluster.sim;
+    const real = operationsService(store, raft, leader);
+    const GetOperation: typeof real.GetOperation = async (...input) => {
+      const operation = await real.GetOperation(...input);
+      await store.update((tx) => tx.put('VOLUME_SETTINGS', { id: 'data', labels: {} }));
+      return operation;
+    };
+    const use = async ({ fails, id }: Cli): Promise<void> =>
+      assert.match(await fails(`operation wait ${await id()}`), /failed: it was abandoned/);
+    await withCli(cluster, use, { Operations: { ...real, GetOperation } });
+  });
+
+  it('reports a conversion that has failed', async (t) => {
+    const copy = Promise.withResolvers<void>();
+    const cluster = await ReplicatedCluster.create(t, {
+      prepare: ({ sim }) => (sim.replicas.beforeStep = ({ type }) => type === 'convert' && copy.promise),
+    });
+    await withCli(cluster, async ({ fails, id }) => {
+      const wait = `operation wait ${await id()}`;
+      copy.reject(new AppError('failedPrecondition', 'the pool is full'));
+      assert.match(await fails(wait), /the conversion of volume data failed: .*the pool is full/);
+    });
   });
 
   it('cancels a backup without turning backups off, and follows the next one', async (t) => {

@@ -33,6 +33,10 @@ export interface OperationInput {
    * Why it cannot be cancelled in this phase.
    */
   'cancelObstacle'?: (string);
+  /**
+   * Those that a move, a promotion or a conversion restarts.
+   */
+  'services'?: (string)[];
 }
 
 /**
@@ -65,4 +69,8 @@ export interface Operation {
    * Why it cannot be cancelled in this phase.
    */
   'cancelObstacle': (string);
+  /**
+   * Those that a move, a promotion or a conversion restarts.
+   */
+  'services': (string)[];
 }
