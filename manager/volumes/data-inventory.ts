@@ -3,7 +3,7 @@ import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
 import { defaultOptions, isGlobal, normalizeSource, optionsOf } from '../../proto/model/index.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
+import type { Service, Task, VolumeUser } from '../../proto/model/index.ts';
 import { storageOf, type View } from '../store/index.ts';
 import { mountsAnonymous } from './anonymous.ts';
 import { entryOn } from './inventory.ts';
@@ -23,31 +23,50 @@ export interface DataEntry {
   readonly exclusion: string;
 }
 
+const disposable = 'it is disposable';
 const slotEntries = new WeakMap<readonly StorageEntry[], ReadonlyMap<string, readonly StorageEntry[]>>();
 
 /** The mounts of each slot, and the anonymous volumes that only nodes know. A tmpfs, a network file system or a system path is not listed. */
 export function dataOf(service: Service, view: View): DataEntry[] {
   const slots = isGlobal(service.spec.mode) ? [0] : [...new Set([1, ...slotsOf(service, view)])];
-  const recorded = slots.flatMap((slot) =>
-    pinningMountsOf({ ...ownerOfSlot(service, slot), options: defaultOptions }, view).map(({ source, mount }) => {
-      const { anonymous } = { ...view.get('VOLUME', source) };
-      return { source, target: normalizeSource(mount.target), slot, exclusion: '', ...(anonymous && { anonymous }) };
-    }),
-  );
+  const recorded = slots.flatMap((slot) => dataOfSlot(service, slot, view));
   const sources = new Set(recorded.map(({ source }) => source));
   const others = view.list('NODE').flatMap(({ id: nodeId }) =>
     slotVolumesOn(nodeId, service, view).flatMap(({ source, slotMount, database }) => {
       if (slotMount === undefined || sources.has(source)) return [];
       const { slot, target } = slotMount;
       const anonymous = { service: service.spec.name, slot, target };
-      const exclusion = explainUnused(anonymous, nodeId, service, view);
+      const exclusion = explainExcluded(service, source, target) || explainUnused(slot, nodeId, service, view);
       // A database is kept and backed up even if no service uses it, so a service's lack of use must not exclude it.
-      return exclusion !== '' && database !== undefined ? [] : { source, target, slot, anonymous, nodeId, exclusion };
+      const isLeftOver = database !== undefined && exclusion !== '' && exclusion !== disposable;
+      return isLeftOver ? [] : { source, target, slot, anonymous, nodeId, exclusion };
     }),
   );
-  return [...recorded, ...others].map((entry) =>
-    disposesOf(service.spec, [entry.source, entry.target]) ? { ...entry, exclusion: 'it is disposable' } : entry,
-  );
+  return [...recorded, ...others];
+}
+
+/** The entries of one slot that can have a record, even if the slot was scaled away. Only `nodeId` knows which project files it has written. */
+export function dataOfSlot(user: VolumeUser, slot: number, view: View, nodeId = ''): DataEntry[] {
+  const owner = { ...ownerOfSlot(user, slot), nodeId };
+  const pinning = new Set(pinningMountsOf(owner, view).map(({ source }) => source));
+  return pinningMountsOf({ ...owner, options: defaultOptions }, view).map(({ source, mount }) => {
+    const { anonymous } = { ...view.get('VOLUME', source) };
+    const exclusion = pinning.has(source) ? '' : disposable;
+    return { source, target: normalizeSource(mount.target), slot, exclusion, ...(anonymous && { anonymous }) };
+  });
+}
+
+export function hasData(entries: readonly DataEntry[], source: string): boolean {
+  return entries.some((entry) => entry.source === source && entry.exclusion === '');
+}
+
+/** Why the spec keeps an anonymous volume out of backups and replication, on whichever node it is; empty if it does not. */
+export function explainExcluded(service: Service, source: string, target: string): string {
+  const { spec } = service;
+  if (disposesOf(spec, [source, target])) return disposable;
+  if (isGlobal(spec.mode)) return 'it is an anonymous volume of a global service; give it a name';
+  if (optionsOf(service).oneOff) return 'it belongs to a one-off command';
+  return mountsAnonymous(spec.task, target) ? '' : `the service now mounts something else at ${target}`;
 }
 
 /** Whether the spec's labels make a mount disposable, which goes by any of `names`. */
@@ -73,15 +92,11 @@ export function usesSlotVolume({ serviceId, slot, nodeId }: Task, source: string
   return mount?.serviceId === serviceId && mount.slot === slot;
 }
 
-function explainUnused({ slot, target }: AnonymousMount, nodeId: string, service: Service, view: View): string {
-  const { mode, replicas, task } = service.spec;
-  if (isGlobal(mode)) return 'it is an anonymous volume of a global service; give it a name';
-  if (optionsOf(service).oneOff) return 'it belongs to a one-off command';
-  if (!mountsAnonymous(task, target)) return `the service now mounts something else at ${target}`;
+function explainUnused(slot: number, nodeId: string, service: Service, view: View): string {
   const tasks = view
     .tasksOfSlot(service.id, { slot, nodeId: '' })
     .filter(({ desiredState }) => desiredState !== 'REMOVE');
-  if (tasks.length === 0 && replicas > 0 && !service.stopped) return 'its replica was scaled away';
+  if (tasks.length === 0 && service.spec.replicas > 0 && !service.stopped) return 'its replica was scaled away';
   const [latest] = newestFirst(tasks.filter((one) => one.nodeId !== ''));
   // A move takes the slot's claims along, even while the slot has no task.
   const homeId = claimedNodeOf(service, slot, view) ?? latest?.nodeId ?? nodeId;

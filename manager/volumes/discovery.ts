@@ -4,10 +4,9 @@
  */
 import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
 import { versionOf } from '../../proto/model/format.ts';
-import { isEqual, mountsOf, optionsOf, type Copy, type Node, type Task, type Volume } from '../../proto/model/index.ts';
+import { isEqual, mountsOf, type Copy, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
-import { mountsAnonymous } from './anonymous.ts';
-import { slotVolumesOn } from './data-inventory.ts';
+import { explainExcluded, slotVolumesOn } from './data-inventory.ts';
 import { explainBlocked, holdOn } from './hold.ts';
 import { entryOn } from './inventory.ts';
 import { replicatedVolumesOf } from './settings/labels.ts';
@@ -83,9 +82,7 @@ function replicatedMountOf(source: string, node: Node, volumes: Volumes): Anonym
   const { view } = volumes;
   const { serviceId = '', slot = 0, target = '' } = { ...entryOn(view, node, source)?.slotMount };
   const service = view.get('SERVICE', serviceId);
-  if (service === undefined || service.removing || slot === 0) return undefined;
-  const { disposableMounts, oneOff } = optionsOf(service);
-  if (oneOff || disposableMounts.includes(target) || !mountsAnonymous(service.spec.task, target)) return undefined;
+  if (service === undefined || service.removing || explainExcluded(service, source, target) !== '') return undefined;
   const anonymous = { service: service.spec.name, slot, target };
   const isHere = replicatedVolumesOf(anonymous, view).some((one) => volumes.get(one).ownerNodeId === node.id);
   return isHere ? anonymous : undefined;

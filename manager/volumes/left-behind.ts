@@ -4,13 +4,13 @@ import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../proto/model/content.ts';
 import { overlaps } from '../../proto/model/data-access.ts';
 import { programOf, serverOf, type Process } from '../../proto/model/database-servers.ts';
-import { isEqual, isGlobal, mountsOf, optionsOf } from '../../proto/model/index.ts';
+import { isEqual, isGlobal, optionsOf } from '../../proto/model/index.ts';
 import { normalizeSource, type Service, type Volume, type VolumeUser } from '../../proto/model/index.ts';
 import { disposableLabel } from '../../proto/model/service-options.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { anonymousLeftBehind } from './anonymous-changes.ts';
 import { anonymousDatabasesOf } from './anonymous.ts';
-import { disposesOf } from './data-inventory.ts';
+import { dataOfSlot, disposesOf, hasData } from './data-inventory.ts';
 import { hasAnonymousVolumes, stateOn } from './inventory.ts';
 import { command, describePin } from './messages.ts';
 import { explainRefusal } from './refusal.ts';
@@ -105,7 +105,7 @@ class Check {
       const uses = writers.filter((one) => (engine === undefined ? one.program !== '' : one.engine !== ''));
       const isOlder = (writer: SpecWriter): boolean =>
         this.#hasRunOn(claim.service, writer) && sinceOf(this.#volumes.get(writer.source)) < sinceOf(volume);
-      const hasData = (writer: SpecWriter): boolean =>
+      const holdsDatabase = (writer: SpecWriter): boolean =>
         engine === undefined
           ? this.#volumes.get(writer.source).database !== undefined
           : this.#isFilled(writer) && !isOlder(writer);
@@ -116,7 +116,7 @@ class Check {
         engine === undefined
           ? isOwn && next !== undefined
           : volume.database === 'DATABASE_SERVER' && (isOwn || engine !== 'Redis');
-      if (isMissed && !uses.some(hasData) && !disposesOf(spec, [source, anonymous?.target ?? source])) {
+      if (isMissed && !uses.some(holdsDatabase) && !disposesOf(spec, [source, anonymous?.target ?? source])) {
         const target = anonymous?.target ?? next?.target ?? 'the data directory';
         const left = { owner: claim.service, source, target, nodeIds, isMounted: false };
         this.errors.add(explainRefusal(spec.name, left, next, this.#volumes));
@@ -239,12 +239,10 @@ class Check {
     const slots = isGlobal(spec.mode) ? [0] : slotsOf({ ...service, spec: { ...spec, replicas } }, this.#view);
     const seen = new Set<string>();
     return slots.flatMap((slot) => {
-      const user = this.#named(spec, slot);
-      const lists = [user, { ...user, spec: { ...user.spec, labels } }].map((one) => mountsOf(one, slot));
-      return writersOfService(user, this.#volumes, slot).flatMap((writer) => {
+      const lists = [spec, { ...spec, labels }].map((one) => dataOfSlot(this.#user(one), slot, this.#view));
+      return writersOfService(this.#named(spec, slot), this.#volumes, slot).flatMap((writer) => {
         const { source, target } = writer;
-        const isData = lists.every((mounts) => mounts.some((mount) => mount.source === source));
-        if (!isData || seen.has(`${source} ${target}`)) return [];
+        if (!lists.every((entries) => hasData(entries, source)) || seen.has(`${source} ${target}`)) return [];
         seen.add(`${source} ${target}`);
         const nodeIds = this.#nodesWith(source);
         return nodeIds.length === 0 ? [] : [{ service, slot, writer, nodeIds }];

@@ -2,10 +2,11 @@ import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import { isGlobal, joinedServicesOf, readOnlyPathsOf } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
+import { dataOfSlot, hasData } from '../data-inventory.ts';
 import { ownerOfSlot } from '../mount-owner.ts';
 import { unfinishedTasks } from '../tasks.ts';
 import { copyOn, type Volumes } from '../volumes.ts';
-import { mountsOfTask, pinningMountsOf } from '../users.ts';
+import { mountsOfTask } from '../users.ts';
 import { hasMember, involves } from './state.ts';
 
 export interface MoveGroup {
@@ -72,8 +73,7 @@ function claiming(sources: readonly string[], nodeId: string, volumes: Volumes):
       const service = view.byName('SERVICE', serviceName);
       if (service === undefined)
         return { serviceId: serviceName, serviceName, slot, sources: [source], reads: [], joins: [] };
-      const owner = { ...ownerOfSlot(service, slot), nodeId };
-      const isMounted = pinningMountsOf(owner, view).some((mount) => mount.source === source);
-      return isMounted && !isGlobal(service.spec.mode) ? residentOf(owner, [source]) : [];
+      const isUsed = !isGlobal(service.spec.mode) && hasData(dataOfSlot(service, slot, view, nodeId), source);
+      return isUsed ? residentOf(ownerOfSlot(service, slot), [source]) : [];
     });
 }

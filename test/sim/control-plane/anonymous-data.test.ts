@@ -5,6 +5,7 @@ import { DataPreview, leftBehind } from '../../../manager/volumes/index.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
 import { anonymousMountsOf } from '../../../manager/volumes/anonymous.ts';
+import { dataOf } from '../../../manager/volumes/data-inventory.ts';
 import { emptyVolume, Volumes } from '../../../manager/volumes/volumes.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
@@ -144,6 +145,30 @@ test('a disposable anonymous volume is neither replicated nor backed up', async 
   assert.equal(cluster.sim.store.view().count('REPLICATION'), 1);
   const { items } = await new RestoreCluster(t, cluster, new FakeRepository()).backUp();
   assert.equal(items.find(({ name }) => name === queueOf(cluster).name)?.skipped, 'it is disposable');
+});
+
+test('the inventory, replication and moves agree on what is disposable', async (t) => {
+  // The volume `files` is still data at its second target.
+  const mounts = ['data', 'files', 'files', queue];
+  const cluster = await ReplicatedCluster.create(t, {
+    labels: { 'tallship.copies': '1' },
+    prepare: (one) => one.deploy('db', mounts),
+  });
+  const { store } = cluster.sim;
+  const { id } = store.view().byName('SERVICE', 'db') ?? assert.fail();
+  const { name } = queueOf(cluster);
+  await cluster.sim.update(id, (spec) => ({ ...spec, labels: { 'tallship.disposable': `/mount1,${name}` } }));
+  await cluster.label({ 'tallship.copies': '2' });
+  await cluster.wait(10);
+  const entries = dataOf(store.view().get('SERVICE', id) ?? assert.fail(), store.view());
+  assert.deepEqual(Object.fromEntries(entries.map(({ source, exclusion }) => [source, exclusion])), {
+    data: '',
+    files: '',
+    [name]: 'it is disposable',
+  });
+  assert.equal(store.view().count('REPLICATION'), 1);
+  await move(cluster, 'data', 2);
+  assert.deepEqual(store.view().get('VOLUME_MOVE', 'm2')?.sources, ['data', 'files']);
 });
 
 for (const event of ['nothing', 'removal', 'a new service', 'a lost node'])
