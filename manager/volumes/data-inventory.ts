@@ -56,6 +56,13 @@ export function dataOfSlot(user: VolumeUser, slot: number, view: View, nodeId = 
   });
 }
 
+/** The anonymous volumes that must outlast the service for a while, including those that it no longer uses. */
+export function keptAnonymousOf(service: Service, view: View): [string, AnonymousMount][] {
+  return (optionsOf(service).oneOff ? [] : dataOf(service, view)).flatMap(({ source, anonymous, exclusion }) =>
+    anonymous === undefined || exclusion === disposable ? [] : [[source, anonymous]],
+  );
+}
+
 export function hasData(entries: readonly DataEntry[], source: string): boolean {
   return entries.some((entry) => entry.source === source && entry.exclusion === '');
 }

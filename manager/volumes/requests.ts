@@ -1,7 +1,8 @@
 import type { StorageRequest } from '../../proto/gen/tallship/v1/StorageRequest.ts';
-import { isEqual, type Node, type VolumeUser } from '../../proto/model/index.ts';
+import { isEqual, type Node, type Service, type VolumeUser } from '../../proto/model/index.ts';
 import { storageOf } from '../store/index.ts';
-import { hasAnonymousVolumes, localSource } from './inventory.ts';
+import { keptAnonymousOf } from './data-inventory.ts';
+import { entryOn, hasAnonymousVolumes, localSource } from './inventory.ts';
 import type { PendingMark } from './marks.ts';
 import type { DataContext } from './pin.ts';
 
@@ -13,7 +14,7 @@ interface Probe {
 /** Keeps each node's storage request in line with what placement needs from its agent. */
 export class StorageRequests {
   readonly #probes = new Map<string, Probe>();
-  readonly #removedServices = new Set<string>();
+  readonly #removedServices = new Map<string, Service>();
   readonly #marks = new Map<string, readonly PendingMark[]>();
   #isStale = true;
 
@@ -36,8 +37,8 @@ export class StorageRequests {
   }
 
   /** Only an observed removal deletes data. A service that is merely unknown may be missing from a restored backup. */
-  serviceRemoved(serviceId: string): void {
-    this.#removedServices.add(serviceId);
+  serviceRemoved(service: Service): void {
+    this.#removedServices.set(service.id, service);
     this.#isStale = true;
   }
 
@@ -48,14 +49,19 @@ export class StorageRequests {
       if (volumes.get(source).ownerNodeId !== '' || services.size === 0) this.#probes.delete(source);
     }
     const marksOfNode = Map.groupBy([...this.#marks.values()].flat(), ({ nodeId }) => nodeId);
+    const kept = [...this.#removedServices.values()].flatMap((service) => keptAnonymousOf(service, volumes.view));
     const changes = volumes.nodes.flatMap((node) => {
       const stored = storageOf(volumes.view, node).request;
-      const removed = new Set([...stored.removedServiceIds, ...this.#removedServices]);
+      const removed = new Set([...stored.removedServiceIds, ...this.#removedServices.keys()]);
+      const data = [...Object.entries(stored.removedData?.bySource ?? {}), ...kept].filter(([source]) =>
+        removed.has(entryOn(volumes.view, node, source)?.slotMount?.serviceId ?? ''),
+      );
       const probes = [...this.#probes].filter(([, { nodeIds }]) => nodeIds.has(node.id));
       const marks = marksOfNode.get(node.id)?.map(({ source, mark }) => [source, mark] as const);
       const storageRequest = {
         probePaths: probes.map(([source]) => localSource(node, source)),
         removedServiceIds: [...removed].filter((serviceId) => hasAnonymousVolumes(volumes.view, node, serviceId)),
+        ...(data.length > 0 && { removedData: { bySource: Object.fromEntries(data) } }),
         ...(marks && { marks: { bySource: Object.fromEntries(marks) } }),
       };
       return isEqual(storageRequest, stored) ? [] : [{ nodeId: node.id, storageRequest }];

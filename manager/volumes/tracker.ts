@@ -156,7 +156,7 @@ class VolumeTracker implements DataRules {
   }
 
   #observeService(service: Service, previous: Service | undefined): boolean {
-    if (service.removing) this.#requests.serviceRemoved(service.id);
+    if (service.removing) this.#requests.serviceRemoved(service);
     if (service.removing || isSpecChanged(service, previous)) this.#dirtyServices.add(service.spec.name);
     return service.removing;
   }

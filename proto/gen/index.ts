@@ -253,6 +253,7 @@ import type * as RemoveCertificateResponse_ from './tallship/v1/RemoveCertificat
 import type * as RemoveFloatingIpRequest_ from './tallship/v1/RemoveFloatingIpRequest.ts';
 import type * as RemoveFloatingIpResponse_ from './tallship/v1/RemoveFloatingIpResponse.ts';
 import type * as RemoveNotifyTargetResponse_ from './tallship/v1/RemoveNotifyTargetResponse.ts';
+import type * as RemovedData_ from './tallship/v1/RemovedData.ts';
 import type * as RemovedObject_ from './tallship/v1/RemovedObject.ts';
 import type * as RenewCertificateRequest_ from './tallship/v1/RenewCertificateRequest.ts';
 import type * as ReplicaCleanup_ from './tallship/v1/ReplicaCleanup.ts';
@@ -634,6 +635,7 @@ export interface MessageTypes {
   RemoveFloatingIpRequest: { input: RemoveFloatingIpRequest_.RemoveFloatingIpRequestInput; output: RemoveFloatingIpRequest_.RemoveFloatingIpRequest };
   RemoveFloatingIpResponse: { input: RemoveFloatingIpResponse_.RemoveFloatingIpResponseInput; output: RemoveFloatingIpResponse_.RemoveFloatingIpResponse };
   RemoveNotifyTargetResponse: { input: RemoveNotifyTargetResponse_.RemoveNotifyTargetResponseInput; output: RemoveNotifyTargetResponse_.RemoveNotifyTargetResponse };
+  RemovedData: { input: RemovedData_.RemovedDataInput; output: RemovedData_.RemovedData };
   RemovedObject: { input: RemovedObject_.RemovedObjectInput; output: RemovedObject_.RemovedObject };
   RenewCertificateRequest: { input: RenewCertificateRequest_.RenewCertificateRequestInput; output: RenewCertificateRequest_.RenewCertificateRequest };
   ReplicaCleanup: { input: ReplicaCleanup_.ReplicaCleanupInput; output: ReplicaCleanup_.ReplicaCleanup };

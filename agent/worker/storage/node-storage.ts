@@ -382,6 +382,9 @@ export class NodeStorage {
   }
 
   #removeAnonymous(): void {
+    // Removing the disposable label replaces no task, so only the leader knows of it.
+    for (const [name, anonymous] of Object.entries(this.#request.removedData?.bySource ?? {}))
+      if (this.#options.volumes.find(name) !== undefined) this.#copies.update(name, { anonymous, isDisposable: false });
     this.#anonymous.remove(this.#request.removedServiceIds).catch((error: unknown) => {
       this.#options.log.warn({ err: error }, 'cannot delete the anonymous volumes of a removed service');
     });

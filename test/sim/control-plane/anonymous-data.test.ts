@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { forgetVolume, moveVolume } from '../../../manager/api/volumes.ts';
 import { DataPreview, leftBehind } from '../../../manager/volumes/index.ts';
+import { attachCli } from './cli-cluster.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
 import { anonymousMountsOf } from '../../../manager/volumes/anonymous.ts';
@@ -204,6 +205,45 @@ for (const isRecognized of [true, false])
     await cluster.remove('db');
     assert.deepEqual(cluster.agent(2).disk.rows.get(name), ['kept']);
   });
+
+for (const isData of [true, false])
+  test(`a removal ${isData ? 'keeps a volume that was disposable when its task started' : 'deletes a disposable volume'}`, async (t) => {
+    const cluster = await DataCluster.start(t);
+    await cluster.deploy('db', [queue], { labels: { 'tallship.disposable': '/queue' } });
+    enqueue(cluster, 'kept');
+    const { node } = queueOf(cluster);
+    const { id } = cluster.sim.store.view().byName('SERVICE', 'db') ?? assert.fail();
+    if (isData) await cluster.sim.update(id, (spec) => ({ ...spec, labels: {} }));
+    await cluster.settle();
+    assert.equal(cluster.sim.tasks(id).length, 1);
+    await cluster.remove('db');
+    let kept: string[] | undefined;
+    cluster
+      .agent(node)
+      .inAgent(async ({ volumes }) => (kept = (await volumes.trash.list()).map(({ service }) => service)));
+    await cluster.settle();
+    assert.deepEqual(kept, isData ? ['db'] : []);
+  });
+
+test('a promotion works after the command that it suggests for an anonymous volume without a copy', async (t) => {
+  const cluster = await replicated(t);
+  const { name } = queueOf(cluster);
+  await cluster.power(1, 'off');
+  await cluster.sim.store.update((tx) => {
+    tx.put('VOLUME_SETTINGS', { id: name, labels: { 'tallship.copies': '1' } });
+    tx.remove('REPLICATION', name);
+  });
+  const { tsctl, stop } = await attachCli(cluster.sim);
+  try {
+    const promote = 'volume promote --host-is-off data';
+    const { err } = await tsctl(promote);
+    const [, forget = ''] = /first run `tsctl (.*?)`/.exec(err) ?? assert.fail(err);
+    for (const line of [forget, promote]) assert.partialDeepStrictEqual(await tsctl(line), { code: 0 });
+  } finally {
+    await stop();
+  }
+  assert.deepEqual([messagesOf(cluster), cluster.rows(2)], [[2, undefined], ['a']]);
+});
 
 test('removing a replicated anonymous volume and then its service starts over', async (t) => {
   const cluster = await replicated(t);

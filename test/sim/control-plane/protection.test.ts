@@ -78,6 +78,17 @@ describe('a command that lowers protection says so', { concurrency: true }, () =
     assert.match(await warnings(cluster, 'node rm -f node2'), /^volume data: .*needs 2 nodes, but the cluster has 1$/);
   });
 
+  it('the removal of a machine, although the command opens several connections', async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { managers: 1 });
+    await cluster.power(3, 'off');
+    await cluster.power(2, 'off');
+    await run(cluster, 'node rm -f node3');
+    assert.match(
+      await warnings(cluster, 'machine rm -f node2'),
+      /^volume data: .*needs 2 nodes, but the cluster has 1$/m,
+    );
+  });
+
   it('a node that is about to leave learns what it takes away', async (t) => {
     const view = (await withFailover(t)).sim.store.view();
     assert.match(shortfallsOfLeaving(view, 'node2').join('\n'), /^.*1 of 2 usable copies.*\n.*2 in working order.*$/);

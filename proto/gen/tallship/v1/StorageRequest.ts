@@ -2,6 +2,7 @@
 // Original file: volumes.proto
 
 import type { CopyMarksInput as _tallship_v1_CopyMarksInput, CopyMarks as _tallship_v1_CopyMarks } from '../../tallship/v1/CopyMarks.ts';
+import type { RemovedDataInput as _tallship_v1_RemovedDataInput, RemovedData as _tallship_v1_RemovedData } from '../../tallship/v1/RemovedData.ts';
 
 /**
  * What the leader asks of a node's agent.
@@ -19,6 +20,10 @@ export interface StorageRequestInput {
    * The marks that the inventory does not show yet.
    */
   'marks'?: (_tallship_v1_CopyMarksInput);
+  /**
+   * The anonymous volumes of those services that were data when they were removed, whatever the labels of their last tasks say.
+   */
+  'removedData'?: (_tallship_v1_RemovedDataInput);
 }
 
 /**
@@ -37,4 +42,8 @@ export interface StorageRequest {
    * The marks that the inventory does not show yet.
    */
   'marks'?: (_tallship_v1_CopyMarks);
+  /**
+   * The anonymous volumes of those services that were data when they were removed, whatever the labels of their last tasks say.
+   */
+  'removedData'?: (_tallship_v1_RemovedData);
 }
