@@ -97,7 +97,10 @@ function keepRestart(task: TaskSpec, current: Service | undefined, names: Return
   return isEqual(kept, present) ? kept : task;
 }
 
-/** Removing a service deletes its anonymous volumes. Only agents know of those that an image declares. */
+/**
+ * Only agents know of the anonymous volumes that an image declares. Removing the service would not do: an agent before format version 4
+ * deletes them at once, and the next deploy would start without them.
+ */
 function ownsData(view: View, { id, spec }: Service): boolean {
   if (spec.task.container.mounts.some(({ type, source }) => type === 'VOLUME' && source === '')) return true;
   return view.list('NODE').some((node) => hasAnonymousVolumes(view, node, id));

@@ -13,6 +13,7 @@ import { shortId } from '../../output/units.ts';
 import { take } from '../shared/flags.ts';
 import { tasksAreStoppedOption, untilHostIsOff } from '../shared/host-off.ts';
 import { parseUtcTimestamp } from '../shared/timestamp.ts';
+import { waitForRestarted } from '../volume/move.ts';
 import { waitForPreparation } from '../volume/preparation.ts';
 import { keptLines, planLines } from './restore-text.ts';
 import { readRecoveryKey, readTarget, refuseOtherFlags, withTargetFlags, type TargetFlags } from './target.ts';
@@ -231,11 +232,5 @@ async function waitUntilRunning(
       (stoppedServices.includes(name) || users.includes(name) || created.includes(`service ${name}`)) &&
       !(stopped || isJob(mode) || stacks.includes(labels[stackLabel] ?? '')),
   );
-  if (services.length === 0) return;
-  // Failures from before the restore say nothing about the restored data.
-  const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
-  const latest = tasks.reduce((highest, { version }) => Math.max(highest, version), 0);
-  const { waitForServices } = await import('../../converge/wait.ts');
-  const awaited = services.map((service) => ({ ...service, version: Math.max(service.version, latest) }));
-  await waitForServices(io, control, awaited);
+  if (services.length > 0) await waitForRestarted(context, services);
 }

@@ -3,7 +3,7 @@ import { sleep, systemClock } from '../../../proto/base/clock.ts';
 import { newId } from '../../../proto/base/id.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
-import type { Node } from '../../../proto/model/index.ts';
+import type { Node, Service } from '../../../proto/model/index.ts';
 import { operationAdvice } from '../../../proto/model/operations.ts';
 import { volumeOptionsOf } from '../../../proto/model/replication-options.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
@@ -78,19 +78,21 @@ async function followMove(context: Context, started: VolumeMoveStatus, { force }
 
 /** Waits until the services run on the node that their data has gone to. */
 export async function waitForMoved(context: Context, services: readonly string[]): Promise<void> {
-  const control = await context.control();
-  const moved = (await control.list('SERVICE')).filter(
-    ({ spec }) => services.includes(spec.name) && spec.mode === 'REPLICATED',
+  const all = await (await context.control()).list('SERVICE');
+  await waitForRestarted(
+    context,
+    all.filter(({ spec }) => services.includes(spec.name) && spec.mode === 'REPLICATED'),
   );
-  // Failures from before the move say nothing about the new node.
-  const tasks = await control.list('TASK', { serviceIds: moved.map(({ id }) => id) });
+}
+
+/** Ignores the failures of earlier tasks, which say nothing about the new node or the new data. */
+export async function waitForRestarted(context: Context, services: readonly Service[]): Promise<void> {
+  const control = await context.control();
+  const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
   const latest = tasks.reduce((highest, { version }) => Math.max(highest, version), 0);
   const { waitForServices } = await import('../../converge/wait.ts');
-  await waitForServices(
-    context.io,
-    control,
-    moved.map((service) => ({ ...service, version: Math.max(service.version, latest) })),
-  );
+  const awaited = services.map((service) => ({ ...service, version: Math.max(service.version, latest) }));
+  await waitForServices(context.io, control, awaited);
 }
 
 async function waitForMove(context: Context, started: VolumeMoveStatus): Promise<VolumeMoveStatus> {

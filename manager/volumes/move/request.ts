@@ -3,7 +3,7 @@ import { describeSource, type VolumeMove } from '../../../proto/model/index.ts';
 import { phaseNames } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
-import { hasCleanupOn } from '../replication/state.ts';
+import { hasCleanupOn, hostnameOf } from '../replication/state.ts';
 import { beginMove, type MoveOptions } from './begin.ts';
 import { cleanUpOf } from './mover.ts';
 import { isActive, isReady } from './state.ts';
@@ -27,12 +27,11 @@ export function applyMoveRequest(tx: Transaction, request: MoveOptions & { reado
 
 export function moveStatusOf(move: VolumeMove, view: View): VolumeMoveStatus {
   const { id, sources, replicated, error } = move;
-  const hostnameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
   const services = [...new Set(move.members.map(({ serviceName }) => serviceName))];
   const isDemoting = (nodeId: string): boolean =>
     isReady(nodeId, view) && replicated.some((source) => hasCleanupOn(view.get('REPLICATION', source), nodeId));
   const isClean = move.unclean.every((nodeId) => cleanUpOf(move, nodeId, view) === 'wait');
   const settled = !isActive(move) && isClean && ![move.fromId, move.toId].some(isDemoting);
-  const [from, to] = [hostnameOf(move.fromId), hostnameOf(move.toId)];
+  const [from, to] = [hostnameOf(view, move.fromId), hostnameOf(view, move.toId)];
   return { id, phase: phaseNames[move.phase], error, sources, replicated, services, from, to, settled };
 }
