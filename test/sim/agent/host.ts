@@ -116,9 +116,7 @@ export class SimulatedHost {
 
   /** The tasks of the running agent, with its own statuses. */
   get tasks(): ReadonlyMap<string, Task> {
-    const tasks = new Map(this.#agent?.node.worker.tasks().map((task) => [task.id, task]));
-    for (const [id, task] of tasks) this.#knownTasks.set(id, task);
-    return tasks;
+    return new Map(this.#readTasks().map((task) => [task.id, task]));
   }
 
   get networks(): ReadonlyMap<string, NetworkState> {
@@ -138,11 +136,12 @@ export class SimulatedHost {
 
   /** The tasks whose containers run and are healthy, whether or not there is an agent. */
   running(): Task[] {
-    const { tasks } = this;
+    this.#readTasks();
     return this.containers
       .list()
       .filter((one) => one.status === 'running' && (one.health?.status ?? 'healthy') === 'healthy' && !isHook(one))
-      .flatMap(({ config: { taskId = '' } }) => tasks.get(taskId) ?? this.#knownTasks.get(taskId) ?? []);
+      .map(({ config: { taskId = '' } }) => this.#knownTasks.get(taskId))
+      .filter((task) => task !== undefined);
   }
 
   /** New connections to the task's addresses may still begin here. */
@@ -194,6 +193,13 @@ export class SimulatedHost {
   /** Sends the inventory now. The agent finds changes on the disk at its next scan. */
   reportDisk(): void {
     this.inAgent(({ node }) => node.session.reportDescription());
+  }
+
+  /** Returns the tasks of the running agent, and records them in `#knownTasks`. */
+  #readTasks(): readonly Task[] {
+    const tasks = this.#agent?.node.worker.tasks() ?? [];
+    for (const task of tasks) this.#knownTasks.set(task.id, task);
+    return tasks;
   }
 
   #lines(): Line[] {

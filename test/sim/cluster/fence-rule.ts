@@ -1,10 +1,11 @@
+import type { Task } from '../../../proto/model/index.ts';
 import { needsLease } from '../../../proto/model/outage.ts';
-import type { SimulatedHost } from '../agent/host.ts';
 import { Violation } from '../violation.ts';
 
-/** Looks at the containers of every host, including hosts that are cut off or have no agent. */
-export function findDoubleRun(agents: readonly SimulatedHost[]): Violation | undefined {
-  const fenced = agents.flatMap((agent) => agent.running()).filter(needsLease);
+/** Takes the running tasks of every host, including hosts that are cut off or have no agent. */
+export function findDoubleRun(tasksByHost: readonly (readonly Task[])[]): Violation | undefined {
+  const fenced = tasksByHost.flatMap((tasks) => tasks.filter(needsLease));
+  if (fenced.length < 2) return undefined;
   for (const [slot, tasks] of Map.groupBy(fenced, (task) => `${task.serviceName}.${task.slot}`)) {
     const hosts = tasks.map(({ nodeId }) => nodeId);
     if (hosts.length > 1)

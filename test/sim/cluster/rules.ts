@@ -179,7 +179,7 @@ export class Rules {
   #lookAtHosts(): void {
     const { world, hosts, isReachable, dateErrorMs } = this.#options;
     this.#hadWrongDate ||= dateErrorMs() > dateErrorMsMax;
-    const violation = findDoubleRun(hosts);
+    const violation = findDoubleRun(hosts.map((agent) => agent.running()));
     if (violation !== undefined) this.#options.report(violation);
     const slots = new Map<string, Task>();
     const addresses = new Map<string, Task>();

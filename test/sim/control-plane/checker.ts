@@ -81,15 +81,20 @@ export class Checker {
 
   /** One running task per slot, and one owner per address, over all hosts that the leader can hear. */
   #lookAtHosts(): void {
-    const violation = findDoubleRun(this.#agents);
+    // This runs fifty times in a simulated second, so it reads each host only once.
+    const hosts = this.#agents.map((agent) => ({ agent, running: agent.running() }));
+    const violation = findDoubleRun(hosts.map(({ running }) => running));
     if (violation !== undefined) this.report(violation.message, violation.checker);
     const slots = new Map<string, Task>();
     const addresses = new Map<string, Task>();
-    for (const agent of this.#agents.filter((one) => one.isReachable)) {
-      for (const task of agent.running()) {
+    for (const { agent, running } of hosts) {
+      if (running.length === 0 || !agent.isReachable) continue;
+      let endpoints: SimulatedHost['endpoints'] | undefined;
+      for (const task of running) {
         this.#lookAtSlot(slots, task);
         for (const id of task.endpointIds) {
-          const address = agent.endpoints.get(id)?.ipv4 ?? id;
+          endpoints ??= agent.endpoints;
+          const address = endpoints.get(id)?.ipv4 ?? id;
           const owner = addresses.get(address);
           if (owner !== undefined) this.report(`${address} is used by ${owner.id} and ${task.id}`);
           addresses.set(address, task);
