@@ -22,6 +22,7 @@ import { rehearse, rehearseChanges } from './rehearse.ts';
 import { find } from '../../proto/rpc/find.ts';
 import { checkNetworkOptions } from '../../proto/model/network-options.ts';
 import { securityOptionWarnings } from '../../proto/model/ignored-security-options.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
 import { revisionsOf, servicesOfStack } from './stack-history.ts';
 import type { OpenTunnel } from './tunnel.ts';
 
@@ -54,8 +55,6 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
   const labels = checkChangedLabels(before, transactions.flat());
   const problems = [
     ...labels.errors,
-    // The client has warned of the other options, with their place in the file.
-    ...checkNewNetworks(transactions.flat()).errors,
     ...allocationProblems(before, after),
     ...capacityProblems(before, after),
     ...findDuplicateRoutes(before, writtenServices(before, after)),
@@ -82,14 +81,14 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
   ];
 }
 
-/** Existing networks, and those that a rollback or a restore creates again, keep whatever options a release has stored. */
+/** A stack's network gets only warnings, because every release deploys a Compose file with such options. */
 function checkNewNetworks(changes: readonly AnyObjectChange[]): { errors: string[]; warnings: string[] } {
   const result: Record<'errors' | 'warnings', string[]> = { errors: [], warnings: [] };
   for (const { kind, action, object } of changes) {
     if (kind !== 'NETWORK' || action !== 'CREATE') continue;
-    const { name, driver, driverOptions } = object.spec;
+    const { name, driver, driverOptions, labels } = object.spec;
     for (const { message, isWarning } of checkNetworkOptions({ driver: driver || 'overlay', driverOptions }))
-      result[isWarning ? 'warnings' : 'errors'].push(`network ${name}: ${message}`);
+      result[isWarning || stackLabel in labels ? 'warnings' : 'errors'].push(`network ${name}: ${message}`);
   }
   return result;
 }

@@ -78,7 +78,7 @@ describe('tsctl service', () => {
     const { id: serviceId } = manager.put('SERVICE', { spec: { name: 'loop', replicas: 1 } });
     const waiting = { desiredState: 'TASK_READY', notBeforeMs: Date.now() + 600_000, crashes: 4 } as const;
     manager.put('TASK', { serviceId, serviceName: 'loop', slot: 1, ...waiting, status: { state: 'TASK_READY' } });
-    assert.match((await tsctl('service ls')).out, /loop +replicated +0\/1 \(1 failing repeatedly\)/);
+    assert.match((await tsctl('service ls')).out, /loop +replicated +0\/1 \(1 in a crash loop\)/);
     assert.equal((await tsctl('service ls -f name=loop --format "{{.Replicas}} {{.CrashLooping}}"')).out, '0/1 1\n');
     assert.match((await tsctl('service ps loop')).out, / 4 failures in a row; next start in \d+s/);
   });

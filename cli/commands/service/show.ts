@@ -64,7 +64,7 @@ function replicasOf({ service, counts: { running, desired, completed } }: Servic
 
 function remarkOf({ service, counts: { crashing } }: ServiceRow): string {
   if (service.stopped === true) return ' (stopped)';
-  if (crashing !== undefined) return ` (${crashing} failing repeatedly)`;
+  if (crashing !== undefined) return ` (${crashing} in a crash loop)`;
   const policy = optionsOf(service).autoscale;
   if (policy === undefined || service.autoscale === undefined) return '';
   const state = service.spec.replicas === 0 ? ', off' : service.autoscale.limited ? ', limited' : '';

@@ -66,7 +66,6 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
     ipv6: fields.parsed('enable_ipv6', parseFlag) ?? false,
     subnets: fields.section('ipam', subnetsOf) ?? [],
   };
-  // Only the leader knows whether the network is new. It refuses a new one that would lack a protection.
   for (const { message } of checkNetworkOptions(spec)) conversion.warn(fields.positionOf('driver_opts'), message);
   for (const problem of problemsOfEncryptedOption(spec)) fields.refuse('driver_opts', problem);
   if (fields.parsed('enable_ipv4', parseFlag) === false)

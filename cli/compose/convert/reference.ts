@@ -59,8 +59,7 @@ const notes: Readonly<Record<string, string>> = {
   'services.*.mem_swappiness': 'cgroup v1 only',
   'services.*.oom_kill_disable': 'cgroup v1 only',
   'networks.*.driver': '`bridge` creates an overlay. Drivers other than bridge, overlay and macvlan are refused',
-  'networks.*.driver_opts':
-    'bridge and unknown options are warned or refused. `encrypted` encrypts the network with WireGuard',
+  'networks.*.driver_opts': 'bridge and unknown options are warned. `encrypted` encrypts the network with WireGuard',
   'networks.*.ipam.config.aux_addresses': 'addresses are allocated from the largest block that excludes these',
   'services.*.build.platforms': 'one platform is built; listing several is warned',
   'services.*.command': "`[]` drops the image's command",

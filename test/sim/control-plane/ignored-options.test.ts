@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { formatVersion } from '../../../proto/model/format.ts';
 import { iccOption } from '../../../proto/model/network-options.ts';
-import { stackLabel } from '../../../proto/model/stack.ts';
 import { startCliCluster } from './cli-cluster.ts';
 
 const { cluster, tsctl, stop } = await startCliCluster(formatVersion);
@@ -20,13 +19,10 @@ test('an overlay refuses to promise isolation, and warns of other options that i
   assert.equal(await run('network create -o mtu=1400 small'), '');
 });
 
-test('a deploy refuses such an option for a new network, but not for one that a release created', async () => {
+test('a deploy only warns of such an option, as the releases do', async () => {
   const driverOptions = { [iccOption]: 'false' };
   const file = { services: { web: { image: 'v1' } }, networks: { default: { driver_opts: driverOptions } } };
   const deploy = 'stack deploy -d --no-resolve-image -c - old';
-  await run(deploy, 2, file);
-  const spec = { name: 'old_default', driver: 'overlay', labels: { [stackLabel]: 'old' }, driverOptions };
-  await cluster.store.update((tx) => void tx.create('NETWORK', { spec }));
   assert.match(await run(deploy, 0, file), /warning: .*would still reach each other/);
 });
 
