@@ -263,3 +263,26 @@ test("keeps a removed service's anonymous volumes, unless they are disposable or
   const kept = (await host.volumes.trash.list()).map(({ service }) => service);
   assert.deepEqual([kept, host.volumes.list(), anonymous.slots()], [['moved', 'shop_plain'], [], []]);
 });
+
+test('a slot gets its anonymous volume back when the stale copy becomes current again', async (t) => {
+  const host = await openHost(t);
+  const { name } = await host.create('');
+  const state = new StorageState(
+    join(host.root, 'agent/storage.json'),
+    createLog({ component: 'test', level: 'fatal' }),
+  );
+  const inspector = new StorageInspector(host.volumes.driver);
+  const copies = new Copies({
+    state,
+    inspector,
+    volumes: host.volumes,
+    clock: new VirtualClock(),
+    onDatabase: () => undefined,
+  });
+  const anonymous = new AnonymousVolumes(state, host.volumes, copies);
+  state.anonymous.set('db.1', { '/queue': name });
+  copies.mark(name, { sinceMs: 1, isStale: true });
+  assert.deepEqual(anonymous.slots(), []);
+  copies.mark(name, { sinceMs: 2, isStale: false });
+  assert.deepEqual(anonymous.select(['db.1']), { 'db.1': { '/queue': name } });
+});

@@ -88,6 +88,22 @@ test('a dump is loaded into an excluded anonymous volume', async (t) => {
   assert.deepEqual([restored.phase, origins(restored)], ['RESTORE_DONE', [`${source} ORIGIN_DUMP`]]);
 });
 
+test('a restore to another node brings the anonymous volume, although the node that reported it was removed', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('shop_db', ['shop_data', { source: '', target: '/queue' }], { labels });
+  const home = data.agent(data.nodesOf('shop_db')[0] ?? assert.fail());
+  const source = home.containers.list()[0]?.mounts[1]?.name ?? assert.fail();
+  await cluster.backUp();
+  home.powerOff();
+  await data.settle();
+  await data.sim.store.update((tx) => tx.remove('NODE', home.nodeId));
+  await data.settle();
+  const planned = await cluster.begin({ source: 'shop_data', dryRun: true });
+  assert.deepEqual(origins(planned), [`${source} ORIGIN_FILES`, 'shop_data ORIGIN_FILES']);
+  assert.equal(new Set(planned.items.map(({ nodeId }) => nodeId)).size, 1);
+});
+
 test('the labels from `volume update` come back with the data, unless the volume has its own or is a copy', async (t) => {
   const old = await RestoreCluster.start(t);
   const volumeLabels = { ...labels, 'tallship.backup': 'false' };
