@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { afterEach, describe, it } from 'node:test';
 import type { TaskSpecInput } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
 import type { Service, Task } from '../../../proto/model/index.ts';
@@ -27,6 +29,34 @@ describe('a service', () => {
   const breaks = (name: string) => (task: Task) => (task.spec.container.image === name ? 'FAILED' : 'RUNNING');
 
   afterEach(() => cluster.stop());
+
+  it('runs again if a restored leader assigns a task that its node is still removing', async (t) => {
+    cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
+    const {
+      store,
+      clock,
+      agents: [agent = assert.fail()],
+    } = cluster;
+    const setAvailability = (availability: 'ACTIVE' | 'PAUSE'): Promise<unknown> =>
+      store.update((tx) => tx.patch('NODE', agent.nodeId, { spec: { role: 'WORKER', labels: {}, availability } }));
+    await setAvailability('PAUSE');
+    await cluster.create({ name: 'web', replicas: 1, task: image('web:1') });
+    await clock.advance(1000);
+    const snapshot = await buffer(store.capture());
+    await setAvailability('ACTIVE');
+    await clock.advance(5000);
+    const removal = t.mock.method(agent.containers, 'remove', () => assert.fail('the disk is busy'));
+    await cluster.abdicate();
+    await store.restore(Readable.from([snapshot]));
+    cluster.lead();
+    await clock.advance(5000);
+    assert.deepEqual(images(), []);
+    await setAvailability('ACTIVE');
+    await clock.advance(500);
+    removal.mock.restore();
+    await clock.advance(20_000);
+    assert.deepEqual(images(), ['web:1']);
+  });
 
   it('is paused when its update fails, and goes on with a better spec', async () => {
     cluster = await SimulatedCluster.start({ seed: 4, nodes: 3 });
