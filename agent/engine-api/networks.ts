@@ -175,7 +175,9 @@ async function create(context: ApiContext, exchange: Exchange, cluster?: Cluster
   const findings = checkNetworkOptions({ driver, driverOptions: body.Options ?? {} });
   const Warning = findings.map(({ message }) => message).join('; ');
   if (inCluster) return exchange.send(201, { Id: await cluster.create(body), Warning });
-  const [problem] = errorsOf([...checkLabels('network', body.Labels ?? {}), ...findings]);
+  // As in `stack deploy`, the options in a Compose file cause only warnings.
+  const isOfCompose = body.Labels?.['com.docker.compose.project'] !== undefined;
+  const [problem] = errorsOf([...checkLabels('network', body.Labels ?? {}), ...(isOfCompose ? [] : findings)]);
   if (problem !== undefined) throw new AppError('invalid', problem);
   const subnets = subnetsOf(body);
   const network = await context.networks.createNetwork(

@@ -36,6 +36,11 @@ if (inOwnMounts(import.meta.filename)) {
     assert.equal(await secured('label=disable'), '');
     const Options = { 'com.docker.network.bridge.host_binding_ipv4': '127.0.0.1' };
     assert.match(String((await post('/networks/create', { Name: 'a', Options }))['message']), /on every address/);
+    const Labels = { 'com.docker.compose.project': 'shop' };
+    assert.match(
+      String((await post('/networks/create', { Name: 'c', Options, Labels }))['Warning']),
+      /on every address/,
+    );
     const { Warning } = await post('/networks/create', { Name: 'b', Options: { icc: 'false', mtu: '1400' } });
     assert.equal(Warning, 'option icc has no effect: the bridge driver has no such option');
   });

@@ -134,7 +134,7 @@ export class Worker {
     void runner.reload();
     // Save the local status, which is never older than the leader's.
     this.#save(runner.task);
-    // A restored leader may assign a task again after it has refused the report of its end, because the task had no node then.
+    // A restored leader refuses reports for a task that has no node yet. If it then assigns that task here, repeat the final status.
     if (isFinal(runner.task.status.state) && !isFinal(task.status.state)) this.#options.report(runner.task);
   }
 

@@ -81,7 +81,7 @@ export async function checkDeploy(options: CheckOptions, stack: string, desired:
   ];
 }
 
-/** A stack's network gets only warnings, because every release deploys a Compose file with such options. */
+/** Older clients create a stack's networks with this call. Those get only warnings, so that their Compose files still deploy. */
 function checkNewNetworks(changes: readonly AnyObjectChange[]): { errors: string[]; warnings: string[] } {
   const result: Record<'errors' | 'warnings', string[]> = { errors: [], warnings: [] };
   for (const { kind, action, object } of changes) {

@@ -50,7 +50,7 @@ export class AnonymousVolumes {
   }
 
   select(slots: readonly string[]): AnonymousSlots {
-    return Object.fromEntries(slots.filter((slot) => this.#slots.has(slot)).map((slot) => [slot, this.#of(slot)]));
+    return Object.fromEntries(slots.filter((slot) => this.#hasCurrent(slot)).map((slot) => [slot, this.#of(slot)]));
   }
 
   has(task: Task): boolean {
@@ -109,13 +109,16 @@ export class AnonymousVolumes {
     return new Map(mounts);
   }
 
-  /** Lists the slots that have a current volume, and forgets those without any. A stale one may become current again by an undo. */
+  /**
+   * Lists the slots that have a current volume. A slot is forgotten only when all its volumes are deleted, because an undo can make a
+   * stale volume current again.
+   */
   slots(): string[] {
     for (const slot of this.#slots.keys()) {
       const names = Object.values(this.#slots.get(slot) ?? {});
       if (names.every((name) => this.#volumes.find(name) === undefined)) this.#slots.delete(slot);
     }
-    return [...this.#slots.keys()].filter((slot) => Object.keys(this.#of(slot)).length > 0);
+    return [...this.#slots.keys()].filter((slot) => this.#hasCurrent(slot));
   }
 
   /** Removes those volumes of the services that no container uses, except databases. A slot that fails holds up no other. */
@@ -142,6 +145,10 @@ export class AnonymousVolumes {
     // A disposable volume is never searched. One that was received was searched then, although no task may have used it here.
     if (this.#copies.get(name).anonymous !== undefined) this.#copies.search(name);
     return this.#copies.get(name).database !== undefined;
+  }
+
+  #hasCurrent(slot: string): boolean {
+    return Object.keys(this.#of(slot)).length > 0;
   }
 
   #of(slot: string): Record<string, string> {

@@ -282,7 +282,7 @@ test('a slot gets its anonymous volume back when the stale copy becomes current 
   const anonymous = new AnonymousVolumes(state, host.volumes, copies);
   state.anonymous.set('db.1', { '/queue': name });
   copies.mark(name, { sinceMs: 1, isStale: true });
-  assert.deepEqual(anonymous.slots(), []);
+  assert.deepEqual([anonymous.slots(), anonymous.select(['db.1'])], [[], {}]);
   copies.mark(name, { sinceMs: 2, isStale: false });
   assert.deepEqual(anonymous.select(['db.1']), { 'db.1': { '/queue': name } });
 });

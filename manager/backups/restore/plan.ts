@@ -25,7 +25,7 @@ import { currentHolder, requireUsable, Successors } from './hosts.ts';
 import { hasStack, isSingleRun, objectsOf, savedServices, stackOf, withoutExisting, type Objects } from './objects.ts';
 import { asPlainCopy, Rehearsal } from './rehearsal.ts';
 import { SavedState } from './repository.ts';
-import { placeInSlot, usedWith } from './slots.ts';
+import { placeOf, usedWith, type Place } from './slots.ts';
 import { isUp } from './state.ts';
 
 export interface PlanInput extends Scope {
@@ -46,11 +46,10 @@ export interface RestorePlan {
 }
 
 /** One backed-up copy on its way to a node. */
-interface Wanted {
+interface Wanted extends Omit<Place, 'source'> {
   readonly backup: BackupItem;
   readonly original: string;
   readonly data: BackupSource;
-  readonly previousNodeId: string;
 }
 
 export function planRestore(input: PlanInput): RestorePlan {
@@ -157,10 +156,13 @@ class Planner {
     const isInner = ({ nodeId }: BackupItem, path: string): boolean =>
       items.some((other) => other.nodeId === nodeId && other.sources.some((one) => path.startsWith(`${one.source}/`)));
     const wantedOf = (backup: BackupItem, saved: BackupSource): Wanted => {
-      const data = name === '' ? saved : renamed(saved);
-      const slot = name === '' ? placeInSlot(saved, backup, this.#input.run, this.#volumes) : undefined;
-      const previousNodeId = slot?.nodeId || currentHolder(this.#volumes, data, backup.nodeId);
-      return { backup, original: saved.source, data: { ...data, source: slot?.source ?? data.source }, previousNodeId };
+      if (name !== '') {
+        const data = renamed(saved);
+        const previousNodeId = currentHolder(this.#volumes, data, backup.nodeId);
+        return { backup, original: saved.source, data, previousNodeId, hostId: previousNodeId };
+      }
+      const { source: current, ...nodes } = placeOf(saved, backup, this.#input, this.#volumes);
+      return { backup, original: saved.source, data: { ...saved, source: current }, ...nodes };
     };
     return items
       .flatMap((backup) => backup.sources.map((saved) => wantedOf(backup, saved)))
@@ -192,19 +194,17 @@ class Planner {
     const known = new Set(wanted.map(({ data }) => data.source));
     const isKnown = (source: string): boolean => [...known].some((one) => isWithin(source, one));
     return wanted
-      .filter((one) => one.previousNodeId !== '' && this.#home(one) === undefined)
-      .flatMap(({ data: { source: leaving }, previousNodeId }) => {
-        const hostname = this.#volumes.hostnameOf(previousNodeId, leaving);
-        const { saved, current } = usedWith(leaving, previousNodeId, run, this.#volumes);
+      .filter((one) => one.hostId !== '' && this.#home(one) === undefined)
+      .flatMap(({ data: { source: leaving }, hostId }) => {
+        const hostname = this.#volumes.hostnameOf(hostId, leaving);
+        const { saved, current } = usedWith(leaving, hostId, run, this.#volumes);
         const note = (source: string, fate: string): void => {
           known.add(source);
           this.#warnings.push(`${describeSource(source)} is used with ${leaving} on ${hostname}, and ${fate}`);
         };
         const companions = saved.flatMap((source) => {
           const items = itemsIn(run, { source, stack: '', name: '', loadCommands: {} }).filter(isSaved);
-          const found = this.#wanted(items).filter(
-            (one) => one.previousNodeId === previousNodeId && !isKnown(one.data.source),
-          );
+          const found = this.#wanted(items).filter((one) => one.hostId === hostId && !isKnown(one.data.source));
           for (const { data } of found) note(data.source, 'is restored too');
           return found;
         });
@@ -216,15 +216,15 @@ class Planner {
   }
 
   /** The node that has the current copy, if the restore stays there. */
-  #home({ previousNodeId }: Wanted): Node | undefined {
+  #home({ hostId }: Wanted): Node | undefined {
     const { view, node: chosen } = this.#input;
-    const node = view.get('NODE', previousNodeId);
+    const node = view.get('NODE', hostId);
     return isUp(node) && (chosen ?? node).id === node.id ? node : undefined;
   }
 
   #place(wanted: readonly Wanted[], created: readonly ServiceSpec[]): Map<Wanted, RestoreItem> {
     const placed = new Map<Wanted, RestoreItem>();
-    const hostOf = ({ previousNodeId, backup }: Wanted): string => previousNodeId || backup.nodeId;
+    const hostOf = ({ hostId, backup }: Wanted): string => hostId || backup.nodeId;
     const groups = Map.groupBy(wanted, hostOf);
     // A copy whose node is still there must not lose its place to one that looks for a node.
     const stays = (one: Wanted): number => Number(this.#home(one) !== undefined);

@@ -1,34 +1,53 @@
 /** Keeps a slot's data together. An anonymous volume is known by its service, slot and target, because its name may have changed. */
+import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import { isSaved, type BackupItem, type BackupRun, type BackupSource } from '../../../proto/model/backups.ts';
-import { isEqual } from '../../../proto/model/index.ts';
-import { dataOf } from '../../volumes/data-inventory.ts';
+import { isEqual, mountsOf } from '../../../proto/model/index.ts';
+import { dataOf, explainExcluded } from '../../volumes/data-inventory.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import type { Volumes } from '../../volumes/volumes.ts';
 import { currentHolder } from './hosts.ts';
+import type { SavedState } from './repository.ts';
+
+export interface Place {
+  /** The name that the data gets. */
+  readonly source: string;
+  /** The node of the copy that it replaces; empty if there is none. */
+  readonly previousNodeId: string;
+  /** The node that has, or last had, the rest of its slot's data; empty if that is unknown. */
+  readonly hostId: string;
+}
+
+/** Where a slot mounted the saved volume. A slot's former volume, which only another service mounted by its name, has no such mount. */
+function slotMountOf({ anonymous }: BackupSource, { services }: BackupItem): AnonymousMount | undefined {
+  return anonymous !== undefined && services.includes(anonymous.service) ? anonymous : undefined;
+}
 
 /**
- * The volume that a saved anonymous one replaces, and the node of its slot. If no node reports a volume for the slot, for example
- * because that node was removed, the saved one keeps its name and follows the named data that was saved beside it.
+ * A saved anonymous volume replaces the one that its slot uses now. If the cluster knows of none, for example because the slot's node
+ * was removed, the saved volume keeps its name and follows the slot's named data.
  */
-export function placeInSlot(
+export function placeOf(
   saved: BackupSource,
   backup: BackupItem,
-  run: BackupRun,
+  { run, state }: { readonly run: BackupRun; readonly state: SavedState },
   volumes: Volumes,
-): { source: string; nodeId: string } | undefined {
-  const { anonymous } = saved;
-  if (anonymous === undefined || !backup.services.includes(anonymous.service)) return undefined;
-  const service = volumes.view.byName('SERVICE', anonymous.service);
+): Place {
+  const on = (source: string, nodeId: string): Place => ({ source, previousNodeId: nodeId, hostId: nodeId });
+  const own = on(saved.source, currentHolder(volumes, saved, backup.nodeId));
+  const mount = slotMountOf(saved, backup);
+  if (mount === undefined) return own;
+  const service = volumes.view.byName('SERVICE', mount.service);
   const current = (service ? dataOf(service, volumes.view) : []).find(
-    (entry) => entry.exclusion === '' && isEqual(entry.anonymous, anonymous),
+    ({ exclusion, anonymous }) => exclusion === '' && isEqual(anonymous, mount),
   );
-  if (current !== undefined)
-    return { source: current.source, nodeId: current.nodeId ?? volumes.get(current.source).ownerNodeId };
+  if (current !== undefined) return on(current.source, current.nodeId ?? volumes.get(current.source).ownerNodeId);
+  const user = service ?? state.list('service').find(({ spec }) => spec.name === mount.service);
+  if (user === undefined || volumes.get(saved.source).ownerNodeId !== '') return own;
+  const mounted = mountsOf(user, mount.slot).map(({ source }) => source);
   const named = run.items
-    .filter(({ nodeId, services }) => nodeId === backup.nodeId && services.includes(anonymous.service))
-    .flatMap(({ sources }) => sources)
-    .find((one) => one.anonymous === undefined);
-  return named && { source: saved.source, nodeId: currentHolder(volumes, named, backup.nodeId) };
+    .flatMap(({ nodeId, sources }) => (nodeId === backup.nodeId ? sources : []))
+    .find(({ source }) => mounted.includes(source));
+  return { ...own, hostId: (named && currentHolder(volumes, named, backup.nodeId)) || own.hostId };
 }
 
 export interface Companions {
@@ -47,12 +66,13 @@ export function usedWith(source: string, nodeId: string, run: BackupRun, volumes
     const entries = service === undefined ? [] : dataOf(service, view);
     return entries.filter((entry) => entry.nodeId === nodeId && entry.slot === slot && entry.exclusion === '');
   });
-  const anonymous = run.items
-    .filter(isSaved)
-    .flatMap((item) => item.sources)
-    .filter((one) =>
-      members.some(({ serviceName, slot }) => one.anonymous?.service === serviceName && one.anonymous.slot === slot),
-    );
+  const isWanted = (saved: BackupSource, item: BackupItem): boolean => {
+    const mount = slotMountOf(saved, item);
+    const member = members.find(({ serviceName, slot }) => serviceName === mount?.service && slot === mount.slot);
+    const service = member && view.get('SERVICE', member.serviceId);
+    return mount !== undefined && service !== undefined && explainExcluded(service, saved.source, mount.target) === '';
+  };
+  const anonymous = run.items.filter(isSaved).flatMap((item) => item.sources.filter((saved) => isWanted(saved, item)));
   const current = [...sources, ...unrecorded.map((entry) => entry.source)].map((name) => {
     const volume = volumes.get(name);
     return { source: name, pins: sources.includes(name) && (!volume.anonymous || volume.database !== undefined) };

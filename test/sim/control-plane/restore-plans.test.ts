@@ -1,6 +1,7 @@
 /** What a restore takes from a backup: files or a dump, volume settings, scheduled jobs, and the differences that it names. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { moveVolume } from '../../../manager/api/volumes.ts';
 import { updateVolumeLabels } from '../../../manager/volumes/settings/index.ts';
 import type { RestoreStatus } from '../../../proto/model/restore.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
@@ -102,6 +103,45 @@ test('a restore to another node brings the anonymous volume, although the node t
   const planned = await cluster.begin({ source: 'shop_data', dryRun: true });
   assert.deepEqual(origins(planned), [`${source} ORIGIN_FILES`, 'shop_data ORIGIN_FILES']);
   assert.equal(new Set(planned.items.map(({ nodeId }) => nodeId)).size, 1);
+});
+
+test('an anonymous volume follows the named data of its own slot', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  const mounts = ['data-{{.Task.Slot}}', { source: '', target: '/queue' }];
+  await data.setAvailability(2, 'PAUSE');
+  await data.setAvailability(3, 'PAUSE');
+  await data.deploy('shop_db', mounts, { labels, replicas: 2 });
+  await cluster.backUp();
+  await data.setAvailability(2, 'ACTIVE');
+  await data.setAvailability(3, 'ACTIVE');
+  const move = { id: 'm', source: 'data-1', node: data.agent(2).nodeId, from: '', force: false, cancel: false };
+  await moveVolume(data.sim.store, move);
+  await data.settle();
+  assert.deepEqual(data.nodesOf('shop_db'), [2, 1]);
+  await data.power(1, 'off');
+  await data.sim.store.update((tx) => tx.remove('NODE', data.agent(1).nodeId));
+  await data.settle();
+  const { items } = await cluster.begin({ source: 'data-2', dryRun: true });
+  assert.deepEqual(
+    items.map(({ anonymous }) => anonymous?.slot),
+    [undefined, 2],
+  );
+  assert.equal(items[0]?.nodeId, items[1]?.nodeId);
+});
+
+test('a restore to another node can be undone although the anonymous volume had gone with its service', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('shop_db', ['shop_data', { source: '', target: '/queue' }], { labels });
+  const [home = assert.fail()] = data.nodesOf('shop_db');
+  for (const { name } of data.agent(home).containers.list()[0]?.mounts ?? [])
+    data.agent(home).disk.rows.set(name, ['row']);
+  await cluster.backUp();
+  await data.remove('shop_db');
+  const { id, error } = await cluster.restore({ stack: 'shop', node: data.agent((home % 3) + 1).nodeId }, 20_000);
+  assert.equal(error, '');
+  assert.deepEqual(origins(await cluster.begin({ undo: id, dryRun: true })), ['shop_data ORIGIN_STALE']);
 });
 
 test('the labels from `volume update` come back with the data, unless the volume has its own or is a copy', async (t) => {
