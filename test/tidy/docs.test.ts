@@ -8,7 +8,7 @@ const pages = globSync('deploy/docs/**/*.md', { cwd: root });
 /** Rules, formats and limits belong in `reference/`. */
 const guideWordsMax = 16_000;
 /** To make room, drop repetition or move internals to a README beside their code. Do not compress sentences. */
-const manualWordsMax = 52_000;
+const manualWordsMax = 50_000;
 const read = (path: string): string => readFileSync(join(root, path), 'utf8').replaceAll(/^```.*?^```/gms, '');
 
 const countWords = (paths: readonly string[]): number =>
