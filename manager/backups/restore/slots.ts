@@ -47,7 +47,9 @@ export function placeOf(
   const named = run.items
     .flatMap(({ nodeId, sources }) => (nodeId === backup.nodeId ? sources : []))
     .find(({ source }) => mounted.includes(source));
-  return { ...own, hostId: (named && currentHolder(volumes, named, backup.nodeId)) || own.hostId };
+  const hostId = (named && currentHolder(volumes, named, backup.nodeId)) || own.hostId;
+  // A copy on any other node is left from an earlier stay of the slot, so an undo must not return to it.
+  return hostId === own.hostId ? own : { source: saved.source, previousNodeId: '', hostId };
 }
 
 export interface Companions {
