@@ -27,6 +27,7 @@ export function retainedVolumes(view: View, nodeId: string, volumes: readonly Pr
       .flatMap((move) => itemsOf({ ...move, anonymous: unpackAnonymous(move.anonymous) })),
   );
   const reasonOf = indexMounts(usersOf(view, nodeId));
+  const undoable = leftByRestores(view, nodeId);
   return volumes.flatMap(({ name, serviceIds }) => {
     if (moving.has(name)) return { name, reason: 'it is being moved', isSuperseded: false };
     const [owner] = serviceIds.flatMap((id) => view.get('SERVICE', id) ?? []);
@@ -37,11 +38,25 @@ export function retainedVolumes(view: View, nodeId: string, volumes: readonly Pr
     const replicated =
       settingsOf(view, name).copies > 1 ? `it has ${copiesLabel}, and its standby copies would go with it` : undefined;
     const reason =
-      owner === undefined ? (reasonOf(name) ?? database ?? replicated) : `service ${owner.spec.name} uses it`;
+      owner === undefined
+        ? (reasonOf(name) ?? database ?? replicated ?? undoable.get(name))
+        : `service ${owner.spec.name} uses it`;
     if (reason === undefined) return [];
     const copy = volume?.copies.find((one) => one.nodeId === nodeId);
     return { name, reason, isSuperseded: copy?.state === 'COPY_STALE' && copy.isSuperseded };
   });
+}
+
+/** The anonymous volumes that a restore to another node has left here, each with the reason to keep it. No spec names them. */
+function leftByRestores(view: View, nodeId: string): Map<string, string> {
+  const entries = view
+    .list('RESTORE')
+    .flatMap(({ id, status }) =>
+      status.items
+        .filter((item) => item.anonymous !== undefined && item.previousNodeId === nodeId && item.nodeId !== nodeId)
+        .map(({ data }) => [data.source, `the undo of restore ${id.slice(0, 12)} needs it`] as const),
+    );
+  return new Map(entries);
 }
 
 /** Those of the volumes that services use on other nodes only. A volume that no service has used has no record. */

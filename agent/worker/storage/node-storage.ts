@@ -349,8 +349,9 @@ export class NodeStorage {
     if (isBindSource(source)) return this.#state.paths.has(source) || this.#request.probePaths.includes(source);
     const volume = this.#options.volumes.find(source);
     if (volume === undefined) return this.#state.removed.has(source);
-    const { database, wasReceived = false } = this.#copies.get(source);
-    return !volume.anonymous || database !== undefined || wasReceived;
+    const { database, mark, wasReceived = false } = this.#copies.get(source);
+    // A stale copy belongs to no slot, but the undo of a restore returns to it.
+    return !volume.anonymous || database !== undefined || wasReceived || mark?.isStale === true;
   }
 
   #entryOf(source: string): StorageEntry {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { moveVolume } from '../../../manager/api/volumes.ts';
+import { retainedVolumes } from '../../../manager/volumes/index.ts';
 import { updateVolumeLabels } from '../../../manager/volumes/settings/index.ts';
 import type { RestoreStatus } from '../../../proto/model/restore.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
@@ -142,6 +143,34 @@ test('a restore to another node can be undone although the anonymous volume had 
   const { id, error } = await cluster.restore({ stack: 'shop', node: data.agent((home % 3) + 1).nodeId }, 20_000);
   assert.equal(error, '');
   assert.deepEqual(origins(await cluster.begin({ undo: id, dryRun: true })), ['shop_data ORIGIN_STALE']);
+});
+
+test('the undo of a restore to another node returns the service to its anonymous volume', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('shop_db', ['shop_data', { source: '', target: '/queue' }], { labels });
+  const [home = assert.fail()] = data.nodesOf('shop_db');
+  const { containers, disk } = data.agent(home);
+  const mounted = (): string[] | undefined =>
+    containers
+      .list()
+      .find(({ status }) => status === 'running')
+      ?.mounts.map(({ name }) => name);
+  const names = mounted() ?? assert.fail();
+  for (const name of names) disk.rows.set(name, ['old']);
+  await cluster.backUp();
+  for (const name of names) disk.rows.set(name, ['old', 'new']);
+  const { id } = await cluster.restore({ source: 'shop_data', node: data.agent((home % 3) + 1).nodeId }, 20_000);
+  assert.equal(mounted(), undefined);
+  const unused = names.map((name) => ({ name, serviceIds: [] }));
+  const retained = retainedVolumes(data.sim.store.view(), data.agent(home).nodeId, unused);
+  assert.deepEqual(
+    retained.map(({ name }) => name),
+    names,
+  );
+  assert.equal((await cluster.restore({ undo: id }, 20_000)).error, '');
+  assert.deepEqual(mounted(), names);
+  for (const name of names) assert.deepEqual(disk.rows.get(name), ['old', 'new']);
 });
 
 test('the labels from `volume update` come back with the data, unless the volume has its own or is a copy', async (t) => {
