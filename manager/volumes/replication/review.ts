@@ -60,10 +60,12 @@ function followNodes(stored: Replication, ownerId: string, view: View): Replicat
   };
   const { sourceNodeId } = record;
   if (view.get('VOLUME', record.id)?.isUnverified) return record;
-  const current = withoutStandby(record, ownerId);
+  // A standby that has become the owner still has its snapshots, which must be deleted if the owner changes before the next round.
+  const hasSnapshots = sourceNodeId === ownerId || standbyOn(record, ownerId) !== undefined;
+  const current = { ...withoutStandby(record, ownerId), sourceNodeId: hasSnapshots ? ownerId : '' };
   if (sourceNodeId === ownerId || sourceNodeId === '') return current;
   // Only a report of the new owner can show that its tasks are fenced.
-  const moved = { ...current, sourceNodeId: '', isFenced: false };
+  const moved = { ...current, isFenced: false };
   const isSame = successorOf(view, sourceNodeId, hostnameOf(view, sourceNodeId)) !== undefined;
   return isSame || standbyOn(moved, sourceNodeId) !== undefined || hasCleanupOn(moved, sourceNodeId)
     ? moved

@@ -60,7 +60,7 @@ export interface ReplicationInput {
    */
   'kept'?: (_tallship_v1_KeptVolumeInput)[];
   /**
-   * The owner on which snapshots were last taken.
+   * The latest owner that is known to have snapshots.
    */
   'sourceNodeId'?: (string);
   /**
@@ -129,7 +129,7 @@ export interface Replication {
    */
   'kept': (_tallship_v1_KeptVolume)[];
   /**
-   * The owner on which snapshots were last taken.
+   * The latest owner that is known to have snapshots.
    */
   'sourceNodeId': (string);
   /**
