@@ -1,6 +1,7 @@
 import { systemClock } from '../../proto/base/clock.ts';
 import { parseCanary } from '../../proto/model/canary.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
+import { monitoredUntil, monitorMsDefault } from '../../proto/model/monitor.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
 import { watchLive, type Live } from '../client/live.ts';
@@ -19,6 +20,8 @@ import {
 export interface WaitOptions {
   /** How long services must stay converged. Even a program that exits immediately is briefly running. */
   readonly settleMs: number;
+  /** The services that this command has just created or scaled up. No update watches their tasks for the monitor period, so the wait does. */
+  readonly monitored?: readonly Service[];
   readonly timeoutMs: number;
   /** The state that tasks must reach (default: `healthy`). */
   readonly until?: Goal;
@@ -50,7 +53,7 @@ export async function waitForServices(
         if (warnOfRestart(io, service, tasks.get(service.id) ?? [])) lines = new LiveLines(io);
       }
       if (!options.quiet) lines.show(services.map((service, index) => lineOf(service, progress[index], lines.isLive)));
-      outcome.consider(services, progress, options.settleMs);
+      outcome.consider(services, progress, options.settleMs, monitorWindowOf(live, options.monitored ?? [], tasks));
     }
     if (outcome.failedTask !== undefined) await showLastLogLines(io, control, outcome.failedTask);
     outcome.throwIfFailed();
@@ -78,6 +81,26 @@ function judgeIn(live: Live, before: Service, tasks: readonly Task[], goal?: Goa
     return { state: 'failed', running: 0, wanted: before.spec.replicas, detail: 'it was removed' };
   }
   return judge(service, tasks, before, goal);
+}
+
+/** The end of the monitor periods, and the latest time that the leader has recorded. This machine's clock may differ from the leader's. */
+interface MonitorWindow {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+function monitorWindowOf(
+  live: Live,
+  monitored: readonly Service[],
+  tasks: ReadonlyMap<string, readonly Task[]>,
+): MonitorWindow {
+  let [fromMs, untilMs] = [0, 0];
+  for (const before of monitored) {
+    const own = tasks.get(before.id) ?? [];
+    fromMs = own.reduce((latest, { status }) => Math.max(latest, status.atMs), Math.max(fromMs, before.updatedAtMs));
+    untilMs = Math.max(untilMs, monitoredUntil(live.SERVICE.get(before.id) ?? before, own, before.updatedAtMs));
+  }
+  return { fromMs, untilMs };
 }
 
 /** Logs get a line when the task count changes. Terminals also show intermediate states. */
@@ -112,23 +135,36 @@ export async function showLastLogLines(
 class Outcome {
   readonly #finished = new AbortController();
   readonly #interrupted: AbortSignal;
-  readonly #cancelTimeout: () => void;
+  #cancelTimeout: () => void;
   #cancelTimer: (() => void) | undefined;
   #summary = '';
+  #monitoredUntilMs = 0;
+  #isConverged = false;
   #failure: AppError | undefined;
   /** Set when a failed task is the reason. */
   failedTask: Task | undefined;
 
   constructor(interrupted: AbortSignal, timeoutMs: number) {
     this.#interrupted = interrupted;
-    this.#cancelTimeout = systemClock.after(timeoutMs, () => this.#fail('timeout', `not converged: ${this.#summary}`));
+    this.#cancelTimeout = systemClock.after(timeoutMs, () => {
+      if (!this.#isConverged) return this.#timeOut();
+      // As in a deploy, tasks that became healthy in time do not time out. The timeout only cuts a long monitor period short.
+      this.#cancelTimeout = systemClock.after(monitorMsDefault, () =>
+        this.#isConverged ? this.#finished.abort() : this.#timeOut(),
+      );
+    });
   }
 
   get signal(): AbortSignal {
     return AbortSignal.any([this.#finished.signal, this.#interrupted]);
   }
 
-  consider(services: readonly Service[], progress: readonly Progress[], settleMs: number): void {
+  consider(
+    services: readonly Service[],
+    progress: readonly Progress[],
+    settleMs: number,
+    monitor: MonitorWindow,
+  ): void {
     const open = services.flatMap(({ spec }, index) => {
       const own = progress[index];
       return own === undefined || own.state === 'done' ? [] : [{ ...own, text: progressProblem(spec, own) }];
@@ -140,14 +176,22 @@ class Outcome {
       return;
     }
     const summary = open.map(({ text }) => text).join('; ');
+    const isExtended = open.length === 0 && monitor.untilMs > this.#monitoredUntilMs;
     // The timer for this state is already running.
-    if (summary === this.#summary && this.#cancelTimer !== undefined) return;
+    if (summary === this.#summary && !isExtended && this.#cancelTimer !== undefined) return;
     this.#summary = summary;
+    this.#isConverged = open.length === 0;
+    this.#monitoredUntilMs = monitor.untilMs;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    if (open.length === 0) this.#cancelTimer = systemClock.after(settleMs, () => this.#finished.abort());
+    const watchMs = Math.max(settleMs, monitor.untilMs - monitor.fromMs);
+    if (this.#isConverged) this.#cancelTimer = systemClock.after(watchMs, () => this.#finished.abort());
     else if (open.every(({ isUnplaced }) => isUnplaced))
       this.#cancelTimer = systemClock.after(stuckMs, () => this.#fail('failedPrecondition', summary));
+  }
+
+  #timeOut(): void {
+    this.#fail('timeout', `not converged: ${this.#summary}`);
   }
 
   #fail(code: 'timeout' | 'failedPrecondition', text: string): void {

@@ -3,11 +3,10 @@ import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.
 import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
 import { compareTaskStates, isEqual, type Deployment, type Service } from '../../proto/model/index.ts';
 import { stuckMs } from '../../proto/model/judge.ts';
+import { monitoredUntil, monitorMsDefault } from '../../proto/model/monitor.ts';
 import { stackLabel, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
-import { monitorMsDefault } from '../orchestrator/index.ts';
 import type { View } from '../store/index.ts';
-import { monitoredUntil } from './monitor.ts';
 import { assess, isOpen, type Assessment } from './progress.ts';
 import { isRunningCheck } from './steps.ts';
 
@@ -112,9 +111,11 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
 }
 
-/** Only the wait that verifies a deploy or a rollback monitors tasks. The wait for a dependency does not, so dependents start at once. */
+/** Only the wait that verifies the result monitors tasks. The wait for a dependency does not, so dependents start at once. */
 function monitorEndOf(view: View, deployment: Deployment, step: DeploymentStep, all: readonly Assessment[]): number {
-  if (step.settleMs === 0 || deployment.recorded === 'exempt' || isRunningCheck(step)) return 0;
+  // A restart also settles between its steps.
+  const isIntermediate = deployment.recorded === 'exempt' && deployment.steps.length > 1;
+  if (step.settleMs === 0 || isIntermediate || isRunningCheck(step)) return 0;
   return all
     .flatMap(({ condition }) => (condition.unchanged ? [] : (view.byName('SERVICE', condition.name) ?? [])))
     .map((service) => monitoredUntil(service, view.tasksOfService(service.id), deployment.stepStartedAtMs))

@@ -2,5 +2,4 @@ export { problemsOfSchedule } from './schedule.ts';
 export { startOrchestrator, type OrchestratorOptions } from './loop.ts';
 export { hasWorked, isScaledToZero, rollbackTarget } from './working-spec.ts';
 export { declareReplicas, scaleService } from './scale.ts';
-export { monitorMsDefault, monitorOf } from './rollout.ts';
 export { crashPeriodMsMax } from './restart.ts';

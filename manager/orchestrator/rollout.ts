@@ -2,13 +2,13 @@ import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isFinal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
+import { monitorOf } from '../../proto/model/monitor.ts';
 import { isFailingCheck } from '../../proto/model/task-status.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import { restartTime } from './restart.ts';
 import { isGood, isUp, type Slot } from './slot.ts';
 
-export const monitorMsDefault = 5000;
 /** How long a new task may stay unhealthy while a deployment waits for it, unless `monitor` is longer. */
 export const slowStartMs = 60_000;
 
@@ -204,10 +204,6 @@ function policyOf({ spec }: Service, state: UpdateState): UpdatePolicy {
 /** The old and the new task cannot bind the same host port, so the old one has to stop first. */
 function startsFirst({ spec }: Service, policy: UpdatePolicy): boolean {
   return policy.order === 'START_FIRST' && !spec.ports.some((port) => port.mode === 'HOST' && port.publishedPort !== 0);
-}
-
-export function monitorOf(policy: UpdatePolicy): number {
-  return policy.monitorMs ?? monitorMsDefault;
 }
 
 /** A task whose node died says nothing about the new spec. */

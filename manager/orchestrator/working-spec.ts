@@ -1,10 +1,10 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
+import { monitorOf } from '../../proto/model/monitor.ts';
 import { hasSucceeded } from '../legacy/status-messages.ts';
 import type { View } from '../store/index.ts';
 import { isCanary } from './canary.ts';
 import { dirtyCheck } from './dirty.ts';
-import { monitorOf } from './rollout.ts';
 import { groupSlots, isGood, type FindNode } from './slot.ts';
 
 /** What `previousSpec` becomes when a service's spec is replaced. A spec that never worked does not displace one that did. */

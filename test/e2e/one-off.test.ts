@@ -175,7 +175,12 @@ it('up shows logs while it deploys, exec and cp enter a starting task, and --tim
   const healthcheck = { test: ['CMD', 'cat', '/word'], interval: '1s', start_period: '1h' };
   const services = {
     slow: { image: cluster.image, command: ['sh', '-c', slow], stop_grace_period: '0s', user: '0:7', healthcheck },
-    deaf: { image: cluster.image, command: ['sleep', '3600'], stop_grace_period: '1h' },
+    deaf: {
+      image: cluster.image,
+      command: ['sleep', '3600'],
+      stop_grace_period: '1h',
+      deploy: { update_config: { monitor: '1s' } },
+    },
     test: {
       image: cluster.image,
       command: ['sh', '-c', 'echo tested; exit 3'],

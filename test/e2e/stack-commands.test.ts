@@ -33,7 +33,7 @@ async function writeProject(keptVolume: object): Promise<void> {
   ];
   const on = (host: string): object => ({
     image: cluster.image,
-    deploy: { placement: { constraints: [`node.hostname==${host}`] } },
+    deploy: { placement: { constraints: [`node.hostname==${host}`] }, update_config: { monitor: '1s' } },
   });
   const services = {
     db: { ...on('h2'), command: script('db'), volumes: ['data:/data', '/anonymous', 'kept:/kept', 'lent:/lent'] },

@@ -8,7 +8,7 @@ import { objectOfKind } from '../../client/object-of-kind.ts';
 import { withDefaults } from '../../client/defaults.ts';
 import { parseDuration } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
-import { defaultWait, waitForServices } from '../../converge/wait.ts';
+import { defaultWait, waitForServices, type WaitOptions } from '../../converge/wait.ts';
 import { print } from '../../base/io.ts';
 import { addFlags, applyFlags, take } from '../shared/flags.ts';
 import { registryAuthOf } from '../image/credentials.ts';
@@ -51,14 +51,19 @@ export async function follow(
   context: Context,
   services: readonly Service[],
   flags: WaitFlags,
-  settleMs = defaultWait.settleMs,
+  watch: Partial<Pick<WaitOptions, 'settleMs' | 'monitored'>> = {},
 ): Promise<void> {
   if (flags.detach) return;
   const timeoutMs = take('--timeout', parseDuration(flags.timeout ?? '10m'));
   const control = await context.control();
   try {
     const wait = (): Promise<void> =>
-      waitForServices(context.io, control, services, { settleMs, timeoutMs, quiet: flags.quiet ?? false });
+      waitForServices(context.io, control, services, {
+        ...defaultWait,
+        ...watch,
+        timeoutMs,
+        quiet: flags.quiet ?? false,
+      });
     await withPreparedVolumes(context, services, wait);
   } catch (error) {
     if (!(error instanceof AppError) || !['failedPrecondition', 'timeout'].includes(error.code)) throw error;
@@ -111,7 +116,7 @@ export function createCommand(context: Context): Command {
     addRegistryAuth(context, spec, flags);
     const service = await createService(await context.control(), spec);
     print(context.io, service.id);
-    await follow(context, [service], flags);
+    await follow(context, [service], flags, { monitored: [service] });
     if (!flags.detach) await reportUrls(context, [service.spec], flags.quiet);
   });
 }

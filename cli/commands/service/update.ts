@@ -51,7 +51,8 @@ export function updateCommand(context: Context): Command {
       print(context.io, service.spec.name);
       if (before !== undefined && !isEqual(optionsOf(before).policy, optionsOf(service.spec).policy))
         await (await import('../network/policy-preview.ts')).reportBlocked(context, before, service.spec);
-      await follow(context, [service], flags);
+      const hasGrown = before !== undefined && before.replicas < service.spec.replicas;
+      await follow(context, [service], flags, { monitored: hasGrown ? [service] : [] });
       if (!flags.detach) await reportUrls(context, [service.spec], flags.quiet);
     });
 }
@@ -84,9 +85,11 @@ export function scaleCommand(context: Context): Command {
     const services: Service[] = [];
     // Further replicas of a running service need no settling time.
     let isNew = false;
+    const grown = new Set<string>();
     for (const { reference, count } of counts) {
       const scaled = await editService(control, reference, (spec) => {
         isNew ||= spec.replicas === 0;
+        if (spec.replicas < count) grown.add(spec.name);
         setReplicas(spec, count);
       });
       services.push(scaled);
@@ -99,12 +102,9 @@ export function scaleCommand(context: Context): Command {
     // Their tasks do not converge on the present spec until the update is resumed or rolled back.
     const paused = services.filter(({ update }) => update.state.endsWith('_PAUSED'));
     for (const { spec, update } of paused) note(context.io, `warning: not waiting for ${spec.name}: ${update.message}`);
-    await follow(
-      context,
-      services.filter((one) => !paused.includes(one)),
-      flags,
-      isNew ? defaultWait.settleMs : 0,
-    );
+    const awaited = services.filter((one) => !paused.includes(one));
+    const monitored = awaited.filter(({ spec }) => grown.has(spec.name));
+    await follow(context, awaited, flags, { settleMs: isNew ? defaultWait.settleMs : 0, monitored });
   });
 }
 

@@ -249,6 +249,16 @@ test('a first deploy fails if its tasks exit within the monitor period', async (
   }
 });
 
+for (const action of ['LIFECYCLE_START', 'LIFECYCLE_RESTART'] as const)
+  test(`${action} fails if the tasks of a spec that has worked now exit within the monitor period`, async (t) => {
+    const stack = await Stack.start(t);
+    for (const image of ['v1', 'v2']) await stack.mustDeploy({ services: [service('web', image)] });
+    await stack.ended(await stack.submit({ lifecycle: { action: 'LIFECYCLE_STOP' } }));
+    crashAfter(stack, 'v2', 3000);
+    const { error } = await stack.ended(await stack.submit({ lifecycle: { action } }));
+    assert.deepEqual([error?.code, error?.serviceName], ['failedPrecondition', 'web']);
+  });
+
 test('new services are monitored together, and the period delays no dependent, scaling or timeout', async (t) => {
   const stack = await Stack.start(t);
   const { clock } = stack.cluster;
@@ -259,6 +269,14 @@ test('new services are monitored together, and the period delays no dependent, s
     return Math.floor((clock.now() - startMs) / 60_000);
   };
   assert.equal(await minutesOf(chain(slow('db'), slow('api'), slow('web'))), 1);
+  for (const [action, minutes] of [
+    ['LIFECYCLE_START', 0],
+    ['LIFECYCLE_RESTART', 1],
+  ] as const) {
+    const startMs = clock.now();
+    assert.equal((await stack.ended(await stack.submit({ lifecycle: { action } }))).error, undefined);
+    assert.equal(Math.floor((clock.now() - startMs) / 60_000), minutes);
+  }
   assert.equal(await minutesOf({ services: [{ ...slow('web'), replicas: 2 }] }), 0);
   assert.equal(await minutesOf({ services: [slow('late')] }, 10_000), 0);
 });

@@ -94,7 +94,10 @@ describe("a change of a volume's labels", { concurrency: true }, () => {
   it('is waited for by volume update and service update', async (t) => {
     const cli = await start(t);
     for (const name of ['a', 'b'])
-      await run(cli, `service create --no-resolve-image --name ${name} --mount src=${name}-data,dst=/data app`);
+      await run(
+        cli,
+        `service create --no-resolve-image --update-monitor 1s --name ${name} --mount src=${name}-data,dst=/data app`,
+      );
     const { replicas, clock } = cli.cluster;
     // Long enough for the command, which polls in real time, to see it.
     replicas.beforeStep = ({ type }) => type === 'convert' && new Promise<void>((done) => clock.after(20_000, done));

@@ -1,10 +1,16 @@
-import { isJob, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
-import { isServing, slotOf } from '../../proto/model/task-status.ts';
-import { monitorOf } from '../orchestrator/index.ts';
+import type { UpdatePolicy } from '../gen/tallship/v1/UpdatePolicy.ts';
+import { isJob, isUpToDate, type Service, type Task } from './index.ts';
+import { isServing, slotOf } from './task-status.ts';
+
+export const monitorMsDefault = 5000;
+
+export function monitorOf(policy: UpdatePolicy): number {
+  return policy.monitorMs ?? monitorMsDefault;
+}
 
 /**
  * Pure. When the service's running tasks will have outlasted its monitor period; 0 if none has to. An update applies this rule
- * itself, but no update watches the tasks of a new service. `sinceMs` is when the wait began.
+ * itself, but no update watches the tasks of a service that is created, started, restarted or scaled. `sinceMs` is when the wait began.
  */
 export function monitoredUntil(service: Service, tasks: readonly Task[], sinceMs: number): number {
   const { spec, update } = service;
@@ -14,10 +20,11 @@ export function monitoredUntil(service: Service, tasks: readonly Task[], sinceMs
   const exiting = new Set(current.filter(({ status }) => status.state === 'COMPLETE').map(slotOf));
   const serving = current.filter((task) => isServing(task) && !exiting.has(slotOf(task)));
   const endOf = ({ status }: Task): number => status.goodSinceMs + monitorOf(spec.update);
-  const isProven =
-    update.succeeded === true ||
-    update.state === 'ROLLBACK_COMPLETED' ||
-    serving.some((task) => endOf(task) <= sinceMs);
+  const isRolledOut = update.succeeded === true || update.state === 'ROLLBACK_COMPLETED';
+  // Only a task that still runs is proof: the program may depend on something that has changed since the last update.
+  const isProven = serving.some(
+    (task) => endOf(task) <= sinceMs || (isRolledOut && task.status.goodSinceMs <= update.completedAtMs),
+  );
   // Further replicas of a spec that works are watched only after a crash.
   const watched = isProven ? serving.filter(({ crashes }) => crashes !== undefined) : serving;
   return watched.reduce((latest, task) => Math.max(latest, endOf(task)), 0);
