@@ -31,7 +31,7 @@ export function updateCommand(context: Context): Command {
   addFlags(withPinFlag(withAuthFlag(withWaitFlags(command))), flagsOn('update'));
   withUnsupported(command, ...windowsFlags);
   return command
-    .option('--rollback', 'restore the spec from before the last update')
+    .option('--rollback', 'restore the last earlier spec that worked')
     .action(async (reference: string, flags: UpdateFlags, self: Command) => {
       if (flags.rollback) refuseEdits(self);
       const control = await context.control();
@@ -66,7 +66,7 @@ function refuseEdits(command: Command): void {
 
 export function rollbackCommand(context: Context): Command {
   const command = new Command('rollback')
-    .description("Restore a service's spec from before the last update")
+    .description('Roll a service back to the last earlier spec that worked')
     .argument('<service>');
   return withWaitFlags(command).action(async (reference: string, flags: WaitFlags) => {
     const service = await rollBack(context, reference);
