@@ -7,7 +7,8 @@ import { execFile } from 'node:child_process';
 import { chmod, copyFile, cp, mkdir, readFile, readdir, realpath, rm, writeFile } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
-import { build } from 'esbuild';
+import { build, type BuildOptions } from 'esbuild';
+import { bundleClient } from './bundle-client.ts';
 import { sourceCommit } from './bundle-commit.ts';
 import { bundleDashboard } from './bundle-dashboard.ts';
 import { dropRepeatedImports } from './bundle-imports.ts';
@@ -23,8 +24,6 @@ const programs = join(target, 'bin');
 
 /** Output name -> source. The image thread is loaded by name beside the agent. */
 const entryPoints = {
-  tsctl: 'cli/main.ts',
-  'tsctl-npm': 'cli/npm-main.ts',
   lab: 'deploy/lab/main.ts',
   quickstart: 'deploy/quickstart.ts',
   tsagent: 'agent/main.ts',
@@ -38,15 +37,9 @@ if (dashboard !== undefined) {
 }
 
 if (portable === undefined) await rm(target, { recursive: true, force: true });
-const { metafile } = await build({
+const shared: BuildOptions = {
   absWorkingDir: project,
-  entryPoints,
-  outdir: programs,
   bundle: true,
-  // Verbs of the command line are loaded lazily: each becomes a file of its own.
-  splitting: true,
-  // In the same folder, because some code looks for files beside its own.
-  chunkNames: '[name]-[hash]',
   format: 'esm',
   platform: 'node',
   // Hosts run Node 24, but the npm package's client runs on the user's Node.
@@ -56,17 +49,27 @@ const { metafile } = await build({
   minifyWhitespace: true,
   lineLimit: 120,
   legalComments: 'eof',
-  metafile: true,
   define: { TALLSHIP_COMMIT: JSON.stringify(sourceCommit(project)) ?? 'undefined' },
   external: ['koffi'],
   plugins: [lazyBuiltins, dynamicPackages, parsedProtos],
   logLevel: 'warning',
+};
+const { metafile } = await build({
+  ...shared,
+  entryPoints,
+  outdir: programs,
+  metafile: true,
+  // Features that are loaded lazily become files of their own.
+  splitting: true,
+  // In the same folder, because some code looks for files beside its own.
+  chunkNames: '[name]-[hash]',
   // Packages of the older module kind ask for `require` when they run.
   banner: {
     js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
   },
 });
 await shortenImports();
+const clientMetafile = await bundleClient(shared, programs);
 
 for (const name of ['cli/tsctl', 'agent/tsagent', 'manager/tsmanager', 'deploy/lab/boot']) {
   await copyFile(join(project, name), join(programs, basename(name)));
@@ -113,7 +116,8 @@ async function shortenImports(): Promise<void> {
 /** esbuild does not see koffi, the libraries in its native code, or what cli/schema/validate.ts was generated from. */
 async function programNotices(): Promise<string[]> {
   const modules = join(project, 'node_modules');
-  const packages = [...bundledPackages(metafile, project), join(modules, 'koffi'), join(modules, 'ajv')];
+  const inputs = { ...metafile.inputs, ...clientMetafile.inputs };
+  const packages = [...bundledPackages({ inputs, outputs: {} }, project), join(modules, 'koffi'), join(modules, 'ajv')];
   const vendor = join(modules, 'koffi/vendor');
   return [
     ...packages.map((directory) => noticeOf(directory)),
@@ -146,6 +150,6 @@ async function writeManifest(): Promise<void> {
 }
 
 async function writeCompletion(shell: string): Promise<void> {
-  const { stdout } = await promisify(execFile)(process.execPath, [join(programs, 'tsctl-npm.js'), 'completion', shell]);
+  const { stdout } = await promisify(execFile)(process.execPath, [join(programs, 'tsctl.cjs'), 'completion', shell]);
   await writeFile(join(target, 'completions', shell), stdout);
 }

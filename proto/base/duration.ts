@@ -4,7 +4,7 @@ const unitsNs: Readonly<Record<string, number>> = { ns: 1, us: 1e3, µs: 1e3, ms
 
 /** Nanoseconds in a text such as `1m30s` or `1.5h`, as Go writes durations; `more` units may be known. Undefined for others. */
 export function parseDuration(text: string, more: Readonly<Record<string, number>> = {}): number | undefined {
-  const parts = [...text.matchAll(/(\d+(?:\.\d*)?|\.\d+)([a-zµ]+)/g)];
+  const parts = [...text.matchAll(/(\d+(?:\.\d*)?|\.\d+)([a-z\u00b5]+)/g)];
   if (parts.length === 0 || parts.map(([part]) => part).join('') !== text) return undefined;
   const sum = parts.reduce(
     (total, [, number, unit = '']) => total + Number(number) * ({ ...unitsNs, ...more }[unit] ?? NaN),

@@ -241,7 +241,7 @@ describe('the bundled tsctl', { skip }, () => {
 
   for (const node of oldestNodes.slice(0, 1)) {
     it(`does the same from the npm package on Node.js ${node.version}`, { skip: node.skip }, () =>
-      checkFormats([`${node.directory}/node`, '--', `${bundle}/tsctl-npm.js`]),
+      checkFormats([`${node.directory}/node`, '--', `${bundle}/tsctl.cjs`]),
     );
   }
 

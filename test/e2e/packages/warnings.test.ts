@@ -21,7 +21,7 @@ after(() => engine.stop());
 for (const { version, directory, skip } of [...oldestNodes, ownNode]) {
   describe(`the npm package's tsctl prints no warning on Node.js ${version}`, { skip }, () => {
     async function tsctl(...args: string[]): Promise<string> {
-      const command = [join(programs, 'tsctl-npm.js'), ...args];
+      const command = [join(programs, 'tsctl.cjs'), ...args];
       const { code, stdout, stderr } = await runResult(join(directory, 'node'), command, { env: engine.env });
       assert.deepEqual({ code, stderr }, { code: 0, stderr: '' });
       return stdout;

@@ -1,0 +1,87 @@
+/**
+ * Keeps the compiled code of the bundled tsctl between runs. Node's own compile cache does not exist before Node 22, and it holds only
+ * the top level of a file. This cache is written after a command has run, so it also holds every function that the command has called.
+ */
+import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { Script } from 'node:vm';
+
+export interface CacheOptions {
+  readonly sourceFile: string;
+  /** Identifies the source. V8 compares only its length. */
+  readonly digest: string;
+  readonly cacheFile: string | undefined;
+  /** The cache is written once for each use, and then includes the code of all of them. */
+  readonly use: string;
+}
+
+export interface Compiled {
+  readonly script: Script;
+  /** Call this after the script has run. It never throws, because the program also works without a cache. */
+  readonly save: () => void;
+}
+
+/** The file starts with one line that has the digest and the uses. */
+interface Cache {
+  readonly uses: readonly string[];
+  readonly code: Buffer;
+}
+
+/** A use may include the name of an object, so their number needs a limit. */
+const usesMax = 300;
+
+export function compileWithCache({ sourceFile, digest, cacheFile, use }: CacheOptions): Compiled {
+  const cache = cacheFile === undefined ? undefined : readCache(cacheFile, digest);
+  const script = new Script(readFileSync(sourceFile, 'utf8'), { filename: sourceFile, cachedData: cache?.code });
+  const uses = cache === undefined || script.cachedDataRejected === true ? [] : cache.uses;
+  const save = (): void => {
+    if (cacheFile === undefined || uses.includes(use) || uses.length >= usesMax) return;
+    writeCache(cacheFile, digest, { uses: [...uses, use], code: script.createCachedData() });
+  };
+  return { script, save };
+}
+
+/** The first two words of a command line, such as `stack-deploy`. The value of a flag may be a password, and is left out. */
+export function useOf(args: readonly string[]): string {
+  return args
+    .filter((arg, at) => /^[a-z][a-z-]{0,19}$/.test(arg) && args[at - 1]?.startsWith('-') !== true)
+    .slice(0, 2)
+    .join('-');
+}
+
+/** An empty `NODE_COMPILE_CACHE` turns the cache off. */
+export function cacheFileOf(env: NodeJS.ProcessEnv): string | undefined {
+  const home = env['XDG_CACHE_HOME'] || (env['HOME'] && join(env['HOME'], '.cache'));
+  const directory = env['NODE_COMPILE_CACHE'] ?? (home && join(home, 'tallship'));
+  return directory ? join(directory, `tsctl-${process.version}-${process.arch}-${process.getuid?.() ?? 0}`) : undefined;
+}
+
+function readCache(file: string, digest: string): Cache | undefined {
+  try {
+    // The file is code, so one that another user has written must not run.
+    if (statSync(file).uid !== (process.getuid?.() ?? 0)) return undefined;
+    const bytes = readFileSync(file);
+    const end = bytes.indexOf('\n');
+    const [stored, ...uses] = bytes.toString('latin1', 0, end).split(' ');
+    return stored === digest ? { uses, code: bytes.subarray(end + 1) } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function writeCache(file: string, digest: string, { uses, code }: Cache): void {
+  const temporary = `${file}.${process.pid}`;
+  const bytes = Buffer.concat([Buffer.from(`${[digest, ...uses].join(' ')}\n`), code]);
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    try {
+      // V8 verifies no checksum, so a power failure must not leave a partly written file under the final name.
+      writeFileSync(temporary, bytes, { flag: 'wx', mode: 0o600, flush: true });
+      renameSync(temporary, file);
+    } finally {
+      rmSync(temporary, { force: true });
+    }
+  } catch {
+    // The directory is read-only or full.
+  }
+}

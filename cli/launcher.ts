@@ -1,0 +1,24 @@
+#!/usr/bin/env -S node --
+// Starts the bundled tsctl, on hosts and from the npm package. Without the `--` above, Node would act on `tsctl run --env-file`.
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { cacheFileOf, compileWithCache, useOf } from './distribution/code-cache.ts';
+
+/** Set by `deploy/bundle-client.ts`. */
+declare const TALLSHIP_PROGRAM: { readonly file: string; readonly digest: string };
+
+type Program = (require: NodeJS.Require, meta: Pick<ImportMeta, 'url' | 'dirname'>) => Promise<void>;
+
+if (typeof process.getBuiltinModule !== 'function') {
+  console.error(`tsctl: Node.js 20.16, 22.3 or later is required; this is ${process.version}`);
+  process.exit(1);
+}
+const { url, dirname } = import.meta;
+const { script, save } = compileWithCache({
+  sourceFile: join(dirname, TALLSHIP_PROGRAM.file),
+  digest: TALLSHIP_PROGRAM.digest,
+  cacheFile: cacheFileOf(process.env),
+  use: useOf(process.argv.slice(2)),
+});
+process.on('exit', save);
+void (script.runInThisContext() as Program)(createRequire(url), { url, dirname });
