@@ -2,6 +2,7 @@ import { AssertionError } from 'node:assert';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import * as lab from '../../deploy/lab/index.ts';
 import type { Lab, RunOptions, RunResult } from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
@@ -282,13 +283,16 @@ export async function withFile<T>(name: string, text: string, use: (path: string
 export async function eventually(what: string, holds: () => Promise<boolean>): Promise<void> {
   let last: unknown;
   const attempt = async (): Promise<true | undefined> => {
+    const startedMs = performance.now();
     try {
       last = undefined;
-      return (await holds()) ? true : undefined;
+      if (await holds()) return true;
     } catch (error) {
       last = error;
-      return undefined;
     }
+    // A slow attempt shows a busy machine, where the next one would take CPU from the work that it waits for.
+    await setTimeout(Math.min(performance.now() - startedMs, 1500));
+    return undefined;
   };
   await lab.until(what, attempt, { timeoutMs: waitLimitMs, pauseMs: 500 }).catch((error: unknown) => {
     if (!(last instanceof Error)) throw error;

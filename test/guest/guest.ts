@@ -25,7 +25,10 @@ export async function runInGuest(args: readonly string[], signal: AbortSignal): 
   const root = quote(resolve(import.meta.dirname, '../..'));
   // conmon needs a writable /tmp, which may hide the checkout until that is mounted again.
   const prepare = `cd ${root} && mount -t tmpfs tmpfs /tmp && mkdir -p ${root} && mount -c --bind . ${root} && cd ${root}`;
-  writeFileSync(file('script'), `${prepare} && NODE_COMPILE_CACHE=/run/tmp/cache ${command}\n`);
+  // Stripping the types of each test file again would take several seconds here.
+  const cache = quote(process.env['NODE_COMPILE_CACHE'] || work.path);
+  const shareCache = `mkdir /run/cache && mount -t hostfs -o ${cache} hostfs /run/cache`;
+  writeFileSync(file('script'), `${shareCache} && ${prepare} && NODE_COMPILE_CACHE=/run/cache ${command}\n`);
   // The kernel's command line cannot hold every path that a checkout may have.
   copyFileSync(join(import.meta.dirname, 'init'), file('init'));
   const guest = spawn(
