@@ -4,6 +4,7 @@ import { mkdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { Cipher } from '../../proto/base/cipher.ts';
+import { mapLimited } from '../../proto/base/map-limited.ts';
 import { backupEntryName, isSaved, type BackupItem, type BackupRun } from '../../proto/model/backups.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
@@ -128,9 +129,7 @@ export async function listSnapshots(restic: Restic, { requireAll = false } = {})
 /** The runs whose manifests are among the snapshots; by default, those of every cluster. It takes no lock, and ignores forged ones. */
 export async function listRuns(restic: Restic, snapshots?: readonly Snapshot[]): Promise<BackupRun[]> {
   const manifests = (snapshots ?? (await listSnapshots(restic))).filter(({ isManifest }) => isManifest);
-  const runs: (BackupRun | undefined)[] = [];
-  for (let at = 0; at < manifests.length; at += readersMax)
-    runs.push(...(await Promise.all(manifests.slice(at, at + readersMax).map(({ id }) => readManifest(restic, id)))));
+  const runs = await mapLimited(manifests, readersMax, ({ id }) => readManifest(restic, id));
   return runs.filter((run) => run !== undefined);
 }
 

@@ -1,7 +1,7 @@
 import { sleep, systemClock } from '../../proto/base/clock.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { isTerminal, note, rowsOf, type Io } from '../base/io.ts';
-import { mapLimited } from '../base/map-limited.ts';
+import { mapLimited } from '../../proto/base/map-limited.ts';
 import { LiveLines } from '../output/live-lines.ts';
 import { Host, type Login } from './host.ts';
 

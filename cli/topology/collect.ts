@@ -1,7 +1,7 @@
 import type { Node, Observation } from '../../proto/model/index.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
-import { mapLimited } from '../base/map-limited.ts';
+import { mapLimited } from '../../proto/base/map-limited.ts';
 import { isVersion1Observer } from '../legacy/observations.ts';
 import type { Host, Topology } from './model.ts';
 import { noWorkloads, type Workloads } from './workloads.ts';

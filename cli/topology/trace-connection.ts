@@ -3,7 +3,7 @@ import type { Agents } from './agents.ts';
 import type { Trace, TraceReport } from './draw-trace.ts';
 import type { FailedLookup } from './explain-name.ts';
 import { followAll } from './follow.ts';
-import { mapLimited } from '../base/map-limited.ts';
+import { mapLimited } from '../../proto/base/map-limited.ts';
 import { shortName } from './model.ts';
 import { untestedBackends } from './published-path.ts';
 import { addressesOf, preferIpv4 } from './resolve.ts';

@@ -1,12 +1,12 @@
 /** Finds out whether a directory target is shared by all nodes, or on one of them. */
 import { newId } from '../../proto/base/index.ts';
+import { mapLimited } from '../../proto/base/map-limited.ts';
 import type { DirectoryTarget } from '../../proto/gen/tallship/v1/DirectoryTarget.ts';
 import type { BackupReply, ProbeMode } from '../../proto/model/backup-steps.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { stepDeadline, withDeadline } from '../store/jobs.ts';
-import { readyNodes, type BackupPorts } from './repository.ts';
-import { forEachLimited } from './save.ts';
+import { nodesAtOnce, readyNodes, type BackupPorts } from './repository.ts';
 
 /** A network file system whose server is gone blocks for ever. */
 const probeMsMax = 5 * 60_000;
@@ -23,11 +23,8 @@ export async function locateDirectory(
       steps.run({ nodeId: id, step: { action: 'probe', path, token, mode } }, limited),
     );
   const having = async (nodes: readonly Node[], wanted: BackupReply['directory']): Promise<Node[]> => {
-    const found = new Set<Node>();
-    await forEachLimited(nodes, async (node) => {
-      if ((await probe(node, 'read')).directory === wanted) found.add(node);
-    });
-    return nodes.filter((node) => found.has(node));
+    const replies = await mapLimited(nodes, nodesAtOnce, (node) => probe(node, 'read'));
+    return nodes.filter((_, at) => replies[at]?.directory === wanted);
   };
   const ready = readyNodes(store.view());
   const candidates = nodeId === '' ? ready : [findNode(ready, nodeId)];

@@ -7,7 +7,7 @@ import type { Node } from '../../proto/model/index.ts';
 import type { Steps } from '../../proto/model/steps.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Store, View } from '../store/index.ts';
-import { stepDeadline, withDeadline } from '../store/jobs.ts';
+import { stepDeadline, untilStored, withDeadline } from '../store/jobs.ts';
 import { currentNodes } from '../volumes/inventory.ts';
 
 export interface BackupPorts {
@@ -37,7 +37,7 @@ const limitsMs: Readonly<Record<RepositoryAction['action'], number>> = {
 };
 /** After an election, agents take a moment to reconnect. */
 const reconnect = { attempts: 15, pauseMs: 2000 };
-const nodeCheckPeriodMs = 5000;
+export const nodesAtOnce = 4;
 const nodesTriedMax = 3;
 /** These write or read manifests, which only managers can. */
 const sealedActions = new Set<RepositoryAction['action']>(['commit', 'list', 'verify']);
@@ -141,19 +141,18 @@ export class RepositoryClient {
     const access = { repository, repositoryId: this.#repositoryId, clusterId: this.clusterId };
     const call = { nodeId, step: { ...action, ...access, isLinked } };
     const problemOf = (): string => this.#problemOf(nodeId) || (isLinked ? this.#problemOf(serverId) : '');
+    if (problemOf() !== '') throw new AppError('failedPrecondition', problemOf());
     const stop = new AbortController();
-    let cancel: (() => void) | undefined;
-    const check = (): void => {
-      if (problemOf() === '') cancel = clock.after(nodeCheckPeriodMs, check);
-      else stop.abort(new AppError('failedPrecondition', problemOf()));
-    };
-    check();
+    untilStored(() => problemOf() !== '', { store, clock, signal: stop.signal }).then(
+      (isLost) => isLost && stop.abort(new AppError('failedPrecondition', problemOf())),
+      () => undefined,
+    );
     const deadline = stepDeadline(store.view(), nodeId, action.action, limitsMs[action.action]);
     return withDeadline({ clock, signal: AbortSignal.any([this.#signal, stop.signal]) }, deadline, async (signal) => {
       signal.throwIfAborted();
       if (!isLinked) return steps.run(call, signal);
       return (await steps.pair(call, { nodeId: serverId, step: { action: 'serve', path } }, signal))[0];
-    }).finally(() => cancel?.());
+    }).finally(() => stop.abort());
   }
 
   #problemOf(nodeId: string): string {

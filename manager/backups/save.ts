@@ -1,13 +1,12 @@
 /** Has the nodes save the items of one run. */
+import { mapLimited } from '../../proto/base/map-limited.ts';
 import type { CaptureRequest } from '../../proto/model/backup-steps.ts';
 import { backupItem, dumpFor, isSaved, type BackupItem } from '../../proto/model/backups.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import type { Store } from '../store/index.ts';
 import { currentNodes } from '../volumes/inventory.ts';
 import { neededContent, planContent, planData, stateItemName, type Holder } from './plan.ts';
-import type { RepositoryClient } from './repository.ts';
-
-const nodesAtOnce = 4;
+import { nodesAtOnce, type RepositoryClient } from './repository.ts';
 
 /** The outcome of every item. A node or an item that fails does not stop the others. */
 export async function saveItems(store: Store, client: RepositoryClient, runId: string): Promise<BackupItem[]> {
@@ -28,16 +27,13 @@ export async function saveItems(store: Store, client: RepositoryClient, runId: s
     );
   };
   // No upload runs while nodes remove stale locks.
-  const prepare = async (digests: readonly string[]): Promise<Holder[]> => {
-    const holders: Holder[] = [];
-    await forEachLimited(currentNodes(store.view()), async ({ id: nodeId, description: { hostname } }) => {
-      await client.on(nodeId, { action: 'prepare', digests }).then(
-        (reply) => holders.push({ nodeId, hostname, digests: reply.digests ?? [] }),
-        (error: unknown) => failures.set(nodeId, toAppError(error).message),
-      );
+  const prepare = (digests: readonly string[]): Promise<Holder[]> =>
+    mapLimited(currentNodes(store.view()), nodesAtOnce, async ({ id: nodeId, description: { hostname } }) => {
+      const reply = await client
+        .on(nodeId, { action: 'prepare', digests })
+        .catch((error: unknown) => void failures.set(nodeId, toAppError(error).message));
+      return { nodeId, hostname, digests: reply?.digests ?? [] };
     });
-    return holders;
-  };
   const before = neededContent(store.view());
   let holders = await prepare(before);
   const state = await saveState(store, failures, save);
@@ -90,12 +86,4 @@ async function saveState(
     failed.push(item);
   }
   return failed[0] ?? { ...base, error: 'no node is a manager' };
-}
-
-export async function forEachLimited<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  const queue = items.values();
-  const drain = async (): Promise<void> => {
-    for (const item of queue) await work(item);
-  };
-  await Promise.all(Array.from({ length: nodesAtOnce }, drain));
 }

@@ -2,7 +2,7 @@ import type { PathQuality, ProbeResult } from '../../../proto/model/index.ts';
 import { isLossy } from '../../../proto/model/path-health.ts';
 import type { Agents } from '../agents.ts';
 import { follow } from '../follow.ts';
-import { mapLimited } from '../../base/map-limited.ts';
+import { mapLimited } from '../../../proto/base/map-limited.ts';
 import { shortName } from '../model.ts';
 import { percent } from '../paths.ts';
 import { nameRulings } from '../policy.ts';

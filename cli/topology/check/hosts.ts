@@ -1,7 +1,7 @@
 import { hasInactiveEncryption, inactiveEncryptionMessage } from '../../../proto/model/encryption.ts';
 import type { ResolverTest } from '../../../proto/model/index.ts';
 import { describeResolver } from '../explain-name.ts';
-import { mapLimited } from '../../base/map-limited.ts';
+import { mapLimited } from '../../../proto/base/map-limited.ts';
 import { observationOf, shortName } from '../model.ts';
 import { hostProblemsOf } from '../problems.ts';
 import { hostEndpoint } from '../trace-path.ts';

@@ -1,4 +1,4 @@
-import { mapLimited } from '../../base/map-limited.ts';
+import { mapLimited } from '../../../proto/base/map-limited.ts';
 import { observationOf } from '../model.ts';
 import { pathProblem, pathsOf, summarizePaths, type HostPath } from '../paths.ts';
 import { reducedMtuPathsOf } from '../problems.ts';

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import type { Node, ProbeTarget } from '../../../proto/model/index.ts';
 import { isLossy } from '../../../proto/model/path-health.ts';
-import { mapLimited } from '../../base/map-limited.ts';
+import { mapLimited } from '../../../proto/base/map-limited.ts';
 import type { Agents } from '../agents.ts';
 import type { Diagnosis } from '../causes.ts';
 import { explainUnknownName } from '../explain-name.ts';

@@ -1,5 +1,5 @@
 import { partyOfService } from '../../../proto/model/policy.ts';
-import { mapLimited } from '../../base/map-limited.ts';
+import { mapLimited } from '../../../proto/base/map-limited.ts';
 import type { Agents } from '../agents.ts';
 import { shortName } from '../model.ts';
 import { explainPolicy, withOutcome, type ProbePath, type Ruling } from '../policy.ts';

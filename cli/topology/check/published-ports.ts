@@ -2,7 +2,7 @@ import type { ObservedPort } from '../../../proto/model/index.ts';
 import { partyOfService } from '../../../proto/model/policy.ts';
 import type { Trace } from '../draw-trace.ts';
 import { followAll } from '../follow.ts';
-import { mapLimited } from '../../base/map-limited.ts';
+import { mapLimited } from '../../../proto/base/map-limited.ts';
 import { hostNamed, localAddress } from '../model.ts';
 import { explainPolicy, type Ruling } from '../policy.ts';
 import { candidatesOf, type Candidate } from '../published-path.ts';
