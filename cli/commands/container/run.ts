@@ -11,6 +11,7 @@ import { addFlags, applyFlags } from '../shared/flags.ts';
 import { pullImage } from '../image/pull.ts';
 import { repeated } from '../shared/repeated.ts';
 import { emptyBody, type CreateBody } from './body.ts';
+import { provideBuiltImage } from './built-image.ts';
 import { containerFlags } from './flags.ts';
 
 interface CreateFlags {
@@ -99,16 +100,18 @@ async function createContainer(context: Context, body: CreateBody, flags: Create
   const engine = await context.engine();
   await requireBandwidthLimits(engine, body.HostConfig);
   const headers = context.node === undefined ? {} : { 'tallship-node-selected': '1' };
-  const request = { query: { name: flags.name, platform: flags.platform }, headers, body };
+  const query = { name: flags.name, platform: flags.platform };
   const pull = (): Promise<void> => pullImage(context, body.Image, { ...flags, toStderr: true });
   if (flags.pull === 'always') await pull();
-  const create = (): Promise<{ Id: string; Warnings: string[] | null }> =>
-    engine.json('POST', '/containers/create', request);
+  const create = (image = body.Image): Promise<{ Id: string; Warnings: string[] | null }> =>
+    engine.json('POST', '/containers/create', { query, headers, body: { ...body, Image: image } });
   const { Id: id, Warnings: warnings } = await create().catch(async (error: unknown) => {
     if (!(error instanceof AppError) || error.code !== 'notFound' || flags.pull !== 'missing') throw error;
     note(context.io, `Unable to find image '${body.Image}' locally`);
-    await pull();
-    return create();
+    // Without `--node`, the command must work without a manager.
+    const builtId = context.node === undefined ? undefined : await provideBuiltImage(context, body.Image);
+    if (builtId === undefined) await pull();
+    return create(builtId);
   });
   for (const warning of warnings ?? []) note(context.io, `warning: ${warning}`);
   if (flags.cidfile !== undefined) writeFileSync(flags.cidfile, id, { flag: 'wx' });
