@@ -40,6 +40,7 @@ async function openCluster(t: TestContext) {
   writeFileSync(join(path, 'row'), 'kept');
   return {
     volumes,
+    manager,
     directory: manager.directory,
     kept: `shop_search-${name.slice(0, 12)}`,
     tsctl: (line: string): Promise<Outcome> => runTsctl(line, { env: manager.env, cwd: manager.directory }),
@@ -68,12 +69,41 @@ for (const removal of ['service rm shop_search', 'stack rm shop', 'compose -p sh
     const { code, out, err } = await tsctl(undelete);
     assert.deepEqual([code, out], [0, `${kept}\n`], err);
     assert.equal(readFileSync(join(volumes.inspect(kept).path, 'row'), 'utf8'), 'kept');
+    assert.match(err, /is back on h2, but no service uses it.\nTo make this volume the current data/);
     const [mount, volume] = err.match(/volumes: [[{].*/g) ?? [];
     writeFileSync(join(directory, 'compose.yaml'), `services: { search: { image: search, ${mount} } }\n${volume}`);
     const config = await tsctl('stack config -p shop');
     assert.match(config.out, new RegExp(`- ${kept}:/data\\n`), config.err);
   });
 }
+
+for (const [mounts, current] of [
+  [[], 'another anonymous volume'],
+  [[{ type: 'VOLUME', source: 'index', target: '/data/' }], 'volume index'],
+] as const)
+  test(`undelete says that a new service of the same name goes on with ${current}`, async (t) => {
+    const { manager, tsctl, release } = await openCluster(t);
+    await tsctl('service rm shop_search');
+    await release();
+    manager.put('SERVICE', { id: 's2', spec: { name: 'shop_search', task: { container: { mounts: [...mounts] } } } });
+    const { err } = await tsctl('volume undelete shop_search');
+    assert.match(
+      err,
+      new RegExp(`The current data of shop_search at /data is in ${current};.*\nTo make this volume the current`),
+    );
+  });
+
+test('undelete names the other volumes that come back for the same path', async (t) => {
+  const { volumes, kept, tsctl, release } = await openCluster(t);
+  const { name, path } = await volumes.ensure({ name: '', driver: 'local', driverOptions: {}, labels: {} });
+  writeFileSync(join(path, 'row'), 'older');
+  await volumes.remove(name, { keepFor: { service: 'shop_search', serviceId: 's0', target: '/data' } });
+  await release();
+  assert.match(
+    (await tsctl('volume undelete shop_search')).err,
+    new RegExp(`left ${kept} on h2 for /data; .* mount one`),
+  );
+});
 
 test('a kept volume counts in system df until volume rm --deleted frees it', async (t) => {
   const { kept, tsctl, release } = await openCluster(t);

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { deletedVolumesPath, type DeletedVolume } from '../../../proto/model/deleted-volume.ts';
+import { describeSource, normalizeSource } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note, print } from '../../base/io.ts';
 import type { Engine } from '../../client/engine.ts';
@@ -75,15 +76,36 @@ export function undeleteCommand(context: Context): Command {
       await forEachArgument(context.io, names, async (wanted) => {
         const rows = all.filter(({ name, service }) => wanted === name || wanted === service);
         if (rows.length === 0) throw notFound(wanted);
-        for (const { name, nodeId, hostname, target } of rows) {
-          await (await context.engine(nodeId)).json('POST', `${deletedVolumesPath}/${name}/undelete`);
-          print(context.io, name);
-          note(context.io, `volume ${name} is back on ${hostname}. To mount it, add these to the Compose file:`);
-          note(context.io, `  in the service:   volumes: [${JSON.stringify(`${name}:${target}`)}]`);
-          note(context.io, `  at the top level: volumes: { ${name}: { external: true } }`);
+        for (const row of rows) {
+          await (await context.engine(row.nodeId)).json('POST', `${deletedVolumesPath}/${row.name}/undelete`);
+          print(context.io, row.name);
+          for (const line of await explainReturn(context, row, rows)) note(context.io, line);
         }
       });
     });
+}
+
+/** Says which data is in use, and how to use the volume instead. `rows` are all that come back with it. */
+async function explainReturn(context: Context, row: Row, rows: readonly Row[]): Promise<string[]> {
+  const { name, hostname, service, target } = row;
+  const services = context.hasManager ? await (await context.control()).list('SERVICE', { names: [service] }) : [];
+  const successor = services.find(({ spec, removing }) => spec.name === service && !removing);
+  const mount = successor?.spec.task.container.mounts.find((one) => normalizeSource(one.target) === target);
+  const current = mount?.source ? describeSource(mount.source) : 'another anonymous volume';
+  const others = rows.filter((other) => other !== row && other.service === service && other.target === target);
+  const rivals = others.map((other) => `${other.name} on ${other.hostname}`).join(', ');
+  return [
+    `volume ${name} is back on ${hostname}, but no service uses it.`,
+    ...(successor === undefined
+      ? []
+      : [`The current data of ${service} at ${target} is in ${current}; the two are not merged.`]),
+    ...(rivals === ''
+      ? []
+      : [`Another replica, node or removal left ${rivals} for ${target}; compare their files, and mount one.`]),
+    'To make this volume the current data, add these to the Compose file and deploy:',
+    `  in the service:   volumes: [${JSON.stringify(`${name}:${target}`)}]`,
+    `  at the top level: volumes: { ${name}: { external: true } }`,
+  ];
 }
 
 function notFound(name: string): AppError {
