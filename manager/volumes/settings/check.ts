@@ -14,7 +14,7 @@ import { outagePolicyLabel } from '../../../proto/model/service-options.ts';
 import type { View } from '../../store/index.ts';
 import { currentNodes, pinsNothing, stateOn } from '../inventory.ts';
 import { asksForOneCopy } from '../sharing.ts';
-import { isSingle, slotsOf } from '../users.ts';
+import { isSingle, slotsOf, Users } from '../users.ts';
 import { namedMountsOf } from './labels.ts';
 import { predictShortfalls } from './shortfalls.ts';
 
@@ -50,7 +50,9 @@ export function checkSettings(name: string, context: CheckContext): Findings {
       uses.map((use) => obstacleOfUse(name, use, uses, context.view)).find(Boolean);
     if (obstacle !== undefined) errors.push(`${copiesLabel} cannot be used on ${obstacle}`);
     if (failover === 'auto') errors.push(...uses.flatMap(failoverErrors));
-    warnings.push(...predictShortfalls(name, { ...context, users: uses.map(({ user }) => user) }));
+    const services = new Users();
+    for (const user of context.users) services.set(user.spec.name, user);
+    warnings.push(...predictShortfalls(name, { ...context, services, users: uses.map(({ user }) => user) }));
   }
   const named = (messages: string[]): string[] => [...new Set(messages)].map((text) => `volume ${name}: ${text}`);
   return { errors: named(errors), warnings: named(warnings) };
@@ -63,7 +65,7 @@ function obstacleOnNodes(name: string, view: View): string | undefined {
   const current = view.get('VOLUME', name)?.copies.filter(({ state }) => state !== 'COPY_STALE') ?? [];
   if (current.length <= 1) return undefined;
   const hostnames = current.map(({ hostname }) => hostname).toSorted();
-  return `a volume with separate copies on ${hostnames.join(', ')}; combine them with \`tsctl volume merge ${name}\`, or keep one and give up the others with \`tsctl volume forget\``;
+  return `a volume with separate copies on ${hostnames.join(', ')}; combine them with \`tsctl volume merge ${name}\`, or keep one and give up the others with \`tsctl volume forget ${name} NODE\``;
 }
 
 function obstacleOfUse(name: string, { user, mount }: Use, uses: readonly Use[], view: View): string | undefined {

@@ -1,5 +1,5 @@
 /**
- * Why a volume has fewer copies than its labels ask for, or no automatic failover. It judges by the roles and availabilities that users
+ * Why a volume has fewer copies than its labels ask for, or cannot fail over. It judges by the roles and availabilities that users
  * have set, so the answer is right as soon as a change is stored, before the replicator has reacted to it.
  */
 import { versionOf } from '../../../proto/model/format.ts';
@@ -10,7 +10,7 @@ import { currentNodes, pinsNothing, stateOn } from '../inventory.ts';
 import { explainPartial } from '../replication/failover.ts';
 import { managersMin, wantsFailover } from '../replication/fence.ts';
 import { groupOf, wantsCopies } from '../replication/group.ts';
-import { slotsOf } from '../users.ts';
+import { slotsOf, Users } from '../users.ts';
 import { labelsOfVolume, namedMountsOf, settingsOf } from './labels.ts';
 import { liveServices } from './presence.ts';
 
@@ -18,6 +18,8 @@ export interface ShortfallContext {
   readonly view: View;
   /** The services that mount the volume. */
   readonly users: readonly VolumeUser[];
+  /** All services. */
+  readonly services: Users;
   readonly labelsOf: (name: string) => Labels;
   /** A node to count as down. */
   readonly leavingId?: string | undefined;
@@ -34,9 +36,10 @@ export function shortfallsByVolume(view: View, leavingId?: string): Map<string, 
     ({ name }) => name,
   );
   const labelsOf = (name: string): Labels => labelsOfVolume(view, name);
+  const services = Users.of(view);
   return new Map(
     names.map((name) => {
-      const context = { view, users: uses.get(name)?.map(({ user }) => user) ?? [], labelsOf, leavingId };
+      const context = { view, users: uses.get(name)?.map(({ user }) => user) ?? [], services, labelsOf, leavingId };
       const copies = lackOfNodes(name, context) ?? lackOfStandbys(name, context) ?? [];
       const failover = lackOfFailover(name, context);
       return [name, [copies, failover.length > 0 ? failover : partialFailover(name, view)].flat()];
@@ -96,30 +99,50 @@ function lackOfStandbys(name: string, context: ShortfallContext): string | undef
 }
 
 function lackOfFailover(name: string, context: ShortfallContext): string[] {
+  const isAuto = volumeOptionsOf(context.labelsOf(name)).failover === 'auto';
+  return [...(isAuto ? lackOfManagers(name, context) : []), ...dataThatStays(name, context)];
+}
+
+/** A failover starts no service on a part of its data, so all the data of the volume's group needs the same labels. */
+function dataThatStays(name: string, context: ShortfallContext): string[] {
   const { view, users, labelsOf } = context;
   const isAuto = (source: string): boolean => volumeOptionsOf(labelsOf(source)).failover === 'auto';
-  if (!isAuto(name)) return [];
+  const follows = (source: string): boolean => (isAuto(name) ? isAuto(source) : hasCopies(source, context));
+  const lack = isAuto(name) ? `lacks ${failoverLabel}=auto` : 'has no standby copy';
   const nodes = currentNodes(view);
-  const others = users.flatMap((user) =>
-    mountsOf(user, slotsOf(user, view)[0] ?? 1)
-      .filter(({ source }) => !isAuto(source) && !nodes.some((node) => pinsNothing(stateOn(view, node, source))))
-      .map(
-        ({ source }) =>
-          `service ${user.spec.name} cannot fail over while it also keeps data in ${source}, which lacks ${failoverLabel}=auto`,
-      ),
-  );
-  return [...lackOfManagers(nodes, context), ...new Set(others)];
+  const sentences = withNeighbors(context).flatMap((user) => {
+    const bySlot = slotsOf(user, view).map((slot) => mountsOf(user, slot));
+    const mounts = bySlot.find((own) => own.some(({ source }) => source === name)) ?? bySlot[0] ?? mountsOf(user, 1);
+    const subject = `service ${user.spec.name}${users.includes(user) ? '' : ' must run beside it, and'}`;
+    return mounts
+      .filter(({ source }) => !follows(source) && !nodes.some((node) => pinsNothing(stateOn(view, node, source))))
+      .map(({ source }) => `${subject} cannot fail over while it also keeps data in ${source}, which ${lack}`);
+  });
+  return [...new Set(sentences)];
+}
+
+function hasCopies(source: string, { labelsOf }: ShortfallContext): boolean {
+  return volumeOptionsOf(labelsOf(source)).copies > 1;
+}
+
+/** The volume's services, and those that would fail over with them because they share a replicated volume or a namespace. */
+function withNeighbors(context: ShortfallContext): VolumeUser[] {
+  const { users, services } = context;
+  const found = new Map(users.map((user) => [user.spec.name, user]));
+  const neighbors = users.flatMap((user) => services.groupOf(user, (_, { source }) => hasCopies(source, context)));
+  for (const user of neighbors) if (!found.has(user.spec.name)) found.set(user.spec.name, user);
+  return [...found.values()];
 }
 
 /** The managers must keep their quorum when the owner's host, which may be one of them, fails. */
-function lackOfManagers(nodes: readonly Node[], { leavingId }: ShortfallContext): string[] {
-  const managers = nodes.filter(({ spec }) => spec.role === 'MANAGER');
+function lackOfManagers(name: string, { view, leavingId }: ShortfallContext): string[] {
+  const managers = currentNodes(view).filter(({ spec }) => spec.role === 'MANAGER');
   const needed = Math.max(managersMin, Math.floor(managers.length / 2) + 2);
   const up = managers.filter((node) => isUp(node, leavingId)).length;
   if (up >= needed) return [];
   const cause = `the cluster has ${up}${up < managers.length ? ' in working order' : ''}`;
   return [
-    `${failoverLabel}=auto needs ${needed} managers, but ${cause}; until then, fail over with \`tsctl volume promote\``,
+    `${failoverLabel}=auto needs ${needed} managers, but ${cause}; until then, fail over with \`tsctl volume promote ${name}\``,
   ];
 }
 

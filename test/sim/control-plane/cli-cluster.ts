@@ -81,3 +81,22 @@ export async function attachCli(
     },
   };
 }
+
+/** Runs a command that must succeed. The cluster's clock runs only meanwhile. */
+export async function runOn(
+  cluster: SimulatedCluster,
+  line: string,
+  file?: object,
+  more?: Implementations,
+): Promise<Outcome> {
+  const cli = await attachCli(cluster, more);
+  const outcome = await cli.tsctl(line, file);
+  await cli.stop();
+  assert.equal(outcome.code, 0, `${line}: ${outcome.err}`);
+  return outcome;
+}
+
+/** The first command in the message that begins with these words. */
+export function suggestion(message: string, start: string): string {
+  return new RegExp(`\`tsctl (${start}.*?)\``).exec(message)?.[1] ?? assert.fail(`no "${start}" in: ${message}`);
+}

@@ -108,6 +108,11 @@ export class DataCluster {
     assert.match(pending?.status.message ?? 'no task is pending', reason);
   }
 
+  waitingMessages(name: string): string {
+    const waiting = this.sim.tasks(this.#idOf(name)).filter(({ status }) => status.state === 'PENDING');
+    return waiting.map(({ status }) => status.message).join('\n');
+  }
+
   copies(): string[] {
     return listCopies(this.sim.store.view()).map(({ source, hostname, status }) => `${source} ${hostname} ${status}`);
   }

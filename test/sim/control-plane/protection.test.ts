@@ -6,19 +6,14 @@ import { listShortfalls, shortfallsOfLeaving } from '../../../manager/protection
 import { stackLabel } from '../../../proto/model/stack.ts';
 import type { Implementations } from '../../../proto/rpc/index.ts';
 import { BackupCluster } from './backup-cluster.ts';
-import { attachCli, type CliCluster } from './cli-cluster.ts';
+import { runOn, suggestion } from './cli-cluster.ts';
 import type { DataCluster } from './data-cluster.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
 const inStack = { labels: { [stackLabel]: 'shop' } };
 
-/** The cluster's clock runs only during the command. */
-async function run({ sim }: DataCluster, line: string, more?: Implementations): ReturnType<CliCluster['tsctl']> {
-  const cli = await attachCli(sim, more);
-  const outcome = await cli.tsctl(line);
-  await cli.stop();
-  assert.equal(outcome.code, 0, outcome.err);
-  return outcome;
+function run({ sim }: DataCluster, line: string, more?: Implementations): ReturnType<typeof runOn> {
+  return runOn(sim, line, {}, more);
 }
 
 async function warnings(...command: Parameters<typeof run>): Promise<string> {
@@ -103,6 +98,40 @@ describe('a command that lowers protection says so', { concurrency: true }, () =
     );
   });
 
+  it('data beside a replicated volume that keeps it from failing over, whichever service has it', async (t) => {
+    const cluster = await withFailover(t);
+    const volumes = { data: { external: true }, logs: { name: 'logs' }, state: { name: 'state' } };
+    const said = async (line: string, services = {}): Promise<string> => {
+      const { out, err } = await runOn(cluster.sim, line, { services, volumes });
+      return (out + err).replaceAll(/\n +/g, ' ');
+    };
+    const deploy = 'stack deploy -d --no-resolve-image -c - -p blog';
+    const web = { image: 'web', volumes: ['data:/data'] };
+    const worker = { image: 'worker', volumes: ['data:/data', 'logs:/logs'] };
+    const vpn = { image: 'vpn', volumes: ['state:/state'], network_mode: 'service:web' };
+    const ofLogs =
+      /volume data: service blog_worker cannot fail over while .* in logs, which lacks tallship.failover=auto/;
+    const ofState = /blog_vpn must run beside it, and cannot fail over while .* in state, which lacks/;
+    assert.doesNotMatch(await said(deploy, { web }), /fail over/);
+    await said('stack wait blog');
+    assert.match(await said(`${deploy} --dry-run --service vpn`, { web, vpn }), ofState);
+    const plan = await said(deploy, { web, worker, vpn });
+    for (const shortfall of [ofLogs, ofState]) assert.equal(plan.split(shortfall).length, 2, plan);
+    await said('stack wait blog');
+    assert.match(await said('stack status shop'), ofState);
+    // Copies alone are not enough for an automatic failover, but they are for a promotion.
+    await said('volume update -d --label-add tallship.copies=2 state');
+    assert.match(await said('stack status shop'), ofState);
+    const manual = await said('volume update -d --label-rm tallship.failover data');
+    assert.match(
+      manual,
+      /volume data: service blog_worker cannot fail over while .* in logs, which has no standby copy/,
+    );
+    assert.doesNotMatch(manual, /in state/);
+    await said('volume update -d --label-add tallship.copies=2 logs');
+    assert.doesNotMatch(await said('stack status shop'), /fail over|failover/);
+  });
+
   it('the first label of a cluster that asked for nothing', async (t) => {
     const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies': '1' } });
     assert.equal(listShortfalls(cluster.sim.store.view()).isRequested, false);
@@ -115,11 +144,10 @@ describe('a command that lowers protection says so', { concurrency: true }, () =
     const leader = { isLeading: true, to: (): never => assert.fail() };
     const raft = { linearizableRead: async () => undefined };
     const more = { Backups: backupsService({ store, raft, leader, backups: () => cluster.leader }) };
-    assert.match(
-      await warnings(cluster.data, 'backup configure --off -o json', more),
-      /^no volume is backed up: .* off/,
-    );
-    assert.equal(await warnings(cluster.data, 'backup configure --resume', more), '');
+    const off = await warnings(cluster.data, 'backup configure --off -o json', more);
+    assert.match(off, /^no volume is backed up: .* off/);
+    assert.equal(await warnings(cluster.data, suggestion(off, 'backup'), more), '');
+    assert.deepEqual(listShortfalls(store.view()).shortfalls, []);
     assert.match(
       shortfallsOfLeaving(store.view(), 'node1').join('\n'),
       /the backup directory \(node1\) is unavailable$/,
