@@ -1,5 +1,7 @@
 import { sharingAdvice } from '../../proto/model/data-access.ts';
 import { isEqual, isGlobal, optionsOf, type VolumeUser } from '../../proto/model/index.ts';
+import { command } from '../../proto/model/recovery-advice.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
 import { isEligible, type DataContext } from './pin.ts';
 import { slotsOf } from './users.ts';
 import type { Volumes } from './volumes.ts';
@@ -67,9 +69,12 @@ function rivalProblems(user: VolumeUser, counts: (other: VolumeUser) => boolean,
         ? here.length > 0 && there.length > 0
         : here.some((id) => there.includes(id));
       if (!meets) return [];
-      const { name } = other.spec;
+      const { name, labels } = other.spec;
+      const stack = labels[stackLabel];
+      const stop =
+        stack === undefined ? command('service', 'scale', `${name}=0`) : command('stack', 'stop', '-p', stack, name);
       const remedy = oneOff
-        ? `use \`tsctl stack exec\`, or \`tsctl stack stop ${name}\` first`
+        ? `use \`tsctl stack exec\`, or ${stop} first`
         : `remove ${name} first (after a rename, deploy with --prune), or mount it read-only`;
       const message =
         `${describeDatabase(writer.access === 'single-writer' ? writer : theirs)}, and service ${name} already writes to it; ` +

@@ -16,7 +16,7 @@ test('a drain that cannot move some data offers to forget it only if its service
   manager.put('NODE', { id: 'n1', description: { hostname: 'h1' } });
   const drain = async (): Promise<string> =>
     (await runTsctl('node update --availability drain --move-volumes h1', { env: manager.env })).err;
-  assert.match(await drain(), /services of data were removed.*`tsctl volume forget NAME h1`.*no other node/s);
+  assert.match(await drain(), /services of data were removed.*`tsctl volume forget data h1`.*no other node/s);
   manager.put('SERVICE', { spec: { name: 'db' } });
   assert.match(await drain(), /^the availability of h1 was not changed\n.*no other node\n$/);
 });

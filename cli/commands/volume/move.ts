@@ -5,6 +5,7 @@ import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
 import type { Node, Service } from '../../../proto/model/index.ts';
 import { operationAdvice } from '../../../proto/model/operations.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
 import { volumeOptionsOf } from '../../../proto/model/replication-options.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
@@ -183,8 +184,8 @@ async function noteIfUnused(context: Context, node: Node, source: string, names:
     .then((control) => control.list('SERVICE'))
     .catch(() => undefined);
   if (services === undefined || services.some(({ spec }) => names.includes(spec.name))) return;
-  const forget = `tsctl volume forget NAME ${node.description.hostname}`;
-  note(context.io, `the services of ${source} were removed; if you no longer need it, give it up with \`${forget}\``);
+  const forget = command('volume', 'forget', source, node.description.hostname);
+  note(context.io, `the services of ${source} were removed; if you no longer need it, give it up with ${forget}`);
 }
 
 export async function reportVolumesOn(context: Context, node: Node): Promise<void> {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { adoptVolume, forgetVolume, moveVolume } from '../../../manager/api/volumes.ts';
 import { leftBehind, listCopies, markRestored } from '../../../manager/volumes/index.ts';
+import { runOn, suggestion } from './cli-cluster.ts';
 import { DataCluster, specOf } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
 
@@ -144,10 +145,14 @@ for (const source of ['db', '/srv/db']) {
   });
 }
 
+function followAdvice(cluster: DataCluster, command: string): Promise<unknown> {
+  return runOn(cluster.sim, suggestion(cluster.waitingMessages('db'), command));
+}
+
 const resolutions: Record<string, (cluster: DataCluster) => Promise<unknown>> = {
-  'adopting the known copy': ({ sim }) => adoptVolume(sim.store, { source: 'db', node: 'node3' }),
+  'adopting the known copy': (cluster) => followAdvice(cluster, 'volume adopt'),
   'giving up its copy': (cluster) => forget(cluster, 'db', 1),
-  'removing it': ({ sim }) => sim.store.update((tx) => tx.remove('NODE', 'node1')),
+  'removing it': (cluster) => followAdvice(cluster, 'node rm'),
 };
 
 for (const [resolution, apply] of Object.entries(resolutions)) {
@@ -169,7 +174,7 @@ test('a copy that was moved to a lost node is not used after a restore, until it
   await cluster.sim.store.update((tx) => tx.remove('NODE', 'node1'));
   await cluster.settle();
   cluster.assertWaits('db', /volume db on node3 was moved or given up after the restored snapshot/);
-  await adoptVolume(cluster.sim.store, { source: 'db', node: 'node3' });
+  await followAdvice(cluster, 'volume adopt');
   await cluster.settle();
   assert.deepEqual(cluster.nodesOf('db'), [3]);
 });

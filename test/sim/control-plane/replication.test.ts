@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { adoptCopy, forgetCopy, markRestored, markRolledBack } from '../../../manager/volumes/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { runOn, suggestion } from './cli-cluster.ts';
 import { ReplicatedCluster } from './replicated-cluster.ts';
 import { stateDirectory } from './disk.ts';
 
@@ -187,8 +188,7 @@ test('an owner that was rolled back overwrites no copy, which can be promoted or
     await cluster.settle();
     assert.match(cluster.record().error, /volume data on node1 is older than its standby copy/);
     assert.deepEqual(cluster.pool(2).snapshotsOf('data'), [['a', 'b']]);
-    if (choice === 'promote') await cluster.promote();
-    else await cluster.sim.store.update((tx) => adoptCopy(tx, 'data', tx.get('NODE', 'node1') ?? assert.fail()));
+    await runOn(cluster.sim, suggestion(cluster.record().error, `volume ${choice}`));
     await cluster.wait(10);
     const [owner, other] = choice === 'promote' ? [2, 1] : [1, 2];
     const [current, kept] = choice === 'promote' ? ['a,b', 'a,other'] : ['a,other', 'a,b'];

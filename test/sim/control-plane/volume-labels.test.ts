@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
 import { labelsOfVolume } from '../../../manager/volumes/settings/index.ts';
 import type { StorageEntryInput } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
-import { startCliCluster, type CliCluster } from './cli-cluster.ts';
+import { startCliCluster, suggestion, type CliCluster } from './cli-cluster.ts';
 
 class Shop {
   readonly cli: CliCluster;
@@ -60,7 +60,12 @@ describe('volume labels', { concurrency: true }, () => {
     await shop.deploy({ labels: two });
     await shop.run('volume update --label-add tallship.copies=1 --label-add tallship.backup=false shop_data');
     await shop.run('service update --detach --force shop_db');
-    assert.match(await shop.deploy({ labels: two }), /warning: .*tallship.copies was changed to 1 later, and stays so/);
+    const overridden = await shop.deploy({ labels: two });
+    assert.match(overridden, /warning: .*tallship.copies was changed to 1 later, and stays so/);
+    await shop.run(suggestion(overridden, 'volume update'));
+    assert.deepEqual(shop.labels(), { ...two, 'tallship.backup': 'false' });
+    assert.doesNotMatch(await shop.deploy({ labels: two }), /was changed to/);
+    await shop.run('volume update --label-add tallship.copies=1 shop_data');
     await shop.deploy({ labels: { 'tallship.copies': '3' } });
     assert.deepEqual(shop.labels(), { 'tallship.copies': '3', 'tallship.backup': 'false' });
     await shop.run('volume update --label-rm tallship.backup shop_data');
