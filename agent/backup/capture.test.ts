@@ -9,7 +9,6 @@ import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '../../proto/base/index.ts';
 import { backupItem } from '../../proto/model/backups.ts';
-import { keptLabel } from '../../proto/model/replication-steps.ts';
 import { skipUnless } from '../../proto/testing/requirements.ts';
 import type { Exchange } from '../engine-api/index.ts';
 import { mount, runOrThrow, unmount } from '../host/index.ts';
@@ -179,19 +178,13 @@ for line in sys.stdin: m[0] = ord(line[0]); print(flush=True)`;
       await runtime.remove(id, { force: true });
     });
 
-    it('saves the volumes of a service together while it has no container, and skips unused leftovers', async () => {
-      const request = async (name: string, services: string[], labels = {}) => {
-        await parts.volumes.ensure({ name, driver: '', driverOptions: {}, labels });
+    it('saves the volumes of a service together while it has no container, and skips a deleted one', async () => {
+      const request = async (name: string, services: string[]) => {
+        await parts.volumes.ensure({ name, driver: '', driverOptions: {}, labels: {} });
         const sources = [{ source: name, isFile: false, isAnonymous: false, labels: {}, options: {}, createdAt: '' }];
         return { item: backupItem({ kind: 'BACKUP_DATA', name, services, sources }), freezeTimeoutMs: 60_000 };
       };
-      const kept = { [keptLabel]: 'data' };
-      const requests = [
-        await request('data', ['db']),
-        await request('log', ['db'], kept),
-        await request('old', [], kept),
-        await request('gone', []),
-      ];
+      const requests = [await request('data', ['db']), await request('log', ['db']), await request('gone', [])];
       await parts.volumes.remove('gone');
       const paths = ['data', 'log'].map((name) => parts.volumes.inspect(name).path);
       const saved: string[] = [];
@@ -206,12 +199,7 @@ for line in sys.stdin: m[0] = ord(line[0]); print(flush=True)`;
       const items = await saveItems({ ...parts, node: { nodeId: 'n', hostname: 'h' } } as SaveParts, job, requests);
       assert.deepEqual(
         items.map(({ name, error, skipped, method }) => `${name}: ${error || skipped || method}`),
-        [
-          'old: a restore or a failover set it aside, and nothing uses it',
-          'gone: it was deleted during the backup',
-          'data: freeze',
-          'log: freeze',
-        ],
+        ['gone: it was deleted during the backup', 'data: freeze', 'log: freeze'],
       );
       assert.deepEqual(saved.slice(-2), ['row', 'row']);
     });

@@ -5,7 +5,6 @@ import type { CaptureRequest } from '../../proto/model/backup-steps.ts';
 import type { BackupItem, BackupSource } from '../../proto/model/backups.ts';
 import { blobsOf, isWithin } from '../../proto/model/content.ts';
 import { describeSource, isBindSource, sourceOnNode } from '../../proto/model/index.ts';
-import { keptLabel } from '../../proto/model/replication-steps.ts';
 import { encryptBackup } from '../../proto/rpc/encrypted-backup.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Content } from '../content/index.ts';
@@ -59,8 +58,6 @@ export async function saveItems(
       const sources = given.item.sources.map((source) => inspectSource(parts, job, source));
       const request = { ...given, item: { ...given.item, sources, capturedAtMs: parts.clock.now() } };
       if (request.item.kind !== 'BACKUP_DATA') return [await saveOther(parts, job, request)];
-      if (isSetAside(parts, request))
-        return [{ ...request.item, skipped: 'a restore or a failover set it aside, and nothing uses it' }];
       data.push(request);
       return [];
     });
@@ -94,13 +91,6 @@ function isDeleted(parts: SaveParts, request: CaptureRequest): boolean {
   return (
     kind === 'BACKUP_DATA' && services.length === 0 && !isBindSource(source) && parts.volumes.find(source) === undefined
   );
-}
-
-/** Each would otherwise keep a whole run, as the last one that has it. */
-function isSetAside(parts: SaveParts, request: CaptureRequest): boolean {
-  const { sources, services } = request.item;
-  if (sources[0]?.labels[keptLabel] === undefined || services.length > 0) return false;
-  return writersOf(parts.runtime, aliasesOf(parts.volumes, localSourceOf(parts, request))).length === 0;
 }
 
 /** Everything that one container writes to is captured at one instant. */

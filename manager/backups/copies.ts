@@ -2,6 +2,7 @@
 import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
 import { backupLabelsOf, type BackupLabels } from '../../proto/model/backup-labels.ts';
 import { isBindSource, type Copy, type Node, type Service, type Volume } from '../../proto/model/index.ts';
+import { command } from '../../proto/model/recovery-advice.ts';
 import { holdsCopy } from '../../proto/model/restore.ts';
 import { storageOf, type View } from '../store/index.ts';
 import { dataOf } from '../volumes/data-inventory.ts';
@@ -67,7 +68,7 @@ function recordedCopy(view: View, users: Users, volume: Volume, copy: Copy): Dat
   const slot = copy.isGlobal && volume.accessMode !== 'ACCESS_SINGLE_COPY' ? undefined : slotOfCopy(volume, nodeId);
   const node = view.get('NODE', nodeId);
   if (node !== undefined) return copyOn(view, users, node, source, copy).map((found) => ({ ...found, slot }));
-  const error = `its node ${hostname} was removed; restore it, or give it up with \`tsctl volume forget\``;
+  const error = `its node ${hostname} was removed; restore it, or give it up with ${command('volume', 'forget', source, hostname)}`;
   return [
     { source, nodeId, hostname, slot, isDatabase: false, error, ...usage(view, users.get(source), source, source) },
   ];
@@ -75,6 +76,7 @@ function recordedCopy(view: View, users: Users, volume: Volume, copy: Copy): Dat
 
 function copyOn(view: View, users: Users, node: Node, source: string, copy: Copy | undefined): DataCopy[] {
   const entry = entryOn(view, node, source);
+  const own = users.get(`${node.id} ${source}`) ?? users.get(source);
   const base = {
     source,
     nodeId: node.id,
@@ -82,8 +84,11 @@ function copyOn(view: View, users: Users, node: Node, source: string, copy: Copy
     slot: undefined,
     isDatabase: entry?.database !== undefined,
     error: '',
-    ...usage(view, users.get(`${node.id} ${source}`) ?? users.get(source), source, localSource(node, source)),
+    ...usage(view, own, source, localSource(node, source)),
   };
+  // It is in no service's inventory, and would keep a whole run from expiring, as the last one that has it.
+  if (own === undefined && entry?.isSetAside === true)
+    return [{ ...base, skipped: 'a restore or a failover set it aside, and nothing uses it' }];
   if (view.list('RESTORE').some((restore) => holdsCopy(restore, source, node.id)))
     return [{ ...base, error: `${base.hostname} has not yet put back what a failed restore replaced` }];
   // Its backup would pass for the newest one.

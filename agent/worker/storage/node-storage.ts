@@ -5,6 +5,7 @@ import type { StorageInventory } from '../../../proto/gen/tallship/v1/StorageInv
 import type { StorageRequest } from '../../../proto/gen/tallship/v1/StorageRequest.ts';
 import { accessLabel } from '../../../proto/model/data-access.ts';
 import { pickVolumeLabels } from '../../../proto/model/replication-options.ts';
+import { keptLabel } from '../../../proto/model/replication-steps.ts';
 import { isWritableProjectFile } from '../../../proto/model/data-mounts.ts';
 import {
   dataMountsOf,
@@ -363,8 +364,16 @@ export class NodeStorage {
       ...(mark && { mark }),
       ...(database && { database }),
       ...(database && anonymous && { anonymous }),
+      ...(keptLabel in own && !this.#hasLiveContainer(source) && { isSetAside: true }),
     };
     return { source, state: this.#inspect(source), ...details, ...(access && { access }), ...labels };
+  }
+
+  #hasLiveContainer(volume: string): boolean {
+    const { runtime, volumes } = this.#options;
+    return volumes
+      .users(volume)
+      .some((id) => ['running', 'paused', 'restarting'].includes(runtime.find(id)?.status ?? ''));
   }
 
   #inspect(source: string): StorageEntry['state'] {

@@ -4,12 +4,15 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
 import { addBackupMetrics, watchBackups } from '../../../manager/backups/index.ts';
 import { overviewOf } from '../../../manager/backups/settings.ts';
+import { listShortfalls } from '../../../manager/protection/index.ts';
 import { newId } from '../../../proto/base/index.ts';
 import { Scrape } from '../../../proto/base/scrape.ts';
 import type { BackupEvent } from '../../../proto/gen/tallship/v1/BackupEvent.ts';
 import { deriveKey } from '../../../proto/rpc/backup-keys.ts';
 import { backupConfigId, backupProblem, problemOf, statusOf, type BackupRun } from '../../../proto/model/backups.ts';
+import { keptLabel } from '../../../proto/model/replication-steps.ts';
 import { BackupCluster } from './backup-cluster.ts';
+import { runOn, suggestion } from './cli-cluster.ts';
 
 const theirKey = `TSKEY-1-${'a'.repeat(48)}`;
 const hourMs = 3_600_000;
@@ -21,10 +24,16 @@ async function ok(cluster: BackupCluster, ...command: Parameters<BackupCluster['
   return out + err;
 }
 
-async function fails(cluster: BackupCluster, line: string, reason: RegExp, stdin = ''): Promise<void> {
+async function fails(cluster: BackupCluster, line: string, reason: RegExp, stdin = ''): Promise<string> {
   const { code, err } = await cluster.tsctl(line, { stdin });
   assert.notEqual(code, 0, line);
   assert.match(err, reason);
+  return err;
+}
+
+/** Runs the `backup configure` that the message suggests. */
+function configureAsTold(cluster: BackupCluster, message: string, repository = ''): Promise<string> {
+  return ok(cluster, suggestion(message, 'backup configure').replace('backup ', '').replace('REPOSITORY', repository));
 }
 
 /** With a database on node 2. */
@@ -120,6 +129,8 @@ describe('backup configure', () => {
     }))
       await fails(cluster, `configure ${line}`, reason);
     assert.equal(cluster.password, undefined);
+    const first = await configureAsTold(cluster, await fails(cluster, 'run', /not configured/), '/mnt/usb');
+    assert.match(await ok(cluster, suggestion(first, 'backup run').replace('backup ', '')), /is complete/);
     await fails(await BackupCluster.start(t, 'mixed'), 'configure /mnt/usb', /too old/);
   });
 
@@ -146,8 +157,7 @@ describe('backup configure', () => {
   it('does not create a repository where the configured one is missing, unless backups are off', async (t) => {
     const cluster = await configured(t);
     cluster.password = undefined;
-    await fails(cluster, 'configure /mnt/usb', /mount its disk/);
-    await ok(cluster, 'configure --off');
+    await configureAsTold(cluster, await fails(cluster, 'configure /mnt/usb', /mount its disk/));
     assert.match(await ok(cluster, 'configure /mnt/usb'), /Created/);
   });
 
@@ -278,6 +288,57 @@ describe('a backup', () => {
     const scrape = new Scrape();
     addBackupMetrics(scrape, cluster.data.sim.store.view());
     assert.match(await scrape.text(), /tallship_backup_last_run_success 0\n.*item_size_bytes\{item="pgdata"\} 1000/s);
+    await runOn(cluster.data.sim, 'node rm -f node2');
+    await runOn(cluster.data.sim, suggestion(problemOf(await cluster.run()), 'volume forget'));
+    assert.equal((await cluster.run()).state, 'BACKUP_COMPLETE');
+  });
+
+  it('leaves out what was set aside unless something uses it, and so is complete while its node is down', async (t) => {
+    const cluster = await configured(t);
+    const { data } = cluster;
+    data.agent(3).inAgent(async ({ volumes, runtime }) => {
+      for (const name of ['old', 'mounted', 'opened'])
+        await volumes.ensure({ name, driver: 'local', driverOptions: {}, labels: { [keptLabel]: 'pgdata' } });
+      const mounts = [{ type: 'volume', source: 'opened', target: '/data' }] as const;
+      await runtime.create({ name: 'by-hand', image: 'own', command: ['sh'], mounts });
+      await runtime.start('by-hand');
+    });
+    await data.setDisk(3, 'old', 'STORAGE_USED');
+    await data.deploy('web', ['mounted'], { on: 3, replicas: 0 });
+    await data.setDisk(3, 'mounted', 'STORAGE_USED');
+    const skipped = 'a restore or a failover set it aside, and nothing uses it';
+    const live = { 'cluster state': 'node1', pgdata: 'node2', old: skipped };
+    assert.deepEqual(outcomes(await cluster.run()), { ...live, mounted: 'node3', opened: 'node3' });
+
+    const { containers } = data.agent(3);
+    containers.exit(containers.find('by-hand')?.id ?? '', 0);
+    await data.remove('web');
+    // A recorded anonymous volume, which its node would keep for seven days.
+    await data.sim.store.update((tx) =>
+      tx.put('VOLUME_SETTINGS', { id: 'jobs', labels: { 'tallship.copies': '2', 'tallship.backup': 'false' } }),
+    );
+    await data.deploy('queue', ['jobs', { target: '/queue' }], { on: 3 });
+    assert.ok(
+      data.sim.store
+        .view()
+        .list('VOLUME')
+        .some(({ anonymous }) => anonymous),
+    );
+    await data.power(3, 'off');
+    await data.sim.clock.advance(30_000);
+    await data.remove('queue');
+    const run = await cluster.run();
+    assert.deepEqual([run.state, problemOf(run), outcomes(run)['old']], ['BACKUP_COMPLETE', '', skipped]);
+    assert.doesNotMatch(listShortfalls(data.sim.store.view()).shortfalls.join(), /backed up/);
+  });
+
+  it('does not wait for a node that goes down during its step', async (t) => {
+    const cluster = await configured(t);
+    cluster.hangs = (step) => step.action === 'save' && step.requests[0]?.item.name === 'pgdata';
+    assert.equal((await cluster.run()).state, 'BACKUP_RUNNING');
+    await cluster.data.power(2, 'off');
+    await cluster.clock.advance(1000);
+    assert.deepEqual(cluster.runs().map(problemOf), ['pgdata: node node2 is down']);
   });
 
   it('has an event for its start and one for its end', async (t) => {
@@ -316,9 +377,9 @@ describe('a backup', () => {
     cluster.isRestoring = false;
     assert.equal(await countAfter(0.1), 4);
     await ok(cluster, 'configure --off');
-    await fails(cluster, 'run', /backups are off/);
+    const off = await fails(cluster, 'run', /backups are off/);
     assert.equal(await countAfter(3), 4);
-    await ok(cluster, 'configure --resume');
+    await configureAsTold(cluster, off);
     assert.ok((await countAfter(1)) > 4);
   });
 

@@ -36,6 +36,10 @@ export interface StorageEntryInput {
    * Set for every anonymous volume that the node passes from one task of a slot to the next.
    */
   'slotMount'?: (_tallship_v1_SlotMountInput);
+  /**
+   * The volume keeps earlier data of another one, and no container runs on it.
+   */
+  'isSetAside'?: (boolean);
 }
 
 export interface StorageEntry {
@@ -66,4 +70,8 @@ export interface StorageEntry {
    * Set for every anonymous volume that the node passes from one task of a slot to the next.
    */
   'slotMount'?: (_tallship_v1_SlotMount);
+  /**
+   * The volume keeps earlier data of another one, and no container runs on it.
+   */
+  'isSetAside'?: (boolean);
 }
