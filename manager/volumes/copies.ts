@@ -8,12 +8,12 @@ import { isMissing, isRolledBack, pinsNothing, stateOn } from './inventory.ts';
 import { rivalsOf } from './discovery.ts';
 import {
   copyOn,
-  Volumes,
   newCopy,
+  Volumes,
   withCopy,
-  withoutCopy,
   withoutCurrentCopies,
   withoutLineage,
+  withReplacedCopy,
   withStaleCopy,
 } from './volumes.ts';
 import { requireNoOtherWriter, type LatestReports } from './other-writer.ts';
@@ -147,7 +147,7 @@ export function adoptCopy(tx: Transaction, source: string, node: Node, reports?:
   const previous = volume.ownerNodeId === node.id ? undefined : copyOn(volume, volume.ownerNodeId);
   if (previous !== undefined) {
     refuseInUse(source, previous, tx.view, reports);
-    volume = withCopy(withoutCopy(volume, previous, node.id), { ...previous, state: 'COPY_STALE' });
+    volume = withReplacedCopy(volume, previous, node.id);
   }
   for (const rival of rivalsOf(volume, volumes)) {
     for (const copy of rival.copies) refuseInUse(rival.id, copy, tx.view, reports);

@@ -1,6 +1,7 @@
 import type { VolumeMerge } from '../../proto/gen/tallship/v1/VolumeMerge.ts';
 import { isOlderThan } from '../../proto/model/format.ts';
 import { describeSource, isGlobal, mountsOf, type Node, type Service } from '../../proto/model/index.ts';
+import { command } from '../../proto/model/recovery-advice.ts';
 import { itemsAround } from '../../proto/model/restore.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import { find } from '../../proto/rpc/find.ts';
@@ -9,7 +10,6 @@ import type { Transaction, View } from '../store/index.ts';
 import { adoptCopy, copiesOf } from './copies.ts';
 import { explainBlocked, requireNoHold } from './hold.ts';
 import { entryOn } from './inventory.ts';
-import { command } from './messages.ts';
 import { isEligible } from './pin.ts';
 import { tasksUsing } from './reconcile.ts';
 import { copyOn, newCopy, Volumes, withCopy } from './volumes.ts';

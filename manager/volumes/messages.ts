@@ -13,8 +13,6 @@ interface Place {
   readonly nodeIds: readonly string[];
 }
 
-export { command };
-
 export function describePin({ source, nodeIds }: Place, volumes: Volumes): string {
   const hostnames = nodeIds.map((nodeId) => volumes.hostnameOf(nodeId, source)).toSorted();
   return `${describeSource(source)} is on ${hostnames.join(', ')}`;

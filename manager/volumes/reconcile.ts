@@ -14,7 +14,7 @@ import { clusterVersion, type View } from '../store/index.ts';
 import { discoverAnonymous, isRecordObsolete } from './discovery.ts';
 import { entryOn, pinsNothing, stateOn, successorOf } from './inventory.ts';
 import { currentTasks, isLive, unfinishedTasks } from './tasks.ts';
-import { copyOn, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
+import { copyOn, currentCopies, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
 import type { DataContext } from './pin.ts';
 import { needsOneCopy } from './sharing.ts';
 import { isSingle, mountsOfTask, slotsOf } from './users.ts';
@@ -78,7 +78,7 @@ function withDatabase(
   { database: known, stack: last, ...volume }: Volume,
   { users, volumes: { view } }: DataContext,
 ): Volume {
-  const current = volume.copies.filter(({ state }) => state !== 'COPY_STALE');
+  const current = currentCopies(volume);
   if (clusterVersion(view) < 3) return volume;
   if (current.length === 0 && (known !== 'DATABASE_SERVER' || users.sharing(volume.id).length === 0)) return volume;
   const nodes = current.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);

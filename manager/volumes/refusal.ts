@@ -1,5 +1,5 @@
 import { describeSource, isBindSource, isGlobal } from '../../proto/model/index.ts';
-import { command } from './messages.ts';
+import { command } from '../../proto/model/recovery-advice.ts';
 import type { Volumes } from './volumes.ts';
 import type { SpecWriter } from './writers.ts';
 

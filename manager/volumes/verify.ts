@@ -6,7 +6,7 @@ import { entryOn } from './inventory.ts';
 import { reportedMark, slotOfCopy } from './marks.ts';
 import { noteClusterRestored } from './replication/state.ts';
 import { isLive, unfinishedTasks } from './tasks.ts';
-import { copyOn, newCopy, withCopy, withoutCopy, withoutLineage, type Volumes } from './volumes.ts';
+import { copyOn, currentCopies, newCopy, withCopy, withoutLineage, withReplacedCopy, type Volumes } from './volumes.ts';
 
 interface Report {
   readonly node: Node;
@@ -34,10 +34,6 @@ export function silentNodesOf(volume: Volume, volumes: Volumes): Node[] {
 /** A user has given it up since the restore. */
 function isForgotten(copy: Copy | undefined): boolean {
   return copy?.state === 'COPY_STALE' && copy.sinceMs === undefined;
-}
-
-function currentCopies({ copies }: Volume): Copy[] {
-  return copies.filter(({ state }) => state !== 'COPY_STALE');
 }
 
 function reportsOf({ id }: Volume, { view, nodes, silentNodes }: Volumes): Report[] {
@@ -91,10 +87,7 @@ function followReport(volume: Volume, { node, mark: { sinceMs, slot, isStale } }
     return isCurrent ? withCopy(volume, { ...recorded, sinceMs }) : volume;
   }
   if (sinceMs <= (previous?.sinceMs ?? 0)) return volume;
-  const released =
-    previous === undefined
-      ? volume
-      : withCopy(withoutCopy(volume, previous, node.id), { sinceMs: 0, ...previous, state: 'COPY_STALE' });
+  const released = previous === undefined ? volume : withReplacedCopy(volume, { sinceMs: 0, ...previous }, node.id);
   const copy: Copy = { ...newCopy(view, node, volume.id), state: 'COPY_PRESENT', isAdopted: true, sinceMs };
   const claims = released.claims.map((claim) =>
     claim.nodeId === '' && (slot === 0 || claim.slot === slot) ? { ...claim, nodeId: node.id } : claim,

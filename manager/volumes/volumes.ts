@@ -130,6 +130,14 @@ export function copyOn({ copies }: Volume, nodeId: string): Copy | undefined {
   return copies.find((copy) => copy.nodeId === nodeId);
 }
 
+export function currentCopies({ copies }: Pick<Volume, 'copies'>): Copy[] {
+  return copies.filter(({ state }) => state !== 'COPY_STALE');
+}
+
+export function isStaleOn(volume: Volume | undefined, nodeId: string): boolean {
+  return volume !== undefined && copyOn(volume, nodeId)?.state === 'COPY_STALE';
+}
+
 export function withCopy(volume: Volume, copy: Copy): Volume {
   const at = volume.copies.findIndex(({ nodeId }) => nodeId === copy.nodeId);
   return { ...volume, copies: at === -1 ? [...volume.copies, copy] : volume.copies.with(at, copy) };
@@ -143,6 +151,11 @@ export function withoutCopy(volume: Volume, { nodeId }: Copy, heirId = ''): Volu
     copies: volume.copies.filter((copy) => copy.nodeId !== nodeId),
     claims: volume.claims.map((claim) => (claim.nodeId === nodeId ? { ...claim, nodeId: heirId } : claim)),
   };
+}
+
+/** Makes a copy stale, and passes its claims and its ownership to the node `heirId`. */
+export function withReplacedCopy(volume: Volume, copy: Copy, heirId: string): Volume {
+  return withCopy(withoutCopy(volume, copy, heirId), { ...copy, state: 'COPY_STALE' });
 }
 
 /** Drops a copy that held data. */
@@ -160,7 +173,7 @@ export function withStaleCopy(volume: Volume, given: Copy): Volume {
 }
 
 export function withoutCurrentCopies(volume: Volume): Volume {
-  return volume.copies.filter(({ state }) => state !== 'COPY_STALE').reduce(withStaleCopy, volume);
+  return currentCopies(volume).reduce(withStaleCopy, volume);
 }
 
 /** Once the current copy is lost or exchanged, those that moves left behind may hold data that exists nowhere else. */

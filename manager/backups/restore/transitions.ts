@@ -9,7 +9,7 @@ import type { Transaction, View } from '../../store/index.ts';
 import { recordOf } from '../../volumes/discovery.ts';
 import { requireNoHold, stopUsers } from '../../volumes/hold.ts';
 import { noteReplaced } from '../../volumes/replication/state.ts';
-import { copyOn, newCopy, Volumes, withCopy, withoutCopy, withoutLineage } from '../../volumes/volumes.ts';
+import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../../volumes/volumes.ts';
 import { currentHolder } from './hosts.ts';
 import { isUp, usersOf } from './state.ts';
 
@@ -98,12 +98,7 @@ function withRestored(before: Volume, previousNodeId: string, node: Node, view: 
   const { isUnverified: _, ...stored } = before;
   let volume = withoutLineage(stored);
   const previous = copyOn(volume, previousNodeId);
-  if (previous !== undefined && previous.nodeId !== node.id)
-    volume = withCopy(withoutCopy(volume, previous, node.id), {
-      ...previous,
-      state: 'COPY_STALE',
-      isSuperseded: false,
-    });
+  if (previous !== undefined && previous.nodeId !== node.id) volume = withReplacedCopy(volume, previous, node.id);
   const isGlobal = previous?.isGlobal === true;
   const copy: Copy = { ...newCopy(view, node, volume.id), state: 'COPY_PRESENT', isAdopted: true, isGlobal };
   return withCopy(volume, copy);

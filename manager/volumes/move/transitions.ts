@@ -5,7 +5,7 @@ import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { stopUsers } from '../hold.ts';
 import { noteMoved, noteReplaced } from '../replication/state.ts';
 import { unfinishedTasks } from '../tasks.ts';
-import { copyOn, Volumes, newCopy, withCopy, withoutCopy } from '../volumes.ts';
+import { copyOn, newCopy, Volumes, withCopy, withReplacedCopy } from '../volumes.ts';
 import { placementObstacle } from './begin.ts';
 import { moveGroupOf } from './group.ts';
 import { undoActivation } from './replicated.ts';
@@ -44,11 +44,7 @@ export function switchCopies(tx: Transaction, id: string, tryPlacement: TryPlace
     if (original?.state !== 'COPY_PRESENT') {
       throw new AppError('failedPrecondition', `${describeSource(source)} was removed during the move`);
     }
-    const left = withCopy(withoutCopy(volume, original, to.id), {
-      ...original,
-      state: 'COPY_STALE',
-      isSuperseded: true,
-    });
+    const left = withReplacedCopy(volume, { ...original, isSuperseded: true }, to.id);
     volumes.write(tx, withCopy(left, { ...newCopy(volumes.view, to, source), state: 'COPY_PRESENT' }));
     if (move.replicated.includes(source)) noteMoved(tx, source, move);
     else noteReplaced(tx, source);

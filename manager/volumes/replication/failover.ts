@@ -9,7 +9,7 @@ import { isExpectedBack } from '../../../proto/model/shutdown.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { isReady } from '../move/state.ts';
 import { settingsOf } from '../settings/labels.ts';
-import { copyOn, newCopy, Volumes, withCopy, withoutCopy, withoutLineage } from '../volumes.ts';
+import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
 import { denyLeases, hasEnoughManagers, hasNoWriter, isBehindFence, managersMin, wantsFailover } from './fence.ts';
 import { explainBusy, groupOf, isMeantToRun, obstacleOn, stopTasks, type Group } from './group.ts';
 import { standbysOf } from './standbys.ts';
@@ -195,7 +195,7 @@ export function completePromotion(tx: Transaction, source: string, id: string): 
     if (promotion === undefined || old === undefined || to === undefined)
       throw new AppError('internal', 'incomplete promotion');
     const generation = Math.max(promotion.generation, volume.generation + 1);
-    const left = withCopy(withoutCopy(volume, old, to.id), { ...old, state: 'COPY_STALE' });
+    const left = withReplacedCopy(volume, old, to.id);
     const promoted = withCopy(left, { ...newCopy(tx.view, to, record.id), state: 'COPY_PRESENT' });
     tx.update('VOLUME', { ...promoted, generation });
     // Conflicts with a report of the old owner that it is back.

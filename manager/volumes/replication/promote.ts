@@ -2,12 +2,13 @@
 import type { PromoteVolumeRequest } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
 import type { PromotionStatusInput } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
 import { operationAdvice } from '../../../proto/model/operations.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
 import { copiesLabel } from '../../../proto/model/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { previewTransaction, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
-import { command } from '../messages.ts';
 import { beginMove } from '../move/begin.ts';
 import { requireOff, type LatestReports } from '../other-writer.ts';
+import { Volumes } from '../volumes.ts';
 import { beginPromotion, chooseTarget, explainPartial, lostMsOf } from './failover.ts';
 import { isBehindFence } from './fence.ts';
 import { explainBusy, groupOf, type Group } from './group.ts';
@@ -38,8 +39,7 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
   }
   const busy = explainBusy(group);
   if (busy !== undefined) throw refusal(busy);
-  const from =
-    new Map(view.get('VOLUME', source)?.copies.map((copy) => [copy.nodeId, copy.hostname])).get(group.ownerId) ?? '';
+  const from = new Volumes(view).hostnameOf(group.ownerId, source);
   if (toId === group.ownerId) throw refusal(`${from} is its owner`);
   const target = chooseTarget(group, tx.nowMs, tryPlacement, { onlyId: toId });
   if (typeof target === 'string') throw refusal(target);
@@ -76,8 +76,7 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
   const status = { id, ...describe(groupOf(source, view)) };
   const move = view.get('VOLUME_MOVE', id);
   const ends = ({ fromId, toId }: { fromId: string; toId: string }): { from: string; to: string } => ({
-    from:
-      view.get('VOLUME', source)?.copies.find(({ nodeId }) => nodeId === fromId)?.hostname ?? hostnameOf(view, fromId),
+    from: new Volumes(view).hostnameOf(fromId, source),
     to: hostnameOf(view, toId),
   });
   if (move !== undefined) return { ...status, ...ends(move), phase: 'PROMOTION_MOVE' };

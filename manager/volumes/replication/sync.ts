@@ -1,12 +1,12 @@
 /** Brings one node's copies of a group's volumes up to date. */
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import type { Replication } from '../../../proto/model/index.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
 import { commonSnapshot, type ReplicaState } from '../../../proto/model/replication-steps.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { withDeadline } from '../../store/jobs.ts';
 import { replicationHoldOn } from '../hold.ts';
-import { command } from '../messages.ts';
 import {
   generationOf,
   inspect,
