@@ -8,6 +8,7 @@ import {
   type VolumeUser,
 } from '../../proto/model/index.ts';
 import type { DataConstraint } from '../store/index.ts';
+import { anonymousVolumesOf } from './anonymous.ts';
 import {
   hostPeersOf,
   isAvailable,
@@ -19,9 +20,9 @@ import {
   type Assigned,
 } from './host-ties.ts';
 import { replicationHoldOn } from './hold.ts';
-import { holdsSlot, pinsNothing, stateOn } from './inventory.ts';
+import { entryOn, holdsSlot, pinsNothing, stateOn } from './inventory.ts';
 import { followersOf, joinTargetsOf, newestFirst } from './tasks.ts';
-import type { Volumes } from './volumes.ts';
+import { isStaleOn, type Volumes } from './volumes.ts';
 import {
   describePin,
   explainAmbiguity,
@@ -199,5 +200,9 @@ export function anonymousHomeOf(task: Task, { view, nodes }: Volumes): Node | un
   const recent = newestFirst(view.tasksOfSlot(task.serviceId, task)).flatMap(
     ({ nodeId }) => view.get('NODE', nodeId) ?? [],
   );
-  return recent.find((node) => holdsSlot(view, node, task)) ?? nodes.find((node) => holdsSlot(view, node, task));
+  // A node reports a stale copy as the slot's until it has stored the mark.
+  const isBehind = (node: Node): boolean =>
+    anonymousVolumesOf(task, view).some((one) => isStaleOn(one, node.id) && entryOn(view, node, one.id)?.slotMount);
+  const isHome = (node: Node): boolean => holdsSlot(view, node, task) && !isBehind(node);
+  return recent.find(isHome) ?? nodes.find(isHome);
 }

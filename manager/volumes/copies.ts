@@ -1,13 +1,18 @@
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
-import { describeSource, isBindSource, type Copy, type Node } from '../../proto/model/index.ts';
+import { describeSource, isBindSource, isEqual, type Copy, type Node, type Volume } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { storageOf, type Transaction, type View } from '../store/index.ts';
+import { anonymousVolumesOf } from './anonymous.ts';
+import { dataOf, goesWithService } from './data-inventory.ts';
 import { blocks, involves, isActive, isReady } from './move/state.ts';
 import { requireNoHold } from './hold.ts';
-import { isMissing, isRolledBack, pinsNothing, stateOn } from './inventory.ts';
-import { rivalsOf } from './discovery.ts';
+import { entryOn, isMissing, isRolledBack, pinsNothing, stateOn } from './inventory.ts';
+import { recordOf, rivalsOf } from './discovery.ts';
+import { servicesWith } from './users.ts';
 import {
   copyOn,
+  currentCopies,
+  isStaleOn,
   newCopy,
   Volumes,
   withCopy,
@@ -86,7 +91,8 @@ function statusOf(view: View, source: string, node: Node | undefined, copy: Copy
   if (node?.status.state !== 'READY') return 'unavailable';
   if (isMissing(view, node, source, copy)) return 'missing';
   if (isRolledBack(copy)) return 'outdated';
-  if (copy === undefined) return pinsNothing(stateOn(view, node, source)) ? 'unpinned' : 'unassigned';
+  const isUnpinned = view.get('VOLUME', source)?.anonymous && entryOn(view, node, source)?.slotMount;
+  if (copy === undefined) return isUnpinned || pinsNothing(stateOn(view, node, source)) ? 'unpinned' : 'unassigned';
   return copy.state === 'COPY_RESERVED' ? 'reserved' : 'active';
 }
 
@@ -126,6 +132,8 @@ function isProjectNode(node: Node, source: string, view: View): boolean {
  */
 export function adoptCopy(tx: Transaction, source: string, node: Node, reports?: LatestReports): void {
   const volumes = new Volumes(tx.view);
+  const companions = isStaleOn(volumes.get(source), node.id) ? staleCompanionsOf(source, node, volumes) : [];
+  if (goesWithService(volumes.get(source), node, tx.view)) recordSlotVolumes(source, node, volumes);
   const { isUnverified: _, ...stored } = volumes.get(source);
   let volume = withoutLineage(stored);
   refuseHeld(source, volumes, node.id);
@@ -150,11 +158,37 @@ export function adoptCopy(tx: Transaction, source: string, node: Node, reports?:
     volume = withReplacedCopy(volume, previous, node.id);
   }
   for (const rival of rivalsOf(volume, volumes)) {
-    for (const copy of rival.copies) refuseInUse(rival.id, copy, tx.view, reports);
+    for (const copy of currentCopies(rival)) refuseInUse(rival.id, copy, tx.view, reports);
     volumes.write(tx, withoutCurrentCopies(rival));
   }
   const claims = volume.claims.map((claim) => ({ ...claim, nodeId: claim.nodeId || node.id }));
   volumes.write(tx, { ...withCopy(volume, copy), claims, ownerNodeId: node.id });
+  for (const { id } of companions) adoptCopy(tx, id, node, reports);
+}
+
+/** The stale anonymous volumes that the slots of a named volume have left on the node, the newest for each mount. They return with it. */
+function staleCompanionsOf(source: string, node: Node, volumes: Volumes): Volume[] {
+  const { anonymous, claims, ownerNodeId } = volumes.get(source);
+  const slots = anonymous ? [] : claims.filter(({ nodeId }) => nodeId === '' || nodeId === ownerNodeId);
+  const stale = slots
+    .flatMap(({ service, slot }) =>
+      servicesWith(service, volumes.view).map(({ spec }) => ({ serviceName: spec.name, slot })),
+    )
+    .flatMap((slot) => anonymousVolumesOf(slot, volumes.view))
+    .filter((one) => goesWithService(one, node, volumes.view) && exists(volumes.view, node, one.id))
+    .toSorted((a, b) => a.createdAtMs - b.createdAtMs);
+  return [...new Map(stale.map((one) => [JSON.stringify(one.anonymous), one])).values()];
+}
+
+/** Records what the slot has in place of an anonymous volume, so that the adoption makes that stale. */
+function recordSlotVolumes(source: string, node: Node, volumes: Volumes): void {
+  const { anonymous: mount } = volumes.get(source);
+  const service = mount && volumes.view.byName('SERVICE', mount.service);
+  for (const { source: name, anonymous, nodeId = '' } of service ? dataOf(service, volumes.view) : []) {
+    const holder = volumes.view.get('NODE', nodeId);
+    if (!anonymous || !holder || !isEqual(anonymous, mount) || (name === source && nodeId === node.id)) continue;
+    if (volumes.get(name).ownerNodeId === '') volumes.set(recordOf(name, anonymous, holder, volumes));
+  }
 }
 
 /** The target of a failed move is about to delete its copy, unless the source is down. */

@@ -1,15 +1,17 @@
 /** Lists what a service writes to. All of it is data, unless the user has said otherwise or it is not the cluster's to keep. */
 import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
+import type { MoveMember } from '../../proto/gen/tallship/v1/MoveMember.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
 import { defaultOptions, isGlobal, normalizeSource, optionsOf } from '../../proto/model/index.ts';
-import type { Service, Task, VolumeUser } from '../../proto/model/index.ts';
+import type { Node, Service, Task, Volume, VolumeUser } from '../../proto/model/index.ts';
 import { storageOf, type View } from '../store/index.ts';
 import { mountsAnonymous } from './anonymous.ts';
 import { entryOn } from './inventory.ts';
 import { ownerOfSlot } from './mount-owner.ts';
 import { newestFirst } from './tasks.ts';
 import { pinningMountsOf, slotsOf } from './users.ts';
+import { isStaleOn } from './volumes.ts';
 
 export interface DataEntry {
   readonly source: string;
@@ -17,7 +19,7 @@ export interface DataEntry {
   readonly slot: number;
   /** Set for an anonymous volume. */
   readonly anonymous?: AnonymousMount;
-  /** Set for an anonymous volume without a record, which only its node knows. */
+  /** Set for an anonymous volume that pins no task, which only its node knows. */
   readonly nodeId?: string;
   /** Why the cluster does not protect it; empty if it does. */
   readonly exclusion: string;
@@ -33,7 +35,7 @@ export function dataOf(service: Service, view: View): DataEntry[] {
   const sources = new Set(recorded.map(({ source }) => source));
   const others = view.list('NODE').flatMap(({ id: nodeId }) =>
     slotVolumesOn(nodeId, service, view).flatMap(({ source, slotMount, database }) => {
-      if (slotMount === undefined || sources.has(source)) return [];
+      if (slotMount === undefined || sources.has(source) || isStaleOn(view.get('VOLUME', source), nodeId)) return [];
       const { slot, target } = slotMount;
       const anonymous = { service: service.spec.name, slot, target };
       const exclusion = explainExcluded(service, source, target) || explainUnused(slot, nodeId, service, view);
@@ -56,11 +58,30 @@ export function dataOfSlot(user: VolumeUser, slot: number, view: View, nodeId = 
   });
 }
 
-/** The anonymous volumes that must outlast the service for a while, including those that it no longer uses. */
+/** The anonymous volumes that the slots use on the node, and that pin no task. */
+export function unpinnedDataOf(slots: readonly MoveMember[], nodeId: string, view: View): DataEntry[] {
+  return slots.flatMap(({ serviceId, slot }) => {
+    const service = view.get('SERVICE', serviceId);
+    const entries = service === undefined ? [] : dataOf(service, view);
+    return entries.filter((entry) => entry.nodeId === nodeId && entry.slot === slot && entry.exclusion === '');
+  });
+}
+
+/** The anonymous volumes that must outlast the service for a while, including stale ones and those that it no longer uses. */
 export function keptAnonymousOf(service: Service, view: View): [string, AnonymousMount][] {
-  return (optionsOf(service).oneOff ? [] : dataOf(service, view)).flatMap(({ source, anonymous, exclusion }) =>
+  const recorded = view.lookup('VOLUME', 'anonymous', service.spec.name).filter(({ database }) => !database);
+  return [
+    ...recorded.map(({ id, anonymous }) => ({ source: id, anonymous, exclusion: '' })),
+    ...(optionsOf(service).oneOff ? [] : dataOf(service, view)),
+  ].flatMap(({ source, anonymous, exclusion }) =>
     anonymous === undefined || exclusion === disposable ? [] : [[source, anonymous]],
   );
+}
+
+/** Whether the node has a stale copy of an anonymous volume without a database. Such a copy goes with its service. */
+export function goesWithService(volume: Volume, node: Node, view: View): boolean {
+  const database = volume.database ?? entryOn(view, node, volume.id)?.database;
+  return volume.anonymous !== undefined && database === undefined && isStaleOn(volume, node.id);
 }
 
 export function hasData(entries: readonly DataEntry[], source: string): boolean {

@@ -1,6 +1,6 @@
 /**
- * Records anonymous volumes that nodes report: those with a database, and those that are used with a replicated volume. The second
- * kind has its record only while that volume is on its node, so it never keeps a task from a node by itself.
+ * Records anonymous volumes that nodes report: those with a database, and those that are used with a replicated volume. A move, a restore or
+ * an adoption records them too. Only a database keeps its owner for good, so no other anonymous volume keeps a task from a node by itself.
  */
 import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
 import { versionOf } from '../../proto/model/format.ts';
@@ -11,7 +11,15 @@ import { explainBlocked, holdOn } from './hold.ts';
 import { entryOn } from './inventory.ts';
 import { replicatedVolumesOf } from './settings/labels.ts';
 import { isLive } from './tasks.ts';
-import { newCopy, withoutCurrentCopies, type Volumes } from './volumes.ts';
+import {
+  currentCopies,
+  isStaleOn,
+  newCopy,
+  withCopy,
+  withoutCopy,
+  withoutCurrentCopies,
+  type Volumes,
+} from './volumes.ts';
 
 /** A task that has run on other volumes for longer than this is left there until it is replaced. */
 const recallMsMax = 60_000;
@@ -28,10 +36,13 @@ export function rivalsOf({ id, anonymous }: Volume, volumes: Volumes): Volume[] 
 /** Records a source that a node reports as an anonymous database. Unless it is clear which of two is in use, both stay. */
 export function discoverAnonymous(source: string, volumes: Volumes): void {
   const { view } = volumes;
-  if (volumes.get(source).copies.length > 0 || clusterVersion(view) < 3) return;
-  discoverReplicated(source, volumes);
-  const holders = volumes.holdersOf(source).map((node) => ({ node, ...entryOn(view, node, source) }));
+  const stored = volumes.get(source);
+  const known = stored.anonymous === undefined || stored.wasReset ? stored.copies : currentCopies(stored);
+  if (known.length > 0 || clusterVersion(view) < 3) return;
+  const holders = volumes.holdersOf(source).filter(({ id }) => !isStaleOn(stored, id));
+  if (discoverReplicated(source, holders, volumes)) return;
   const [found] = holders
+    .map((node) => ({ node, ...entryOn(view, node, source) }))
     .filter(({ mark }) => mark?.isStale !== true)
     .toSorted((a, b) => (b.mark?.sinceMs ?? 0) - (a.mark?.sinceMs ?? 0));
   if (found?.anonymous === undefined || found.anonymous.slot === 0) return;
@@ -53,28 +64,31 @@ export function discoverAnonymous(source: string, volumes: Volumes): void {
 export function recordOf(source: string, anonymous: AnonymousMount, node: Node, volumes: Volumes): Volume {
   const { mark } = { ...entryOn(volumes.view, node, source) };
   return {
-    ...volumes.get(source),
+    ...withCopy(volumes.get(source), {
+      ...newCopy(volumes.view, node, source),
+      ...(mark && { sinceMs: mark.sinceMs }),
+    }),
     anonymous,
     ownerNodeId: node.id,
-    copies: [{ ...newCopy(volumes.view, node, source), ...(mark && { sinceMs: mark.sinceMs }) }],
     claims: [{ service: anonymous.service, slot: anonymous.slot, nodeId: node.id }],
   };
 }
 
 /** A node may still have the volume of an earlier stay of the slot, which must not become a rival of the current one. */
-function discoverReplicated(source: string, volumes: Volumes): void {
-  if (volumes.view.count('VOLUME_SETTINGS') === 0 || clusterVersion(volumes.view) < 4) return;
-  for (const node of volumes.holdersOf(source)) {
+function discoverReplicated(source: string, holders: readonly Node[], volumes: Volumes): boolean {
+  if (volumes.view.count('VOLUME_SETTINGS') === 0 || clusterVersion(volumes.view) < 4) return false;
+  for (const node of holders) {
     const anonymous = replicatedMountOf(source, node, volumes);
     const volume = anonymous && recordOf(source, anonymous, node, volumes);
     if (volume === undefined || rivalsOf(volume, volumes).length > 0) continue;
-    // Earlier moves have left these behind.
-    const stale = volumes
-      .holdersOf(source)
+    // Moves before format version 4 have left these behind.
+    const stale = holders
       .filter((other) => other !== node)
       .map((other): Copy => ({ ...newCopy(volumes.view, other, source), state: 'COPY_STALE', isSuperseded: true }));
-    return volumes.set({ ...volume, copies: [...volume.copies, ...stale] });
+    volumes.set(stale.reduce(withCopy, volume));
+    return true;
   }
+  return false;
 }
 
 /** Where the slot mounts the node's volume, if that slot also has a replicated volume on the node. */
@@ -89,14 +103,16 @@ function replicatedMountOf(source: string, node: Node, volumes: Volumes): Anonym
 }
 
 /**
- * Whether the record of an anonymous volume without a database can go, because its slot has no replicated volume on that node.
- * A restored or promoted volume keeps its record until the node reports it as the slot's, because only the record leads a task to it.
+ * Takes the current copy of an anonymous volume without a database out of its record, once the slot has no replicated volume on that node.
+ * The stale copies stay. A volume that has just arrived waits until its node reports it as the slot's, because only the record leads a task to it.
  */
-export function isRecordObsolete({ id, anonymous, database, ownerNodeId }: Volume, volumes: Volumes): boolean {
+export function withoutObsoletePin(volume: Volume, volumes: Volumes): Volume {
+  const { id, anonymous, database, ownerNodeId } = volume;
   const node = anonymous === undefined || database !== undefined ? undefined : volumes.view.get('NODE', ownerNodeId);
-  if (node === undefined || entryOn(volumes.view, node, id)?.slotMount === undefined) return false;
+  if (node === undefined || entryOn(volumes.view, node, id)?.slotMount === undefined) return volume;
   const isHeld = (holdOn(id, volumes.view) ?? explainBlocked(id, node.id, volumes.view)) !== undefined;
-  return !isHeld && replicatedMountOf(id, node, volumes) === undefined && !hasStandbysBeside(anonymous, node, volumes);
+  if (isHeld || replicatedMountOf(id, node, volumes) || hasStandbysBeside(anonymous, node, volumes)) return volume;
+  return { ...currentCopies(volume).reduce((rest, copy) => withoutCopy(rest, copy), volume), wasReset: false };
 }
 
 /** Standby copies outlast their label while the owner is lost, and a promotion must then take the anonymous volume along. */
@@ -132,7 +148,7 @@ function sinceOf({ copies, ownerNodeId, anonymous }: Volume, view: View): number
 export function strayTasks(volumes: Volumes, nowMs: number): Task[] {
   const { view } = volumes;
   return volumes.changes().flatMap(({ id, anonymous, ownerNodeId }) => {
-    if (anonymous === undefined || ownerNodeId === '' || view.get('VOLUME', id) !== undefined) return [];
+    if (anonymous === undefined || ownerNodeId === '' || view.get('VOLUME', id)?.ownerNodeId) return [];
     return liveTasksOf(anonymous, view).filter(
       ({ nodeId, createdAtMs }) => nodeId !== '' && nodeId !== ownerNodeId && nowMs - createdAtMs < recallMsMax,
     );

@@ -204,7 +204,7 @@ class Check {
 
   /** The record of one that was given up no longer says that it was a database. */
   #hadAnonymousDatabase(name: string): boolean {
-    return this.#view.lookup('VOLUME', 'anonymous', name).some((one) => one.database ?? one.ownerNodeId === '');
+    return this.#view.lookup('VOLUME', 'anonymous', name).some((one) => one.database ?? one.wasReset);
   }
 
   #stored(name: string): Service | undefined {

@@ -11,7 +11,8 @@ import {
 } from '../../proto/model/index.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import { clusterVersion, type View } from '../store/index.ts';
-import { discoverAnonymous, isRecordObsolete } from './discovery.ts';
+import { usesSlotVolume } from './data-inventory.ts';
+import { discoverAnonymous, withoutObsoletePin } from './discovery.ts';
 import { entryOn, pinsNothing, stateOn, successorOf } from './inventory.ts';
 import { currentTasks, isLive, unfinishedTasks } from './tasks.ts';
 import { copyOn, currentCopies, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
@@ -68,9 +69,9 @@ export function reconcile(source: string, context: DataContext): void {
   volume = verify(volume, volumes);
   if (volume.isUnverified) return volumes.set(volume);
   for (const copy of volume.copies) volume = reconcileCopy(volume, copy, context);
+  volume = withoutObsoletePin(withDatabase(volume, context), volumes);
   const isGone = volume.copies.length === 0 && !(volume.wasReset && volumes.holdersOf(source).length > 0);
-  volume = withDatabase(volume, context);
-  volumes.set(isGone || isRecordObsolete(volume, volumes) ? emptyVolume(source) : volume);
+  volumes.set(isGone ? emptyVolume(source) : volume);
 }
 
 /** It stays a database until its last current copy is gone, and after a `forget` for as long as a service would make it one again. */
@@ -163,7 +164,7 @@ export function sourcesNear(users: readonly VolumeUser[], volumes: Volumes): str
 
 /** Tasks that were assigned to the node, have not ended, and mount the source. */
 export function tasksUsing(source: string, nodeId: string, view: View): Task[] {
-  return unfinishedTasks(nodeId, view).filter((task) =>
-    mountsOfTask(task, view).some((mount) => mount.source === source),
+  return unfinishedTasks(nodeId, view).filter(
+    (task) => usesSlotVolume(task, source, view) || mountsOfTask(task, view).some((mount) => mount.source === source),
   );
 }

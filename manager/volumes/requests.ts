@@ -1,7 +1,7 @@
 import type { StorageRequest } from '../../proto/gen/tallship/v1/StorageRequest.ts';
 import { isEqual, type Node, type Service, type VolumeUser } from '../../proto/model/index.ts';
-import { storageOf } from '../store/index.ts';
-import { keptAnonymousOf } from './data-inventory.ts';
+import { clusterVersion, storageOf } from '../store/index.ts';
+import { goesWithService, keptAnonymousOf } from './data-inventory.ts';
 import { entryOn, hasAnonymousVolumes, localSource } from './inventory.ts';
 import type { PendingMark } from './marks.ts';
 import type { DataContext } from './pin.ts';
@@ -18,8 +18,9 @@ export class StorageRequests {
   readonly #marks = new Map<string, readonly PendingMark[]>();
   #isStale = true;
 
-  nodeChanged({ probePaths, removedServiceIds, marks }: StorageRequest): void {
-    this.#isStale ||= this.#probes.size > 0 || probePaths.length + removedServiceIds.length > 0 || marks !== undefined;
+  nodeChanged({ probePaths, removedServiceIds, removedData, marks }: StorageRequest): void {
+    this.#isStale ||=
+      this.#probes.size + probePaths.length + removedServiceIds.length > 0 || (marks ?? removedData) !== undefined;
   }
 
   setMarks(source: string, marks: readonly PendingMark[]): void {
@@ -53,8 +54,10 @@ export class StorageRequests {
     const changes = volumes.nodes.flatMap((node) => {
       const stored = storageOf(volumes.view, node).request;
       const removed = new Set([...stored.removedServiceIds, ...this.#removedServices.keys()]);
-      const data = [...Object.entries(stored.removedData?.bySource ?? {}), ...kept].filter(([source]) =>
-        removed.has(entryOn(volumes.view, node, source)?.slotMount?.serviceId ?? ''),
+      const data = [...Object.entries(stored.removedData?.bySource ?? {}), ...kept].filter(
+        ([source]) =>
+          removed.has(entryOn(volumes.view, node, source)?.slotMount?.serviceId ?? '') ||
+          (clusterVersion(volumes.view) >= 4 && goesWithService(volumes.get(source), node, volumes.view)),
       );
       const probes = [...this.#probes].filter(([, { nodeIds }]) => nodeIds.has(node.id));
       const marks = marksOfNode.get(node.id)?.map(({ source, mark }) => [source, mark] as const);

@@ -3,13 +3,15 @@ import type { PrunableVolume } from '../../proto/gen/tallship/v1/PrunableVolume.
 import type { RemoteVolume } from '../../proto/gen/tallship/v1/RemoteVolume.ts';
 import type { RetainedVolume } from '../../proto/gen/tallship/v1/RetainedVolume.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isFinal } from '../../proto/model/index.ts';
+import { isFinal, type Volume } from '../../proto/model/index.ts';
 import { copiesLabel } from '../../proto/model/replication-options.ts';
 import { itemsOf, unpackAnonymous } from '../../proto/model/volume-move.ts';
 import type { View } from '../store/index.ts';
+import { dataOf, goesWithService, hasData } from './data-inventory.ts';
 import { currentNodes, hasAnonymousVolumes } from './inventory.ts';
 import { isActive } from './move/state.ts';
 import { settingsOf } from './settings/labels.ts';
+import { currentCopies } from './volumes.ts';
 
 interface User {
   /** Empty for a service that has yet to be created. */
@@ -27,43 +29,31 @@ export function retainedVolumes(view: View, nodeId: string, volumes: readonly Pr
       .flatMap((move) => itemsOf({ ...move, anonymous: unpackAnonymous(move.anonymous) })),
   );
   const reasonOf = indexMounts(usersOf(view, nodeId));
-  const undoable = leftByRestores(view, nodeId);
   return volumes.flatMap(({ name, serviceIds }) => {
     if (moving.has(name)) return { name, reason: 'it is being moved', isSuperseded: false };
-    const [owner] = serviceIds.flatMap((id) => view.get('SERVICE', id) ?? []);
     const volume = view.get('VOLUME', name);
+    const recorded = volume?.anonymous && view.byName('SERVICE', volume.anonymous.service);
+    const [owner = recorded] = serviceIds.flatMap((id) => view.get('SERVICE', id) ?? []);
     // A database outlives its service: only a command that names it gives it up.
     const user = volume?.anonymous?.service ?? (volume?.database ? volume.claims[0]?.service : undefined);
     const database = user === undefined ? undefined : `it holds the database of service ${user}`;
     const replicated =
       settingsOf(view, name).copies > 1 ? `it has ${copiesLabel}, and its standby copies would go with it` : undefined;
     const reason =
-      owner === undefined
-        ? (reasonOf(name) ?? database ?? replicated ?? undoable.get(name))
-        : `service ${owner.spec.name} uses it`;
+      owner === undefined ? (reasonOf(name) ?? database ?? replicated) : `service ${owner.spec.name} uses it`;
     if (reason === undefined) return [];
     const copy = volume?.copies.find((one) => one.nodeId === nodeId);
-    return { name, reason, isSuperseded: copy?.state === 'COPY_STALE' && copy.isSuperseded };
+    // A slot can leave an anonymous volume without a trace in the record, and the stale copy may then be the only one.
+    const isInUse = recorded === undefined || hasData(dataOf(recorded, view), name);
+    return { name, reason, isSuperseded: copy?.state === 'COPY_STALE' && copy.isSuperseded && isInUse };
   });
-}
-
-/** The anonymous volumes that a restore to another node has left here, each with the reason to keep it. No spec names them. */
-function leftByRestores(view: View, nodeId: string): Map<string, string> {
-  const entries = view
-    .list('RESTORE')
-    .flatMap(({ id, status }) =>
-      status.items
-        .filter((item) => item.anonymous !== undefined && item.previousNodeId === nodeId && item.nodeId !== nodeId)
-        .map(({ data }) => [data.source, `the undo of restore ${id.slice(0, 12)} needs it`] as const),
-    );
-  return new Map(entries);
 }
 
 /** Those of the volumes that services use on other nodes only. A volume that no service has used has no record. */
 export function remoteVolumes(view: View, nodeId: string, volumes: readonly PrunableVolume[]): RemoteVolume[] {
   return volumes.flatMap(({ name }) => {
     const { copies = [], accessMode } = { ...view.get('VOLUME', name) };
-    const current = copies.filter(({ state }) => state !== 'COPY_STALE');
+    const current = currentCopies({ copies });
     if (current.length === 0 || current.some((copy) => copy.nodeId === nodeId)) return [];
     const hostnames = current.map(({ hostname }) => hostname).toSorted();
     const isStale = copies.some((copy) => copy.nodeId === nodeId);
@@ -73,9 +63,13 @@ export function remoteVolumes(view: View, nodeId: string, volumes: readonly Prun
 
 /** Where the removal of the services would delete anonymous volumes. */
 export function anonymousHolders(view: View, serviceIds: readonly string[]): AnonymousHolder[] {
+  const recordsOf = (id: string): readonly Volume[] =>
+    view.lookup('VOLUME', 'anonymous', view.get('SERVICE', id)?.spec.name ?? '');
   return currentNodes(view).flatMap((node) =>
     serviceIds
-      .filter((serviceId) => hasAnonymousVolumes(view, node, serviceId))
+      .filter(
+        (id) => hasAnonymousVolumes(view, node, id) || recordsOf(id).some((one) => goesWithService(one, node, view)),
+      )
       .map((serviceId) => ({ serviceId, nodeId: node.id, hostname: node.description.hostname })),
   );
 }

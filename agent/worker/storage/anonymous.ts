@@ -1,3 +1,4 @@
+import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import type { SlotMount } from '../../../proto/gen/tallship/v1/SlotMount.ts';
 import { normalizeSource, optionsOf, type Task } from '../../../proto/model/index.ts';
 import { obstacleToCopies, volumeOptionsOf } from '../../../proto/model/replication-options.ts';
@@ -125,6 +126,14 @@ export class AnonymousVolumes {
   async remove(serviceIds: readonly string[]): Promise<void> {
     const slots = [...this.#slots.keys()].filter((slot) => serviceIds.some((id) => slot.startsWith(`${id}.`)));
     await Promise.all(slots.map((slot) => this.#removeSlot(slot)));
+  }
+
+  /** Moves a stale copy of a removed service's volume to the trash. No slot uses it any more. */
+  async removeStale(name: string, { service, target }: AnonymousMount): Promise<void> {
+    const isStale = this.#volumes.find(name) !== undefined && this.#copies.get(name).mark?.isStale === true;
+    if (!isStale || this.#volumes.users(name).length > 0 || this.#isDatabase(name)) return;
+    const [slot = ''] = [...this.#slots].find(([, names]) => Object.values(names).includes(name)) ?? [];
+    await this.#volumes.remove(name, { keepFor: { service, serviceId: slot.split('.')[0] ?? '', target } });
   }
 
   /** Nobody has asked to delete the volumes, so they go to the trash unless they are disposable. */

@@ -383,10 +383,12 @@ export class NodeStorage {
   }
 
   #removeAnonymous(): void {
+    const data = Object.entries(this.#request.removedData?.bySource ?? {});
     // Removing the disposable label replaces no task, so only the leader knows of it.
-    for (const [name, anonymous] of Object.entries(this.#request.removedData?.bySource ?? {}))
+    for (const [name, anonymous] of data)
       if (this.#options.volumes.find(name) !== undefined) this.#copies.update(name, { anonymous, isDisposable: false });
-    this.#anonymous.remove(this.#request.removedServiceIds).catch((error: unknown) => {
+    const stale = data.map(([name, mount]) => this.#anonymous.removeStale(name, mount));
+    Promise.all([...stale, this.#anonymous.remove(this.#request.removedServiceIds)]).catch((error: unknown) => {
       this.#options.log.warn({ err: error }, 'cannot delete the anonymous volumes of a removed service');
     });
   }

@@ -117,7 +117,9 @@ async function checkData(context: Context, node: Node, { leaveData = false }: Re
   const tracked = await callIfSupported(control, 'listVolumes', {});
   const copies = (tracked?.copies ?? []).filter(({ nodeId }) => nodeId === node.id);
   const data = copies
-    .filter(({ status }) => !['unpinned', 'missing', 'stale'].includes(status))
+    .filter(({ status, anonymousTarget }) =>
+      status === 'unpinned' ? anonymousTarget : !['missing', 'stale'].includes(status),
+    )
     .map(({ source, services }) => (services.length === 0 ? source : `${source} (used by ${services.join(', ')})`));
   if (tracked === undefined) data.push('any bind-mounted directories, which the managers are too old to list');
   // The managers do not track anonymous volumes.

@@ -28,7 +28,7 @@ const states: Readonly<Record<string, Pick<Volume, 'verdict' | 'reasons'>>> = {
   reserved: { verdict: unknown('Being created'), reasons: [] },
   unreported: { verdict: unknown('Not created'), reasons: ['No host has reported it'] },
   stale: { verdict: unknown('Left over'), reasons: ['It was given up, replaced or moved away; no task uses it'] },
-  unpinned: { verdict: unknown('Not managed'), reasons: ['It is on a network file system, or disposable'] },
+  unpinned: { verdict: unknown('Not managed'), reasons: ['It is on a network file system, disposable, or anonymous'] },
 };
 
 const replaced = {

@@ -2,7 +2,7 @@
 import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import { isSaved, type BackupItem, type BackupRun, type BackupSource } from '../../../proto/model/backups.ts';
 import { isEqual, mountsOf } from '../../../proto/model/index.ts';
-import { dataOf, explainExcluded } from '../../volumes/data-inventory.ts';
+import { dataOf, explainExcluded, unpinnedDataOf } from '../../volumes/data-inventory.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import type { Volumes } from '../../volumes/volumes.ts';
 import { currentHolder } from './hosts.ts';
@@ -63,11 +63,7 @@ export interface Companions {
 export function usedWith(source: string, nodeId: string, run: BackupRun, volumes: Volumes): Companions {
   const { view } = volumes;
   const { sources, members } = moveGroupOf([source], nodeId, volumes);
-  const unrecorded = members.flatMap(({ serviceId, slot }) => {
-    const service = view.get('SERVICE', serviceId);
-    const entries = service === undefined ? [] : dataOf(service, view);
-    return entries.filter((entry) => entry.nodeId === nodeId && entry.slot === slot && entry.exclusion === '');
-  });
+  const unrecorded = unpinnedDataOf(members, nodeId, view);
   const isWanted = (saved: BackupSource, item: BackupItem): boolean => {
     const mount = slotMountOf(saved, item);
     const member = members.find(({ serviceName, slot }) => serviceName === mount?.service && slot === mount.slot);

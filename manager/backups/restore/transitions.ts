@@ -33,12 +33,12 @@ export function sourcesAround(restore: Pick<Restore, 'status'>, view: View): str
   return [...new Set([...sources, ...recorded.map(({ id }) => id)])];
 }
 
-/** The scheduler can keep tasks off an anonymous volume only while it has a record. */
+/** The scheduler can keep tasks off an anonymous volume only while its record has an owner. */
 export function recordAnonymous(tx: Transaction, { status }: Restore): void {
   const volumes = new Volumes(tx.view);
   for (const { data, anonymous, previousNodeId } of status.items) {
     const node = tx.view.get('NODE', previousNodeId);
-    if (anonymous !== undefined && node !== undefined && tx.get('VOLUME', data.source) === undefined)
+    if (anonymous !== undefined && node !== undefined && !tx.get('VOLUME', data.source)?.ownerNodeId)
       volumes.write(tx, recordOf(data.source, anonymous, node, volumes));
   }
 }

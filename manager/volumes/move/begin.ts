@@ -3,8 +3,10 @@ import { describeSource, isBindSource, lackingPlacement, type Node } from '../..
 import { versionOf } from '../../../proto/model/format.ts';
 import { acceptsTasks } from '../../../proto/model/shutdown.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { clusterVersion, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
 import { copiesOf } from '../copies.ts';
+import { unpinnedDataOf } from '../data-inventory.ts';
+import { recordOf } from '../discovery.ts';
 import { explainHold, holdOn } from '../hold.ts';
 import { isMissing, isRolledBack, stateOn } from '../inventory.ts';
 import { hasCleanupOn, standbyOn } from '../replication/state.ts';
@@ -38,10 +40,14 @@ export function beginMove(tx: Transaction, options: MoveOptions): void {
   const obstacle = nodeObstacle(from, group, volumes) ?? sourceObstacle(from, group, volumes);
   if (obstacle !== undefined) throw refusal(source, obstacle);
   const to = chooseTarget({ ...options, from }, group, volumes);
-  const replaceable = group.sources.filter((one) => copyOn(volumes.get(one), to.id)?.isSuperseded);
+  const anonymous = clusterVersion(tx.view) < 4 || versionOf(to) < 4 ? [] : recordAnonymous(group, from, volumes);
+  const sources = [...new Set([...group.sources, ...anonymous])].toSorted();
+  // An earlier release has not recorded the anonymous volumes that it left behind, so the agent judges those.
+  const replaceable = sources.filter((one) => copyOn(volumes.get(one), to.id)?.isSuperseded ?? anonymous.includes(one));
   tx.put('VOLUME_MOVE', {
     ...move,
-    ...group,
+    members: group.members,
+    sources,
     replaceable,
     replicated: replicatedOf(group.sources, from.id, tx.view),
     toId: to.id,
@@ -49,10 +55,19 @@ export function beginMove(tx: Transaction, options: MoveOptions): void {
     unclean: [from.id, to.id],
   });
   // Writing the volumes makes this conflict with a concurrent move, `forget` or `adopt`.
-  for (const volume of group.sources.map((one) => volumes.get(one))) {
+  for (const volume of sources.map((one) => volumes.get(one))) {
     const copy = copyOn(volume, from.id) ?? { ...newCopy(volumes.view, from, volume.id), state: 'COPY_PRESENT' };
     volumes.write(tx, withCopy(volume, copy));
   }
+}
+
+/** Records the group's anonymous volumes, so that they move and leave a stale copy like its other data. Returns their names. */
+function recordAnonymous({ members }: MoveGroup, from: Node, volumes: Volumes): string[] {
+  return unpinnedDataOf(members, from.id, volumes.view).flatMap(({ source, anonymous }) => {
+    if (anonymous === undefined || stateOn(volumes.view, from, source) !== 'STORAGE_USED') return [];
+    volumes.set(recordOf(source, anonymous, from, volumes));
+    return source;
+  });
 }
 
 function refusal(source: string, reason: string): AppError {
@@ -73,7 +88,7 @@ function holderOf({ source, from }: MoveOptions, volumes: Volumes): Node {
     );
   }
   if (copy.status === 'unpinned')
-    throw refusal(source, 'it is disposable or on a network file system, and pins no task');
+    throw refusal(source, 'it is disposable, anonymous or on a network file system, and pins no task');
   if (other !== undefined) {
     throw refusal(
       source,
