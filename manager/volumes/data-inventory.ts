@@ -3,14 +3,14 @@ import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.
 import type { MoveMember } from '../../proto/gen/tallship/v1/MoveMember.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
-import { defaultOptions, isGlobal, normalizeSource, optionsOf } from '../../proto/model/index.ts';
+import { defaultOptions, isGlobal, mountsOf, normalizeSource, optionsOf } from '../../proto/model/index.ts';
 import type { Node, Service, Task, Volume, VolumeUser } from '../../proto/model/index.ts';
 import { storageOf, type View } from '../store/index.ts';
 import { mountsAnonymous } from './anonymous.ts';
 import { entryOn } from './inventory.ts';
 import { ownerOfSlot } from './mount-owner.ts';
 import { newestFirst } from './tasks.ts';
-import { pinningMountsOf, slotsOf } from './users.ts';
+import { pinningMountsOf, servicesWith, slotsOf } from './users.ts';
 import { isStaleOn } from './volumes.ts';
 
 export interface DataEntry {
@@ -56,6 +56,11 @@ export function dataOfSlot(user: VolumeUser, slot: number, view: View, nodeId = 
     const exclusion = pinning.has(source) ? '' : disposable;
     return { source, target: normalizeSource(mount.target), slot, exclusion, ...(anonymous && { anonymous }) };
   });
+}
+
+/** The named data that an anonymous volume goes along with: that of its slot, and of the services that run beside it. */
+export function sourcesBeside({ service, slot }: AnonymousMount, view: View): string[] {
+  return servicesWith(service, view).flatMap((user) => mountsOf(user, slot).map(({ source }) => source));
 }
 
 /** The anonymous volumes that the slots use on the node, and that pin no task. */
@@ -104,7 +109,7 @@ export function disposesOf(spec: ServiceSpec, names: readonly string[]): boolean
 }
 
 /** The anonymous volumes that a node keeps for the service's slots. */
-export function slotVolumesOn(nodeId: string, { id }: Service, view: View): readonly StorageEntry[] {
+export function slotVolumesOn(nodeId: string, { id }: VolumeUser, view: View): readonly StorageEntry[] {
   const node = view.get('NODE', nodeId);
   if (node === undefined) return [];
   const { entries } = storageOf(view, node);

@@ -4,13 +4,14 @@
  */
 import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.ts';
 import { versionOf } from '../../proto/model/format.ts';
-import { isEqual, mountsOf, type Copy, type Node, type Task, type Volume } from '../../proto/model/index.ts';
+import { isEqual, type Copy, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
-import { explainExcluded, slotVolumesOn } from './data-inventory.ts';
+import { explainExcluded, slotVolumesOn, sourcesBeside } from './data-inventory.ts';
 import { explainBlocked, holdOn } from './hold.ts';
 import { entryOn } from './inventory.ts';
 import { replicatedVolumesOf } from './settings/labels.ts';
 import { isLive } from './tasks.ts';
+import { servicesWith } from './users.ts';
 import {
   currentCopies,
   isStaleOn,
@@ -91,7 +92,7 @@ function discoverReplicated(source: string, holders: readonly Node[], volumes: V
   return false;
 }
 
-/** Where the slot mounts the node's volume, if that slot also has a replicated volume on the node. */
+/** Where the slot mounts the node's volume, if it goes along with a replicated volume on the node. */
 function replicatedMountOf(source: string, node: Node, volumes: Volumes): AnonymousMount | undefined {
   const { view } = volumes;
   const { serviceId = '', slot = 0, target = '' } = { ...entryOn(view, node, source)?.slotMount };
@@ -119,8 +120,8 @@ export function withoutObsoletePin(volume: Volume, volumes: Volumes): Volume {
 function hasStandbysBeside(anonymous: AnonymousMount | undefined, node: Node, volumes: Volumes): boolean {
   const service = anonymous && volumes.view.byName('SERVICE', anonymous.service);
   if (anonymous === undefined || service === undefined || service.removing) return false;
-  return mountsOf(service, anonymous.slot).some(
-    ({ source }) =>
+  return sourcesBeside(anonymous, volumes.view).some(
+    (source) =>
       volumes.get(source).ownerNodeId === node.id &&
       (volumes.view.get('REPLICATION', source)?.standbys.length ?? 0) > 0,
   );
@@ -131,11 +132,12 @@ export function anonymousBeside(source: string, volumes: Volumes): string[] {
   const { view } = volumes;
   if (view.count('VOLUME_SETTINGS') + view.count('REPLICATION') === 0) return [];
   const { claims, ownerNodeId } = volumes.get(source);
-  return [...new Set(claims.map(({ service }) => service))].flatMap((name) => {
-    const service = view.byName('SERVICE', name);
-    const reported = service === undefined ? [] : slotVolumesOn(ownerNodeId, service, view).map((one) => one.source);
-    return [...reported, ...view.lookup('VOLUME', 'anonymous', name).map(({ id }) => id)];
-  });
+  return [...new Set(claims.map(({ service }) => service))]
+    .flatMap((name) => servicesWith(name, view))
+    .flatMap((user) => [
+      ...slotVolumesOn(ownerNodeId, user, view).map((one) => one.source),
+      ...view.lookup('VOLUME', 'anonymous', user.spec.name).map(({ id }) => id),
+    ]);
 }
 
 /** A volume that is in use, and has no mark yet, is the newest. */

@@ -9,6 +9,7 @@ import {
   type Replication,
   type Service,
   type Task,
+  type VolumeUser,
 } from '../../proto/model/index.ts';
 import { embeddedStorageOf, type StorageContent } from '../legacy/node-storage.ts';
 import {
@@ -87,18 +88,26 @@ class VolumeTracker implements DataRules {
       writes.push((tx) => tx.get('UPCOMING_SERVICE', id) === upcoming && tx.remove('UPCOMING_SERVICE', id));
     }
     const names = [...this.#dirtyServices];
-    const before = names.flatMap((name) => this.#users.get(name) ?? []);
+    const before = this.#withJoined(names);
     for (const name of names) this.#users.set(name, expectedUser(name, view, nowMs));
     const services = names.flatMap((name) => view.byName('SERVICE', name) ?? []);
     adoptTasks(services, volumes);
     for (const { id } of volumes.changes()) this.#dirtySources.add(id);
-    const anonymous = names.flatMap((name) => view.lookup('VOLUME', 'anonymous', name).map(({ id }) => id));
-    const changed = [...this.#dirtySources, ...anonymous, ...sourcesNear([...before, ...services], volumes)];
+    const near = [...new Set([...before, ...services, ...this.#withJoined(names)])];
+    const anonymous = [...names, ...near.map(({ spec }) => spec.name)].flatMap((name) =>
+      view.lookup('VOLUME', 'anonymous', name).map(({ id }) => id),
+    );
+    const changed = [...this.#dirtySources, ...anonymous, ...sourcesNear(near, volumes)];
     const examined = [...new Set([...changed, ...changed.flatMap((source) => anonymousBeside(source, volumes))])];
     for (const source of examined) reconcile(source, context);
     this.#dirtyServices.clear();
     this.#dirtySources.clear();
     return { ...placementOf(context), finish: () => [...this.#finish(context, examined, nowMs), ...writes] };
+  }
+
+  #withJoined(names: readonly string[]): VolumeUser[] {
+    const users = names.flatMap((name) => this.#users.get(name) ?? []);
+    return users.flatMap((user) => [user, ...this.#users.groupOf(user, () => false)]);
   }
 
   #finish(context: DataContext, examined: readonly string[], nowMs: number): Write[] {

@@ -1,14 +1,7 @@
 /** Which labels are in effect for a volume, and what the mounts of services declare. */
 import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
-import {
-  dataMountsOf,
-  defaultOptions,
-  isEqual,
-  isGlobal,
-  mountsOf,
-  type VolumeUser,
-} from '../../../proto/model/index.ts';
+import { dataMountsOf, defaultOptions, isEqual, isGlobal, type VolumeUser } from '../../../proto/model/index.ts';
 import { label } from '../../../proto/model/labels/table.ts';
 import {
   pickVolumeLabels,
@@ -18,6 +11,7 @@ import {
 } from '../../../proto/model/replication-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
+import { sourcesBeside } from '../data-inventory.ts';
 import { slotsOf } from '../users.ts';
 
 export interface Settings {
@@ -37,13 +31,12 @@ export function labelsOfVolume(view: View, name: string): Labels {
   return { ...replication, ...own };
 }
 
-/** The replicated named volumes of the slot that has this anonymous mount. */
-export function replicatedVolumesOf({ service: name, slot }: AnonymousMount, view: View): string[] {
-  const service = view.count('VOLUME_SETTINGS') === 0 ? undefined : view.byName('SERVICE', name);
-  if (service === undefined || clusterVersion(view) < 4) return [];
-  return mountsOf(service, slot)
-    .map(({ source }) => source)
-    .filter((source) => volumeOptionsOf(view.get('VOLUME_SETTINGS', source)?.labels ?? {}).copies > 1);
+/** The replicated named volumes that this anonymous mount goes along with. */
+export function replicatedVolumesOf(anonymous: AnonymousMount, view: View): string[] {
+  if (view.count('VOLUME_SETTINGS') === 0 || clusterVersion(view) < 4) return [];
+  return sourcesBeside(anonymous, view).filter(
+    (source) => volumeOptionsOf(view.get('VOLUME_SETTINGS', source)?.labels ?? {}).copies > 1,
+  );
 }
 
 export function settingsOf(view: View, name: string): ReplicationOptions {
