@@ -13,6 +13,7 @@ import { replicatedVolumesOf } from './settings/labels.ts';
 import { isLive } from './tasks.ts';
 import { servicesWith } from './users.ts';
 import {
+  copyOn,
   currentCopies,
   isStaleOn,
   newCopy,
@@ -110,7 +111,10 @@ function replicatedMountOf(source: string, node: Node, volumes: Volumes): Anonym
 export function withoutObsoletePin(volume: Volume, volumes: Volumes): Volume {
   const { id, anonymous, database, ownerNodeId } = volume;
   const node = anonymous === undefined || database !== undefined ? undefined : volumes.view.get('NODE', ownerNodeId);
-  if (node === undefined || entryOn(volumes.view, node, id)?.slotMount === undefined) return volume;
+  const { slotMount, mark } = { ...(node && entryOn(volumes.view, node, id)) };
+  if (node === undefined || slotMount === undefined) return volume;
+  // The mark from a time when this copy was stale may still be on its way, and only the current mark overrides it.
+  if (mark === undefined || mark.sinceMs !== copyOn(volume, node.id)?.sinceMs) return volume;
   const isHeld = (holdOn(id, volumes.view) ?? explainBlocked(id, node.id, volumes.view)) !== undefined;
   if (isHeld || replicatedMountOf(id, node, volumes) || hasStandbysBeside(anonymous, node, volumes)) return volume;
   return { ...currentCopies(volume).reduce((rest, copy) => withoutCopy(rest, copy), volume), wasReset: false };
