@@ -44,6 +44,21 @@ test('a restore for a lost owner warns of a newer standby copy, and keeps it as 
   assert.deepEqual([cluster.seenBy('db', 'data'), data.rows(2, kept)], [['node3: a'], ['a', 'b']]);
 });
 
+test('a standby that was the owner only between two restores deletes its snapshots', async (t) => {
+  const data = await ReplicatedCluster.create(t, { nodes: 4 });
+  const cluster = new RestoreCluster(t, data, new FakeRepository());
+  await cluster.backUp();
+  assert.deepEqual(data.pool(2).snapshotsOf('data'), [['a']]);
+  // No round can inspect node 2 while it is the owner.
+  const replaced = Promise.withResolvers<void>();
+  data.sim.replicas.beforeStep = (_, { nodeId }) => nodeId === 'node2' && replaced.promise;
+  for (const node of ['node2', 'node4']) assert.equal((await cluster.restore({ source: 'data', node })).error, '');
+  replaced.resolve();
+  await data.wait(60);
+  assert.ok(!data.standbys().includes('node2'));
+  assert.deepEqual(data.pool(2).snapshotsOf('data'), []);
+});
+
 test('a restore starts no second writer while a node reaches the host of the first', async (t) => {
   const cluster = await RestoreCluster.start(t);
   await cluster.data.deploy('db', ['data']);
