@@ -246,6 +246,9 @@ class Capture {
   }
 
   #failure(reason: string): AppError {
-    return new AppError('failedPrecondition', `${this.#options.sources.map(describeSource).join(' or ')} ${reason}`);
+    return new AppError(
+      'failedPrecondition',
+      `${this.#options.sources.map((one) => describeSource(one)).join(' or ')} ${reason}`,
+    );
   }
 }

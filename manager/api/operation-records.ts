@@ -1,7 +1,7 @@
 /** Presents the records of moves, restores, replication and backups as operations. */
 import { cancelledError, type Operation } from '../../proto/model/operations.ts';
 import { isFinished, isRestorable, problemOf, statusOf, type BackupRun } from '../../proto/model/backups.ts';
-import { describeSource, type Replication, type VolumeMove } from '../../proto/model/index.ts';
+import type { Replication, VolumeMove } from '../../proto/model/index.ts';
 import { copiesLabel } from '../../proto/model/replication-options.ts';
 import { isUnderway, type Restore } from '../../proto/model/restore.ts';
 import { statusOf as restoreStatusOf } from '../backups/restore/state.ts';
@@ -9,6 +9,7 @@ import { cancelRestore } from '../backups/restore/transitions.ts';
 import { endRun } from '../backups/run.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { conversionIdOf } from '../volumes/hold.ts';
+import { describeAll, describeData } from '../volumes/inventory.ts';
 import { moveStatusOf } from '../volumes/move/request.ts';
 import { isActive } from '../volumes/move/state.ts';
 import { cancelMove } from '../volumes/move/transitions.ts';
@@ -43,16 +44,12 @@ export function servicesOf({ id, kind, sources: [source = ''] }: OperationRecord
   return [...new Set(members.map(({ serviceName }) => serviceName))];
 }
 
-function describeTransfer(sources: readonly string[], hostname: string): string {
-  return `${sources.map(describeSource).join(', ')} to ${hostname}`;
-}
-
 function moveOf(move: VolumeMove, view: View): OperationRecord {
   const { id, sources, phase, error, to, settled } = moveStatusOf(move, view);
   return {
     id,
     kind: 'move',
-    subject: describeTransfer(sources, to),
+    subject: `${describeAll(sources, view)} to ${to}`,
     sources,
     phase: isActive(move) || settled ? phase : 'cleaning',
     startedAtMs: move.createdAtMs,
@@ -81,13 +78,20 @@ function promotionsOf({ promotion, lastFailover }: Replication, view: View): Ope
   const records: OperationRecord[] = [];
   if (lastFailover !== undefined) {
     const { id, sources, to } = lastFailover;
-    const subject = describeTransfer(sources, to);
+    const subject = `${describeAll(sources, view)} to ${to}`;
     records.push({ id, kind: 'promotion', subject, sources, phase: 'done', error: '', cancel: ended });
   }
   if (promotion === undefined) return records;
   const { id, sources, startedAtMs, error, generation, isAutomatic } = promotion;
   const to = hostnameOf(view, promotion.toId);
-  const base = { id, kind: 'promotion', subject: describeTransfer(sources, to), sources, startedAtMs, error };
+  const base = {
+    id,
+    kind: 'promotion',
+    subject: `${describeAll(sources, view)} to ${to}`,
+    sources,
+    startedAtMs,
+    error,
+  };
   if (error !== '') return [...records, { ...base, phase: 'failed', cancel: ended }];
   if (generation > 0) return [...records, { ...base, phase: 'activating', cancel: `${to} is taking the data over` }];
   const cancel = isAutomatic
@@ -98,7 +102,12 @@ function promotionsOf({ promotion, lastFailover }: Replication, view: View): Ope
 
 function conversionsOf(record: Replication, view: View): OperationRecord[] {
   const { id: source, convertingNodeId, pooledNodeId } = record;
-  const base = { id: conversionIdOf(source), kind: 'conversion', subject: describeSource(source), sources: [source] };
+  const base = {
+    id: conversionIdOf(source),
+    kind: 'conversion',
+    subject: describeData(source, view),
+    sources: [source],
+  };
   if (convertingNodeId !== '')
     return [{ ...base, phase: 'stopped', error: '', cancel: 'the node is exchanging the volume for its copy' }];
   if (!wantsCopies(source, view)) return [];

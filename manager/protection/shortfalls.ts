@@ -52,6 +52,6 @@ function unreadableData(view: View, leavingId: string | undefined): string[] {
     !view.list('VOLUME').some(({ copies }) => copies.some((copy) => copy.state !== 'COPY_STALE' && isLost(copy)));
   return (isHealthy ? [] : dataCopiesOf(view)).flatMap((copy) => {
     const reason = explainUnreachable(copy, view, leavingId);
-    return reason === undefined ? [] : `${describeSource(copy.source)}: ${reason}`;
+    return reason === undefined ? [] : `${describeSource(copy.source, copy.users[0]?.anonymous)}: ${reason}`;
   });
 }

@@ -156,7 +156,7 @@ function withoutUnusable(
   if (sources.length === 0) return constraint;
   const problems = constraint.nodes.map((node) => {
     const avoided = pins.find(({ type, nodeIds }) => type === 'avoid' && nodeIds.includes(node.id));
-    if (avoided !== undefined) return explainStale(avoided.source, node);
+    if (avoided !== undefined) return explainStale(avoided.source, node, volumes);
     return sources.map((source) => explainUnusable(source, node, volumes)).find(Boolean);
   });
   const reason = problems.find(Boolean);

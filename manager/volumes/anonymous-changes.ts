@@ -5,7 +5,6 @@ import { disposableLabel, isGlobal, isJob, type Service, type VolumeUser } from 
 import type { View } from '../store/index.ts';
 import { anonymousDatabasesOf, mountsAnonymous } from './anonymous.ts';
 import { dataOf, disposesOf, type DataEntry } from './data-inventory.ts';
-import { describePin } from './messages.ts';
 import { slotsOf } from './users.ts';
 import type { Volumes } from './volumes.ts';
 
@@ -56,8 +55,9 @@ export function anonymousLeftBehind(
     const stored = view.byName('SERVICE', name);
     return stored?.removing === false ? otherAnonymousOf(stored, next ?? stored.spec, view) : [];
   };
+  // The user needs the generated name to mount the volume again.
   const place = ({ source, nodeId = volumes.get(source).ownerNodeId }: DataEntry): string =>
-    describePin({ source, nodeIds: [nodeId] }, volumes);
+    `volume ${source} is on ${volumes.hostnameOf(nodeId, source)}`;
   const replaced = specs.flatMap((spec) =>
     left(spec.name, spec)
       .filter(({ target }) => !mountsAnonymous(spec.task, target))

@@ -6,7 +6,7 @@ import { anonymousVolumesOf } from './anonymous.ts';
 import { dataOf, goesWithService } from './data-inventory.ts';
 import { blocks, involves, isActive, isReady } from './move/state.ts';
 import { requireNoHold } from './hold.ts';
-import { entryOn, isMissing, isRolledBack, pinsNothing, stateOn } from './inventory.ts';
+import { describeData, entryOn, isMissing, isRolledBack, pinsNothing, stateOn } from './inventory.ts';
 import { recordOf, rivalsOf } from './discovery.ts';
 import { servicesWith } from './users.ts';
 import {
@@ -140,7 +140,7 @@ export function adoptCopy(tx: Transaction, source: string, node: Node, reports?:
   if (exists(volumes.view, node, source) === false) throw noCopy(source, node.description.hostname);
   const replication = tx.get('REPLICATION', source);
   if (hasCleanupOn(replication, node.id) && isReady(node.id, tx.view)) {
-    const reason = `${node.description.hostname} is setting its earlier copy of ${describeSource(source)} aside`;
+    const reason = `${node.description.hostname} is setting its earlier copy of ${describeData(source, tx.view)} aside`;
     throw new AppError('failedPrecondition', `${reason}; see \`tsctl volume ls --cluster\``);
   }
   const own = copyOn(volume, node.id) ?? newCopy(volumes.view, node, source);
@@ -195,7 +195,7 @@ function recordSlotVolumes(source: string, node: Node, volumes: Volumes): void {
 function refuseHeld(source: string, { moves, view }: Volumes, nodeId = ''): void {
   requireNoHold(source, view);
   if (moves.some((move) => involves(move, source) && blocks(move, nodeId) && isReady(move.fromId, view)))
-    throw new AppError('failedPrecondition', `${describeSource(source)} is being moved; try again shortly`);
+    throw new AppError('failedPrecondition', `${describeData(source, view)} is being moved; try again shortly`);
 }
 
 function noCopy(source: string, node: string): AppError {
@@ -211,6 +211,6 @@ function refuseInUse(source: string, { nodeId, hostname }: Copy, view: View, rep
   if (services.size === 0) return;
   throw new AppError(
     'failedPrecondition',
-    `${describeSource(source)} is in use on ${hostname} by ${[...services].join(', ')}; scale to 0 or drain the node first`,
+    `${describeData(source, view)} is in use on ${hostname} by ${[...services].join(', ')}; scale to 0 or drain the node first`,
   );
 }

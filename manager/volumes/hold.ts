@@ -3,11 +3,12 @@
  * touches the `Volume`. The hold is derived from the operation's own record, so the two cannot disagree.
  */
 import { hash } from 'node:crypto';
-import { describeSource, type Task } from '../../proto/model/index.ts';
+import type { Task } from '../../proto/model/index.ts';
 import { operationAdvice } from '../../proto/model/operations.ts';
 import { holdsCopy, isBeingRestored } from '../../proto/model/restore.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
+import { describeData } from './inventory.ts';
 import { blocks, involves, isActive } from './move/state.ts';
 import { activePromotion, hostnameOf } from './replication/state.ts';
 
@@ -26,7 +27,7 @@ export function conversionIdOf(source: string): string {
 
 /** `ownRestoreId` names a restore that asks about its own data. A directory is also held through those above and below it. */
 export function holdOn(source: string, view: View, ownRestoreId = ''): Hold | undefined {
-  const what = describeSource(source);
+  const what = describeData(source, view);
   const move = view.list('VOLUME_MOVE').find((one) => isActive(one) && involves(one, source));
   if (move !== undefined) return { operation: 'move', id: move.id, reason: `${what} is being moved` };
   const restore = view.list('RESTORE').find((one) => one.id !== ownRestoreId && isBeingRestored([one], source));
@@ -39,11 +40,11 @@ export function replicationHoldOn(source: string, view: View): Hold | undefined 
   const record = view.get('REPLICATION', source);
   const promotion = activePromotion(record);
   if (promotion !== undefined) {
-    const reason = `volume ${source} is being promoted on ${hostnameOf(view, promotion.toId)}`;
+    const reason = `${describeData(source, view)} is being promoted on ${hostnameOf(view, promotion.toId)}`;
     return { operation: 'promotion', id: promotion.id, reason };
   }
   if (!record?.convertingNodeId) return undefined;
-  const reason = `volume ${source} is being prepared for replication`;
+  const reason = `${describeData(source, view)} is being prepared for replication`;
   return { operation: 'conversion', id: conversionIdOf(source), reason };
 }
 
@@ -63,9 +64,9 @@ export function requireNoHold(source: string, view: View, ownRestoreId = ''): vo
  */
 export function explainBlocked(source: string, nodeId: string, view: View): string | undefined {
   if (view.list('RESTORE').some((restore) => holdsCopy(restore, source, nodeId)))
-    return `${describeSource(source)} is being restored`;
+    return `${describeData(source, view)} is being restored`;
   if (view.list('VOLUME_MOVE').some((move) => blocks(move, nodeId) && involves(move, source)))
-    return `${describeSource(source)} is being moved`;
+    return `${describeData(source, view)} is being moved`;
   return replicationHoldOn(source, view)?.reason;
 }
 

@@ -1,6 +1,13 @@
 import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
 import type { StorageState } from '../../proto/gen/tallship/v1/StorageState.ts';
-import { isBindSource, sourceOnNode, type Copy, type Node, type Task } from '../../proto/model/index.ts';
+import {
+  describeSource,
+  isBindSource,
+  sourceOnNode,
+  type Copy,
+  type Node,
+  type Task,
+} from '../../proto/model/index.ts';
 import { storageOf, type View } from '../store/index.ts';
 
 const indexes = new WeakMap<readonly StorageEntry[], ReadonlyMap<string, StorageEntry>>();
@@ -19,6 +26,21 @@ function anonymousOn(view: View, node: Node): ReadonlySet<string> {
     slots.get(anonymousSlots) ?? new Set(anonymousSlots.flatMap((slot) => [slot, slot.slice(0, slot.indexOf('.'))]));
   slots.set(anonymousSlots, index);
   return index;
+}
+
+/** Names a source for a person. A command that the message suggests needs the source itself. */
+export function describeData(source: string, view: View): string {
+  return describeSource(source, view.get('VOLUME', source)?.anonymous);
+}
+
+export function describeAll(sources: readonly string[], view: View): string {
+  return sources.map((source) => describeData(source, view)).join(', ');
+}
+
+/** For a client, which has no records: the descriptions of those sources whose names are generated. */
+export function descriptionsOf(sources: readonly string[], view: View): Record<string, string> {
+  const anonymous = sources.filter((source) => view.get('VOLUME', source)?.anonymous);
+  return Object.fromEntries(anonymous.map((source) => [source, describeData(source, view)]));
 }
 
 export function localSource(node: Node, source: string): string {

@@ -1,10 +1,10 @@
-import { describeSource, isBindSource, type Node, type Task } from '../../proto/model/index.ts';
+import { isBindSource, type Node, type Task } from '../../proto/model/index.ts';
 import { command, explainChoices, recoveriesOf, type Loss } from '../../proto/model/recovery-advice.ts';
 import { isShuttingDown } from '../../proto/model/shutdown.ts';
 import { explainBlocked } from './hold.ts';
 import { hasMember } from './move/state.ts';
 import { rivalsOf } from './discovery.ts';
-import { entryOn, isMissing, isRolledBack, localSource, stateOn } from './inventory.ts';
+import { describeAll, describeData, entryOn, isMissing, isRolledBack, localSource, stateOn } from './inventory.ts';
 import { copyOn, type Volumes } from './volumes.ts';
 import { replacedCopyOf, silentNodesOf } from './verify.ts';
 
@@ -15,7 +15,7 @@ interface Place {
 
 export function describePin({ source, nodeIds }: Place, volumes: Volumes): string {
   const hostnames = nodeIds.map((nodeId) => volumes.hostnameOf(nodeId, source)).toSorted();
-  return `${describeSource(source)} is on ${hostnames.join(', ')}`;
+  return `${describeData(source, volumes.view)} is on ${hostnames.join(', ')}`;
 }
 
 function moveAdvice(source: string): string {
@@ -44,7 +44,7 @@ function lossOf(source: string, lostAtMs: number | undefined, { view }: Volumes)
 export function explainUnavailable(source: string, nodeId: string, volumes: Volumes): string | undefined {
   const node = volumes.view.get('NODE', nodeId);
   const hostname = volumes.hostnameOf(nodeId, source);
-  const place = `${describeSource(source)} is on ${hostname}`;
+  const place = `${describeData(source, volumes.view)} is on ${hostname}`;
   const choices = (): string => explainChoices({ ...lossOf(source, node?.updatedAtMs, volumes), hostname });
   if (node === undefined) return `${place}, which was removed from the cluster; join it again, or ${choices()}`;
   if (isShuttingDown(node)) return `${place}, which is shutting down`;
@@ -63,7 +63,7 @@ export function explainSilence(source: string, silent: readonly Node[], volumes:
     holder === undefined || silent.some(({ id }) => id === holder)
       ? `give up its copy with ${command('volume', 'forget', source, first)}`
       : `use the known copy with ${command('volume', 'adopt', source, volumes.hostnameOf(holder, source))}`;
-  const silence = `no report from ${hostnames.join(', ')} since the cluster was restored, so the newest copy of ${describeSource(source)} may be there`;
+  const silence = `no report from ${hostnames.join(', ')} since the cluster was restored, so the newest copy of ${describeData(source, volumes.view)} may be there`;
   return `${silence}; bring the node back, remove it with ${command('node', 'rm', first)} if it is lost, or ${choice}`;
 }
 
@@ -75,7 +75,7 @@ export function explainDoubt(source: string, volumes: Volumes): string | undefin
     if (replaced === undefined && silent.length > 0) return explainSilence(source, silent, volumes);
     const hostname = volumes.hostnameOf(replaced?.nodeId ?? volume.ownerNodeId, source);
     const choices = `use this copy with ${command('volume', 'adopt', source, hostname)}, or start empty with ${command('volume', 'forget', source, hostname)}`;
-    return `${describeSource(source)} on ${hostname} was moved or given up after the restored snapshot was taken; bring back or join the node with the newer copy, ${choices}`;
+    return `${describeData(source, volumes.view)} on ${hostname} was moved or given up after the restored snapshot was taken; bring back or join the node with the newer copy, ${choices}`;
   }
   if (volume.anonymous === undefined) return undefined;
   // The next pass sees the volume that has replaced this one.
@@ -89,18 +89,18 @@ export function explainDoubt(source: string, volumes: Volumes): string | undefin
   return `several anonymous volumes hold a database for ${volume.anonymous.target}; choose one with ${choices.join(' or ')}`;
 }
 
-export function explainStale(source: string, node: Node): string {
+export function explainStale(source: string, node: Node, volumes: Volumes): string {
   const { hostname } = node.description;
   const remove = isBindSource(source)
     ? 'delete the directory'
     : `delete it with ${command('--node', hostname, 'volume', 'rm', localSource(node, source))}`;
-  return `${hostname} has a stale copy of ${describeSource(source)}; ${remove}, or use it with ${command('volume', 'adopt', source, hostname)}`;
+  return `${hostname} has a stale copy of ${describeData(source, volumes.view)}; ${remove}, or use it with ${command('volume', 'adopt', source, hostname)}`;
 }
 
 /** Why a task has to wait for the final pass of a move; undefined when it does not. */
 export function explainStopped(task: Task, volumes: Volumes): string | undefined {
   const move = volumes.moves.find((one) => one.phase === 'MOVE_STOPPED' && hasMember(one, task));
-  return move && `waiting for ${move.sources.join(', ')} to move to ${volumes.hostnameOf(move.toId)}`;
+  return move && `waiting for ${describeAll(move.sources, volumes.view)} to move to ${volumes.hostnameOf(move.toId)}`;
 }
 
 export function explainRolledBack(source: string, nodeId: string, volumes: Volumes): string | undefined {
@@ -108,7 +108,7 @@ export function explainRolledBack(source: string, nodeId: string, volumes: Volum
   const hostname = volumes.hostnameOf(nodeId, source);
   const adopt = `use it as it is with ${command('volume', 'adopt', source, hostname)}`;
   const choices = [...recoveriesOf(lossOf(source, undefined, volumes)), adopt].join(', or ');
-  return `${describeSource(source)} is an older copy, because ${hostname} was restored from a disk snapshot; ${choices}`;
+  return `${describeData(source, volumes.view)} is an older copy, because ${hostname} was restored from a disk snapshot; ${choices}`;
 }
 
 /** Why a task must not use what a node has under this source; undefined when it may. */
@@ -117,11 +117,11 @@ export function explainUnusable(source: string, node: Node, volumes: Volumes): s
   const entry = entryOn(volumes.view, node, source);
   const isStale =
     copy === undefined ? entry?.state === 'STORAGE_USED' && entry.mark?.isStale : copy.state === 'COPY_STALE';
-  if (isStale) return explainStale(source, node);
+  if (isStale) return explainStale(source, node, volumes);
   if (!isMissing(volumes.view, node, source, copy))
     return explainBlocked(source, node.id, volumes.view) ?? explainRolledBack(source, node.id, volumes);
   const { hostname } = node.description;
   const recoveries = recoveriesOf(lossOf(source, undefined, volumes)).join(', or ') || 'restore it';
   const repair = stateOn(volumes.view, node, source) === 'STORAGE_UNMOUNTED' ? 'mount its file system' : recoveries;
-  return `${describeSource(source)} is missing on ${hostname}; ${repair}, or start empty with ${command('volume', 'forget', source, hostname)}`;
+  return `${describeData(source, volumes.view)} is missing on ${hostname}; ${repair}, or start empty with ${command('volume', 'forget', source, hostname)}`;
 }

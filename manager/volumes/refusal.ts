@@ -1,5 +1,6 @@
 import { describeSource, isBindSource, isGlobal } from '../../proto/model/index.ts';
 import { command } from '../../proto/model/recovery-advice.ts';
+import { describeData } from './inventory.ts';
 import type { Volumes } from './volumes.ts';
 import type { SpecWriter } from './writers.ts';
 
@@ -42,7 +43,7 @@ export function explainRefusal(
   const isAdded = volumes.view.byName('SERVICE', service) === undefined;
   const database = service === owner ? 'its database' : `the database of ${owner}`;
   return [
-    `service ${service} would run without ${database}, which is in ${describeSource(source)} on ${hostnames.join(', ')}`,
+    `service ${service} would run without ${database}, which is in ${describeData(source, volumes.view)} on ${hostnames.join(', ')}`,
     ...(isOlder ? [`  ${describeSource(next.source)} holds an older database, which it has left before`] : []),
     isMounted
       ? `  to keep it, leave its mount at ${target} and the data directory as they were; if the program does find it, run ${remove} first`

@@ -4,6 +4,7 @@ import type { Node, VolumeMove } from '../../proto/model/index.ts';
 import { acceptsTasks } from '../../proto/model/shutdown.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../store/index.ts';
+import { describeAll } from './inventory.ts';
 import { beginMove } from './move/begin.ts';
 import { isActive, isReady } from './move/state.ts';
 import { failMove } from './move/transitions.ts';
@@ -28,9 +29,9 @@ export function handOverVolumes(tx: Transaction, node: Node, tryPlacement: TryPl
     const isBegun =
       typeof target !== 'string' &&
       tryMove(tx, { source, from: node, to: view.get('NODE', target.nodeId), tryPlacement });
-    return isBegun || isCleaningUp(group) ? `volume ${source} to move` : [];
+    return isBegun || isCleaningUp(group) ? describeMove(group, view) : [];
   });
-  return [...begun, ...moves.filter(isActive).map(describeMove)];
+  return [...begun, ...moves.filter(isActive).map((move) => describeMove(move, view))];
 }
 
 /** Gives up the moves that are still copying, and waits until the standby nodes have the last writes of the volumes that stay. */
@@ -44,9 +45,9 @@ export function finishCopies(tx: Transaction, node: Node): string[] {
       .filter(
         ({ nodeId, takenAtMs = Infinity }) => isReady(nodeId, view) && takenAtMs < (stoppedAtMsOf(group) || Infinity),
       )
-      .map(({ nodeId }) => `the last copy of volume ${group.sources.join(', ')} on ${hostnameOf(view, nodeId)}`),
+      .map(({ nodeId }) => `the last copy of ${describeAll(group.sources, view)} on ${hostnameOf(view, nodeId)}`),
   );
-  return [...moves.map(describeMove), ...copies];
+  return [...moves.map((move) => describeMove(move, view)), ...copies];
 }
 
 /** Also true while the volume is being moved, because the move needs the standby node too. */
@@ -69,8 +70,8 @@ function movesFrom({ id }: Node, view: View): VolumeMove[] {
   return view.list('VOLUME_MOVE').filter(({ fromId }) => fromId === id);
 }
 
-function describeMove({ sources }: VolumeMove): string {
-  return `volume ${sources.join(', ')} to move`;
+function describeMove({ sources }: Pick<Group, 'sources'>, view: View): string {
+  return `${describeAll(sources, view)} to move`;
 }
 
 function tryMove(tx: Transaction, options: Omit<Parameters<typeof beginMove>[1], 'id'>): boolean {

@@ -1,4 +1,5 @@
 /** A source is a volume name, or a host path if it starts with a slash. */
+import type { AnonymousMount } from '../gen/tallship/v1/AnonymousMount.ts';
 
 export function isBindSource(source: string): boolean {
   return source.startsWith('/');
@@ -25,7 +26,8 @@ export function ancestorsOf(source: string): string[] {
   return end <= 0 ? [] : [source.slice(0, end), ...ancestorsOf(source.slice(0, end))];
 }
 
-/** `volume shop_db` or `directory /srv/db`. */
-export function describeSource(source: string): string {
+/** `volume shop_db`, `directory /srv/db` or `the anonymous volume at /data of service shop_db`. */
+export function describeSource(source: string, anonymous?: AnonymousMount): string {
+  if (anonymous !== undefined) return `the anonymous volume at ${anonymous.target} of service ${anonymous.service}`;
   return `${isBindSource(source) ? 'directory' : 'volume'} ${source}`;
 }

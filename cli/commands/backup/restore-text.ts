@@ -7,8 +7,8 @@ import { formatTime } from './list.ts';
 
 const namesMax = 20;
 
-function describeData({ source, isFile }: RestoreItem['data']): string {
-  return isFile ? `file ${source}` : describeSource(source);
+function describeData({ data: { source, isFile }, anonymous }: RestoreItem): string {
+  return isFile ? `file ${source}` : describeSource(source, anonymous);
 }
 
 function hasLeft({ nodeId, previousNodeId }: RestoreItem): boolean {
@@ -16,7 +16,7 @@ function hasLeft({ nodeId, previousNodeId }: RestoreItem): boolean {
 }
 
 function itemLine(item: RestoreItem): string {
-  const { data, origin, from, bytes, hostname, previousNodeId } = item;
+  const { origin, from, bytes, hostname, previousNodeId } = item;
   const what = {
     ORIGIN_FILES: `${decimalSize(bytes)} of files`,
     ORIGIN_DUMP: `a dump of ${decimalSize(bytes)}`,
@@ -25,7 +25,7 @@ function itemLine(item: RestoreItem): string {
   }[origin];
   const verb = previousNodeId === '' || hasLeft(item) ? 'restore' : 'replace';
   const place = hasLeft(item) ? `${hostname} instead of ${item.previousHostname}` : hostname;
-  return `${verb} ${describeData(data)} on ${place}, from ${what}`;
+  return `${verb} ${describeData(item)} on ${place}, from ${what}`;
 }
 
 export function planLines(status: RestoreStatus, nowMs: number): string[] {
@@ -46,9 +46,9 @@ export function planLines(status: RestoreStatus, nowMs: number): string[] {
 
 export function keptLines({ id, items }: RestoreStatus): string[] {
   const lines = items.flatMap((item) => {
-    const { kept, hostname, data } = item;
-    const here = `What ${describeData(data)} had on ${hostname} is kept as ${isBindSource(kept) ? kept : `volume ${kept}`}.`;
-    const there = `${item.previousHostname} keeps its copy of ${describeData(data)}, which is now stale.`;
+    const { kept, hostname } = item;
+    const here = `What ${describeData(item)} had on ${hostname} is kept as ${isBindSource(kept) ? kept : `volume ${kept}`}.`;
+    const there = `${item.previousHostname} keeps its copy of ${describeData(item)}, which is now stale.`;
     return [...(kept === '' ? [] : [here]), ...(hasLeft(item) ? [there] : [])];
   });
   return lines.length === 0

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import { newId, sleep, systemClock } from '../../../proto/base/index.ts';
 import type { StartRestoreRequestInput } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
-import { isJob } from '../../../proto/model/index.ts';
+import { describeSource, isJob } from '../../../proto/model/index.ts';
 import type { RestoreStatus } from '../../../proto/model/restore.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
@@ -130,8 +130,7 @@ async function start(
   );
   for (const line of planLines(plan, Date.now())) (flags.dryRun ? print : note)(io, line);
   if (flags.dryRun) return undefined;
-  if (!flags.force && isTerminal(io.stdin) && !(await askYesNo(io, 'Continue?')))
-    throw new AppError('cancelled', 'nothing was restored');
+  if (!flags.force) await confirm(context, plan);
   // A backup that has finished since the question must not take the place of the one that was shown.
   const chosen = { ...request, backup: plan.backupId, ...(flags.tasksAreStopped && { tasksAreStopped: true }) };
   const starting = untilHostIsOff(io, () => call(context, (api, options) => api.startRestore(chosen, options)));
@@ -139,6 +138,17 @@ async function start(
     if (io.signal.aborted) note(io, 'Interrupted. `tsctl backup restore --wait` tells whether the restore had begun.');
     throw error;
   });
+}
+
+/** Without a terminal, only a restore that would start a service without some of its data needs `--force`. */
+async function confirm({ io }: Context, { leftBehind }: RestoreStatus): Promise<void> {
+  if (isTerminal(io.stdin)) {
+    if (!(await askYesNo(io, 'Continue?'))) throw new AppError('cancelled', 'nothing was restored');
+  } else if (leftBehind.length > 0) {
+    const names = leftBehind.map((mount) => describeSource('', mount)).join(', ');
+    const advice = 'choose another backup, restore on the same node, or add --force to start with an empty one';
+    throw new AppError('failedPrecondition', `nothing was restored, because the backup lacks ${names}; ${advice}`);
+  }
 }
 
 function loadCommandsOf({ load = [] }: RestoreFlags): Record<string, string> {

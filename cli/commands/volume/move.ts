@@ -53,23 +53,35 @@ export async function followMoveById(context: Context, id: string): Promise<void
   await followMove(context, await callOrRefuse(await context.control(), 'moveVolume', { id }), {});
 }
 
+export function listSources(
+  sources: readonly string[],
+  { descriptions }: Pick<VolumeMoveStatus, 'descriptions'>,
+): string {
+  return sources.map((source) => descriptions[source] ?? source).join(', ');
+}
+
+export function noteSetAside({ io }: Context, { to, setAside }: Pick<VolumeMoveStatus, 'to' | 'setAside'>): void {
+  for (const name of setAside) note(io, `${to} had a stale copy, which is set aside there as volume ${name}`);
+}
+
 async function followMove(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {
   const { io } = context;
   const { from, to, sources } = started;
-  const names = sources.join(', ');
+  const names = listSources(sources, started);
   note(io, `copying ${names} from ${from} to ${to}`);
   const move = await waitForMove(context, started).catch((cause: unknown) => {
     note(io, `the move continues in the cluster; ${operationAdvice(started.id, { canCancel: true })}`);
     throw cause;
   });
   const { phase, error, services, replicated } = move;
+  noteSetAside(context, move);
   if (phase !== 'done') {
     await waitForCleanUp(context, move);
     throw new AppError('failedPrecondition', `cannot move ${names}: ${error}; the data stays on ${from}`);
   }
   const plain = sources.filter((source) => !replicated.includes(source));
-  if (replicated.length > 0) note(io, `moved ${replicated.join(', ')} to ${to} with all writes`);
-  const what = replicated.length > 0 ? ` ${plain.join(', ')}` : '';
+  if (replicated.length > 0) note(io, `moved ${listSources(replicated, started)} to ${to} with all writes`);
+  const what = replicated.length > 0 ? ` ${listSources(plain, started)}` : '';
   if (plain.length > 0) note(io, `verified and moved${what} to ${to}; ${from} keeps a stale copy until you remove it`);
   // The nodes clean up while the services start.
   if (!force) await waitForMoved(context, services);

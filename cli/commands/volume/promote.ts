@@ -11,7 +11,7 @@ import { serviceCall } from '../../client/call-service.ts';
 import type { Context } from '../../context.ts';
 import { timestamp } from '../../output/units.ts';
 import { untilHostIsOff } from '../shared/host-off.ts';
-import { followMoveById, waitForMoved } from './move.ts';
+import { followMoveById, listSources, noteSetAside, waitForMoved } from './move.ts';
 
 interface PromoteFlags {
   readonly hostIsOff?: boolean;
@@ -59,8 +59,8 @@ function describeLoss({ from, snapshotAtMs, lostMs }: PromotionStatus): string {
 function describePlan(status: PromotionStatus): string {
   const { phase, sources, from, to } = status;
   return phase === 'PROMOTION_MOVE'
-    ? `${from} is up, so ${sources.join(', ')} would move to ${to} and lose nothing`
-    : `${sources.join(', ')} would start from the copy on ${to}, and lose ${describeLoss(status)}`;
+    ? `${from} is up, so ${listSources(sources, status)} would move to ${to} and lose nothing`
+    : `${listSources(sources, status)} would start from the copy on ${to}, and lose ${describeLoss(status)}`;
 }
 
 async function confirm({ io }: Context, status: PromotionStatus): Promise<void> {
@@ -108,7 +108,8 @@ async function follow(context: Context, started: PromotionStatus, source: string
     note(io, 'see `tsctl volume ls --cluster` for the outcome');
     throw error;
   }
-  const names = status.sources.join(', ');
+  const names = listSources(status.sources, started);
+  noteSetAside(context, status);
   if (status.phase === 'PROMOTION_FAILED')
     throw new AppError('failedPrecondition', `cannot promote ${names}: ${status.error}`);
   note(io, `promoted ${names} on ${status.to}; lost ${describeLoss(status)}`);

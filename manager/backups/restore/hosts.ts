@@ -2,9 +2,10 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { BackupSource } from '../../../proto/model/backups.ts';
 import { versionOf } from '../../../proto/model/format.ts';
-import { describeSource, isGlobal, lackingPlacement, mountsOf } from '../../../proto/model/index.ts';
+import { isGlobal, lackingPlacement, mountsOf } from '../../../proto/model/index.ts';
 import { parseConstraint, unmetConstraints, type Node } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
+import { describeAll } from '../../volumes/inventory.ts';
 import { unfinishedTasks } from '../../volumes/tasks.ts';
 import { Users } from '../../volumes/users.ts';
 import { copyOn, type Volumes } from '../../volumes/volumes.ts';
@@ -128,7 +129,7 @@ export class Successors {
       .toSorted((a, b) => a.ranks.map((rank, at) => rank - (b.ranks[at] ?? 0)).find(Boolean) ?? 0);
     if (best !== undefined) return best.node;
     const reasons = usable.map((node) => `${node.description.hostname} ${lacks(node)}`).join(', ');
-    const subject = sources.map(describeSource).join(', ') || 'the services';
+    const subject = describeAll(sources, this.#options.volumes.view) || 'the services';
     const advice = "change the service's placement, or name a node with --to and change it afterwards";
     const detail = reasons === '' ? 'none is ready, active and upgraded' : `${reasons}; ${advice}`;
     throw new AppError('failedPrecondition', `no node can take ${subject} from ${old.hostname}: ${detail}`);

@@ -1,4 +1,5 @@
 /** Decides what a restore does, from a backup and the cluster as it is now. */
+import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import type { DumpMount } from '../../../proto/gen/tallship/v1/DumpMount.ts';
 import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -43,6 +44,7 @@ export interface RestorePlan {
   /** By node ID. */
   readonly nodeLabels: ReadonlyMap<string, Readonly<Record<string, string>>>;
   readonly warnings: readonly string[];
+  readonly leftBehind: readonly AnonymousMount[];
 }
 
 /** One backed-up copy on its way to a node. */
@@ -64,6 +66,7 @@ class Planner {
   readonly #successors: Successors;
   readonly #rehearsal: Rehearsal | undefined;
   readonly #warnings: string[] = [];
+  readonly #leftBehind: AnonymousMount[] = [];
 
   constructor(input: PlanInput) {
     this.#input = input.source === '' ? input : { ...input, state: new SavedState() };
@@ -117,6 +120,7 @@ class Planner {
       settings,
       objects: withoutExisting({ ...objects, services }, view),
       nodeLabels: this.#successors.labels,
+      leftBehind: this.#leftBehind,
       warnings: [...this.#warnings, ...(this.#rehearsal?.warnings ?? [])],
     };
   }
@@ -195,22 +199,25 @@ class Planner {
     const isKnown = (source: string): boolean => [...known].some((one) => isWithin(source, one));
     return wanted
       .filter((one) => one.hostId !== '' && this.#home(one) === undefined)
-      .flatMap(({ data: { source: leaving }, hostId }) => {
+      .flatMap(({ data: { source: leaving, anonymous: mount }, hostId }) => {
         const hostname = this.#volumes.hostnameOf(hostId, leaving);
         const { saved, current } = usedWith(leaving, hostId, run, this.#volumes);
-        const note = (source: string, fate: string): void => {
+        const note = ({ source, anonymous }: Pick<BackupSource, 'source' | 'anonymous'>, fate: string): void => {
           known.add(source);
-          this.#warnings.push(`${describeSource(source)} is used with ${leaving} on ${hostname}, and ${fate}`);
+          this.#warnings.push(
+            `${describeSource(source, anonymous)} is used with ${mount ? describeSource(leaving, mount) : leaving} on ${hostname}, and ${fate}`,
+          );
         };
         const companions = saved.flatMap((source) => {
           const items = itemsIn(run, { source, stack: '', name: '', loadCommands: {} }).filter(isSaved);
           const found = this.#wanted(items).filter((one) => one.hostId === hostId && !isKnown(one.data.source));
-          for (const { data } of found) note(data.source, 'is restored too');
+          for (const { data } of found) note(data, 'is restored too');
           return found;
         });
-        for (const { source, pins } of current)
-          if (!isKnown(source))
-            note(source, `is not in the backup, so its services will ${pins ? 'wait' : 'start with an empty one'}`);
+        for (const one of current.filter(({ source }) => !isKnown(source))) {
+          note(one, `is not in the backup, so its services will ${one.pins ? 'wait' : 'start with an empty one'}`);
+          if (one.anonymous && !one.pins) this.#leftBehind.push(one.anonymous);
+        }
         return companions;
       });
   }
@@ -245,7 +252,7 @@ class Planner {
       const { state = 'COPY_STALE' } = { ...copyOn(this.#volumes.get(data.source), node.id) };
       const isTaken = [...placed.values()].some((item) => item.nodeId === node.id && item.data.source === data.source);
       if (isTaken || (node.id !== previousNodeId && state !== 'COPY_STALE')) {
-        const copy = `the copy of ${describeSource(one.original)} from ${backup.hostname}`;
+        const copy = `the copy of ${describeSource(one.original, data.anonymous)} from ${backup.hostname}`;
         if (data.slot === 0 && this.#input.node !== undefined)
           throw new AppError('failedPrecondition', `${hostname} has another copy than ${copy}; choose another node`);
         this.#warnings.push(`${copy} is left out, because ${hostname} has another; add a node and restore again`);
@@ -303,7 +310,7 @@ class Planner {
       if (targets.length === 0) throw refusal(`it no longer mounts ${describeSource(original)}`);
       const files = run.items.filter((one) => canFill(backup, one) && one.sources[0]?.source === original);
       const fate = files.some(isSaved) ? 'are left out because of --load' : 'are not in the backup';
-      this.#warnings.push(`${describeSource(source)} gets only the ${backup.name}; its other files ${fate}`);
+      this.#warnings.push(`${describeSource(source, anonymous)} gets only the ${backup.name}; its other files ${fate}`);
       return targets.map((target) => ({ source, ...target }));
     });
     const given = new Map(Object.entries(this.#input.loadCommands)).get(name) ?? '';

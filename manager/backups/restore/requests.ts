@@ -77,7 +77,7 @@ export class RestoreRequests {
     const { repository, run, state, allRuns, ...found } = await findBackup({ ...this.#options, request, signal });
     const view = store.view();
     const node = request.node === '' ? undefined : findNode(view, request.node);
-    const { items, dumps, objects, settings, nodeLabels, warnings } = planRestore({
+    const { items, dumps, objects, settings, nodeLabels, warnings, leftBehind } = planRestore({
       ...request,
       view,
       run: skipping(run, request.skip),
@@ -120,6 +120,7 @@ export class RestoreRequests {
       backupId: run.id,
       backupAtMs: run.startedAtMs,
       items: [...items],
+      leftBehind: request.dryRun ? [...leftBehind] : [],
       created: namesOf(objects),
       stacks: deploymentsOf(objects, '', '').map(({ stack }) => stack),
       warnings: [...found.warnings, ...warnings, ...lacking, ...advice, ...(cluster?.warnings ?? [])].concat(warning),
@@ -165,9 +166,9 @@ function complete(id: string, content: NewObject<'RESTORE'>, view: View): Restor
   const restore = decode('Restore', encode('Restore', { ...content, id }));
   const { status } = restore;
   const stoppedServices = [...new Set(usersOf(restore, view).map(({ serviceName }) => serviceName))];
-  const warnings = status.items.flatMap(({ data: { source }, previousNodeId, previousHostname }) => {
+  const warnings = status.items.flatMap(({ data: { source }, anonymous, previousNodeId, previousHostname }) => {
     if (previousNodeId === '' || isUp(view.get('NODE', previousNodeId))) return [];
-    const stale = `${previousHostname} is unreachable; what it has in ${describeSource(source)} stays there as a stale copy`;
+    const stale = `${previousHostname} is unreachable; what it has in ${describeSource(source, anonymous)} stays there as a stale copy`;
     const standbys = view.get('REPLICATION', source)?.standbys ?? [];
     const isNewer = standbys.some(({ snapshot }) => (snapshot?.takenAtMs ?? 0) > status.backupAtMs);
     return isNewer
@@ -222,8 +223,8 @@ function record(tx: Transaction, restore: Restore): void {
     unclean: [...new Set(restore.status.items.map(({ nodeId }) => nodeId))],
     startedAtMs: Math.floor(Math.max(tx.nowMs, (earlier.at(-1)?.startedAtMs ?? 0) + 1000)),
   });
+  recordAnonymous(tx, restore);
   // Two restores that start at the same moment conflict here, and so does a move.
   tx.touch('CLUSTER', view.cluster()?.id ?? '');
   for (const { data } of restore.status.items) tx.touch('VOLUME', data.source);
-  recordAnonymous(tx, restore);
 }

@@ -2,7 +2,7 @@
 import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import { isSaved, type BackupItem, type BackupRun, type BackupSource } from '../../../proto/model/backups.ts';
 import { isEqual, mountsOf } from '../../../proto/model/index.ts';
-import { dataOf, explainExcluded, unpinnedDataOf } from '../../volumes/data-inventory.ts';
+import { dataOf, explainExcluded, unpinnedDataOf, type DataEntry } from '../../volumes/data-inventory.ts';
 import { moveGroupOf } from '../../volumes/move/group.ts';
 import type { Volumes } from '../../volumes/volumes.ts';
 import { currentHolder } from './hosts.ts';
@@ -56,14 +56,13 @@ export interface Companions {
   /** The names to look for in the backup. */
   readonly saved: readonly string[];
   /** What the node has now. `pins` is false for an anonymous volume that a task would leave behind. */
-  readonly current: readonly { readonly source: string; readonly pins: boolean }[];
+  readonly current: readonly (Pick<DataEntry, 'source' | 'anonymous'> & { readonly pins: boolean })[];
 }
 
 /** The other data of the slots that use the source on that node. */
 export function usedWith(source: string, nodeId: string, run: BackupRun, volumes: Volumes): Companions {
   const { view } = volumes;
   const { sources, members } = moveGroupOf([source], nodeId, volumes);
-  const unrecorded = unpinnedDataOf(members, nodeId, view);
   const isWanted = (saved: BackupSource, item: BackupItem): boolean => {
     const mount = slotMountOf(saved, item);
     const member = members.find(({ serviceName, slot }) => serviceName === mount?.service && slot === mount.slot);
@@ -71,9 +70,10 @@ export function usedWith(source: string, nodeId: string, run: BackupRun, volumes
     return mount !== undefined && service !== undefined && explainExcluded(service, saved.source, mount.target) === '';
   };
   const anonymous = run.items.filter(isSaved).flatMap((item) => item.sources.filter((saved) => isWanted(saved, item)));
-  const current = [...sources, ...unrecorded.map((entry) => entry.source)].map((name) => {
-    const volume = volumes.get(name);
-    return { source: name, pins: sources.includes(name) && (!volume.anonymous || volume.database !== undefined) };
+  const recorded = sources.map((name) => {
+    const { anonymous: mount, database } = volumes.get(name);
+    return { source: name, ...(mount && { anonymous: mount }), pins: !mount || database !== undefined };
   });
+  const current = [...recorded, ...unpinnedDataOf(members, nodeId, view).map((entry) => ({ ...entry, pins: false }))];
   return { saved: [...new Set([...current, ...anonymous].map((one) => one.source))], current };
 }

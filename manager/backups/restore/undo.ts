@@ -18,7 +18,7 @@ export function undoItems({ id, status }: Restore, view: View): RestoreItem[] {
     if (!hasLeft && kept === '') return [];
     const [nodeId, hostname] = hasLeft ? [item.previousNodeId, item.previousHostname] : [item.nodeId, item.hostname];
     const node = view.get('NODE', nodeId);
-    const subject = `the previous data of ${describeSource(data.source)}`;
+    const subject = `the previous data of ${describeSource(data.source, item.anonymous)}`;
     if (!isUp(node)) throw refusal(`${subject} is on ${hostname}, which is ${node === undefined ? 'gone' : 'down'}`);
     requireUsable(node);
     const { state = 'COPY_STALE', sinceMs = 0 } = { ...copyOn(volumes.get(data.source), nodeId) };

@@ -8,7 +8,7 @@ import { copiesOf } from '../copies.ts';
 import { unpinnedDataOf } from '../data-inventory.ts';
 import { recordOf } from '../discovery.ts';
 import { explainHold, holdOn } from '../hold.ts';
-import { isMissing, isRolledBack, stateOn } from '../inventory.ts';
+import { describeData, isMissing, isRolledBack, stateOn } from '../inventory.ts';
 import { hasCleanupOn, standbyOn } from '../replication/state.ts';
 import { currentTasks, isLive, unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes, newCopy, withCopy } from '../volumes.ts';
@@ -123,10 +123,10 @@ function sourceObstacle(from: Node, { sources, members }: MoveGroup, volumes: Vo
   if (global !== undefined) return `global service ${global.serviceName} uses it, and needs a copy on each node`;
   for (const source of sources) {
     const copy = copyOn(volumes.get(source), from.id);
-    if (source.includes('{{')) return `${describeSource(source)} is named after its node`;
-    if (isRolledBack(copy)) return `${describeSource(source)} is outdated; see \`tsctl volume adopt\``;
+    if (source.includes('{{')) return `${describeData(source, volumes.view)} is named after its node`;
+    if (isRolledBack(copy)) return `${describeData(source, volumes.view)} is outdated; see \`tsctl volume adopt\``;
     if (isMissing(volumes.view, from, source, copy) || copy?.state === 'COPY_RESERVED') {
-      return `${describeSource(source)} does not exist on ${from.description.hostname}`;
+      return `${describeData(source, volumes.view)} does not exist on ${from.description.hostname}`;
     }
   }
   return undefined;
@@ -174,7 +174,7 @@ function occupied(node: Node, { sources }: MoveGroup, volumes: Volumes): string 
   });
   if (taken === undefined) return undefined;
   const status = copiesOf(taken, volumes).find(({ nodeId }) => nodeId === node.id)?.status;
-  return `${hostname} already has other data in ${describeSource(taken)}, listed as ${status} by \`tsctl volume ls --cluster\`; back it up and remove it first`;
+  return `${hostname} already has other data in ${describeData(taken, volumes.view)}, listed as ${status} by \`tsctl volume ls --cluster\`; back it up and remove it first`;
 }
 
 /** Why the slots could not run on the node. */

@@ -3,7 +3,7 @@ import type { VolumeMove } from '../../../proto/model/index.ts';
 import { copiesLabel } from '../../../proto/model/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
-import { generationOf, inspect, runStep, update, type JobContext } from '../replication/context.ts';
+import { activate, generationOf, inspect, runStep, update, type JobContext } from '../replication/context.ts';
 import { prefetch } from '../replication/prefetch.ts';
 import { edit, hostnameOf, keptName, raiseGeneration, standbyOn, withCleanup } from '../replication/state.ts';
 import { copySnapshot } from '../replication/sync.ts';
@@ -65,9 +65,8 @@ export async function handOver(context: JobContext, move: VolumeMove): Promise<v
   await update(context, (tx) => tx.put('VOLUME_MOVE', { ...activeMove(tx.view, id), activated }));
   for (const [name, generation] of Object.entries(activated)) {
     const snapshot = snapshots[name] ?? '';
-    const keepAs = keptName(name, hostnameOf(context.store.view(), toId), move.createdAtMs);
     await Promise.all([
-      runStep(context, toId, { type: 'activate', volume: { name, generation }, snapshot, keepAs }),
+      activate(context, toId, { volume: { name, generation }, snapshot }, move.createdAtMs),
       runStep(context, fromId, { type: 'seal', volume: generationOf(context, name), snapshot }),
     ]);
   }

@@ -3,7 +3,8 @@ import { describeSource, type VolumeMove } from '../../../proto/model/index.ts';
 import { phaseNames } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
-import { hasCleanupOn, hostnameOf } from '../replication/state.ts';
+import { descriptionsOf } from '../inventory.ts';
+import { hasCleanupOn, hostnameOf, keptSince } from '../replication/state.ts';
 import { beginMove, type MoveOptions } from './begin.ts';
 import { cleanUpOf } from './mover.ts';
 import { isActive, isReady } from './state.ts';
@@ -33,5 +34,9 @@ export function moveStatusOf(move: VolumeMove, view: View): VolumeMoveStatus {
   const isClean = move.unclean.every((nodeId) => cleanUpOf(move, nodeId, view) === 'wait');
   const settled = !isActive(move) && isClean && ![move.fromId, move.toId].some(isDemoting);
   const [from, to] = [hostnameOf(view, move.fromId), hostnameOf(view, move.toId)];
-  return { id, phase: phaseNames[move.phase], error, sources, replicated, services, from, to, settled };
+  const names = {
+    descriptions: descriptionsOf(sources, view),
+    setAside: keptSince(replicated, to, move.createdAtMs, view),
+  };
+  return { id, phase: phaseNames[move.phase], error, sources, replicated, services, from, to, settled, ...names };
 }

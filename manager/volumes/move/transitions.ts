@@ -1,8 +1,9 @@
 /** The changes of phase. Each is one transaction, and rechecks what may have changed while the data was copied. */
-import { describeSource, isEqual, type Node, type Task, type VolumeMove } from '../../../proto/model/index.ts';
+import { isEqual, type Node, type Task, type VolumeMove } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { stopUsers } from '../hold.ts';
+import { describeData } from '../inventory.ts';
 import { noteMoved, noteReplaced } from '../replication/state.ts';
 import { unfinishedTasks } from '../tasks.ts';
 import { copyOn, newCopy, Volumes, withCopy, withReplacedCopy } from '../volumes.ts';
@@ -42,7 +43,7 @@ export function switchCopies(tx: Transaction, id: string, tryPlacement: TryPlace
     const volume = volumes.get(source);
     const original = copyOn(volume, move.fromId);
     if (original?.state !== 'COPY_PRESENT') {
-      throw new AppError('failedPrecondition', `${describeSource(source)} was removed during the move`);
+      throw new AppError('failedPrecondition', `${describeData(source, tx.view)} was removed during the move`);
     }
     const left = withReplacedCopy(volume, { ...original, isSuperseded: true }, to.id);
     volumes.write(tx, withCopy(left, { ...newCopy(volumes.view, to, source), state: 'COPY_PRESENT' }));

@@ -5,6 +5,7 @@ import type {
   ReplicaState,
   ReplicationReply,
   ReplicationStep,
+  RoleStep,
   VolumeGeneration,
 } from '../../../proto/model/replication-steps.ts';
 import type { Steps } from '../../../proto/model/steps.ts';
@@ -12,7 +13,7 @@ import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Store, Transaction, TryPlacement } from '../../store/index.ts';
 import { stepDeadline, withDeadline } from '../../store/jobs.ts';
 import { isReady } from '../move/state.ts';
-import { hostnameOf } from './state.ts';
+import { edit, hostnameOf, keptName, withKept } from './state.ts';
 
 export interface ReplicationPorts {
   readonly store: Store;
@@ -91,4 +92,20 @@ export async function update({ store, signal }: StepContext, build: (tx: Transac
     signal.throwIfAborted();
     build(tx);
   });
+}
+
+/** Makes a snapshot the node's writable volume, and records where the node keeps what it had under that name. */
+export async function activate(
+  context: StepContext,
+  nodeId: string,
+  step: Pick<RoleStep, 'volume' | 'snapshot'>,
+  startedAtMs: number,
+): Promise<void> {
+  const [{ name }, hostname] = [step.volume, hostnameOf(context.store.view(), nodeId)];
+  const { kept } = await runStep(context, nodeId, {
+    ...step,
+    type: 'activate',
+    keepAs: keptName(name, hostname, startedAtMs),
+  });
+  await update(context, (tx) => edit(tx, name, (record) => withKept(record, kept, hostname, tx.nowMs)));
 }

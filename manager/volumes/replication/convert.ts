@@ -3,6 +3,7 @@ import { pastTime, sleep } from '../../../proto/base/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction } from '../../store/index.ts';
 import { holdOn } from '../hold.ts';
+import { describeData } from '../inventory.ts';
 import { generationOf, inspect, runStep, update, type StepContext } from './context.ts';
 import { explainBusy, groupOf, isMeantToRun, stopTasks, wantsCopies, type Group } from './group.ts';
 import { edit, hostnameOf, retryConversion } from './state.ts';
@@ -61,7 +62,7 @@ async function beginConversion(
   for (const source of plain) {
     const step = { type: 'convert', volume: generationOf(context, source), isFinal: false } as const;
     if ((await runStep(context, ownerId, step, copyMsMax)).isBusy !== true) continue;
-    const error = `volume ${source} gets its first copy after the backup that is reading it`;
+    const error = `${describeData(source, context.store.view())} gets its first copy after the backup that is reading it`;
     await update(context, (tx) => edit(tx, source, (record) => ({ ...record, error })));
     throw new AppError('unavailable', error);
   }

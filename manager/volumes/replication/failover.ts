@@ -1,12 +1,13 @@
 /** The rules and transactions of a promotion, whether a user or the cluster asked for it. */
 import { pastTime } from '../../../proto/base/index.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
-import { describeSource, type Replication } from '../../../proto/model/index.ts';
+import type { Replication } from '../../../proto/model/index.ts';
 import { outageTimingsOf } from '../../../proto/model/outage.ts';
 import { failoverLabel, maxAgeLabel } from '../../../proto/model/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { isExpectedBack } from '../../../proto/model/shutdown.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { describeAll, describeData } from '../inventory.ts';
 import { isReady } from '../move/state.ts';
 import { settingsOf } from '../settings/labels.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
@@ -60,7 +61,7 @@ export function chooseTarget(
     if (reason !== undefined) reasons.push(reason);
     else if (needsImages && imageError !== '') reasons.push(imageError);
     else if (takenAtMs === undefined)
-      reasons.push(`${hostname} has no copies of ${group.sources.join(', ')} from the same instant`);
+      reasons.push(`${hostname} has no copies of ${describeAll(group.sources, view)} from the same instant`);
     else if (records.some((record) => hasCleanupOn(record, nodeId))) reasons.push(`${hostname} is still cleaning up`);
     else return { nodeId, takenAtMs };
   }
@@ -71,11 +72,11 @@ export function chooseTarget(
 }
 
 /** Why the services would start on only a part of their data; undefined if they would not. */
-export function explainPartial({ unreplicated, members }: Group): string | undefined {
+export function explainPartial({ unreplicated, members, view }: Group): string | undefined {
   const global = members.find(({ slot }) => slot === 0);
   if (global !== undefined) return `global service ${global.serviceName} uses it`;
   if (unreplicated.length === 0) return undefined;
-  return `it is used together with ${unreplicated.map(describeSource).join(', ')}, which no other node has`;
+  return `it is used together with ${describeAll(unreplicated, view)}, which no other node has`;
 }
 
 export function lostMsOf({ records }: Pick<Group, 'records'>, takenAtMs: number, nowMs: number): number {
@@ -92,7 +93,8 @@ function explainUnprotected(group: Group): string | undefined {
   const { view, sources } = group;
   if (!hasEnoughManagers(view)) return `it needs ${managersMin} managers`;
   const manual = sources.find((source) => !wantsFailover(source, view));
-  if (manual !== undefined) return `it is used together with volume ${manual}, which lacks ${failoverLabel}=auto`;
+  if (manual !== undefined)
+    return `it is used together with ${describeData(manual, view)}, which lacks ${failoverLabel}=auto`;
   return explainPartial(group);
 }
 

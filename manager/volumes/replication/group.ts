@@ -3,6 +3,7 @@ import { lackingPlacement, type Node, type Replication, type Task } from '../../
 import { versionOf } from '../../../proto/model/format.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { explainHold, holdOn, stopUsers } from '../hold.ts';
+import { describeData } from '../inventory.ts';
 import { moveGroupOf } from '../move/group.ts';
 import { hasMember } from '../move/state.ts';
 import { settingsOf } from '../settings/labels.ts';
@@ -73,7 +74,7 @@ export function explainBusy({ view, sources }: Group): string | undefined {
     const hold = holdOn(source, view);
     if (hold?.operation === 'move' || hold?.operation === 'restore') return explainHold(hold);
     if (view.get('VOLUME', source)?.isUnverified)
-      return `it is not known which copy of volume ${source} is the newest since the cluster was restored`;
+      return `it is not known which copy of ${describeData(source, view)} is the newest since the cluster was restored`;
   }
   return undefined;
 }
@@ -110,7 +111,7 @@ export function obstacleOn(group: Group, node: Node, tryPlacement: TryPlacement)
     view.get('VOLUME', source)?.copies.some(({ nodeId, state }) => nodeId === node.id && state !== 'COPY_STALE') ===
     true;
   const used = group.sources.find(isUsed);
-  if (used !== undefined) return `${hostname} uses a separate copy of volume ${used}`;
+  if (used !== undefined) return `${hostname} uses a separate copy of ${describeData(used, view)}`;
   const place = tryPlacement(view, node);
   for (const { serviceId, serviceName, slot } of members) {
     const service = view.get('SERVICE', serviceId);

@@ -6,7 +6,7 @@ import { untilStored, type KeyedJob } from '../../store/jobs.ts';
 import { reportsAll } from '../inventory.ts';
 import { isReady } from '../move/state.ts';
 import { cleanUp } from './cleanup.ts';
-import { inspectPool, runStep, update, type JobContext } from './context.ts';
+import { activate, inspectPool, update, type JobContext } from './context.ts';
 import { convert, finishConversion, needsConversion } from './convert.ts';
 import { beginActivation, completePromotion, failPromotion } from './failover.ts';
 import { hasNoWriter } from './fence.ts';
@@ -14,16 +14,7 @@ import { explainBusy, groupOf, standbyNodesOf, stoppedAtMsOf, tasksOf, type Grou
 import { prefetch } from './prefetch.ts';
 import { recruit } from './recruit.ts';
 import { shortageOf, standbysOf, withHealth } from './standbys.ts';
-import {
-  activePromotion,
-  edit,
-  hasCleanupOn,
-  hostnameOf,
-  keptName,
-  standbyOn,
-  withKept,
-  withStandby,
-} from './state.ts';
+import { activePromotion, edit, hasCleanupOn, hostnameOf, standbyOn, withStandby } from './state.ts';
 import { copySnapshot, followDisk, OwnerError, type Transfers } from './sync.ts';
 
 interface Job extends Omit<KeyedJob, 'run'> {
@@ -159,15 +150,7 @@ async function promote(context: JobContext, source: string, promotion: Promotion
     await update(context, (tx) => beginActivation(tx, source, id, (one) => disk.of(one).generation));
     for (const name of sources) {
       const { generation = 0, snapshotId: snapshot = '' } = store.view().get('REPLICATION', name)?.promotion ?? {};
-      const hostname = hostnameOf(store.view(), toId);
-      const keepAs = keptName(name, hostname, promotion.startedAtMs);
-      const { kept } = await runStep(context, toId, {
-        type: 'activate',
-        volume: { name, generation },
-        snapshot,
-        keepAs,
-      });
-      await update(context, (tx) => edit(tx, name, (record) => withKept(record, kept, hostname, tx.nowMs)));
+      await activate(context, toId, { volume: { name, generation }, snapshot }, promotion.startedAtMs);
     }
     await awaitInventory(context, promotion);
     await update(context, (tx) => completePromotion(tx, source, id));

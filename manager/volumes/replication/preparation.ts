@@ -2,6 +2,7 @@
 import type { VolumePreparation } from '../../../proto/gen/tallship/v1/VolumePreparation.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
+import { describeData } from '../inventory.ts';
 import { namedMountsOf } from '../settings/labels.ts';
 import { copyOn } from '../volumes.ts';
 import { awaitsFence } from './fence.ts';
@@ -14,7 +15,7 @@ export function preparationOf(source: string, view: View): VolumePreparation | u
   if (volume === undefined || volume.isUnverified) return undefined;
   const { ownerNodeId } = volume;
   const converting = {
-    message: `preparing volume ${source} for copies; if it already has data, this takes one restart`,
+    message: `preparing ${describeData(source, view)} for copies; if it already has data, this takes one restart`,
     hasFailed: false,
   };
   if (record === undefined)
@@ -24,11 +25,13 @@ export function preparationOf(source: string, view: View): VolumePreparation | u
   if (group === undefined || group.problem !== undefined || isStuck) return undefined;
   if (record.pooledNodeId === ownerNodeId || !wantsCopies(source, view))
     return awaitsFence(group, source)
-      ? { message: `restarting to change the failover of volume ${source}`, hasFailed: false }
+      ? { message: `restarting to change the failover of ${describeData(source, view)}`, hasFailed: false }
       : undefined;
   // The volumes of a group are converted together.
   const failed = group.records.find(({ conversionFailedAtMs }) => conversionFailedAtMs !== undefined);
-  return failed ? { message: `volume ${source} is not replicated: ${failed.error}`, hasFailed: true } : converting;
+  return failed
+    ? { message: `${describeData(source, view)} is not replicated: ${failed.error}`, hasFailed: true }
+    : converting;
 }
 
 /** That of one of the service's volumes; a failure first. */

@@ -6,13 +6,14 @@ import { command } from '../../../proto/model/recovery-advice.ts';
 import { copiesLabel } from '../../../proto/model/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { previewTransaction, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
+import { descriptionsOf } from '../inventory.ts';
 import { beginMove } from '../move/begin.ts';
 import { requireOff, type LatestReports } from '../other-writer.ts';
 import { Volumes } from '../volumes.ts';
 import { beginPromotion, chooseTarget, explainPartial, lostMsOf } from './failover.ts';
 import { isBehindFence } from './fence.ts';
 import { explainBusy, groupOf, type Group } from './group.ts';
-import { activePromotion, hostnameOf } from './state.ts';
+import { activePromotion, hostnameOf, keptSince } from './state.ts';
 
 export interface PromoteOptions extends Omit<PromoteVolumeRequest, 'node'> {
   readonly toId: string | undefined;
@@ -64,9 +65,14 @@ export function applyPromoteRequest(tx: Transaction, request: PromoteOptions): P
   return { ...status, ...loss, phase: isSafe ? 'PROMOTION_FENCING' : 'PROMOTION_UNCONFIRMED' };
 }
 
-function describe(group: Group | undefined): { sources: string[]; services: string[] } {
-  const services = new Set(group?.members.map(({ serviceName }) => serviceName));
-  return { sources: [...(group?.sources ?? [])], services: [...services] };
+function describe(group: Group | undefined): PromotionStatusInput {
+  if (group === undefined) return {};
+  const services = new Set(group.members.map(({ serviceName }) => serviceName));
+  return {
+    sources: [...group.sources],
+    services: [...services],
+    descriptions: descriptionsOf(group.sources, group.view),
+  };
 }
 
 function statusOf(view: View, source: string, id: string, nowMs: number): PromotionStatusInput | undefined {
@@ -91,6 +97,7 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
       snapshotAtMs,
       lostMs,
       divergedVolumes: Object.fromEntries(names),
+      setAside: keptSince(sources, to, snapshotAtMs, view),
       phase: 'PROMOTION_DONE',
     };
   }
@@ -104,6 +111,7 @@ function statusOf(view: View, source: string, id: string, nowMs: number): Promot
     snapshotAtMs,
     lostMs,
     error,
+    setAside: keptSince(promotion.sources, hostnameOf(view, promotion.toId), snapshotAtMs, view),
     phase: error === '' ? step : 'PROMOTION_FAILED',
   };
 }

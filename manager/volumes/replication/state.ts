@@ -91,6 +91,12 @@ export function withKept(record: Replication, name: string | undefined, hostname
   return { ...record, kept: [...record.kept, { name, hostname, atMs }].slice(-keptMax) };
 }
 
+/** The volumes in which a node has kept its own data under these names since that time. */
+export function keptSince(sources: readonly string[], hostname: string, sinceMs: number, view: View): string[] {
+  const kept = sources.flatMap((source) => view.get('REPLICATION', source)?.kept ?? []);
+  return kept.filter((one) => one.hostname === hostname && one.atMs >= sinceMs).map(({ name }) => name);
+}
+
 /** The copy is not promotable from now on, and its node will delete it. */
 export function withDeletedStandby(record: Replication, standby: Standby): Replication {
   return withCleanup(withoutStandby(record, standby.nodeId), standby, { action: 'CLEANUP_DELETE_SNAPSHOTS' });

@@ -7,6 +7,7 @@ import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { withDeadline } from '../../store/jobs.ts';
 import { replicationHoldOn } from '../hold.ts';
+import { describeAll, describeData } from '../inventory.ts';
 import {
   generationOf,
   inspect,
@@ -152,12 +153,12 @@ class Round {
       const isSame =
         volume?.ownerNodeId === this.#ownerId && record?.lineage === this.#start.get('REPLICATION', source)?.lineage;
       if (record === undefined || !isSame || volume.isUnverified)
-        throw new AppError('unavailable', `volume ${source} changed while it was copied`);
+        throw new AppError('unavailable', `${describeData(source, this.#start)} changed while it was copied`);
       const unclean = [this.#ownerId, this.#request.toId].find((nodeId) => hasCleanupOn(record, nodeId));
       if (unclean !== undefined)
         throw new AppError(
           'unavailable',
-          `${hostnameOf(view, unclean)} is still cleaning up an earlier copy of volume ${source}`,
+          `${hostnameOf(view, unclean)} is still cleaning up an earlier copy of ${describeData(source, this.#start)}`,
         );
       return record;
     });
@@ -207,11 +208,13 @@ class Round {
     const [source] = behind;
     if (source !== undefined) {
       const choices = `use the standby with ${command('volume', 'promote', source)}, or this data with ${command('volume', 'adopt', source, hostname)}`;
-      throw fail(`volume ${source} on ${hostname} is older than its standby copy, which is not updated; ${choices}`);
+      throw fail(
+        `${describeData(source, this.#start)} on ${hostname} is older than its standby copy, which is not updated; ${choices}`,
+      );
     }
     if (owner.obstacle !== undefined) throw fail(`${hostname}: ${owner.obstacle}`);
     const plain = this.#request.sources.filter((one) => owner.of(one).volume === 'plain');
-    if (plain.length > 0) throw fail(`volume ${plain.join(', ')} is not in the pool of ${hostname} yet`, plain);
+    if (plain.length > 0) throw fail(`${describeAll(plain, this.#start)} is not in the pool of ${hostname} yet`, plain);
   }
 
   async #send(source: string, snapshot: string, owner: Inspection, target: Inspection): Promise<number> {
@@ -223,7 +226,7 @@ class Round {
     // The parent may be damaged. A full transfer is costly, and does not help against other causes, so it is seldom tried.
     const parent = refused % 20 === 2 ? undefined : commonSnapshot(owner.of(source), target.of(source));
     const transfer = { volume: generationOf(this.#context, source), snapshot, parent };
-    const what = `the transfer of volume ${source} to ${hostnameOf(this.#start, toId)}`;
+    const what = `the transfer of ${describeData(source, this.#start)} to ${hostnameOf(this.#start, toId)}`;
     const durationMs = transferMsMax[parent === undefined ? 'full' : 'incremental'];
     const [{ bytes = 0 }] = await withDeadline(this.#context, { what, durationMs }, (signal) =>
       this.#context.steps.pair(

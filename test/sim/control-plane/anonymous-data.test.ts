@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { forgetVolume, moveVolume } from '../../../manager/api/volumes.ts';
-import { DataPreview, leftBehind } from '../../../manager/volumes/index.ts';
+import { adoptVolume, forgetVolume, moveVolume } from '../../../manager/api/volumes.ts';
+import { listData } from '../../../manager/protection/data-status.ts';
+import { recordOf, withoutObsoletePin } from '../../../manager/volumes/discovery.ts';
+import { DataPreview, leftBehind, retainedVolumes } from '../../../manager/volumes/index.ts';
+import type { RetainedVolume } from '../../../proto/gen/tallship/v1/RetainedVolume.ts';
 import { attachCli } from './cli-cluster.ts';
-import { DataCluster, specOf } from './data-cluster.ts';
+import { DataCluster, specOf, type SpecOptions } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
 import { anonymousMountsOf } from '../../../manager/volumes/anonymous.ts';
 import { dataOf } from '../../../manager/volumes/data-inventory.ts';
@@ -17,11 +20,11 @@ const inStack = { labels: { 'com.docker.stack.namespace': 'shop' } };
 /** The node of the service's running container, and the volume that it has at /queue. */
 function queueOf(cluster: DataCluster): { node: number; name: string } {
   const [node = 0] = cluster.nodesOf('db');
-  const container = cluster
+  const mounts = cluster
     .agent(node)
     .containers.list()
-    .find(({ status }) => status === 'running');
-  return { node, name: container?.mounts.find(({ destination }) => destination === '/queue')?.name ?? assert.fail() };
+    .flatMap((container) => (container.status === 'running' ? container.mounts : []));
+  return { node, name: mounts.find(({ destination }) => destination === '/queue')?.name ?? assert.fail() };
 }
 
 function messagesOf(cluster: DataCluster): [number, readonly string[] | undefined] {
@@ -217,12 +220,7 @@ for (const isData of [true, false])
     await cluster.settle();
     assert.equal(cluster.sim.tasks(id).length, 1);
     await cluster.remove('db');
-    let kept: string[] | undefined;
-    cluster
-      .agent(node)
-      .inAgent(async ({ volumes }) => (kept = (await volumes.trash.list()).map(({ service }) => service)));
-    await cluster.settle();
-    assert.deepEqual(kept, isData ? ['db'] : []);
+    assert.deepEqual(await trashOn(cluster, node), isData ? ['db'] : []);
   });
 
 test('a promotion works after the command that it suggests for an anonymous volume without a copy', async (t) => {
@@ -326,3 +324,169 @@ test('scaling says that replicas do not share an anonymous volume, unless it is 
   assert.equal(await scale(0), '');
   assert.equal(await scale(5, { 'tallship.disposable': '/queue' }), '');
 });
+
+/** The service has the row `old` in the backup, and left `old` and `new` in both of its volumes on node 1. Node 2 has a later row. */
+async function leaveNode(
+  t: TestContext,
+  how: 'move' | 'restore',
+): Promise<{ cluster: RestoreCluster; name: string; id: string }> {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('db', ['data', queue], inStack);
+  const { name } = queueOf(data);
+  for (const source of ['data', name]) data.agent(1).disk.rows.set(source, ['old']);
+  await cluster.backUp();
+  for (const source of ['data', name]) data.agent(1).disk.rows.set(source, ['old', 'new']);
+  if (how === 'move') await move(data, 'data', 2);
+  const { id = '' } = how === 'restore' ? await cluster.restore({ source: 'data', node: 'node2' }, 20_000) : {};
+  assert.deepEqual(messagesOf(data), [2, how === 'move' ? ['old', 'new'] : ['old']]);
+  enqueue(data, 'later');
+  return { cluster, name, id };
+}
+
+function prunesOn(cluster: DataCluster, node: number, name: string): Omit<RetainedVolume, 'name'>[] {
+  const retained = retainedVolumes(cluster.sim.store.view(), `node${node}`, [{ name, serviceIds: [] }]);
+  return retained.map(({ reason, isSuperseded }) => ({ reason, isSuperseded }));
+}
+
+async function trashOn(cluster: DataCluster, node: number): Promise<string[] | undefined> {
+  let kept: string[] | undefined;
+  cluster
+    .agent(node)
+    .inAgent(async ({ volumes }) => (kept = (await volumes.trash.list()).map(({ service }) => service)));
+  await cluster.settle();
+  return kept;
+}
+
+for (const how of ['move', 'restore'] as const) {
+  test(`a ${how} leaves a stale copy that prunes and backups treat like a named one, and that gets seven days`, async (t) => {
+    const { cluster, name, id } = await leaveNode(t, how);
+    const { data } = cluster;
+    const { store } = data.sim;
+    if (how === 'restore') await store.update((tx) => tx.remove('RESTORE', id));
+    assert.deepEqual(
+      data.copies().filter((line) => line.startsWith(name)),
+      [`${name} node1 stale`, `${name} node2 unpinned`],
+    );
+    const kept = [{ reason: 'service db uses it', isSuperseded: how === 'move' }];
+    assert.deepEqual([prunesOn(data, 1, name), prunesOn(data, 1, 'data')], [kept, kept]);
+    const items = (await cluster.backUp()).items.filter(({ kind }) => kind === 'BACKUP_DATA');
+    const rows = listData(store.view(), [], 0);
+    assert.deepEqual(
+      items.map(({ hostname, skipped }) => hostname + skipped),
+      ['node2', 'node2'],
+    );
+    assert.deepEqual(
+      rows.map(({ hostname, exclusion }) => hostname + exclusion),
+      ['node2', 'node2'],
+    );
+    await data.power(1, 'off');
+    await data.remove('db');
+    await data.power(1, 'on');
+    assert.deepEqual([await trashOn(data, 1), await trashOn(data, 2)], [['db'], ['db']]);
+    assert.deepEqual(data.copies(), ['data node1 stale', 'data node2 active']);
+    assert.equal(store.view().get('NODE_STORAGE', 'node1')?.request.removedData, undefined);
+  });
+
+  test(`adopting the volume that a ${how} has left brings its anonymous volume back too`, async (t) => {
+    const { cluster, name } = await leaveNode(t, how);
+    const { data } = cluster;
+    const adopt = (source: string, node: string): Promise<unknown> => adoptVolume(data.sim.store, { source, node });
+    await assert.rejects(adopt(name, 'node1'), /the anonymous volume at \/queue of service db is in use on node2/);
+    for (const [node, rows, sources] of [
+      [1, ['old', 'new'], ['data']],
+      [2, ['later'], [name, 'data']],
+    ] as const) {
+      await data.deploy('db', ['data', queue], { ...inStack, replicas: 0 });
+      for (const source of sources) await adopt(source, `node${node}`);
+      await data.deploy('db', ['data', queue], inStack);
+      assert.deepEqual(messagesOf(data), [node, rows]);
+      assert.ok(data.copies().includes(`${name} node${3 - node} stale`));
+    }
+  });
+}
+
+test('a restore to another node can be undone, and so can the undo', async (t) => {
+  const { cluster, id } = await leaveNode(t, 'restore');
+  const undo = await cluster.restore({ undo: id }, 20_000);
+  assert.deepEqual(messagesOf(cluster.data), [1, ['old', 'new']]);
+  await cluster.restore({ undo: undo.id }, 20_000);
+  assert.deepEqual(messagesOf(cluster.data), [2, ['later']]);
+});
+
+test('a move back replaces the stale copy, and the command names the volume by its mount', async (t) => {
+  const { cluster } = await leaveNode(t, 'move');
+  const { code, err } = await cluster.run('volume move data node1');
+  assert.deepEqual([code, messagesOf(cluster.data)], [0, [1, ['later']]], err);
+  assert.match(err, /copying .*the anonymous volume at \/queue of service db/);
+  assert.doesNotMatch(err, /[0-9a-f]{64}/);
+});
+
+test('a copy that has become current stays in the record until its node has stored the mark', async (t) => {
+  const { cluster, name } = await leaveNode(t, 'move');
+  const volumes = new Volumes(cluster.data.sim.store.view());
+  const [mount, node] = [volumes.get(name).anonymous, volumes.view.get('NODE', 'node2')];
+  const marked = recordOf(name, mount ?? assert.fail(), node ?? assert.fail(), volumes);
+  const newer = { ...marked, copies: marked.copies.map((copy) => ({ ...copy, sinceMs: (copy.sinceMs ?? 0) + 1 })) };
+  assert.deepEqual(
+    [marked, newer].map((one) => withoutObsoletePin(one, volumes).ownerNodeId),
+    ['', 'node2'],
+  );
+});
+
+test('a prune keeps the copy that a move has left once the slot has lost the newer one', async (t) => {
+  const { cluster, name } = await leaveNode(t, 'move');
+  const { data } = cluster;
+  await data.power(2, 'off');
+  await forgetVolume(data.sim.store, { source: 'data', node: 'node2' });
+  await data.sim.clock.advance(20_000);
+  assert.deepEqual(
+    [data.nodesOf('db'), prunesOn(data, 1, name)],
+    [[3], [{ reason: 'service db uses it', isSuperseded: false }]],
+  );
+});
+
+test('a database is still found in an anonymous volume that has a stale copy', async (t) => {
+  const { cluster, name } = await leaveNode(t, 'move');
+  await addDatabase(cluster.data);
+  assert.deepEqual(
+    cluster.data.copies().filter((line) => line.startsWith(name)),
+    [`${name} node1 stale`, `${name} node2 active`],
+  );
+});
+
+test('a restore to another node needs --force if the backup lacks an anonymous volume', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('db', ['data', queue]);
+  data.agent(1).disk.rows.set('data', ['a']);
+  enqueue(data, 'unsaved');
+  await cluster.backUp(queueOf(data).name);
+  const { code, err } = await cluster.tsctl('data --to node2');
+  assert.match(err, /the backup lacks the anonymous volume at \/queue of service db; .*--force/);
+  assert.deepEqual([code === 0, data.sim.store.view().count('RESTORE')], [false, 0]);
+  const forced = await cluster.tsctl('data --to node2 --force');
+  assert.deepEqual([forced.code, messagesOf(data)], [0, [2, undefined]]);
+  await cluster.restore({ undo: forced.out.trim() }, 20_000);
+  assert.deepEqual(messagesOf(data), [1, ['unsaved']]);
+});
+
+for (const joiner of ['db', 'store'])
+  test(`a sidecar fails over with its anonymous volume if ${joiner === 'db' ? 'it joins the service' : 'the service joins it'}`, async (t) => {
+    // Here `db` is the sidecar, and `store` has the replicated volume.
+    const cluster = await ReplicatedCluster.create(t, { labels: auto });
+    await cluster.remove('db');
+    await cluster.deploy('store', ['data']);
+    const joins = (name: string): SpecOptions => ({ container: { pidMode: `service:${name}` } });
+    await cluster.deploy('db', [queue], joiner === 'db' ? joins('store') : { on: 1 });
+    if (joiner === 'store') {
+      await cluster.deploy('store', ['data'], joins('db'));
+      await cluster.deploy('db', [queue]);
+    }
+    await cluster.wait(20);
+    enqueue(cluster, 'kept');
+    await cluster.wait(35);
+    await cluster.power(1, 'off');
+    await cluster.wait(60);
+    assert.deepEqual([cluster.nodesOf('store'), messagesOf(cluster)], [[2], [2, ['kept']]]);
+  });

@@ -5,6 +5,7 @@ import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { adoptCopy, forgetCopy } from '../../../manager/volumes/index.ts';
 import { newCopy, withCopy } from '../../../manager/volumes/volumes.ts';
 import { needsLease } from '../../../proto/model/outage.ts';
+import { attachCli } from './cli-cluster.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
 /** Waits until the service runs on the node, and checks all the while that it runs nowhere else at the same time. */
@@ -305,9 +306,11 @@ test('a stale copy on the standby node refuses a move, also in a dry run, and is
   assert.deepEqual(cluster.standbys(), ['node2']);
   await assert.rejects(cluster.promote({ dryRun: true }), /node2 already has other data in volume data/);
   await cluster.power(1, 'off');
-  await cluster.promote({ isConfirmed: true });
-  await untilOn(cluster, 2, 10);
-  assert.deepEqual([cluster.rows(2), cluster.rows(2, cluster.record().kept[0]?.name)], [['a'], ['stale']]);
+  const { tsctl, stop } = await attachCli(cluster.sim);
+  const { err } = await tsctl('volume promote --host-is-off data');
+  await stop();
+  const [, kept] = /node2 had a stale copy, which is set aside there as volume (\S+)/.exec(err) ?? assert.fail(err);
+  assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2), cluster.rows(2, kept)], [[2], ['a'], ['stale']]);
 });
 
 test('there is no automatic failover from an owner that is up without its data', async (t) => {

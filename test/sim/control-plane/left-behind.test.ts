@@ -162,7 +162,10 @@ test('a rename in two deploys does not prune the database', async (t) => {
   const revision = encode('Revision', { stack: 's', services: [specOf(...service('db', ['']))] });
   assert.doesNotThrow(() => checkRollbackData(cluster.sim.store.view(), decode('Revision', revision)));
   assert.doesNotMatch(await plan(cluster, service('pg', [name])), refused);
-  assert.match(await plan(cluster, app('web', [])), new RegExp(`service db is removed; volume ${name} is on node3`));
+  assert.match(
+    await plan(cluster, app('web', [])),
+    /service db is removed; the anonymous volume at \S+ of service db is on node3/,
+  );
 });
 
 test('a server is protected before its node has found the anonymous database', async (t) => {

@@ -27,6 +27,14 @@ export interface PromotionStatusInput {
    */
   'divergedVolumes'?: ({[key: string]: string});
   'error'?: (string);
+  /**
+   * For each anonymous volume in `sources`: how to name it to a person.
+   */
+  'descriptions'?: ({[key: string]: string});
+  /**
+   * The volumes in which the target keeps the stale copies that it had under those names.
+   */
+  'setAside'?: (string)[];
 }
 
 export interface PromotionStatus {
@@ -52,4 +60,12 @@ export interface PromotionStatus {
    */
   'divergedVolumes': ({[key: string]: string});
   'error': (string);
+  /**
+   * For each anonymous volume in `sources`: how to name it to a person.
+   */
+  'descriptions': ({[key: string]: string});
+  /**
+   * The volumes in which the target keeps the stale copies that it had under those names.
+   */
+  'setAside': (string)[];
 }

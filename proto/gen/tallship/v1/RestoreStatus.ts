@@ -3,6 +3,7 @@
 
 import type { RestorePhaseInput as _tallship_v1_RestorePhaseInput, RestorePhase as _tallship_v1_RestorePhase } from '../../tallship/v1/RestorePhase.ts';
 import type { RestoreItemInput as _tallship_v1_RestoreItemInput, RestoreItem as _tallship_v1_RestoreItem } from '../../tallship/v1/RestoreItem.ts';
+import type { AnonymousMountInput as _tallship_v1_AnonymousMountInput, AnonymousMount as _tallship_v1_AnonymousMount } from '../../tallship/v1/AnonymousMount.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface RestoreStatusInput {
@@ -40,6 +41,10 @@ export interface RestoreStatusInput {
    * Never stored: it has ended, and its nodes have cleaned up or are down.
    */
   'isSettled'?: (boolean);
+  /**
+   * Only in the answer to a dry run: the anonymous volumes that the backup lacks, and that services would start without.
+   */
+  'leftBehind'?: (_tallship_v1_AnonymousMountInput)[];
 }
 
 export interface RestoreStatus {
@@ -77,4 +82,8 @@ export interface RestoreStatus {
    * Never stored: it has ended, and its nodes have cleaned up or are down.
    */
   'isSettled': (boolean);
+  /**
+   * Only in the answer to a dry run: the anonymous volumes that the backup lacks, and that services would start without.
+   */
+  'leftBehind': (_tallship_v1_AnonymousMount)[];
 }

@@ -22,6 +22,7 @@ export interface StorageRequestInput {
   'marks'?: (_tallship_v1_CopyMarksInput);
   /**
    * The anonymous volumes of those services that were data when they were removed, whatever the labels of their last tasks say.
+   * Also the stale copies of removed services' anonymous volumes.
    */
   'removedData'?: (_tallship_v1_RemovedDataInput);
 }
@@ -44,6 +45,7 @@ export interface StorageRequest {
   'marks'?: (_tallship_v1_CopyMarks);
   /**
    * The anonymous volumes of those services that were data when they were removed, whatever the labels of their last tasks say.
+   * Also the stale copies of removed services' anonymous volumes.
    */
   'removedData'?: (_tallship_v1_RemovedData);
 }

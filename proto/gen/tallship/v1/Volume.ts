@@ -47,7 +47,7 @@ export interface VolumeInput {
    */
   'isUnverified'?: (boolean);
   /**
-   * Set for an anonymous volume, which has a record only if it holds a database, is replicated, or has just been restored.
+   * Set for an anonymous volume, whose current copy is recorded only if it holds a database, is replicated, or is changing nodes.
    */
   'anonymous'?: (_tallship_v1_AnonymousMountInput);
   /**
@@ -95,7 +95,7 @@ export interface Volume {
    */
   'isUnverified'?: (boolean);
   /**
-   * Set for an anonymous volume, which has a record only if it holds a database, is replicated, or has just been restored.
+   * Set for an anonymous volume, whose current copy is recorded only if it holds a database, is replicated, or is changing nodes.
    */
   'anonymous'?: (_tallship_v1_AnonymousMount);
   /**

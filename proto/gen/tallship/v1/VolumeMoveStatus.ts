@@ -27,6 +27,11 @@ export interface VolumeMoveStatusInput {
    * Those of `sources` that move as snapshots, and of which the source node keeps no stale copy.
    */
   'replicated'?: (string)[];
+  /**
+   * As in PromotionStatus.
+   */
+  'descriptions'?: ({[key: string]: string});
+  'setAside'?: (string)[];
 }
 
 export interface VolumeMoveStatus {
@@ -54,4 +59,9 @@ export interface VolumeMoveStatus {
    * Those of `sources` that move as snapshots, and of which the source node keeps no stale copy.
    */
   'replicated': (string)[];
+  /**
+   * As in PromotionStatus.
+   */
+  'descriptions': ({[key: string]: string});
+  'setAside': (string)[];
 }
