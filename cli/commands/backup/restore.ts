@@ -140,7 +140,7 @@ async function start(
   });
 }
 
-/** Without a terminal, only a restore that would start a service without some of its data needs `--force`. */
+/** Without a terminal, only a restore that would leave a service's data behind on a node that is up needs `--force`. */
 async function confirm({ io }: Context, { leftBehind }: RestoreStatus): Promise<void> {
   if (isTerminal(io.stdin)) {
     if (!(await askYesNo(io, 'Continue?'))) throw new AppError('cancelled', 'nothing was restored');

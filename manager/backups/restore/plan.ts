@@ -216,7 +216,9 @@ class Planner {
         });
         for (const one of current.filter(({ source }) => !isKnown(source))) {
           note(one, `is not in the backup, so its services will ${one.pins ? 'wait' : 'start with an empty one'}`);
-          if (one.anonymous && !one.pins) this.#leftBehind.push(one.anonymous);
+          // Data on a lost node stays behind whatever the user does.
+          if (one.anonymous && !one.pins && isUp(this.#input.view.get('NODE', hostId)))
+            this.#leftBehind.push(one.anonymous);
         }
         return companions;
       });

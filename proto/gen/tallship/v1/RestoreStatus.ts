@@ -42,7 +42,7 @@ export interface RestoreStatusInput {
    */
   'isSettled'?: (boolean);
   /**
-   * Only in the answer to a dry run: the anonymous volumes that the backup lacks, and that services would start without.
+   * Only in the answer to a dry run: the anonymous volumes that the backup lacks, and that would stay behind on a node that is up.
    */
   'leftBehind'?: (_tallship_v1_AnonymousMountInput)[];
 }
@@ -83,7 +83,7 @@ export interface RestoreStatus {
    */
   'isSettled': (boolean);
   /**
-   * Only in the answer to a dry run: the anonymous volumes that the backup lacks, and that services would start without.
+   * Only in the answer to a dry run: the anonymous volumes that the backup lacks, and that would stay behind on a node that is up.
    */
   'leftBehind': (_tallship_v1_AnonymousMount)[];
 }
