@@ -69,10 +69,11 @@ export class Trash {
   }
 
   /** Renames the volume's directory synchronously, or throws. The promise resolves once the rename is durable. */
-  add(volume: string, { service, serviceId }: VolumeOrigin): Promise<void> {
+  add(volume: string, { service, serviceId, isStale }: VolumeOrigin): Promise<void> {
     const { driver, root, staging } = this.#options;
     if (this.#waivedServiceIds.has(serviceId)) return staging.discard(join(root, volume));
-    const wanted = `${service}-${volume.slice(0, 12)}`;
+    // Under the name of the current copy, a stale one could take its place after `volume undelete`.
+    const wanted = `${service}-${volume.slice(0, 12)}${isStale === true ? '-stale' : ''}`;
     let name = wanted;
     for (let count = 2; this.#entries.has(name); count += 1) name = `${wanted}-${count}`;
     checkName(name);

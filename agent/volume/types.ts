@@ -36,8 +36,8 @@ export interface VolumeRequest {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Who used an anonymous volume. */
-export type VolumeOrigin = Pick<DeletedVolume, 'service' | 'serviceId' | 'target'>;
+/** Who used an anonymous volume. `isStale` is set for a copy that one on another node has replaced. */
+export type VolumeOrigin = Pick<DeletedVolume, 'service' | 'serviceId' | 'target'> & { readonly isStale?: boolean };
 
 /** The volumes that were removed with `keepFor`, until they expire. */
 export interface DeletedVolumes {

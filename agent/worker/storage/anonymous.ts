@@ -133,7 +133,7 @@ export class AnonymousVolumes {
     const isStale = this.#volumes.find(name) !== undefined && this.#copies.get(name).mark?.isStale === true;
     if (!isStale || this.#volumes.users(name).length > 0 || this.#isDatabase(name)) return;
     const [slot = ''] = [...this.#slots].find(([, names]) => Object.values(names).includes(name)) ?? [];
-    await this.#volumes.remove(name, { keepFor: { service, serviceId: slot.split('.')[0] ?? '', target } });
+    await this.#volumes.remove(name, { keepFor: { service, serviceId: slot.split('.')[0] ?? '', target, isStale } });
   }
 
   /** Nobody has asked to delete the volumes, so they go to the trash unless they are disposable. */
