@@ -1,5 +1,6 @@
 import {
   isGlobal,
+  joinedServicesOf,
   optionsOf,
   type StoredKind,
   type ObjectOfKind,
@@ -36,6 +37,7 @@ const lookupKeys: KeysOfKind = {
     ...(isGlobal(service.spec.mode) ? [joinKey('global')] : []),
     ...(optionsOf(service).oneOff && !service.removing ? [joinKey('one-off')] : []),
     ...((optionsOf(service).autoscale ?? service.autoscale) && !service.removing ? [joinKey('autoscale')] : []),
+    ...joinedServicesOf(service.spec.task.container).map((name) => joinKey('joins', name)),
     ...domainKeys(service),
     ...(ingressPortsOf(service.spec).length > 0 && !service.removing ? [joinKey('ingress-port')] : []),
   ],

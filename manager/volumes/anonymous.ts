@@ -38,11 +38,15 @@ export function anonymousDatabasesOf(user: VolumeUser, slot: number, view: View)
   return anonymousMountsOf(ownerOfSlot(user, slot), view).filter(({ source }) => view.get('VOLUME', source)?.database);
 }
 
-/** Tells the agent which of the sources to mount in place of new anonymous volumes. */
-export function anonymousNames(sources: readonly string[], view: View): Pick<TaskStorage, 'anonymous'> {
+/** Tells the agent which of the sources to mount in place of new anonymous volumes. Another service can mount one only by name. */
+export function anonymousNames(
+  { serviceName }: Task,
+  sources: readonly string[],
+  view: View,
+): Pick<TaskStorage, 'anonymous'> {
   const names = sources.flatMap((source) => {
-    const target = view.get('VOLUME', source)?.anonymous?.target;
-    return target === undefined ? [] : [[target, source] as const];
+    const mount = view.get('VOLUME', source)?.anonymous;
+    return mount?.service === serviceName ? [[mount.target, source] as const] : [];
   });
   return names.length === 0 ? {} : { anonymous: { namesByTarget: Object.fromEntries(names) } };
 }

@@ -63,12 +63,12 @@ export function sourcesBeside({ service, slot }: AnonymousMount, view: View): st
   return servicesWith(service, view).flatMap((user) => mountsOf(user, slot).map(({ source }) => source));
 }
 
-/** The anonymous volumes that the slots use on the node, and that pin no task. */
+/** The anonymous volumes that the node keeps for the slots, and that pin no task. Includes excluded ones. */
 export function unpinnedDataOf(slots: readonly MoveMember[], nodeId: string, view: View): DataEntry[] {
   return slots.flatMap(({ serviceId, slot }) => {
     const service = view.get('SERVICE', serviceId);
     const entries = service === undefined ? [] : dataOf(service, view);
-    return entries.filter((entry) => entry.nodeId === nodeId && entry.slot === slot && entry.exclusion === '');
+    return entries.filter((entry) => entry.nodeId === nodeId && entry.slot === slot);
   });
 }
 

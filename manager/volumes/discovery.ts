@@ -11,7 +11,7 @@ import { explainBlocked, holdOn } from './hold.ts';
 import { entryOn } from './inventory.ts';
 import { replicatedVolumesOf } from './settings/labels.ts';
 import { isLive } from './tasks.ts';
-import { servicesWith } from './users.ts';
+import { servicesWith, type Users } from './users.ts';
 import {
   copyOn,
   currentCopies,
@@ -108,11 +108,13 @@ function replicatedMountOf(source: string, node: Node, volumes: Volumes): Anonym
  * Takes the current copy of an anonymous volume without a database out of its record, once the slot has no replicated volume on that node.
  * The stale copies stay. A volume that has just arrived waits until its node reports it as the slot's, because only the record leads a task to it.
  */
-export function withoutObsoletePin(volume: Volume, volumes: Volumes): Volume {
+export function withoutObsoletePin(volume: Volume, volumes: Volumes, users: Users): Volume {
   const { id, anonymous, database, ownerNodeId } = volume;
   const node = anonymous === undefined || database !== undefined ? undefined : volumes.view.get('NODE', ownerNodeId);
   const { slotMount, mark } = { ...(node && entryOn(volumes.view, node, id)) };
   if (node === undefined || slotMount === undefined) return volume;
+  // A service that mounts the volume by its generated name is pinned to it, as to any named volume.
+  if (users.sharing(id).length > 0) return volume;
   // The mark from a time when this copy was stale may still be on its way, and only the current mark overrides it.
   if (mark === undefined || mark.sinceMs !== copyOn(volume, node.id)?.sinceMs) return volume;
   const isHeld = (holdOn(id, volumes.view) ?? explainBlocked(id, node.id, volumes.view)) !== undefined;

@@ -14,7 +14,7 @@ import { isEligible, type DataContext } from './pin.ts';
 import { readOnlyWarnings } from './read-only.ts';
 import { fenceAssignment } from './replication/fence.ts';
 import { refreshAccess, ServerRule } from './server-rule.ts';
-import { mountsOfTask, storedUsers } from './users.ts';
+import { mountsOfTask, Users } from './users.ts';
 import { copyOn, Volumes } from './volumes.ts';
 
 /** Answers the scheduler's questions during one pass. */
@@ -118,7 +118,7 @@ function reserve(task: Task, node: Node, context: DataContext, assigned: Assigne
     const bySource = marksFor([...held, ...anonymousVolumesOf(task, tx.view).map(({ id }) => id)], node, tx.view);
     const marks = {
       ...(Object.keys(bySource).length > 0 && { marks: { bySource } }),
-      ...anonymousNames(held, tx.view),
+      ...anonymousNames(task, held, tx.view),
       ...(fenceAssignment(tx, task) && { isFenced: true }),
     };
     if (required.length > 0 || warning !== '' || marks.marks !== undefined || marks.isFenced)
@@ -140,9 +140,13 @@ function holdCopy(tx: Transaction, source: string, nodeId: string): void {
   tx.touch('VOLUME', source);
 }
 
+/** A host that shuts down asks several times a second, so the index is built only when a service has changed. */
+const usersByStamp = new WeakMap<object, Users>();
+
 /** Says why a rebalance must leave a task where it is; empty when it may move. */
 export function reasonsToStay(view: View): (task: Task) => string {
-  const users = storedUsers(view);
+  const users = usersByStamp.get(view.stamp('SERVICE')) ?? Users.of(view);
+  usersByStamp.set(view.stamp('SERVICE'), users);
   return (task) => {
     const node = view.get('NODE', task.nodeId);
     if (node === undefined) return '';

@@ -69,7 +69,7 @@ export function reconcile(source: string, context: DataContext): void {
   volume = verify(volume, volumes);
   if (volume.isUnverified) return volumes.set(volume);
   for (const copy of volume.copies) volume = reconcileCopy(volume, copy, context);
-  volume = withoutObsoletePin(withDatabase(volume, context), volumes);
+  volume = withoutObsoletePin(withDatabase(volume, context), volumes, context.users);
   const isGone = volume.copies.length === 0 && !(volume.wasReset && volumes.holdersOf(source).length > 0);
   volumes.set(isGone ? emptyVolume(source) : volume);
 }

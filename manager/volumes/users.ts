@@ -41,19 +41,17 @@ export function slotsOf(user: VolumeUser, view: View): number[] {
   return [...slots];
 }
 
-const usersByStamp = new WeakMap<object, Users>();
-
-/** The stored services. The index is built only when one of them has changed, and must not be modified. */
-export function storedUsers(view: View): Users {
-  const users = usersByStamp.get(view.stamp('SERVICE')) ?? Users.of(view);
-  usersByStamp.set(view.stamp('SERVICE'), users);
-  return users;
-}
-
 /** A stored service, and those that run beside it because one joins the other. */
 export function servicesWith(name: string, view: View): VolumeUser[] {
   const service = view.byName('SERVICE', name);
-  return service === undefined ? [] : [service, ...storedUsers(view).groupOf(service, () => false)];
+  if (service === undefined) return [];
+  const [connected, users] = [new Set([service]), new Users()];
+  for (const one of connected) {
+    if (!one.removing) users.set(one.spec.name, one);
+    const targets = joinedServicesOf(one.spec.task.container).flatMap((target) => view.byName('SERVICE', target) ?? []);
+    for (const other of [...targets, ...view.lookup('SERVICE', 'joins', one.spec.name)]) connected.add(other);
+  }
+  return [service, ...users.groupOf(service, () => false)];
 }
 
 /** Finds services by the data that they mount and the services that they join. */

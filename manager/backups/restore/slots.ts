@@ -74,6 +74,7 @@ export function usedWith(source: string, nodeId: string, run: BackupRun, volumes
     const { anonymous: mount, database } = volumes.get(name);
     return { source: name, ...(mount && { anonymous: mount }), pins: !mount || database !== undefined };
   });
-  const current = [...recorded, ...unpinnedDataOf(members, nodeId, view).map((entry) => ({ ...entry, pins: false }))];
+  const unpinned = unpinnedDataOf(members, nodeId, view).filter(({ exclusion }) => exclusion === '');
+  const current = [...recorded, ...unpinned.map((entry) => ({ ...entry, pins: false }))];
   return { saved: [...new Set([...current, ...anonymous].map((one) => one.source))], current };
 }

@@ -42,7 +42,8 @@ export function beginMove(tx: Transaction, options: MoveOptions): void {
   const to = chooseTarget({ ...options, from }, group, volumes);
   const anonymous = clusterVersion(tx.view) < 4 || versionOf(to) < 4 ? [] : recordAnonymous(group, from, volumes);
   const sources = [...new Set([...group.sources, ...anonymous])].toSorted();
-  // An earlier release has not recorded the anonymous volumes that it left behind, so the agent judges those.
+  // An earlier release has not recorded the anonymous volumes that it left behind, so the target's agent checks
+  // whether an unrecorded copy is redundant.
   const replaceable = sources.filter((one) => copyOn(volumes.get(one), to.id)?.isSuperseded ?? anonymous.includes(one));
   tx.put('VOLUME_MOVE', {
     ...move,
@@ -63,7 +64,9 @@ export function beginMove(tx: Transaction, options: MoveOptions): void {
 
 /** Records the group's anonymous volumes, so that they move and leave a stale copy like its other data. Returns their names. */
 function recordAnonymous({ members }: MoveGroup, from: Node, volumes: Volumes): string[] {
-  return unpinnedDataOf(members, from.id, volumes.view).flatMap(({ source, anonymous }) => {
+  return unpinnedDataOf(members, from.id, volumes.view).flatMap(({ source, anonymous, exclusion }) => {
+    // The agents also carry excluded volumes. If one has a record, that must follow, or the copy would arrive as a stale one.
+    if (exclusion !== '' && volumes.view.get('VOLUME', source) === undefined) return [];
     if (anonymous === undefined || stateOn(volumes.view, from, source) !== 'STORAGE_USED') return [];
     volumes.set(recordOf(source, anonymous, from, volumes));
     return source;

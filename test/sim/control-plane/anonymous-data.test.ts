@@ -10,6 +10,7 @@ import { DataCluster, specOf, type SpecOptions } from './data-cluster.ts';
 import { stateDirectory } from './disk.ts';
 import { anonymousMountsOf } from '../../../manager/volumes/anonymous.ts';
 import { dataOf } from '../../../manager/volumes/data-inventory.ts';
+import { servicesWith, Users } from '../../../manager/volumes/users.ts';
 import { emptyVolume, Volumes } from '../../../manager/volumes/volumes.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
@@ -349,11 +350,13 @@ function prunesOn(cluster: DataCluster, node: number, name: string): Omit<Retain
   return retained.map(({ reason, isSuperseded }) => ({ reason, isSuperseded }));
 }
 
-async function trashOn(cluster: DataCluster, node: number): Promise<string[] | undefined> {
+async function trashOn(
+  cluster: DataCluster,
+  node: number,
+  field: 'service' | 'name' = 'service',
+): Promise<string[] | undefined> {
   let kept: string[] | undefined;
-  cluster
-    .agent(node)
-    .inAgent(async ({ volumes }) => (kept = (await volumes.trash.list()).map(({ service }) => service)));
+  cluster.agent(node).inAgent(async ({ volumes }) => (kept = (await volumes.trash.list()).map((one) => one[field])));
   await cluster.settle();
   return kept;
 }
@@ -422,6 +425,21 @@ test('a move back replaces the stale copy, and the command names the volume by i
   assert.doesNotMatch(err, /[0-9a-f]{64}/);
 });
 
+test('a cancelled move back leaves the anonymous volume where it is, and unpinned', async (t) => {
+  const { cluster, name } = await leaveNode(t, 'move');
+  const { data } = cluster;
+  const request = { source: 'data', node: 'node1', from: '', force: false };
+  for (const cancel of [false, true]) await moveVolume(data.sim.store, { ...request, id: String(cancel), cancel });
+  await data.sim.clock.advance(20_000);
+  assert.deepEqual(
+    [messagesOf(data), data.copies().filter((line) => line.startsWith(name))],
+    [
+      [2, ['later']],
+      [`${name} node1 stale`, `${name} node2 unpinned`],
+    ],
+  );
+});
+
 test('a copy that has become current stays in the record until its node has stored the mark', async (t) => {
   const { cluster, name } = await leaveNode(t, 'move');
   const volumes = new Volumes(cluster.data.sim.store.view());
@@ -429,7 +447,7 @@ test('a copy that has become current stays in the record until its node has stor
   const marked = recordOf(name, mount ?? assert.fail(), node ?? assert.fail(), volumes);
   const newer = { ...marked, copies: marked.copies.map((copy) => ({ ...copy, sinceMs: (copy.sinceMs ?? 0) + 1 })) };
   assert.deepEqual(
-    [marked, newer].map((one) => withoutObsoletePin(one, volumes).ownerNodeId),
+    [marked, newer].map((one) => withoutObsoletePin(one, volumes, Users.of(volumes.view)).ownerNodeId),
     ['', 'node2'],
   );
 });
@@ -471,6 +489,77 @@ test('a restore to another node needs --force if the backup lacks an anonymous v
   assert.deepEqual(messagesOf(data), [1, ['unsaved']]);
 });
 
+for (const fate of ['down', 'removed'])
+  test(`a restore needs no --force if the anonymous volume that the backup lacks is on a node that is ${fate}`, async (t) => {
+    const cluster = await RestoreCluster.start(t);
+    const { data } = cluster;
+    await data.deploy('db', ['data', queue]);
+    data.agent(1).disk.rows.set('data', ['a']);
+    await cluster.backUp(queueOf(data).name);
+    await data.power(1, 'off');
+    if (fate === 'removed') await data.sim.store.update((tx) => tx.remove('NODE', 'node1'));
+    const { code, err } = await cluster.tsctl('data --to node2');
+    assert.deepEqual([code, messagesOf(data)], [0, [2, undefined]], err);
+    if (fate === 'down') assert.match(err, /\/queue of service db .* is not in the backup, so its services will start/);
+  });
+
+test('a prune keeps the anonymous volume that a failover has left on the old owner', async (t) => {
+  const cluster = await replicated(t, auto);
+  const { name } = queueOf(cluster);
+  enqueue(cluster, 'not copied');
+  await cluster.power(1, 'off');
+  await cluster.wait(60);
+  assert.deepEqual(prunesOn(cluster, 1, name), [{ reason: 'service db uses it', isSuperseded: false }]);
+  await cluster.power(1, 'on');
+  await cluster.wait(20);
+  assert.deepEqual(cluster.rows(1, cluster.record(name).lastFailover?.divergedVolume), ['not copied']);
+});
+
+test('a replica that was scaled away during a move back returns to its anonymous volume', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const scale = (replicas: number): Promise<void> => cluster.deploy('db', ['data', queue], { replicas });
+  await cluster.deploy('db', ['data', queue], { replicas: 2, on: 1 });
+  await scale(2);
+  const names = (): string[] =>
+    dataOf(cluster.sim.store.view().byName('SERVICE', 'db') ?? assert.fail(), cluster.sim.store.view())
+      .flatMap(({ source, anonymous, exclusion }) => (anonymous && exclusion === '' ? source : []))
+      .toSorted();
+  const before = names();
+  for (const name of before) cluster.agent(1).disk.rows.set(name, ['kept']);
+  await move(cluster, 'data', 2);
+  await scale(1);
+  await move(cluster, 'data', 1);
+  await scale(2);
+  assert.deepEqual([cluster.nodesOf('db'), names()], [[1, 1], before]);
+});
+
+for (const service of ['db', 'other'])
+  test(`a moved anonymous volume is pinned like a named one once service ${service} mounts it by name`, async (t) => {
+    const { cluster, name } = await leaveNode(t, 'move');
+    const { data } = cluster;
+    await data.deploy(service, service === 'db' ? [{ ...queue, source: name }] : [name, queue]);
+    assert.ok(data.copies().includes(`${name} node2 active`), data.copies().join());
+    // The other service must not get it in place of its own anonymous volume.
+    const [task] = data
+      .agent(2)
+      .running()
+      .filter(({ serviceName }) => serviceName === service);
+    const container = data
+      .agent(2)
+      .containers.list()
+      .find(({ config }) => config.taskId === task?.id);
+    assert.equal(container?.mounts.filter((mount) => mount.name === name).length, 1);
+  });
+
+test('a stale copy that is deleted with its service cannot pass for the current one', async (t) => {
+  const { cluster, name } = await leaveNode(t, 'move');
+  await cluster.data.remove('db');
+  assert.deepEqual(
+    [await trashOn(cluster.data, 1, 'name'), await trashOn(cluster.data, 2, 'name')],
+    [[`db-${name.slice(0, 12)}-stale`], [`db-${name.slice(0, 12)}`]],
+  );
+});
+
 for (const joiner of ['db', 'store'])
   test(`a sidecar fails over with its anonymous volume if ${joiner === 'db' ? 'it joins the service' : 'the service joins it'}`, async (t) => {
     // Here `db` is the sidecar, and `store` has the replicated volume.
@@ -489,4 +578,12 @@ for (const joiner of ['db', 'store'])
     await cluster.power(1, 'off');
     await cluster.wait(60);
     assert.deepEqual([cluster.nodesOf('store'), messagesOf(cluster)], [[2], [2, ['kept']]]);
+    // A scheduling pass asks for these services, so finding them must not read all others.
+    await cluster.sim.create(specOf('unrelated', [], { replicas: 0 }));
+    const view = cluster.sim.store.view();
+    const list = t.mock.method(view, 'list');
+    assert.deepEqual(
+      [servicesWith('db', view).map(({ spec }) => spec.name), list.mock.callCount()],
+      [['db', 'store'], 0],
+    );
   });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { moveVolume } from '../../../manager/api/volumes.ts';
 import type { MoveVolumeRequest } from '../../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
 import type { ReplicationStep } from '../../../proto/model/replication-steps.ts';
+import { attachCli } from './cli-cluster.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
 let requests = 0;
@@ -187,4 +188,16 @@ test('a volume whose service has no task does not move from one drained node to 
       .map(({ fromId, toId }) => `${fromId} to ${toId}`),
     [],
   );
+});
+
+test('a move names the stale copy that it sets aside', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: { 'tallship.copies': '1' } });
+  const { tsctl, stop } = await attachCli(cluster.sim);
+  await tsctl('volume move data node2');
+  cluster.write(2, 'b');
+  await cluster.label({ 'tallship.copies': '2' });
+  const { err } = await tsctl('volume move data node1');
+  await stop();
+  const [, kept] = /node1 had a stale copy, which is set aside there as volume (\S+)/.exec(err) ?? assert.fail(err);
+  assert.deepEqual([cluster.rows(1), cluster.rows(1, kept)], [['a', 'b'], ['a']]);
 });
