@@ -6,13 +6,14 @@ import { overlaps } from '../../proto/model/data-access.ts';
 import { programOf, serverOf, type Process } from '../../proto/model/database-servers.ts';
 import { isEqual, isGlobal, optionsOf } from '../../proto/model/index.ts';
 import { normalizeSource, type Service, type Volume, type VolumeUser } from '../../proto/model/index.ts';
+import { command } from '../../proto/model/recovery-advice.ts';
 import { disposableLabel } from '../../proto/model/service-options.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { anonymousLeftBehind } from './anonymous-changes.ts';
 import { anonymousDatabasesOf } from './anonymous.ts';
 import { dataOfSlot, disposesOf, hasData } from './data-inventory.ts';
 import { hasAnonymousVolumes, stateOn } from './inventory.ts';
-import { command, describePin } from './messages.ts';
+import { describePin } from './messages.ts';
 import { explainRefusal } from './refusal.ts';
 import { slotsOf, Users } from './users.ts';
 import { copyOn, Volumes } from './volumes.ts';
@@ -203,7 +204,7 @@ class Check {
 
   /** The record of one that was given up no longer says that it was a database. */
   #hadAnonymousDatabase(name: string): boolean {
-    return this.#view.lookup('VOLUME', 'anonymous', name).some((one) => one.database ?? one.ownerNodeId === '');
+    return this.#view.lookup('VOLUME', 'anonymous', name).some((one) => one.database ?? one.wasReset);
   }
 
   #stored(name: string): Service | undefined {

@@ -118,7 +118,7 @@ function reserve(task: Task, node: Node, context: DataContext, assigned: Assigne
     const bySource = marksFor([...held, ...anonymousVolumesOf(task, tx.view).map(({ id }) => id)], node, tx.view);
     const marks = {
       ...(Object.keys(bySource).length > 0 && { marks: { bySource } }),
-      ...anonymousNames(held, tx.view),
+      ...anonymousNames(task, held, tx.view),
       ...(fenceAssignment(tx, task) && { isFenced: true }),
     };
     if (required.length > 0 || warning !== '' || marks.marks !== undefined || marks.isFenced)

@@ -11,10 +11,11 @@ import {
 } from '../../proto/model/index.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 import { clusterVersion, type View } from '../store/index.ts';
-import { discoverAnonymous, isRecordObsolete } from './discovery.ts';
+import { usesSlotVolume } from './data-inventory.ts';
+import { discoverAnonymous, withoutObsoletePin } from './discovery.ts';
 import { entryOn, pinsNothing, stateOn, successorOf } from './inventory.ts';
 import { currentTasks, isLive, unfinishedTasks } from './tasks.ts';
-import { copyOn, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
+import { copyOn, currentCopies, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
 import type { DataContext } from './pin.ts';
 import { needsOneCopy } from './sharing.ts';
 import { isSingle, mountsOfTask, slotsOf } from './users.ts';
@@ -68,9 +69,9 @@ export function reconcile(source: string, context: DataContext): void {
   volume = verify(volume, volumes);
   if (volume.isUnverified) return volumes.set(volume);
   for (const copy of volume.copies) volume = reconcileCopy(volume, copy, context);
+  volume = withoutObsoletePin(withDatabase(volume, context), volumes, context.users);
   const isGone = volume.copies.length === 0 && !(volume.wasReset && volumes.holdersOf(source).length > 0);
-  volume = withDatabase(volume, context);
-  volumes.set(isGone || isRecordObsolete(volume, volumes) ? emptyVolume(source) : volume);
+  volumes.set(isGone ? emptyVolume(source) : volume);
 }
 
 /** It stays a database until its last current copy is gone, and after a `forget` for as long as a service would make it one again. */
@@ -78,7 +79,7 @@ function withDatabase(
   { database: known, stack: last, ...volume }: Volume,
   { users, volumes: { view } }: DataContext,
 ): Volume {
-  const current = volume.copies.filter(({ state }) => state !== 'COPY_STALE');
+  const current = currentCopies(volume);
   if (clusterVersion(view) < 3) return volume;
   if (current.length === 0 && (known !== 'DATABASE_SERVER' || users.sharing(volume.id).length === 0)) return volume;
   const nodes = current.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? []);
@@ -163,7 +164,7 @@ export function sourcesNear(users: readonly VolumeUser[], volumes: Volumes): str
 
 /** Tasks that were assigned to the node, have not ended, and mount the source. */
 export function tasksUsing(source: string, nodeId: string, view: View): Task[] {
-  return unfinishedTasks(nodeId, view).filter((task) =>
-    mountsOfTask(task, view).some((mount) => mount.source === source),
+  return unfinishedTasks(nodeId, view).filter(
+    (task) => usesSlotVolume(task, source, view) || mountsOfTask(task, view).some((mount) => mount.source === source),
   );
 }

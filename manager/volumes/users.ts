@@ -41,6 +41,19 @@ export function slotsOf(user: VolumeUser, view: View): number[] {
   return [...slots];
 }
 
+/** A stored service, and those that run beside it because one joins the other. */
+export function servicesWith(name: string, view: View): VolumeUser[] {
+  const service = view.byName('SERVICE', name);
+  if (service === undefined) return [];
+  const [connected, users] = [new Set([service]), new Users()];
+  for (const one of connected) {
+    if (!one.removing) users.set(one.spec.name, one);
+    const targets = joinedServicesOf(one.spec.task.container).flatMap((target) => view.byName('SERVICE', target) ?? []);
+    for (const other of [...targets, ...view.lookup('SERVICE', 'joins', one.spec.name)]) connected.add(other);
+  }
+  return [service, ...users.groupOf(service, () => false)];
+}
+
 /** Finds services by the data that they mount and the services that they join. */
 export class Users {
   readonly #byName = new Map<string, VolumeUser>();
