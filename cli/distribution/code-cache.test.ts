@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { chownSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { it } from 'node:test';
+import { it, type TestContext } from 'node:test';
 import { cacheFileOf, compileWithCache, useOf } from './code-cache.ts';
 
-function setUp(t) {
+function setUp(t: TestContext) {
   const directory = mkdtempSync(join(tmpdir(), 'ts-cli-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const cacheFile = join(directory, 'cache/file');
@@ -57,7 +57,7 @@ it('runs the program where the cache cannot be written', (t) => {
 });
 
 it("keeps the cache in the user's cache directory", () => {
-  const directoryOf = (env) => cacheFileOf(env) && dirname(cacheFileOf(env));
+  const directoryOf = (env: NodeJS.ProcessEnv) => cacheFileOf(env)?.replace(/\/tsctl-[^/]+$/, '');
   assert.equal(directoryOf({ HOME: '/home/a' }), '/home/a/.cache/tallship');
   assert.equal(directoryOf({ HOME: '/home/a', XDG_CACHE_HOME: '/other' }), '/other/tallship');
   assert.equal(directoryOf({ HOME: '/root', NODE_COMPILE_CACHE: '/var/cache/tallship' }), '/var/cache/tallship');
