@@ -120,6 +120,16 @@ test('a plan lists every problem of every step once', async () => {
   for (const [at, line] of lines.split('\n').entries()) assert.match(line, expected[at] ?? /^$/);
 });
 
+test('a missing secret or network hides no other problem of its service', async () => {
+  await create(publishing('other', { publishedPort: 81 }, { labels: {} }));
+  await create(service('old'));
+  const task = { networks: [{ network: 'nowhere' }], container: { secrets: [{ source: 'key', target: 'key' }] } };
+  for (const name of ['new', 'old']) {
+    const lines = await plan({ services: [publishing(name, { publishedPort: 81 }, { task })] });
+    assert.match(lines, /uses secret key.*\nport 81\/tcp is already published by service other[^\n]*$/);
+  }
+});
+
 test('ports and static addresses can pass to another service of the stack', async () => {
   await write({ action: 'CREATE', object: { network: { spec: network('10.9.0.0/24') } } });
   await create({ ...attached('old', '10.9.0.9'), ports: [{ targetPort: 80, publishedPort: 80 }] });

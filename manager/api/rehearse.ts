@@ -4,6 +4,7 @@ import type { RaftStatus } from '../raft/index.ts';
 import { previewTransaction, type Transaction, type View } from '../store/index.ts';
 import { planChanges } from './change.ts';
 import type { AnyObjectChange } from './object-change.ts';
+import type { Named } from './references.ts';
 
 /** Runs transactions in order without storing them, as if the cluster had settled in between. Throws the first refusal. */
 export function rehearse(view: View, builds: readonly ((tx: Transaction) => void)[]): View {
@@ -39,21 +40,38 @@ export function rehearseChanges(
     const whole = attempt((tx) => planChanges(tx, changes, raft));
     if (whole === undefined) continue;
     const single = changes.flatMap((change) => {
-      const error = attempt((tx) => planChanges(tx, [change], raft));
-      if (error !== undefined) attempt((tx) => createStandIn(tx, change));
-      return error ?? [];
+      const plan = (tx: Transaction): unknown => planChanges(tx, [change], raft);
+      const error = attempt(plan);
+      if (error === undefined) return [];
+      const absent = absentObjects(view, change);
+      for (const [kind, name] of absent) attempt((tx) => createStandIn(tx, kind, name));
+      // A missing reference may have hidden another problem of the service, such as a port that is taken.
+      const hidden = change.kind === 'SERVICE' && absent.length > 0 ? attempt(plan) : undefined;
+      return hidden === undefined ? [error] : [error, hidden];
     });
     errors.push(...(single.length > 0 ? single : [whole]));
   }
   return { view, errors };
 }
 
-/** Keeps the users of a refused network, secret or config from being reported as well. */
-function createStandIn(tx: Transaction, change: AnyObjectChange): void {
-  if (change.action !== 'CREATE') return;
-  if (change.kind === 'NETWORK') tx.create('NETWORK', { spec: { name: change.object.spec.name, driver: 'bridge' } });
-  if (change.kind === 'SECRET' || change.kind === 'CONFIG')
-    tx.create(change.kind, { spec: { name: change.object.spec.name } });
+/** The networks, secrets and configs that a refused change was to create or to use, and that do not exist. */
+function absentObjects(view: View, change: AnyObjectChange): (readonly [Named, string])[] {
+  const named: (readonly [Named, string])[] = [];
+  if (change.kind === 'SERVICE') {
+    const { networks, container } = change.object.spec.task;
+    for (const { network } of networks) named.push(['NETWORK', network]);
+    for (const { source } of container.secrets) named.push(['SECRET', source]);
+    for (const { source } of container.configs) named.push(['CONFIG', source]);
+  } else if (change.kind === 'NETWORK' || change.kind === 'SECRET' || change.kind === 'CONFIG') {
+    if (change.action === 'CREATE') named.push([change.kind, change.object.spec.name]);
+  }
+  return named.filter(([kind, name]) => (view.get(kind, name) ?? view.byName(kind, name)) === undefined);
+}
+
+/** Keeps the other users of an absent object from being reported as well. */
+function createStandIn(tx: Transaction, kind: Named, name: string): void {
+  if (kind === 'NETWORK') tx.create(kind, { spec: { name, driver: 'bridge' } });
+  else tx.create(kind, { spec: { name } });
 }
 
 /** What the leader's components do after a write: free ports, finish removals, and choose subnets. */
