@@ -114,7 +114,13 @@ export class ContextStore {
   }
 
   #write(file: string, text: string): void {
-    replaceFile(this.#path(file), `${text}\n`);
+    const path = this.#path(file);
+    try {
+      replaceFile(path, `${text}\n`);
+    } catch (error) {
+      const remedy = 'set TALLSHIP_CLIENT_CONFIG to a directory that you can write to';
+      throw new AppError('failedPrecondition', `cannot store contexts: ${toAppError(error).message}; ${remedy}`, error);
+    }
   }
 }
 

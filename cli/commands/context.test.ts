@@ -40,6 +40,13 @@ test('creates, selects, updates and removes a context', async () => {
   assert.equal((await tsctl('-c prod ps')).code, 3);
 });
 
+test('a configuration directory that cannot be written is reported with a remedy', async () => {
+  writeFileSync(join(engine.directory, 'file'), '');
+  const { code, err } = await tsctl('context create prod ssh://vm1', { HOME: join(engine.directory, 'file') });
+  assert.equal(code, 1);
+  assert.match(err, /cannot store contexts: ENOTDIR.*file.*; set TALLSHIP_CLIENT_CONFIG/);
+});
+
 test('flags override variables, which override the current context', async () => {
   await tsctl('context create prod ssh://vm1');
   await tsctl('context use prod');
