@@ -103,9 +103,9 @@ export async function waitForRestarted(context: Context, services: readonly Serv
   const control = await context.control();
   const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
   const latest = tasks.reduce((highest, { version }) => Math.max(highest, version), 0);
-  const { waitForServices } = await import('../../converge/wait.ts');
+  const { defaultWait, waitForServices } = await import('../../converge/wait.ts');
   const awaited = services.map((service) => ({ ...service, version: Math.max(service.version, latest) }));
-  await waitForServices(context.io, control, awaited);
+  await waitForServices(context.io, control, awaited, { ...defaultWait, monitored: awaited });
 }
 
 async function waitForMove(context: Context, started: VolumeMoveStatus): Promise<VolumeMoveStatus> {

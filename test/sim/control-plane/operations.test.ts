@@ -82,6 +82,26 @@ async function database(t: TestContext): Promise<DataCluster> {
 }
 
 describe('tsctl operation', { concurrency: true }, () => {
+  it('fails a move whose service exits on the new node within its monitor period', async (t) => {
+    const cluster = await database(t);
+    const { clock } = cluster.sim;
+    const spec = { update: { monitorMs: 3_600_000 }, task: { restart: { condition: 'RESTART_NONE' } } } as const;
+    await cluster.deploy('app', ['files'], spec);
+    const node = cluster.sim.agents.findIndex((agent) => agent.running().every((task) => task.serviceName !== 'app'));
+    const { containers } = cluster.sim.agents[node] ?? assert.fail();
+    const ids = new Set(containers.list().map(({ id }) => id));
+    const endNewContainer = (): void => {
+      const started = containers.list().find(({ id, status }) => status === 'running' && !ids.has(id));
+      if (started === undefined) clock.after(1000, endNewContainer);
+      // `tsctl` waits in real time, which is slower than the cluster's. This outlasts its shortest watch.
+      else clock.after(150_000, () => containers.exit(started.id, 1));
+    };
+    endNewContainer();
+    await withCli(cluster, async ({ fails }) =>
+      assert.match(await fails(`volume move files node${node + 1}`), /task app\.1 .* failed/),
+    );
+  });
+
   it('cancels or follows the move that an error names, after which the refused command works', async (t) => {
     const cluster = await database(t);
     const copy = Promise.withResolvers<void>();
