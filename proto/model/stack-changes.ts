@@ -100,13 +100,20 @@ export function keepInactive(plan: StackPlan, inactiveServices: readonly string[
   };
 }
 
-/** A deploy also starts stopped services, which the plan shows as an update. */
+/** A deploy also starts a stopped service and retries a paused update. The plan shows each as an update. */
 export function withStarts(plan: StackPlan, stored: readonly Service[]): StackPlan {
-  const ids = new Set(stored.filter(({ stopped }) => stopped).map(({ id }) => id));
+  const byId = new Map(stored.map((service) => [service.id, service]));
   const services = plan.services.map((step): Step<ServiceSpec> => {
-    if (step.action === 'create' || step.action === 'extra' || !ids.has(step.stored.id)) return step;
+    if (step.action === 'create' || step.action === 'extra') return step;
+    const service = byId.get(step.stored.id);
+    const isRetry = step.action === 'unchanged' && service?.update.state === 'UPDATE_PAUSED';
+    const starts = [
+      ...(service?.stopped ? ['state: stopped -> running'] : []),
+      ...(isRetry ? ['update: paused -> tried again'] : []),
+    ];
+    if (starts.length === 0) return step;
     const { spec = step.stored.spec, differences = [] } = step.action === 'update' ? step : {};
-    return { ...step, action: 'update', spec, differences: [...differences, 'state: stopped -> running'] };
+    return { ...step, action: 'update', spec, differences: [...differences, ...starts] };
   });
   return { ...plan, services };
 }

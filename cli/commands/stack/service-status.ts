@@ -11,7 +11,7 @@ import {
   type Service,
   type Task,
 } from '../../../proto/model/index.ts';
-import { judge } from '../../../proto/model/judge.ts';
+import { judge, restartWarning } from '../../../proto/model/judge.ts';
 import { domainOf } from '../../../proto/model/routes.ts';
 import { imageLabel } from '../../../proto/model/stack.ts';
 import {
@@ -144,6 +144,8 @@ function verdictOf(service: Service, tasks: readonly Task[], desired: number, vi
   if (update.state === 'UPDATING' || update.state === 'ROLLING_BACK') return fine('updating');
   if (!isRunning && judge(service, tasks, service).state === 'done') return fine('completed');
   if (desired === 0) return { health: 'pending', cause: 'no node is eligible for it', next: 'tsctl node ls' };
+  const restart = restartWarning(service, tasks);
+  if (restart !== undefined) return { health: 'starting', cause: restart, next: command('logs') };
   if (serving.size < (isJob(spec.mode) ? 1 : desired) && judge(service, tasks, service).state !== 'done')
     return fine('starting');
   const test = spec.task.container.healthCheck?.test ?? [];

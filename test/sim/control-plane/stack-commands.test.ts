@@ -236,6 +236,27 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     assert.equal(await shop.history(), 'healthy\nfailed\nunverified\n');
   });
 
+  it('plans the retry of a paused update as a change', async (t) => {
+    const shop = await Shop.deploy(t, { web: { image: 'web:1' } });
+    await shop.write({ web: { image: 'bad' } });
+    await shop.run(deploy, 1);
+    const diff = 'stack diff --no-resolve-image --exit-code';
+    assert.match(await shop.run(diff, 8), /shop_web: update\n +update: paused -> tried again/);
+    while (!shop.tasks('web').some(isServing)) await sleep(10, undefined, { signal: t.signal });
+    shop.cli.cluster.fate = () => 'RUNNING';
+    await shop.run(deploy);
+    assert.equal(shop.running(), 'bad');
+    assert.match(await shop.run(diff), /shop_web: unchanged/);
+  });
+
+  it('does not show a service as running while it waits for its restart after exit code 0', async (t) => {
+    const restart_policy = { condition: 'any', delay: '1000h' };
+    const shop = await Shop.deploy(t, { once: { image: 'once', deploy: { restart_policy } } });
+    const status = await shop.status('once');
+    assert.partialDeepStrictEqual(status, { running: 0, health: 'starting', next: 'tsctl stack logs once' });
+    assert.match(status?.cause ?? '', /exited with code 0 and will be restarted/);
+  });
+
   it('starts and restarts the version that ran, after a failed update', async (t) => {
     const shop = await Shop.deploy(t, { web: { image: 'web:1', deploy: { replicas: 2 } } });
     await shop.write({ web: { image: 'bad', deploy: { replicas: 2 } } });
