@@ -11,7 +11,6 @@ import { build, type BuildOptions } from 'esbuild';
 import { bundleClient } from './bundle-client.ts';
 import { sourceCommit } from './bundle-commit.ts';
 import { bundleDashboard } from './bundle-dashboard.ts';
-import { dropRepeatedImports } from './bundle-imports.ts';
 import { bundledPackages, joinNotices, noticeOf } from './bundle-licences.ts';
 import { dynamicPackages, lazyBuiltins, parsedProtos } from './bundle-plugins.ts';
 
@@ -68,7 +67,6 @@ const { metafile } = await build({
     js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
   },
 });
-await shortenImports();
 const clientMetafile = await bundleClient(shared, programs);
 
 for (const name of ['cli/tsctl', 'agent/tsagent', 'manager/tsmanager', 'deploy/lab/boot']) {
@@ -103,14 +101,6 @@ if (portable === undefined) {
   await copy('node_modules/@koromix', 'bin/node_modules/@koromix');
   await copy(`node_modules/node-linux-${process.arch}/LICENSE`, 'LICENSE.node');
   console.log(`built ${target}`);
-}
-
-async function shortenImports(): Promise<void> {
-  const files = new Map<string, string>();
-  for (const name of await readdir(programs)) {
-    if (name.endsWith('.js')) files.set(name, await readFile(join(programs, name), 'utf8'));
-  }
-  await Promise.all([...dropRepeatedImports(files)].map(([name, text]) => writeFile(join(programs, name), text)));
 }
 
 /** esbuild does not see koffi, the libraries in its native code, or what cli/schema/validate.ts was generated from. */
