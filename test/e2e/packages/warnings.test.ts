@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { globSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { FakeEngine } from '../../../cli/testing/fake-engine.ts';
@@ -31,6 +32,19 @@ for (const { version, directory, skip } of [...oldestNodes, ownNode]) {
       for (const name of ['cluster', 'compose', 'dashboard', 'image', 'machine', 'network', 'stack']) {
         assert.match(await tsctl(name, '--help'), /^Usage: tsctl/);
       }
+    });
+
+    it('when it writes the cache of its compiled code, and when it starts from that cache', async () => {
+      const cache = join(engine.directory, '.cache/tallship');
+      const written = (): string[] =>
+        globSync(`tsctl-v${version}-*`, { cwd: cache }).map((file) => String(statSync(join(cache, file)).ino));
+      rmSync(cache, { recursive: true, force: true });
+      await tsctl('stop', 'c0');
+      const first = written();
+      assert.equal(first.length, 1);
+      // A cache that Node.js rejected would be replaced.
+      await tsctl('stop', 'c0');
+      assert.deepEqual(written(), first);
     });
 
     it('with many requests at once', async () => {
