@@ -3,6 +3,7 @@ import type { Control } from '../../client/control.ts';
 import type { StackSpecs } from '../../../proto/model/stack-plan.ts';
 import type { Project } from '../../compose/project.ts';
 import { adaptNetworks, forceRestarts } from '../../compose/redeploy.ts';
+import { scheduleLabel } from '../../../proto/model/index.ts';
 import { hasStoppedByFailure } from '../../../proto/model/judge.ts';
 import { note, type Io } from '../../base/io.ts';
 import { loadStack, type LoadedStack } from './changes.ts';
@@ -21,7 +22,10 @@ export async function adaptToCluster(
   await warnOfV1Limits(io, control, specs);
   await prepareHost(control, specs.services, stored.services);
   // Like `docker compose up`, a deploy retries what has failed and will not be restarted, such as a migration.
+  // A scheduled job is retried by its next run instead.
+  const scheduled = new Set(specs.services.flatMap(({ name, labels }) => (scheduleLabel in labels ? name : [])));
   const serviceIds = stored.services
+    .filter(({ spec }) => !scheduled.has(spec.name))
     .filter(({ spec }) => spec.task.restart.condition === 'RESTART_NONE' || spec.task.restart.maxAttempts > 0)
     .map(({ id }) => id);
   const tasks = serviceIds.length === 0 ? [] : await control.list('TASK', { serviceIds });

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { followDeployment, latestDeployment, type FollowFlags } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
@@ -23,5 +24,8 @@ export function waitCommand(context: Context): Command {
 async function wait(context: Context, stack: string, flags: FollowFlags, report: Report): Promise<void> {
   if (!(await runsDeployments(context)))
     throw new AppError('failedPrecondition', 'the managers are too old to carry out deploys; upgrade all of them');
-  await followDeployment(context, await latestDeployment(context, stack), flags, report);
+  const latest = await latestDeployment(context, stack);
+  if (latest.state !== 'DEPLOYMENT_RUNNING' && !flags.quiet)
+    note(context.io, `the deployment has already ended; for the present state, run: tsctl stack status ${stack}`);
+  await followDeployment(context, latest, flags, report);
 }

@@ -249,6 +249,18 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     assert.match(await shop.run(diff), /shop_web: unchanged/);
   });
 
+  it('leaves a scheduled job that failed to its next run', async (t) => {
+    const labels = { 'tallship.schedule': '* * * * *' };
+    const report = { image: 'bad', restart: 'no', deploy: { mode: 'replicated-job', labels } };
+    const shop = await Shop.deploy(t, { report });
+    while (!shop.tasks('report').some(({ status }) => status.state === 'FAILED'))
+      await sleep(10, undefined, { signal: t.signal });
+    assert.match(await shop.run('stack diff --no-resolve-image --exit-code'), /shop_report: unchanged/);
+    await shop.run(deploy);
+    assert.equal(await shop.history(), 'healthy\n');
+    assert.match(await shop.run('stack wait'), /already ended; for the present state, run: tsctl stack status shop/);
+  });
+
   it('does not show a service as running while it waits for its restart after exit code 0', async (t) => {
     const restart_policy = { condition: 'any', delay: '1000h' };
     const shop = await Shop.deploy(t, { once: { image: 'once', deploy: { restart_policy } } });
