@@ -6,6 +6,7 @@ import { afterEach, test } from 'node:test';
 import type { StandbyStatusInput } from '../../proto/gen/tallship/v1/StandbyStatus.ts';
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { Node, Task } from '../../proto/model/index.ts';
+import type { AppError } from '../../proto/rpc/error.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { RebootProgress } from './reboot-progress.ts';
 import { RollingReboot, type RebootOptions, type RebootTarget } from './rolling-reboot.ts';
@@ -21,6 +22,7 @@ class Cluster {
   readonly updates: string[] = [];
   readonly required = new Set<string>();
   readonly locked = new Set<string>();
+  io = io;
   key = '';
   off = '';
   local = '';
@@ -65,7 +67,7 @@ class Cluster {
   async reboot(flags: Partial<RebootOptions> = {}): Promise<void> {
     const targets = (await this.nodes()).map((node) => this.#target(node));
     const options = { progress: new RebootProgress(io, flags), timeoutMs: 0, stableMs: 0, ...flags };
-    const rolling = new RollingReboot(io, this, targets, options);
+    const rolling = new RollingReboot(this.io, this, targets, options);
     await rolling.run(await rolling.plan());
   }
 
@@ -106,6 +108,20 @@ test('reboots and unlocks each host in turn, and starts afresh the next time', a
   await cluster.reboot();
   await cluster.reboot();
   assert.deepEqual(cluster.boots, [...all, ...all]);
+});
+
+test('says after Ctrl-C how to resume, and which manager stays locked', async () => {
+  const interrupt = new AbortController();
+  const cluster = Object.assign(new Cluster(), { key: 'secret', io: { ...io, signal: interrupt.signal } });
+  cluster.onReboot = (id) => {
+    cluster.off = id;
+    interrupt.abort();
+  };
+  await assert.rejects(cluster.reboot(), (error: AppError) => {
+    assert.deepEqual([error.code, error.cause], ['cancelled', undefined]);
+    assert.match(error.message, /^follower: interrupted\n.*to resume. If follower has rebooted, it stays locked/);
+    return true;
+  });
 });
 
 test('reboots the host that runs the command last', async () => {

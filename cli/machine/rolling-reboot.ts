@@ -31,6 +31,8 @@ export class RollingReboot {
   readonly #targets: readonly RebootTarget[];
   readonly #options: RebootOptions;
   readonly #gate: HealthGate;
+  /** The name of the manager that is rebooting with autolock. */
+  #toUnlock = '';
 
   constructor(io: Io, cluster: RebootCluster, targets: readonly RebootTarget[], options: RebootOptions) {
     this.#io = io;
@@ -80,7 +82,8 @@ export class RollingReboot {
       if (isRebooted) rebooted.push(target.name);
     };
     const explainStop = (remaining: string): string =>
-      `The reboot has stopped.${remaining && ` Not rebooted: ${remaining}.`} Run the same command again to resume.`;
+      `The reboot has stopped.${remaining && ` Not rebooted: ${remaining}.`} Run the same command again to resume.` +
+      (this.#toUnlock && ` If ${this.#toUnlock} has rebooted, it stays locked until then.`);
     await inTurn(this.#io, planned, work, explainStop);
     this.#options.progress.finish();
     for (const name of rebooted) print(this.#io, name);
@@ -132,6 +135,7 @@ export class RollingReboot {
   }
 
   async #bringBack(target: RebootTarget, { bootId, slots }: BegunReboot, key: string, report: Report): Promise<void> {
+    if (key !== '' && target.node.manager !== undefined) this.#toUnlock = target.name;
     await this.#wait(
       async () => ((await target.bootId()) === bootId ? 'it has not shut down' : undefined),
       loginPollMs,
@@ -143,6 +147,7 @@ export class RollingReboot {
       await target.unlock(key);
       return undefined;
     });
+    this.#toUnlock = '';
     report('checking health');
     await this.#gate.waitForRecovery(this.#io, target.node, slots, this.#options);
   }

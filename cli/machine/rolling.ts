@@ -70,7 +70,10 @@ export async function inTurn<Target extends RollingTarget>(
     await withProgress(io, [target], work).catch((error: unknown) => {
       const { code, message } = toAppError(error);
       const remaining = targets.slice(at + 1).map(({ name }) => name);
-      throw new AppError(code, `${message}\n${explainStop(remaining.join(', '))}`, error);
+      const advice = explainStop(remaining.join(', '));
+      // After Ctrl-C, tsctl prints only a cancellation that has no cause.
+      if (io.signal.aborted) throw new AppError('cancelled', `${target.name}: interrupted\n${advice}`);
+      throw new AppError(code, `${message}\n${advice}`, error);
     });
   }
 }
