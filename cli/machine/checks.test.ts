@@ -7,7 +7,6 @@ import { parseFacts, type Facts } from './facts.ts';
 const healthy = String.raw`uname Linux vm1 6.12.9+deb13-cloud-amd64 x86_64
 systemd yes
 module-list yes
-memory-cgroup yes
 disk /dev/vda2 20000000 1000000 19000000 5% /
 listener tcp LISTEN 0 128 [::]:22 [::]:* users:(("sshd",pid=1,fd=4))
 link 2: eth0: <BROADCAST,UP> mtu 1500 qdisc fq state UP
@@ -43,6 +42,10 @@ const cases: Record<string, [Partial<Subject>, RegExp]> = {
   'a missing option': [
     { facts: factsWith('missing-option CONFIG_NF_TABLES_IPV4') },
     /^error kernel .*built without CONFIG_NF/,
+  ],
+  'missing cgroup controllers': [
+    { facts: factsWith('missing-controller memory\nmissing-controller pids') },
+    /^warning kernel tasks with memory or pids limits cannot start; boot with cgroup_enable=memory cgroup_enable=pids$/,
   ],
   'a full disk': [facts({ freeBytes: 1e6 }), /^error disk/],
   'a taken manager port': [{ facts: factsWith(nats) }, /^error ports 4222\/tcp is in use by nats-server$/],

@@ -95,7 +95,7 @@ function checkSystem({ facts }: Subject): Verdict {
 }
 
 function checkKernel({ facts }: Subject): Verdict {
-  const { kernel, missingModules, missingOptions, hasModuleList, hasMemoryCgroup } = facts;
+  const { kernel, missingModules, missingOptions, hasModuleList, missingControllers } = facts;
   const modules = missingModules.join(', ');
   if (isOlder(kernel, '5.10')) return error(`Linux ${kernel} is too old; use 6.1 or later`);
   if (missingOptions.length > 0) return error(`Linux ${kernel} was built without ${missingOptions.join(', ')}`);
@@ -104,7 +104,10 @@ function checkKernel({ facts }: Subject): Verdict {
       `Linux ${kernel} lacks these modules: ${modules}; install linux-modules-extra or kernel-modules-extra`,
     );
   if (modules !== '') return warning(`cannot find the modules ${modules}; reboot if the kernel was upgraded`);
-  if (!hasMemoryCgroup) return warning('memory limits will not work; boot with cgroup_enable=memory');
+  if (missingControllers.length > 0) {
+    const remedy = missingControllers.map((name) => `cgroup_enable=${name}`).join(' ');
+    return warning(`tasks with ${missingControllers.join(' or ')} limits cannot start; boot with ${remedy}`);
+  }
   return isOlder(kernel, '6.1') ? warning(`Linux ${kernel} is untested; use 6.1 or later`) : ok(`Linux ${kernel}`);
 }
 

@@ -3,6 +3,7 @@ import type { IngressNodeStatus } from '../../proto/gen/tallship/v1/IngressNodeS
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import { containsAddress, parseAddress, parseCidr } from '../../proto/model/cidr.ts';
 import type { Node } from '../../proto/model/index.ts';
+import { isShuttingDown } from '../../proto/model/shutdown.ts';
 import { transferPort } from '../../proto/model/transfer.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
@@ -72,7 +73,7 @@ export async function examine(host: Host, facts: Facts, layout: Layout, intent: 
     isManager && wanted !== undefined && linkOf(facts, wanted) === undefined
       ? [{ kind: 'own-address', hostname: 'its own advertised address', address: wanted, port: ports.manager }]
       : [];
-  const peers = layout.nodes.filter((peer) => peer !== node && peer.status.state === 'READY');
+  const peers = layout.nodes.filter((peer) => peer !== node && peer.status.state === 'READY' && !isShuttingDown(peer));
   const probes = await probe(host, [...own, ...peers.flatMap((peer) => probesOf(peer, isManager, node !== undefined))]);
   const toManager = probes.find(({ kind, state }) => kind === 'service' && state === 'open');
   const link = linkOf(facts, toManager?.source) ?? linkOf(facts, wanted) ?? defaultLink(facts);

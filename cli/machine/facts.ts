@@ -32,7 +32,7 @@ export interface Facts {
   readonly missingFeatures: readonly string[];
   /** Without the list, a module that is not loaded may still be built in. */
   readonly hasModuleList: boolean;
-  readonly hasMemoryCgroup: boolean;
+  readonly missingControllers: readonly string[];
   readonly freeBytes: number;
   /** The smallest offset from this computer's clock that the round trip cannot explain. */
   readonly clockOffsetMs: number;
@@ -60,7 +60,9 @@ const script = String.raw`set +e
 echo "uname $(uname -snrm)"
 [ -d /run/systemd/system ] && echo systemd yes
 [ -e "/lib/modules/$(uname -r)/modules.dep" ] && echo module-list yes
-{ [ -d /sys/fs/cgroup/memory ] || grep -qw memory /sys/fs/cgroup/cgroup.controllers; } && echo memory-cgroup yes
+for name in memory cpu pids; do
+  [ -d /sys/fs/cgroup/$name ] || grep -qw $name /sys/fs/cgroup/cgroup.controllers || echo "missing-controller $name"
+done
 df -Pk /var/lib/tallship /var/lib | sed -n '2s/^/disk /p'
 ss -Hlntup | sed 's/^/listener /'
 for pid in $(ss -Hlntp sport = :80 | grep -oE 'pid=[0-9]+' | cut -c 5-); do
@@ -104,7 +106,7 @@ export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAd
     missingOptions: all('missing-option'),
     missingFeatures: all('missing-feature'),
     hasModuleList: lines.has('module-list'),
-    hasMemoryCgroup: lines.has('memory-cgroup'),
+    missingControllers: all('missing-controller'),
     freeBytes: Number(rows('disk')[0]?.[3]) * 1024,
     listeners: new Map(
       rows('listener').map((row) => [

@@ -44,6 +44,9 @@ export function fromServiceError(error: ServiceError): AppError {
   // grpc-js reports why it could not connect only in this text.
   const unconnected = /Last error: (?:Error: )?(.*?)\.? Resolution note:/s.exec(error.details)?.[1];
   if (unconnected?.includes('certificate')) return new UntrustedError(unconnected);
+  // grpc-js gives this text and a timestamp when the peer closes the connection without an error.
+  if (unconnected?.startsWith('Failed to connect ('))
+    return new AppError(code, 'the connection was closed before the server answered', error);
   if (unconnected !== undefined) return new AppError(code, unconnected, error);
   return new AppError(code, error.details === '' ? error.message : error.details, error);
 }

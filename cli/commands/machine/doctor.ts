@@ -105,6 +105,7 @@ function checkNode(facts: Facts, { nodes }: Layout): Verdict {
   if (failure !== undefined) return { status: 'error', detail: failure };
   if (nodeIdOf(facts) === undefined) return { status: 'ok', detail: 'not in a cluster' };
   const node = nodes.find(({ id }) => id === nodeIdOf(facts));
+  if (nodes.length === 0) return { status: 'warning', detail: 'its state is unknown, because no manager answered' };
   if (node === undefined)
     return { status: 'warning', detail: "its managers were not consulted; use its cluster's context" };
   const problem = nodeProblem(node);
