@@ -60,7 +60,7 @@ describe('the stack of a project directory', () => {
     const { code, err } = await tsctl('checkout', 'stack rm');
     assert.equal(code, 3);
     assert.equal(err, 'tsctl: no such stack: checkout; see `tsctl stack ls`\n');
-    assert.match((await tsctl('checkout', 'stack status')).err, /this project's services run as .*named.*: use -p/);
+    assert.match((await tsctl('checkout', 'stack status')).err, /same names run in stack .*named.*; if that is/);
     assert.match((await tsctl('.', 'stack rm')).err, /no compose.yaml in this directory[^]*use -p/);
     assert.match(
       (await tsctl('Shop', 'stack rm -p flag named')).err,

@@ -115,7 +115,7 @@ export async function noStack(context: Context, flags: StackFlags, stack: string
   const hint =
     similar.length === 0
       ? 'see `tsctl stack ls`'
-      : `this project's services run as ${similar.join(' and ')}: use -p ${similar[0]}, or add "name: ${similar[0]}" to the Compose file`;
+      : `services with the same names run in stack ${similar.join(' and ')}; if that is this project, use -p ${similar[0]}`;
   return new AppError('notFound', `no such stack: ${stack}; ${hint}`);
 }
 
