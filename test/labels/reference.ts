@@ -43,7 +43,7 @@ ${tableOf('network')}
 
 | Mistake | Result |
 |---|---|
-| An invalid value, a misspelt key, or a label on the wrong kind of object | Refused |
+| An invalid value, a misspelt key, or a label on the wrong kind of object | Refused; a warning on nodes, secrets and configs |
 | A label without the one that it needs | Refused; a warning for \`dump-timeout\`, \`interval\` and \`max-age\`, except in \`docker volume create\` |
 | Different values under \`labels\` and \`deploy.labels\` | Refused; for a network policy, \`tsctl\` uses \`deploy.labels\` and warns |
 | A \`tallship.*\` key that resembles no label | A warning; refused on a volume |
