@@ -52,10 +52,10 @@ export class Trash {
     for (const [name, { startedAtMs }] of new Map(this.#entries)) {
       const record = this.#read(name);
       if (record === undefined) continue;
-      const { service, serviceId, target, leftMs } = record;
+      const { service, serviceId, target, isStale, leftMs } = record;
       const sizeBytes = await driver.sizeBytes(`${this.#pathOf(name)}/`);
       const expiresAt = new Date(startedAtMs + leftMs).toISOString();
-      found.push({ name, service, serviceId, target, sizeBytes, expiresAt });
+      found.push({ name, service, serviceId, target, sizeBytes, expiresAt, ...(isStale && { isStale }) });
     }
     return found.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }

@@ -6,6 +6,8 @@ export interface DeletedVolume {
   readonly serviceId: string;
   /** Where the service mounted it. */
   readonly target: string;
+  /** Whether a move or a restore had left this copy behind. */
+  readonly isStale?: boolean;
   readonly sizeBytes: number;
   /** RFC 3339. It is postponed while the agent does not run. */
   readonly expiresAt: string;

@@ -105,6 +105,18 @@ test('undelete names the other volumes that come back for the same path', async 
   );
 });
 
+test('undelete brings back the current copy of a service, and a stale one only by its name', async (t) => {
+  const { volumes, kept, tsctl, release } = await openCluster(t);
+  const { name, path } = await volumes.ensure({ name: '', driver: 'local', driverOptions: {}, labels: {} });
+  writeFileSync(join(path, 'row'), 'older');
+  await volumes.remove(name, { keepFor: { service: 'shop_search', serviceId: 's0', target: '/data', isStale: true } });
+  await release();
+  const { out, err } = await tsctl('volume undelete shop_search');
+  assert.equal(out, `${kept}\n`);
+  const [, stale] = /^(\S+) on h2 is a stale copy and stays deleted/m.exec(err) ?? assert.fail(err);
+  assert.equal((await tsctl(`volume undelete ${stale}`)).out, `${stale}\n`);
+});
+
 test('a kept volume counts in system df until volume rm --deleted frees it', async (t) => {
   const { kept, tsctl, release } = await openCluster(t);
   await release();

@@ -70,17 +70,23 @@ export async function removeDeletedVolumes(context: Context, names: readonly str
 export function undeleteCommand(context: Context): Command {
   return new Command('undelete')
     .description('Bring back anonymous volumes of a removed service, as named volumes')
-    .argument('<name...>', 'a name from `tsctl volume ls --deleted`, or a service for all of its volumes')
+    .argument('<name...>', 'a name from `tsctl volume ls --deleted`, or a service for its current volumes')
     .action(async (names: string[]) => {
       const all = await findDeleted(context);
       await forEachArgument(context.io, names, async (wanted) => {
-        const rows = all.filter(({ name, service }) => wanted === name || wanted === service);
-        if (rows.length === 0) throw notFound(wanted);
+        const found = all.filter(({ name, service }) => wanted === name || wanted === service);
+        if (found.length === 0) throw notFound(wanted);
+        const older = found.filter(
+          ({ isStale, target }) => isStale && found.some((other) => !other.isStale && other.target === target),
+        );
+        const rows = found.filter((row) => !older.includes(row));
         for (const row of rows) {
           await (await context.engine(row.nodeId)).json('POST', `${deletedVolumesPath}/${row.name}/undelete`);
           print(context.io, row.name);
           for (const line of await explainReturn(context, row, rows)) note(context.io, line);
         }
+        for (const { name, hostname } of older)
+          note(context.io, `${name} on ${hostname} is a stale copy and stays deleted; undelete it by name if needed.`);
       });
     });
 }
