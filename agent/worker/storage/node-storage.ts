@@ -351,8 +351,9 @@ export class NodeStorage {
     const volume = this.#options.volumes.find(source);
     if (volume === undefined) return this.#state.removed.has(source);
     const { database, mark, wasReceived = false } = this.#copies.get(source);
-    // A stale copy belongs to no slot, but the undo of a restore returns to it.
-    return !volume.anonymous || database !== undefined || wasReceived || mark?.isStale === true;
+    // A stale or set-aside copy belongs to no slot, but the user must be able to find it.
+    const isLeftOver = mark?.isStale === true || keptLabel in volume.labels;
+    return !volume.anonymous || database !== undefined || wasReceived || isLeftOver;
   }
 
   #entryOf(source: string): StorageEntry {

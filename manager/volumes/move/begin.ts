@@ -5,7 +5,7 @@ import { acceptsTasks } from '../../../proto/model/shutdown.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { clusterVersion, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
 import { copiesOf } from '../copies.ts';
-import { unpinnedDataOf } from '../data-inventory.ts';
+import { scaledAway, unpinnedDataOf } from '../data-inventory.ts';
 import { recordOf } from '../discovery.ts';
 import { explainHold, holdOn } from '../hold.ts';
 import { describeData, isMissing, isRolledBack, stateOn } from '../inventory.ts';
@@ -23,6 +23,8 @@ export interface MoveOptions {
   /** Absent: any suitable node. */
   readonly to?: Node | undefined;
   readonly force?: boolean;
+  /** No user could react to a refusal, so a standby node sets other data under the volume's name aside, as in a failover. */
+  readonly isAutomatic?: boolean;
   readonly tryPlacement: TryPlacement;
 }
 
@@ -66,7 +68,8 @@ export function beginMove(tx: Transaction, options: MoveOptions): void {
 function recordAnonymous({ members }: MoveGroup, from: Node, volumes: Volumes): string[] {
   return unpinnedDataOf(members, from.id, volumes.view).flatMap(({ source, anonymous, exclusion }) => {
     // The agents also carry excluded volumes. If one has a record, that must follow, or the copy would arrive as a stale one.
-    if (exclusion !== '' && volumes.view.get('VOLUME', source) === undefined) return [];
+    const isData = exclusion === '' || exclusion === scaledAway;
+    if (!isData && volumes.view.get('VOLUME', source) === undefined) return [];
     if (anonymous === undefined || stateOn(volumes.view, from, source) !== 'STORAGE_USED') return [];
     volumes.set(recordOf(source, anonymous, from, volumes));
     return source;
@@ -136,16 +139,16 @@ function sourceObstacle(from: Node, { sources, members }: MoveGroup, volumes: Vo
 }
 
 function chooseTarget(
-  { source, from, to, force, tryPlacement }: MoveOptions,
+  { source, from, to, force, isAutomatic, tryPlacement }: MoveOptions,
   group: MoveGroup,
   volumes: Volumes,
 ): Node {
   const { view } = volumes;
   const loadOf = ({ id }: Node): number => unfinishedTasks(id, view).length;
   const replicated = replicatedOf(group.sources, from?.id ?? '', view);
-  const standbysOn = ({ id }: Node): number =>
-    replicated.filter((one) => standbyOn(view.get('REPLICATION', one), id)?.snapshot).length;
-  const byFitness = (a: Node, b: Node): number => standbysOn(b) - standbysOn(a) || loadOf(a) - loadOf(b);
+  const standbysOn = ({ id }: Node): string[] =>
+    replicated.filter((one) => standbyOn(view.get('REPLICATION', one), id)?.snapshot);
+  const byFitness = (a: Node, b: Node): number => standbysOn(b).length - standbysOn(a).length || loadOf(a) - loadOf(b);
   const isTooOld = (node: Node): boolean => replicated.length > 0 && versionOf(node) < 3;
   const others = volumes.nodes.filter(({ id }) => id !== from?.id);
   const reasons: string[] = [];
@@ -153,7 +156,7 @@ function chooseTarget(
     const reason =
       nodeObstacle(node, group, volumes) ??
       (isTooOld(node) ? `${node.description.hostname} is too old for replicated volumes; upgrade it` : undefined) ??
-      occupied(node, group, volumes) ??
+      occupied(node, group, isAutomatic ? standbysOn(node) : [], volumes) ??
       (force === true ? undefined : placementObstacle(node, group.members, view, tryPlacement)) ??
       // A service without a task has no placement obstacle.
       (to !== undefined || force === true || acceptsTasks(node)
@@ -165,19 +168,23 @@ function chooseTarget(
   throw refusal(source, reasons.join('\n') || 'there is no other node');
 }
 
-/** The agent checks the disk itself. This covers what the cluster already knows. */
-function occupied(node: Node, { sources }: MoveGroup, volumes: Volumes): string | undefined {
+/** The agent checks the disk itself. This covers what the cluster already knows. The node may set the `spare` sources aside, unless tasks use them. */
+function occupied(node: Node, { sources }: MoveGroup, spare: readonly string[], volumes: Volumes): string | undefined {
   const { hostname } = node.description;
   const unmounted = sources.find((source) => stateOn(volumes.view, node, source) === 'STORAGE_UNMOUNTED');
   if (unmounted !== undefined) return `the file system of ${unmounted} is not mounted on ${hostname}`;
-  const taken = sources.find((source) => {
+  const taken = sources.filter((source) => {
     const copy = copyOn(volumes.get(source), node.id);
+    if (spare.includes(source) && (copy === undefined || copy.state === 'COPY_STALE')) return false;
     if (copy !== undefined) return copy.isSuperseded !== true;
     return !isBindSource(source) && stateOn(volumes.view, node, source) === 'STORAGE_USED';
   });
-  if (taken === undefined) return undefined;
-  const status = copiesOf(taken, volumes).find(({ nodeId }) => nodeId === node.id)?.status;
-  return `${hostname} already has other data in ${describeData(taken, volumes.view)}, listed as ${status} by \`tsctl volume ls --cluster\`; back it up and remove it first`;
+  if (taken.length === 0) return undefined;
+  const listed = taken.map((source) => {
+    const status = copiesOf(source, volumes).find(({ nodeId }) => nodeId === node.id)?.status;
+    return `${describeData(source, volumes.view)}, listed as ${status}`;
+  });
+  return `${hostname} already has other data in ${listed.join(', and ')} by \`tsctl volume ls --cluster\`; back it up and remove it first`;
 }
 
 /** Why the slots could not run on the node. */

@@ -138,7 +138,9 @@ function withNeighbors(context: ShortfallContext): VolumeUser[] {
 function lackOfManagers(name: string, { view, leavingId }: ShortfallContext): string[] {
   const managers = currentNodes(view).filter(({ spec }) => spec.role === 'MANAGER');
   const needed = Math.max(managersMin, Math.floor(managers.length / 2) + 2);
-  const up = managers.filter((node) => isUp(node, leavingId)).length;
+  // If the owner is down, that failure has already happened, and the failover is under way.
+  const ownerId = view.get('VOLUME', name)?.ownerNodeId;
+  const up = managers.filter((node) => (node.id === ownerId ? node.id !== leavingId : isUp(node, leavingId))).length;
   if (up >= needed) return [];
   const cause = `the cluster has ${up}${up < managers.length ? ' in working order' : ''}`;
   return [

@@ -512,7 +512,11 @@ test('a prune keeps the anonymous volume that a failover has left on the old own
   assert.deepEqual(prunesOn(cluster, 1, name), [{ reason: 'service db uses it', isSuperseded: false }]);
   await cluster.power(1, 'on');
   await cluster.wait(20);
-  assert.deepEqual(cluster.rows(1, cluster.record(name).lastFailover?.divergedVolume), ['not copied']);
+  const diverged = cluster.record(name).lastFailover?.divergedVolume;
+  assert.deepEqual(cluster.rows(1, diverged), ['not copied']);
+  assert.ok(cluster.copies().includes(`${diverged} node1 unassigned`), cluster.copies().join());
+  const { problems } = listData(cluster.sim.store.view(), [], 0).find(({ source }) => source === name) ?? assert.fail();
+  assert.deepEqual(problems, [`it failed over from node1, whose last writes are only in volume ${diverged}`]);
 });
 
 test('a replica that was scaled away during a move back returns to its anonymous volume', async (t) => {

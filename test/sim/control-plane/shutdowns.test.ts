@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { listData } from '../../../manager/protection/data-status.ts';
 import type { Leadership, RaftStatus } from '../../../manager/raft/index.ts';
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
 import { View } from '../../../manager/store/view.ts';
@@ -77,6 +78,21 @@ for (const [name, labels] of Object.entries({ automatic: auto, manual: {} })) {
     assert.deepEqual([cluster.record().lastFailover, cluster.record().kept], [undefined, []]);
   });
 }
+
+for (const event of ['shutdown', 'drain'])
+  test(`the status names other data on a standby node, and a ${event} sets it aside`, async (t) => {
+    const cluster = await ReplicatedCluster.create(t, { labels: rarely, nodes: 2 });
+    await cluster.setDisk(2, 'data', 'STORAGE_USED');
+    cluster.write(2, 'other');
+    cluster.write(1, 'b');
+    const problems = () => listData(cluster.sim.store.view(), [], 0).flatMap((row) => row.problems);
+    assert.deepEqual(problems(), ['node2 has other data under this name, which is set aside when node2 takes over']);
+    await (event === 'drain' ? cluster.setAvailability(1, 'DRAIN') : shutDown(cluster, [1]));
+    await cluster.wait(15);
+    const kept = cluster.record().kept.map(({ name }) => cluster.rows(2, name));
+    assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2), kept], [[2], ['a', 'b'], [['other']]]);
+    assert.doesNotMatch(problems().join(), /other data/);
+  });
 
 test('an election during the last pass of the move costs no write', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, ...rarely } });

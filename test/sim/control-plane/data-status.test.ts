@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { listData } from '../../../manager/protection/data-status.ts';
+import { dataOf } from '../../../manager/volumes/data-inventory.ts';
+import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+import { DataCluster } from './data-cluster.ts';
+import { moveVolume } from '../../../manager/api/volumes.ts';
+
+const queue = { source: '', target: '/queue' };
+
+test('the status does not ask for a promotion while the automatic failover is under way', async (t) => {
+  const cluster = await ReplicatedCluster.create(t, { labels: auto });
+  const view = () => cluster.sim.store.view();
+  await cluster.sim.store.update((tx) => {
+    for (const { id, spec } of tx.view.list('NODE')) tx.patch('NODE', id, { spec: { ...spec, role: 'MANAGER' } });
+  });
+  await cluster.power(1, 'off');
+  while (view().get('NODE', 'node1')?.status.state === 'READY') await cluster.wait(1);
+  assert.equal(view().get('VOLUME', 'data')?.ownerNodeId, 'node1');
+  assert.doesNotMatch(String(listData(view(), [], 0).map(({ problems }) => problems)), /volume promote/);
+});
+
+test('a move lists the copy that it leaves of the volume of a replica that was scaled away', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const scale = (replicas: number): Promise<void> => cluster.deploy('db', ['data', queue], { replicas });
+  await cluster.deploy('db', ['data', queue], { replicas: 2, on: 1 });
+  const entries = () =>
+    dataOf(cluster.sim.store.view().byName('SERVICE', 'db') ?? assert.fail(), cluster.sim.store.view());
+  const name = entries().find(({ anonymous }) => anonymous?.slot === 2)?.source ?? assert.fail();
+  cluster.agent(1).disk.rows.set(name, ['kept']);
+  await scale(1);
+  await moveVolume(cluster.sim.store, {
+    id: 'm',
+    source: 'data',
+    node: 'node2',
+    from: '',
+    force: false,
+    cancel: false,
+  });
+  await cluster.sim.clock.advance(20_000);
+  assert.ok(cluster.copies().includes(`${name} node1 stale`), cluster.copies().join());
+  await scale(2);
+  assert.deepEqual([cluster.nodesOf('db'), cluster.agent(2).disk.rows.get(name)], [[2, 2], ['kept']]);
+  assert.ok(entries().some(({ source, exclusion }) => source === name && exclusion === ''));
+});
