@@ -20,7 +20,7 @@ import {
 export interface WaitOptions {
   /** How long services must stay converged. Even a program that exits immediately is briefly running. */
   readonly settleMs: number;
-  /** The services that this command has just created or scaled up. No update watches their tasks for the monitor period, so the wait does. */
+  /** The services that this command has just created, scaled up or started again. No update watches their tasks for the monitor period, so the wait does. */
   readonly monitored?: readonly Service[];
   readonly timeoutMs: number;
   /** The state that tasks must reach (default: `healthy`). */

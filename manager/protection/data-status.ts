@@ -1,13 +1,11 @@
 import type { DataStatus } from '../../proto/gen/tallship/v1/DataStatus.ts';
-import type { StandbyStatus } from '../../proto/gen/tallship/v1/StandbyStatus.ts';
-import type { VolumeProtection } from '../../proto/gen/tallship/v1/VolumeProtection.ts';
 import { isRestorable, isSaved, itemsBySource, newestFirst } from '../../proto/model/backups.ts';
 import type { Service } from '../../proto/model/index.ts';
 import { dataCopiesOf, type DataCopy } from '../backups/index.ts';
 import type { View } from '../store/index.ts';
 import { dataOf, type DataEntry } from '../volumes/data-inventory.ts';
 import { holdOn } from '../volumes/hold.ts';
-import { stateOn } from '../volumes/inventory.ts';
+import { currentNodes, hasUnrecordedData, stateOn } from '../volumes/inventory.ts';
 import { protectionOf, shortfallsByVolume } from '../volumes/settings/index.ts';
 import { explainNoBackups, explainUnreachable } from './shortfalls.ts';
 
@@ -29,14 +27,13 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
       // The backups of a volume's only copy still count after a move.
       const isOnly = found.length === 1 && entry.exclusion === '';
       const saved = items.get(source)?.find(({ item }) => isSaved(item) && (isOnly || item.nodeId === copy?.nodeId));
-      const { standbys = [], error = '', lastFailover } = (copy && protectionOf(source, view, nowMs)) ?? {};
+      const { standbys = [], error = '' } = (copy && protectionOf(source, view, nowMs)) ?? {};
       const [newestCopy] = standbys
         .filter(({ nodeId, takenAtMs }) => takenAtMs !== undefined && view.get('NODE', nodeId) !== undefined)
         .toSorted((a, b) => Number(b.takenAtMs) - Number(a.takenAtMs));
       const ofStandbys = standbys.map((one) => one.error && `copy on ${one.hostname}: ${one.error}`);
       // The replicator's errors would repeat a shortfall in other words.
       const ofCopies = shortfalls.get(source)?.length ? shortfalls.get(source) : [error, ...ofStandbys];
-      const ofOtherData = standbys.map((one) => explainOtherData(source, one, view));
       const ofBackups = exclusion === '' && (noBackups ?? (copy && (copy.error || explainUnreachable(copy, view))));
       return {
         service,
@@ -48,28 +45,25 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
         ...(newestCopy && { newestCopy }),
         ...(saved && { newestBackup: { id: saved.run.id, capturedAtMs: saved.item.capturedAtMs } }),
         exclusion,
-        problems: [...(ofCopies ?? []), explainDiverged(lastFailover, view), ...ofOtherData, ofBackups].flatMap(
-          (text) => text || [],
-        ),
+        problems: [...(ofCopies ?? []), ofBackups].flatMap((text) => text || []),
+        otherData: describeOtherData(source, view),
       };
     });
   });
 }
 
-/** Names the writes that a failover has left behind, until the user removes the volume that has them. */
-function explainDiverged(failover: VolumeProtection['lastFailover'], view: View): string | undefined {
-  if (failover === undefined) return undefined;
-  const { from, divergedVolume } = failover;
-  const isKept = view.nodesWithHostname(from).some((node) => stateOn(view, node, divergedVolume) === 'STORAGE_USED');
-  return isKept ? `it failed over from ${from}, whose last writes are only in volume ${divergedVolume}` : undefined;
-}
-
-/** A standby node may have a volume of the same name that the cluster has no record of, such as from a disk that was put back. */
-function explainOtherData(source: string, { nodeId, hostname }: StandbyStatus, view: View): string | undefined {
-  const node = view.get('NODE', nodeId);
-  if (node === undefined || stateOn(view, node, source) !== 'STORAGE_USED' || holdOn(source, view)) return undefined;
-  if (view.get('VOLUME', source)?.copies.some((copy) => copy.nodeId === nodeId)) return undefined;
-  return `${hostname} has other data under this name, which is set aside when ${hostname} takes over`;
+/** Names the other data of a replicated volume, until the user removes it. It may hold writes that the volume lacks. */
+function describeOtherData(source: string, view: View): string[] {
+  const record = view.get('REPLICATION', source);
+  // During a move or a promotion, the target has the volume before it is recorded.
+  if (record === undefined || holdOn(source, view) !== undefined) return [];
+  return currentNodes(view).flatMap((node) => {
+    const { hostname } = node.description;
+    const kept = record.kept.filter(({ name }) => stateOn(view, node, name) === 'STORAGE_USED');
+    const notes = kept.map(({ name }) => `${hostname} keeps diverged data in volume ${name}`);
+    if (hasUnrecordedData(view, node, source)) notes.push(`${hostname} has a separate volume of this name`);
+    return notes;
+  });
 }
 
 /** Slots that share a volume have one entry. */

@@ -104,3 +104,9 @@ export function successorOf(view: View, nodeId: string, hostname: string): Node 
 export function currentNodes(view: View): Node[] {
   return view.list('NODE').filter(({ id, description }) => successorOf(view, id, description.hostname) === undefined);
 }
+
+/** Whether the node has data under this name that the cluster does not know as a copy, such as from a disk that was put back. */
+export function hasUnrecordedData(view: View, node: Node, source: string): boolean {
+  const isRecorded = view.get('VOLUME', source)?.copies.some(({ nodeId }) => nodeId === node.id);
+  return !isRecorded && stateOn(view, node, source) === 'STORAGE_USED';
+}

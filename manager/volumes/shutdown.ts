@@ -76,7 +76,7 @@ function describeMove({ sources }: Pick<Group, 'sources'>, view: View): string {
 
 function tryMove(tx: Transaction, options: Omit<Parameters<typeof beginMove>[1], 'id'>): boolean {
   try {
-    beginMove(tx, { ...options, id: newId(), isAutomatic: true });
+    beginMove(tx, { ...options, id: newId(), maySetAside: true });
     return true;
   } catch (error) {
     if (error instanceof AppError && error.code === 'failedPrecondition') return false;

@@ -114,7 +114,7 @@ test('undelete brings back the current copy of a service, and a stale one only b
   const { out, err } = await tsctl('volume undelete shop_search');
   assert.equal(out, `${kept}\n`);
   const [, stale] = /^(\S+) on h2 is a stale copy and stays deleted/m.exec(err) ?? assert.fail(err);
-  assert.equal((await tsctl(`volume undelete ${stale}`)).out, `${stale}\n`);
+  assert.match((await tsctl(`volume undelete ${stale}`)).err, /is back on h2.*\nIt is a stale copy/);
 });
 
 test('a kept volume counts in system df until volume rm --deleted frees it', async (t) => {

@@ -83,7 +83,9 @@ export class Replica {
     const { generation, snapshots } = this.record;
     const isPooled = this.subvolume !== undefined || this.volumes.isUnmounted(this.name);
     const outside = this.volumes.find(this.name) === undefined ? 'none' : 'plain';
+    const standalone = this.#runningUsers().find(({ config }) => !config.taskId);
     return {
+      ...(standalone && { containerName: standalone.name }),
       generation,
       volume: isPooled ? 'pooled' : outside,
       snapshots: snapshots.map(({ id }) => id).filter((id) => this.#exists(id)),
@@ -126,7 +128,7 @@ export class Replica {
   }
 
   requireUnused(): void {
-    const user = this.#users().find(({ status }) => ['running', 'paused', 'restarting'].includes(status));
+    const [user] = this.#runningUsers();
     if (user !== undefined) throw this.refusal(`is in use by container ${user.name}; stop it first`);
   }
 
@@ -205,6 +207,10 @@ export class Replica {
 
   #exists(id: string): boolean {
     return this.volumes.driver.exists(this.pathOf(id));
+  }
+
+  #runningUsers(): VolumeContainer[] {
+    return this.#users().filter(({ status }) => ['running', 'paused', 'restarting'].includes(status));
   }
 
   #users(): VolumeContainer[] {

@@ -54,6 +54,9 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
         a.addContainer('old', 'running');
         await assert.rejects(a.run({ type: 'demote', ...role(2, 's2') }), /in use by container old/);
         a.containers.pop();
+        a.addContainer('by-hand', 'running', 'data', '');
+        assert.equal((await a.state())?.containerName, 'by-hand');
+        a.containers.pop();
         a.addContainer('old', 'exited');
         for (const _ of [1, 2])
           assert.deepEqual(await a.run({ type: 'demote', ...role(2, 's2') }), { kept: 'data-kept' });

@@ -105,9 +105,8 @@ function checkNode(facts: Facts, { nodes }: Layout): Verdict {
   if (failure !== undefined) return { status: 'error', detail: failure };
   if (nodeIdOf(facts) === undefined) return { status: 'ok', detail: 'not in a cluster' };
   const node = nodes.find(({ id }) => id === nodeIdOf(facts));
-  if (nodes.length === 0) return { status: 'warning', detail: 'its state is unknown, because no manager answered' };
   if (node === undefined)
-    return { status: 'warning', detail: "its managers were not consulted; use its cluster's context" };
+    return { status: 'warning', detail: "its managers did not answer, or the context is not its cluster's" };
   const problem = nodeProblem(node);
   return problem === undefined
     ? { status: 'ok', detail: `ready, version ${node.description.version}` }

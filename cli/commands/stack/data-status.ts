@@ -24,6 +24,6 @@ export function dataListing(rows: readonly DataStatus[], nowMs: number): Listing
   return { id: ({ source }) => source, columns: columns.filter(({ detail }) => !detail || rows.some(noteOf)) };
 }
 
-function noteOf({ exclusion, problems }: DataStatus): string {
-  return [exclusion && `left out of backups: ${exclusion}`, ...problems].filter(Boolean).join('; ');
+function noteOf({ exclusion, problems, otherData }: DataStatus): string {
+  return [exclusion && `left out of backups: ${exclusion}`, ...problems, ...otherData].filter(Boolean).join('; ');
 }

@@ -102,6 +102,7 @@ async function explainReturn(context: Context, row: Row, rows: readonly Row[]): 
   const rivals = others.map((other) => `${other.name} on ${other.hostname}`).join(', ');
   return [
     `volume ${name} is back on ${hostname}, but no service uses it.`,
+    ...(row.isStale ? ['It is a stale copy: the service went on writing to a copy on another node.'] : []),
     ...(successor === undefined
       ? []
       : [`The current data of ${service} at ${target} is in ${current}; the two are not merged.`]),

@@ -114,6 +114,6 @@ async function follow(context: Context, started: PromotionStatus, source: string
     throw new AppError('failedPrecondition', `cannot promote ${names}: ${status.error}`);
   note(io, `promoted ${names} on ${status.to}; lost ${describeLoss(status)}`);
   for (const kept of Object.values(status.divergedVolumes))
-    note(io, `the data on ${status.from} is kept there as volume ${kept}`);
+    note(io, `${status.from} will keep any other data as volume ${kept}`);
   await waitForMoved(context, status.services);
 }

@@ -23,8 +23,8 @@ export interface MoveOptions {
   /** Absent: any suitable node. */
   readonly to?: Node | undefined;
   readonly force?: boolean;
-  /** No user could react to a refusal, so a standby node sets other data under the volume's name aside, as in a failover. */
-  readonly isAutomatic?: boolean;
+  /** Lets a standby node set aside another volume of the same name, as in a failover. The default is true without `to`. */
+  readonly maySetAside?: boolean;
   readonly tryPlacement: TryPlacement;
 }
 
@@ -139,7 +139,7 @@ function sourceObstacle(from: Node, { sources, members }: MoveGroup, volumes: Vo
 }
 
 function chooseTarget(
-  { source, from, to, force, isAutomatic, tryPlacement }: MoveOptions,
+  { source, from, to, force, maySetAside = to === undefined, tryPlacement }: MoveOptions,
   group: MoveGroup,
   volumes: Volumes,
 ): Node {
@@ -156,7 +156,7 @@ function chooseTarget(
     const reason =
       nodeObstacle(node, group, volumes) ??
       (isTooOld(node) ? `${node.description.hostname} is too old for replicated volumes; upgrade it` : undefined) ??
-      occupied(node, group, isAutomatic ? standbysOn(node) : [], volumes) ??
+      occupied(node, group, maySetAside && versionOf(node) >= 4 ? standbysOn(node) : [], volumes) ??
       (force === true ? undefined : placementObstacle(node, group.members, view, tryPlacement)) ??
       // A service without a task has no placement obstacle.
       (to !== undefined || force === true || acceptsTasks(node)
@@ -168,14 +168,19 @@ function chooseTarget(
   throw refusal(source, reasons.join('\n') || 'there is no other node');
 }
 
-/** The agent checks the disk itself. This covers what the cluster already knows. The node may set the `spare` sources aside, unless tasks use them. */
-function occupied(node: Node, { sources }: MoveGroup, spare: readonly string[], volumes: Volumes): string | undefined {
+/** The agent checks the disk itself. This covers what the cluster already knows. Under the names in `renamable`, only a current copy is in the way. */
+function occupied(
+  node: Node,
+  { sources }: MoveGroup,
+  renamable: readonly string[],
+  volumes: Volumes,
+): string | undefined {
   const { hostname } = node.description;
   const unmounted = sources.find((source) => stateOn(volumes.view, node, source) === 'STORAGE_UNMOUNTED');
   if (unmounted !== undefined) return `the file system of ${unmounted} is not mounted on ${hostname}`;
   const taken = sources.filter((source) => {
     const copy = copyOn(volumes.get(source), node.id);
-    if (spare.includes(source) && (copy === undefined || copy.state === 'COPY_STALE')) return false;
+    if (renamable.includes(source) && (copy === undefined || copy.state === 'COPY_STALE')) return false;
     if (copy !== undefined) return copy.isSuperseded !== true;
     return !isBindSource(source) && stateOn(volumes.view, node, source) === 'STORAGE_USED';
   });
@@ -184,7 +189,7 @@ function occupied(node: Node, { sources }: MoveGroup, spare: readonly string[], 
     const status = copiesOf(source, volumes).find(({ nodeId }) => nodeId === node.id)?.status;
     return `${describeData(source, volumes.view)}, listed as ${status}`;
   });
-  return `${hostname} already has other data in ${listed.join(', and ')} by \`tsctl volume ls --cluster\`; back it up and remove it first`;
+  return `${hostname} already has other data in ${listed.join(', and ')} by \`tsctl volume ls --cluster\`; back that data up and remove it first`;
 }
 
 /** Why the slots could not run on the node. */

@@ -30,8 +30,7 @@ export async function moveStranded(source: string, options: MoverOptions, signal
   if (delayMs > 0) await sleep(clock, delayMs, signal);
   try {
     await store.update((tx) => {
-      if (strandedVolumes(tx.view).includes(source))
-        beginMove(tx, { id: newId(), source, tryPlacement, isAutomatic: true });
+      if (strandedVolumes(tx.view).includes(source)) beginMove(tx, { id: newId(), source, tryPlacement });
     });
   } catch (error) {
     log.warn({ err: error, volume: source }, 'cannot move a replicated volume off a drained node; retrying');

@@ -28,6 +28,11 @@ export async function findPooled(context: JobContext, { replicated, fromId, toId
   if (replicated.length === 0) return [];
   const [from, to] = await Promise.all([inspect(context, fromId, replicated), inspect(context, toId, replicated)]);
   const pooled = replicated.filter((source) => from.of(source).volume === 'pooled');
+  const busy = pooled.find((source) => to.of(source).containerName !== undefined);
+  if (busy !== undefined) {
+    const user = `container ${to.of(busy).containerName} on ${hostnameOf(context.store.view(), toId)}`;
+    throw new AppError('failedPrecondition', `${user} uses another volume named ${busy}; stop it first`);
+  }
   if (pooled.length === 0 || to.obstacle === undefined) return pooled;
   const problem = `${hostnameOf(context.store.view(), toId)} cannot hold replicated volumes: ${to.obstacle}`;
   throw new AppError('failedPrecondition', `${problem}; choose another node, or first set ${copiesLabel}=1`);

@@ -1,7 +1,7 @@
 /** Finds more standby nodes. */
 import type { Node } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
-import { currentNodes, stateOn } from '../inventory.ts';
+import { currentNodes, hasUnrecordedData } from '../inventory.ts';
 import { inspect, update, type JobContext } from './context.ts';
 import { groupOf, obstacleOn, standbyNodesOf, type Group } from './group.ts';
 import { deleteStandbys, shortageOf, standbysOf } from './standbys.ts';
@@ -31,10 +31,7 @@ function explainOccupied({ view, records }: Group, node: Node): string | undefin
   const { hostname } = node.description;
   if (records.some((record) => hasCleanupOn(record, node.id)))
     return `${hostname} is still cleaning up an earlier copy`;
-  const isOther = (source: string): boolean =>
-    stateOn(view, node, source) === 'STORAGE_USED' &&
-    !view.get('VOLUME', source)?.copies.some(({ nodeId }) => nodeId === node.id);
-  const other = records.find(({ id }) => isOther(id));
+  const other = records.find(({ id }) => hasUnrecordedData(view, node, id));
   return other && `${hostname} has other data in a volume named ${other.id}`;
 }
 

@@ -138,10 +138,10 @@ function withNeighbors(context: ShortfallContext): VolumeUser[] {
 function lackOfManagers(name: string, { view, leavingId }: ShortfallContext): string[] {
   const managers = currentNodes(view).filter(({ spec }) => spec.role === 'MANAGER');
   const needed = Math.max(managersMin, Math.floor(managers.length / 2) + 2);
-  // If the owner is down, that failure has already happened, and the failover is under way.
-  const ownerId = view.get('VOLUME', name)?.ownerNodeId;
-  const up = managers.filter((node) => (node.id === ownerId ? node.id !== leavingId : isUp(node, leavingId))).length;
-  if (up >= needed) return [];
+  const up = managers.filter((node) => isUp(node, leavingId)).length;
+  const owner = view.get('NODE', view.get('VOLUME', name)?.ownerNodeId ?? '');
+  const isFailingOver = owner?.status.state === 'DOWN' && view.get('REPLICATION', name)?.failoverError === '';
+  if (up >= needed || isFailingOver) return [];
   const cause = `the cluster has ${up}${up < managers.length ? ' in working order' : ''}`;
   return [
     `${failoverLabel}=auto needs ${needed} managers, but ${cause}; until then, fail over with \`tsctl volume promote ${name}\``,

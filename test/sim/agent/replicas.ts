@@ -87,7 +87,8 @@ export class FakePool {
     const basis = this.#basis(name);
     const other = volumes.find(name) === undefined ? 'none' : 'plain';
     const volume = basis === undefined ? other : 'pooled';
-    return { generation, volume, snapshots: [...snapshots.keys()], basis: basis || undefined };
+    const containerName = this.#runningOn(name).find(({ config }) => !config.taskId)?.name;
+    return { generation, volume, snapshots: [...snapshots.keys()], basis: basis || undefined, containerName };
   }
 
   #equals(name: string, snapshot: string): boolean {
@@ -103,10 +104,13 @@ export class FakePool {
     return id;
   }
 
-  #requireUnused(name: string): void {
+  #runningOn(name: string): ReturnType<SimulatedHost['containers']['list']> {
     const running = this.#host.containers.list().filter(({ status }) => status === 'running');
-    if (running.some(({ mounts }) => mounts.some((mount) => mount.name === name)))
-      throw new Error(`volume ${name} is in use`);
+    return running.filter(({ mounts }) => mounts.some((mount) => mount.name === name));
+  }
+
+  #requireUnused(name: string): void {
+    if (this.#runningOn(name).length > 0) throw new Error(`volume ${name} is in use`);
   }
 
   async #changeRole({ type, volume, snapshot, keepAs }: RoleStep, agent: Agent): Promise<ReplicationReply> {

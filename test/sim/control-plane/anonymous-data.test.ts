@@ -515,8 +515,9 @@ test('a prune keeps the anonymous volume that a failover has left on the old own
   const diverged = cluster.record(name).lastFailover?.divergedVolume;
   assert.deepEqual(cluster.rows(1, diverged), ['not copied']);
   assert.ok(cluster.copies().includes(`${diverged} node1 unassigned`), cluster.copies().join());
-  const { problems } = listData(cluster.sim.store.view(), [], 0).find(({ source }) => source === name) ?? assert.fail();
-  assert.deepEqual(problems, [`it failed over from node1, whose last writes are only in volume ${diverged}`]);
+  const { otherData } =
+    listData(cluster.sim.store.view(), [], 0).find(({ source }) => source === name) ?? assert.fail();
+  assert.deepEqual(otherData, [`node1 keeps diverged data in volume ${diverged}`]);
 });
 
 test('a replica that was scaled away during a move back returns to its anonymous volume', async (t) => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { listData } from '../../../manager/protection/data-status.ts';
 import type { Leadership, RaftStatus } from '../../../manager/raft/index.ts';
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
@@ -8,6 +8,7 @@ import { followTerms } from '../../../manager/term.ts';
 import { createLog, Notifier } from '../../../proto/base/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { hooks } from '../agent/containers.ts';
+import { attachCli } from './cli-cluster.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 
 const tickSeconds = 0.05;
@@ -79,20 +80,45 @@ for (const [name, labels] of Object.entries({ automatic: auto, manual: {} })) {
   });
 }
 
-for (const event of ['shutdown', 'drain'])
+async function withOtherData(t: TestContext): Promise<ReplicatedCluster> {
+  const cluster = await ReplicatedCluster.create(t, { labels: rarely, nodes: 2 });
+  await cluster.setDisk(2, 'data', 'STORAGE_USED');
+  cluster.write(2, 'other');
+  cluster.write(1, 'b');
+  return cluster;
+}
+
+for (const event of ['shutdown', 'drain', 'drain with tsctl'])
   test(`the status names other data on a standby node, and a ${event} sets it aside`, async (t) => {
-    const cluster = await ReplicatedCluster.create(t, { labels: rarely, nodes: 2 });
-    await cluster.setDisk(2, 'data', 'STORAGE_USED');
-    cluster.write(2, 'other');
-    cluster.write(1, 'b');
-    const problems = () => listData(cluster.sim.store.view(), [], 0).flatMap((row) => row.problems);
-    assert.deepEqual(problems(), ['node2 has other data under this name, which is set aside when node2 takes over']);
-    await (event === 'drain' ? cluster.setAvailability(1, 'DRAIN') : shutDown(cluster, [1]));
+    const cluster = await withOtherData(t);
+    const notes = () => listData(cluster.sim.store.view(), [], 0).flatMap((row) => row.otherData);
+    assert.deepEqual(notes(), ['node2 has a separate volume of this name']);
+    if (event === 'shutdown') await shutDown(cluster, [1]);
+    else if (event === 'drain') await cluster.setAvailability(1, 'DRAIN');
+    else {
+      const { tsctl, stop } = await attachCli(cluster.sim);
+      const { err } = await tsctl('node update --availability drain node1');
+      await stop();
+      assert.match(err, /set aside there as volume data-diverged-node2/);
+    }
     await cluster.wait(15);
-    const kept = cluster.record().kept.map(({ name }) => cluster.rows(2, name));
-    assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2), kept], [[2], ['a', 'b'], [['other']]]);
-    assert.doesNotMatch(problems().join(), /other data/);
+    const name = cluster.record().kept[0]?.name;
+    assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2), cluster.rows(2, name)], [[2], ['a', 'b'], ['other']]);
+    assert.deepEqual(notes(), [`node2 keeps diverged data in volume ${name}`]);
   });
+
+test('a volume stays, and is still copied, if a container on its standby node uses other data', async (t) => {
+  const cluster = await withOtherData(t);
+  cluster.agent(2).inAgent(async ({ runtime }) => {
+    const mounts = [{ type: 'volume', source: 'data', target: '/data' }] as const;
+    await runtime.start((await runtime.create({ name: 'reader', image: 'db', command: ['cat'], mounts })).id);
+  });
+  await cluster.settle();
+  await shutDown(cluster, [1]);
+  const [move] = cluster.sim.store.view().list('VOLUME_MOVE');
+  assert.match(move?.error ?? '', /container reader on node2 uses another volume named data/);
+  assert.deepEqual([cluster.rows(2), cluster.pool(2).snapshotsOf('data').at(-1)], [['other'], ['a', 'b']]);
+});
 
 test('an election during the last pass of the move costs no write', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: { ...auto, ...rarely } });

@@ -101,8 +101,8 @@ export class TestNode {
     return bytes;
   }
 
-  addContainer(id: string, status: VolumeContainer['status'], name = 'data'): void {
-    this.containers.push({ id, name: id, status, config: { taskId: id }, mounts: [{ type: 'volume', name }] });
+  addContainer(id: string, status: VolumeContainer['status'], name = 'data', taskId = id): void {
+    this.containers.push({ id, name: id, status, config: { taskId }, mounts: [{ type: 'volume', name }] });
   }
 }
 

@@ -36,6 +36,10 @@ export interface DataStatusInput {
    * Why it has less protection than was asked for.
    */
   'problems'?: (string)[];
+  /**
+   * Where nodes keep other data of this volume, which no service uses.
+   */
+  'otherData'?: (string)[];
 }
 
 /**
@@ -70,4 +74,8 @@ export interface DataStatus {
    * Why it has less protection than was asked for.
    */
   'problems': (string)[];
+  /**
+   * Where nodes keep other data of this volume, which no service uses.
+   */
+  'otherData': (string)[];
 }

@@ -21,6 +21,10 @@ export interface ReplicaReportInput {
    * once the volume was removed, recreated or replaced.
    */
   'basis'?: (string);
+  /**
+   * A standalone container that is running on the writable volume, which the node then cannot replace.
+   */
+  'containerName'?: (string);
 }
 
 export interface ReplicaReport {
@@ -41,4 +45,8 @@ export interface ReplicaReport {
    * once the volume was removed, recreated or replaced.
    */
   'basis'?: (string);
+  /**
+   * A standalone container that is running on the writable volume, which the node then cannot replace.
+   */
+  'containerName'?: (string);
 }
