@@ -57,13 +57,16 @@ function describeOtherData(source: string, view: View): string[] {
   const record = view.get('REPLICATION', source);
   // During a move or a promotion, the target has the volume before it is recorded.
   if (record === undefined || holdOn(source, view) !== undefined) return [];
-  return currentNodes(view).flatMap((node) => {
+  const { lastFailover: last, cleanups } = record;
+  const isPending = last !== undefined && cleanups.some(({ keepAs }) => keepAs === last.divergedVolume);
+  const ofNodes = currentNodes(view).flatMap((node) => {
     const { hostname } = node.description;
     const kept = record.kept.filter(({ name }) => stateOn(view, node, name) === 'STORAGE_USED');
     const notes = kept.map(({ name }) => `${hostname} keeps diverged data in volume ${name}`);
     if (hasUnrecordedData(view, node, source)) notes.push(`${hostname} has a separate volume of this name`);
     return notes;
   });
+  return isPending ? [`it failed over from ${last.from}, which may have later writes`, ...ofNodes] : ofNodes;
 }
 
 /** Slots that share a volume have one entry. */

@@ -8,7 +8,7 @@ import { moveVolume } from '../../../manager/api/volumes.ts';
 
 const queue = { source: '', target: '/queue' };
 
-test('the status does not ask for a promotion while the automatic failover is under way', async (t) => {
+test('the status asks for no promotion during an automatic failover, and names the failover afterwards', async (t) => {
   const cluster = await ReplicatedCluster.create(t, { labels: auto });
   const view = () => cluster.sim.store.view();
   await cluster.sim.store.update((tx) => {
@@ -18,6 +18,8 @@ test('the status does not ask for a promotion while the automatic failover is un
   while (view().get('NODE', 'node1')?.status.state === 'READY') await cluster.wait(1);
   assert.equal(view().get('VOLUME', 'data')?.ownerNodeId, 'node1');
   assert.doesNotMatch(String(listData(view(), [], 0).map(({ problems }) => problems)), /volume promote/);
+  await cluster.wait(60);
+  assert.deepEqual(listData(view(), [], 0)[0]?.otherData, ['it failed over from node1, which may have later writes']);
 });
 
 test('a move lists the copy that it leaves of the volume of a replica that was scaled away', async (t) => {
