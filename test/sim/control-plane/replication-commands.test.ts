@@ -73,7 +73,7 @@ describe('commands for replicated volumes', { concurrency: true }, () => {
       const output = await run('volume promote --host-is-off data');
       assert.match(
         output,
-        /promoted data on node2; lost the writes after .*\n.*kept there as volume data-diverged-node1-/,
+        /promoted data on node2; lost the writes after .*\n.*will keep any other data as volume data-diverged-node1-/,
       );
       assert.deepEqual([cluster.nodesOf('db'), cluster.rows(2)], [[2], ['a']]);
     });
