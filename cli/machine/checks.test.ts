@@ -45,7 +45,7 @@ const cases: Record<string, [Partial<Subject>, RegExp]> = {
   ],
   'missing cgroup controllers': [
     { facts: factsWith('missing-controller memory\nmissing-controller pids') },
-    /^warning kernel tasks with memory or pids limits cannot start; boot with cgroup_enable=memory cgroup_enable=pids$/,
+    /^warning kernel tasks with memory or pids limits cannot start; boot without cgroup_disable, or on a Raspberry Pi with cgroup_enable=memory$/,
   ],
   'a full disk': [facts({ freeBytes: 1e6 }), /^error disk/],
   'a taken manager port': [{ facts: factsWith(nats) }, /^error ports 4222\/tcp is in use by nats-server$/],

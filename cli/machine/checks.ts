@@ -105,8 +105,8 @@ function checkKernel({ facts }: Subject): Verdict {
     );
   if (modules !== '') return warning(`cannot find the modules ${modules}; reboot if the kernel was upgraded`);
   if (missingControllers.length > 0) {
-    const remedy = missingControllers.map((name) => `cgroup_enable=${name}`).join(' ');
-    return warning(`tasks with ${missingControllers.join(' or ')} limits cannot start; boot with ${remedy}`);
+    const remedy = 'boot without cgroup_disable, or on a Raspberry Pi with cgroup_enable=memory';
+    return warning(`tasks with ${missingControllers.join(' or ')} limits cannot start; ${remedy}`);
   }
   return isOlder(kernel, '6.1') ? warning(`Linux ${kernel} is untested; use 6.1 or later`) : ok(`Linux ${kernel}`);
 }
