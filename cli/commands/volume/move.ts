@@ -62,7 +62,7 @@ export function listSources(
 }
 
 export function noteSetAside({ io }: Context, { to, setAside }: Pick<VolumeMoveStatus, 'to' | 'setAside'>): void {
-  for (const name of setAside) note(io, `${to} had a stale copy, which is set aside there as volume ${name}`);
+  for (const name of setAside) note(io, `${to} had other data, which is set aside there as volume ${name}`);
 }
 
 async function followMove(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {

@@ -198,6 +198,6 @@ test('a move names the stale copy that it sets aside', async (t) => {
   await cluster.label({ 'tallship.copies': '2' });
   const { err } = await tsctl('volume move data node1');
   await stop();
-  const [, kept] = /node1 had a stale copy, which is set aside there as volume (\S+)/.exec(err) ?? assert.fail(err);
+  const [, kept] = /node1 had other data, which is set aside there as volume (\S+)/.exec(err) ?? assert.fail(err);
   assert.deepEqual([cluster.rows(1), cluster.rows(1, kept)], [['a', 'b'], ['a']]);
 });
