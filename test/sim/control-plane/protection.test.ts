@@ -159,6 +159,12 @@ describe('a command that lowers protection says so', { concurrency: true }, () =
 });
 
 describe('stack status', { concurrency: true }, () => {
+  it('names a separate volume of the same name', async (t) => {
+    const cluster = await withFailover(t);
+    await cluster.setDisk(3, 'data', 'STORAGE_USED');
+    assert.match((await run(cluster, 'stack status shop')).out, /node3 has a separate volume of this name/);
+  });
+
   it('shows the newest copy, and a shortfall', async (t) => {
     const cluster = await withFailover(t);
     const table = /\n\nDATA +NODE +NEWEST COPY +NEWEST BACKUP\ndata +node1 +node2 \(.+ ago\) +none\n$/;

@@ -120,6 +120,13 @@ test('a stale copy stays listed while its host rejoins after a restore, and a mo
   await assert.rejects(move(cluster, 'node1'), /node1 already has other data in volume data, listed as stale/);
 });
 
+test('a refused move lists all the data that is in its way', async (t) => {
+  const cluster = await start(t);
+  await cluster.deploy('db', ['data', 'logs']);
+  for (const source of ['data', 'logs']) await cluster.setDisk(3, source, 'STORAGE_USED');
+  await assert.rejects(move(cluster, 'node3'), /volume data, listed as unassigned, and volume logs, listed as/);
+});
+
 test('a move is refused for other data, a constraint, an old node, a second move and a global service', async (t) => {
   const cluster = await start(t);
   await cluster.setDisk(3, 'data', 'STORAGE_USED');
