@@ -102,11 +102,15 @@ function objectMethods({ store, raft, openTunnel, leasedRead = () => raft.linear
         throw new AppError('invalid', `too many changes in one request: ${changes.length} (limit ${changesMax})`);
       const requests = changes.map((change) => parseChange(withRelocatedLabels(store.view(), change)));
       const warnings = await checkChanges({ store, raft, openTunnel }, requests);
+      const isRollback = requests.every(({ action }) => action === 'ROLLBACK');
       let changed: Changed[] = [];
+      let routeWarnings: string[] = [];
       await store.update((tx) => {
         changed = planChanges(tx, requests, raft.status());
         const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' && tx.get(kind, object.id)) || []);
-        refuse([...findDuplicateRoutes(tx.view, services), ...findSideEffects(tx.view, services)]);
+        const effects = findSideEffects(tx.view, services, { isRollback });
+        refuse([...findDuplicateRoutes(tx.view, services), ...effects.errors]);
+        routeWarnings = effects.warnings;
       }, actorOf(context));
       const view = store.view();
       const status = raft.status();
@@ -116,6 +120,7 @@ function objectMethods({ store, raft, openTunnel, leasedRead = () => raft.linear
         objects,
         warnings: [
           ...warnings,
+          ...routeWarnings,
           ...changeWarnings(view, serviceIds),
           ...stoppedWarnings(serviceIds.flatMap((id) => view.get('SERVICE', id) ?? [])),
         ],

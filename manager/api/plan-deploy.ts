@@ -62,7 +62,7 @@ export async function checkDeploy(options: CheckOptions, stack: string, written:
     ...capacityProblems(before, after),
     ...memberProblems(before, after),
     ...findDuplicateRoutes(before, services),
-    ...findSideEffects(before, services),
+    ...findSideEffects(before, services).errors,
     ...new DataPreview(before, desired.services).plan().errors,
     ...left.errors,
   ];

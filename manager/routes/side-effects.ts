@@ -1,29 +1,40 @@
-/** Finds what a change to one service would do, unasked, to the routes of another service of its stack. */
+/** Finds the routes that a change weakens, and what it would do, unasked, to those of another service of the stack. */
 import { coversPath, formatRoute, matchRoute } from '../../proto/model/domain-name.ts';
 import type { Service } from '../../proto/model/index.ts';
 import { label } from '../../proto/model/labels/table.ts';
-import { isStated, protections } from '../../proto/model/route-protections.ts';
+import { describeWeakened, isStated, protections } from '../../proto/model/route-protections.ts';
 import { activeRoutes, hostsOf, ownerOf, type ActiveRoute } from '../../proto/model/routes.ts';
 import type { View } from '../store/index.ts';
 
+export interface SideEffects {
+  readonly errors: string[];
+  /** A deploy's plan has its own lines for these. */
+  readonly warnings: string[];
+}
+
 /**
- * `written` are services as a request leaves them, so only a deploy's end state counts. The rollback of a stack or of a failed update is
- * not checked, because it must not be held up.
+ * `written` are services as a request leaves them, so only a deploy's end state counts. A rollback must not be held up, so it gets only
+ * warnings.
  */
-export function findSideEffects(view: View, written: readonly Service[]): string[] {
+export function findSideEffects(view: View, written: readonly Service[], { isRollback = false } = {}): SideEffects {
   // The store derives the options only when it applies the transaction.
   const fresh = written.map(({ options: _stale, ...service }): Service => service);
   const stored = written.flatMap(({ id }) => view.get('SERVICE', id) ?? []);
   const owners = new Set([...stored, ...fresh].flatMap((one) => (hostsOf(one).length > 0 ? ownerOf(one.spec) : [])));
   const ids = new Set(written.map(({ id }) => id));
-  return [...owners].flatMap((owner) => {
+  const effects: SideEffects = { errors: [], warnings: [] };
+  for (const owner of owners) {
     const routesOf = (services: readonly Service[]): ActiveRoute[] =>
       activeRoutes(services.flatMap((one) => (ownerOf(one.spec) === owner ? { ...one, retained: [] } : [])));
-    const routed = view.routedServices();
-    const [before, after] = [routesOf(routed), routesOf([...routed.filter(({ id }) => !ids.has(id)), ...fresh])];
+    const near = owner === '' ? view.routedServices() : view.lookup('SERVICE', 'stack', owner);
+    const [before, after] = [routesOf(near), routesOf([...near.filter(({ id }) => !ids.has(id)), ...fresh])];
     const old = takenRequests(before);
-    return [...lostProtections(before, after), ...takenRequests(after).filter((one) => !old.includes(one))];
-  });
+    const taken = takenRequests(after).filter((one) => !old.includes(one));
+    effects.warnings.push(...describeWeakened(before, after));
+    if (isRollback) effects.warnings.push(...taken);
+    else effects.errors.push(...lostProtections(before, after), ...taken);
+  }
+  return effects;
 }
 
 function lostProtections(before: readonly ActiveRoute[], after: readonly ActiveRoute[]): string[] {
@@ -58,7 +69,7 @@ function takenRequests(routes: readonly ActiveRoute[]): string[] {
       if (other === undefined || other.service === service || matchRoute(routes, host, path) !== part) return [];
       const { name } = other.service.spec;
       return (
-        `service ${service.spec.name}: its option for ${formatRoute(part)} would take requests away from service ${name}, ` +
+        `service ${service.spec.name}: its option for ${formatRoute(part)} takes requests away from service ${name}, ` +
         `which has ${formatRoute(other)}; put the label on ${name}`
       );
     });

@@ -1,6 +1,7 @@
-/** How the protection of a route reaches the routes below it, also those of other services. */
+/** How the protection of a route reaches the routes below it, also those of other services, and what a change leaves of it. */
 import type { DomainRoute } from '../gen/tallship/v1/DomainRoute.ts';
-import { matchRoute, wildcardOf } from './domain-name.ts';
+import { overlaps, parseCidr } from './cidr.ts';
+import { formatRoute, matchRoute, wildcardOf } from './domain-name.ts';
 import { valuesFor } from './labels/per-route.ts';
 import { label, readLabel } from './labels/table.ts';
 import type { Labels } from './labels/types.ts';
@@ -51,4 +52,31 @@ export function withInheritedProtection<Route extends Inheriting>(
     return { ...route, ...inherited, inherited };
   };
   return routes.map(resolve);
+}
+
+function isWithin(subnet: string, others: readonly string[]): boolean {
+  const inner = parseCidr(subnet);
+  return others
+    .map(parseCidr)
+    .some((outer) => inner && outer && outer.prefix <= inner.prefix && overlaps(outer, inner));
+}
+
+/**
+ * A line for each route that has less protection afterwards. Compares by request, because those of a route that is removed go to the route
+ * above it.
+ */
+export function describeWeakened(before: readonly DomainRoute[], after: readonly DomainRoute[]): string[] {
+  if (!before.some(isProtected)) return [];
+  const routes = new Map([...before, ...after].map((route) => [formatRoute(route), route]));
+  return [...routes].flatMap(([name, { host, path }]) => {
+    const [old, next] = [matchRoute(before, host, path), matchRoute(after, host, path)];
+    if (old === undefined || next === undefined || next.redirectTo !== undefined) return [];
+    const allowed = old.allowFrom?.subnets;
+    const added = allowed && (next.allowFrom?.subnets.filter((one) => !isWithin(one, allowed)) ?? ['any address']);
+    const losses = [
+      ...(old.passwordSecret && !next.passwordSecret ? ['no longer needs a password'] : []),
+      ...(added?.length ? [`opens to ${added.join(', ')}`] : []),
+    ];
+    return losses.length === 0 ? [] : `route ${name}: ${losses.join(', and ')}`;
+  });
 }

@@ -1,13 +1,12 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
-import { overlaps, parseCidr } from './cidr.ts';
 import { composeDifferences } from './compose-differences.ts';
 import { passwordSecretsOf } from './domain-labels.ts';
-import { formatRoute, matchRoute } from './domain-name.ts';
+import { formatRoute } from './domain-name.ts';
 import { hideValues } from './hidden-values.ts';
 import type { Service } from './objects.ts';
 import { withoutVolumeSettings } from './replication-options.ts';
-import { isProtected, withInheritedProtection, type Inheriting } from './route-protections.ts';
+import { describeWeakened, withInheritedProtection, type Inheriting } from './route-protections.ts';
 import { describeRoute, portOfSpec } from './routes.ts';
 import { optionsOf } from './service-options.ts';
 import type { StackPlan, Step } from './stack-plan.ts';
@@ -95,30 +94,6 @@ function routesAround(steps: readonly Step<ServiceSpec>[], prunes: boolean): [Pl
   ];
 }
 
-function isWithin(subnet: string, others: readonly string[]): boolean {
-  const inner = parseCidr(subnet);
-  return others
-    .map(parseCidr)
-    .some((outer) => inner && outer && outer.prefix <= inner.prefix && overlaps(outer, inner));
-}
-
-/** Compares by request, because those of a route that is removed go to the route above it. */
-function weakenedLines(before: readonly PlannedRoute[], after: readonly PlannedRoute[]): string[] {
-  if (!before.some(isProtected)) return [];
-  const routes = new Map([...before, ...after].map((route) => [formatRoute(route), route]));
-  return [...routes].flatMap(([name, { host, path }]) => {
-    const [old, next] = [matchRoute(before, host, path), matchRoute(after, host, path)];
-    if (old === undefined || next === undefined || next.redirectTo !== undefined) return [];
-    const allowed = old.allowFrom?.subnets;
-    const added = allowed && (next.allowFrom?.subnets.filter((one) => !isWithin(one, allowed)) ?? ['any address']);
-    const losses = [
-      ...(old.passwordSecret && !next.passwordSecret ? ['no longer needs a password'] : []),
-      ...(added?.length ? [`opens to ${added.join(', ')}`] : []),
-    ];
-    return losses.length === 0 ? [] : `  ! route ${name}: ${losses.join(', and ')}`;
-  });
-}
-
 /** By the name of the service. The port is often inferred, and YAML can split a list of domains, so the plan says what was understood. */
 function domainLines(before: readonly PlannedRoute[], after: readonly PlannedRoute[]): Map<string, string[]> {
   const passwords = new Map(before.map((route) => [formatRoute(route), route.passwordSecret]));
@@ -172,7 +147,7 @@ export function planLines(plan: StackPlan, prunes: boolean, showsValues = false)
       ];
     }),
   );
-  return [...lines, ...weakenedLines(...routes)];
+  return [...lines, ...describeWeakened(...routes).map((line) => `  ! ${line}`)];
 }
 
 /** Takes services whose profile is off, and what they use, out of the objects that a plan would remove. */

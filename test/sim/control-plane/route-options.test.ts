@@ -286,7 +286,7 @@ describe('route options', { concurrency: 3 }, () => {
     assert.equal(served()['a.test/admin/reports'], '1 users v1:8000');
     assert.match(
       await deploy({ admin, web: site('a.test', password('/admin/x=users')) }),
-      /^[1-9].*a.test\/admin\/x would take requests away from service shop_admin.*put the label on shop_admin/s,
+      /^[1-9].*a.test\/admin\/x takes requests away from service shop_admin.*put the label on shop_admin/s,
     );
     assert.match(
       await deploy({ admin: moved, reports: site('a.test/admin/reports', password('none')) }),
@@ -297,6 +297,33 @@ describe('route options', { concurrency: 3 }, () => {
     await until({ 'a.test': 'v1:8000' });
     assert.match(await deploy({ admin }), /^0 /);
     assert.match(await run('stack rm shop'), /^0 /);
+  });
+
+  it('warns of each route that a service command weakens, and refuses no rollback for it', async (t) => {
+    const { run, until } = await startSite(t);
+    const site = (domain: string): object => ({
+      image: 'web',
+      hostname: 'v1',
+      deploy: { labels: { 'tallship.domain': domain } },
+    });
+    const services = { web: site('a.test'), admin: site('a.test/admin'), reports: site('a.test/admin/reports') };
+    assert.match(await run('stack deploy --no-resolve-image -c - shop', JSON.stringify({ services })), /^0 /);
+    assert.match(await run('secret create users -', 'ada:1'), /^0 /);
+    const warningsOf = async (command: string): Promise<string[]> => {
+      const out = await run(`service ${command}`);
+      assert.match(out, /^0 /);
+      return out.match(/(?<=warning: route ).*/g) ?? [];
+    };
+    const update = (label: string): Promise<string[]> =>
+      warningsOf(`update --label-add tallship.domain.${label} shop_admin`);
+    const both = (loss: string): string[] => [`a.test/admin: ${loss}`, `a.test/admin/reports: ${loss}`];
+    assert.deepEqual(await update('password=users'), []);
+    assert.deepEqual(await warningsOf('rollback shop_admin'), both('no longer needs a password'));
+    await until({ 'a.test': 'v1:8000', 'a.test/admin': 'v1:8000', 'a.test/admin/reports': 'v1:8000' });
+    assert.deepEqual(await update('allow-from=10.0.0.0/16'), []);
+    assert.deepEqual(await update('allow-from=10.0.0.0/8'), both('opens to 10.0.0.0/8'));
+    assert.deepEqual(await warningsOf('rm shop_reports'), []);
+    assert.deepEqual(await warningsOf('rm shop_admin'), ['a.test/admin: opens to any address']);
   });
 
   it('marks the routes that a plan opens to more addresses', async (t) => {
@@ -394,7 +421,7 @@ describe('route options', { concurrency: 3 }, () => {
     assert.deepEqual(await listed(), ['a.test healthy: password (old version)', 'old.test healthy: password']);
     assert.match(
       await run('ingress ls'),
-      /^a\.test .* password \(old version\).*\nold\.test +shop_web \(old version\) .* password /m,
+      /^a\.test .* password \(old version\).*\nold\.test +shop_web \(old version\) .* password$/m,
     );
     assert.match(await release('a.test', {}, { version: 'v3' }), /^0 (?!.*old\.test ->)/s);
     await until({ 'a.test': 'v3:8000' });
