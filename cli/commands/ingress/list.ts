@@ -13,7 +13,7 @@ import { withFilters, type FilterFlags } from '../shared/filters.ts';
 import { printInspected, withInspectFlags, type InspectFlags } from '../shared/inspect.ts';
 import { expiryOf } from '../shared/urls.ts';
 
-const routeListing: Listing<RouteStatus> = {
+export const routeListing: Listing<RouteStatus> = {
   id: formatRoute,
   columns: [
     { title: 'DOMAIN', value: formatRoute },
@@ -21,15 +21,20 @@ const routeListing: Listing<RouteStatus> = {
     { title: 'PORT', value: ({ port }) => String(port || ''), wide: true },
     { title: 'HEALTH', value: ({ health }) => health },
     { title: 'TASKS', value: ({ readyTasks, desiredTasks }) => `${readyTasks}/${desiredTasks}`, spare: 1 },
-    { title: 'CERTIFICATE', value: ({ certificate, https }) => certificate?.state ?? (https === 'off' ? 'off' : '') },
-    { title: 'EXPIRES', value: expiryOf },
+    {
+      title: 'CERTIFICATE',
+      value: ({ certificate, https }) => certificate?.state ?? (https === 'off' ? 'off' : ''),
+      spare: 3,
+    },
+    { title: 'EXPIRES', value: expiryOf, spare: 2 },
     { title: 'ISSUER', value: ({ certificate }) => certificate?.issuer ?? '', wide: true },
-    { title: 'OPTIONS', value: ({ options }) => options.join(', ') },
     {
       title: 'ERROR',
       value: ({ error, certificate }) => [error, certificate?.error].filter(Boolean).join('; '),
       detail: true,
     },
+    // Last, so that scripts find the earlier columns in their places.
+    { title: 'OPTIONS', value: ({ options }) => options.join(', '), detail: true },
   ],
 };
 
