@@ -60,7 +60,8 @@ export interface Domain {
   readonly stack: string;
   /** The worse of its route and its certificate. */
   readonly health: Health;
-  readonly route: Rated;
+  /** `state` is as in `tsctl ingress ls`, such as `down` or `maintenance`. */
+  readonly route: Rated & { readonly state: string };
   /** Such as `port 8080`, `password` or `redirect to example.org`. */
   readonly options: readonly string[];
   readonly certificate: Rated & { readonly issuer: string; readonly expiresAtMs?: number | undefined };

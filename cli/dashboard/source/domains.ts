@@ -24,7 +24,11 @@ const healthOfState: Readonly<Record<string, Health>> = {
 export function describeDomain(status: RouteStatus): Domain {
   const { serviceId, service, stack, health: state, readyTasks, desiredTasks, port, options } = status;
   const { state: text = 'HTTP only', issuer = '', expiresAtMs = 0, error = '' } = status.certificate ?? {};
-  const route = { text: `${state}, ${readyTasks}/${desiredTasks} tasks`, health: healthOfState[state] ?? 'unknown' };
+  const route = {
+    state,
+    text: `${state}, ${readyTasks}/${desiredTasks} tasks`,
+    health: healthOfState[state] ?? 'unknown',
+  };
   const certificate = { text, health: healthOfState[text] ?? 'unknown', issuer, expiresAtMs: expiresAtMs || undefined };
   return {
     name: formatRoute(status),

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { Flow, Health } from '../api.ts';
+import { describeDomain } from '../source/domains.ts';
 import { sampleCluster } from '../testing/sample-cluster.ts';
 import { demoCluster } from '../testing/demo-cluster.ts';
 import { selectedId } from './graph.ts';
@@ -179,6 +181,22 @@ test('the filter leaves one stack with its domain and the stacks that it talks t
   );
   assert.equal(hostGraph(model, { ...all, stack: 'blog' }).nodes.flatMap(({ dots }) => dots).length, 9);
   assert.deepEqual(serviceGraph(model, { ...all, stack: '' }).nodes, []);
+});
+
+test("the line from a domain has the state of its service's worst route", () => {
+  const snapshot = demoCluster({ services: 25 });
+  const line = (...states: string[]): string => {
+    const domains = states.map((health) =>
+      describeDomain(decode('RouteStatus', encode('RouteStatus', { serviceId: 'blog_web', health }))),
+    );
+    const { edges } = serviceGraph(modelOf(snapshot, [], domains), { ...all, stack: 'blog' });
+    const edge = edges.find(({ source }) => source === 'domain:blog_web');
+    return `${edge?.health}: ${edge?.label}`;
+  };
+  assert.equal(line('healthy'), 'unknown: ');
+  assert.equal(line('down'), 'failed: down');
+  assert.equal(line('maintenance'), 'degraded: maintenance');
+  assert.equal(line('healthy', 'maintenance', 'down'), 'failed: 1 of 3 down');
 });
 
 test('a denial is no problem, and hides no fault of the same connection', () => {

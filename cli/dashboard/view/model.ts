@@ -1,4 +1,5 @@
 import type { Flow, Health, Host, Peer, Problem, Snapshot, Task, Traffic, Tunnel } from '../api.ts';
+import type { Domain } from '../tables-api.ts';
 import { isFaulty, worstFirst, worstHealth } from './health.ts';
 import { byName, byteRate, latency } from './text.ts';
 
@@ -35,6 +36,8 @@ export interface Model extends Snapshot {
   readonly hostsById: ReadonlyMap<string, Host>;
   /** By service ID and by host ID. */
   readonly tasksOf: (id: string) => readonly Task[];
+  /** By service ID. Empty for the past. */
+  readonly domainsOf: (id: string) => readonly Domain[];
   readonly links: readonly Link[];
   readonly connections: readonly Connection[];
 }
@@ -43,7 +46,7 @@ export interface Model extends Snapshot {
 const failedShareMin = 0.1;
 
 /** A service is rated no better than the problems that name it: its tasks can run while its site is down. */
-export function modelOf(snapshot: Snapshot, problems: readonly Problem[] = []): Model {
+export function modelOf(snapshot: Snapshot, problems: readonly Problem[] = [], domains: readonly Domain[] = []): Model {
   const named = Map.groupBy(
     problems.flatMap(({ serviceIds, health }) => serviceIds.map((id) => ({ id, health }))),
     ({ id }) => id,
@@ -52,6 +55,7 @@ export function modelOf(snapshot: Snapshot, problems: readonly Problem[] = []): 
     ...one,
     health: worstHealth([one, ...(named.get(one.id) ?? [])]),
   }));
+  const domainsById = Map.groupBy(domains, ({ serviceId }) => serviceId);
   const hostsById = new Map(snapshot.hosts.map((host) => [host.id, host]));
   const tasks = snapshot.tasks.toSorted(byName);
   const tasksById = new Map([
@@ -83,6 +87,7 @@ export function modelOf(snapshot: Snapshot, problems: readonly Problem[] = []): 
     tasks,
     hostsById,
     tasksOf: (id) => tasksById.get(id) ?? [],
+    domainsOf: (id) => domainsById.get(id) ?? [],
     links: worstFirst(links.sort(byName)),
     connections: connectionsOf(flows),
   };

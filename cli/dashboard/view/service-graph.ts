@@ -3,7 +3,7 @@ import { cardOf } from './cards.ts';
 import { nodesByMember, zones, type Frame, type Graph, type MapEdge, type MapNode } from './graph.ts';
 import { capacityOf } from './grid.ts';
 import { descend, shortName, stacksOf, type Group, type Scope } from './groups.ts';
-import { worstHealth } from './health.ts';
+import { isFaulty, worstFirst, worstHealth } from './health.ts';
 import { denialOf, describeFlows, total, type Connection, type Model } from './model.ts';
 import { describeProgress } from './rollout.ts';
 import { counted } from './text.ts';
@@ -36,16 +36,7 @@ export function serviceGraph(model: Model, scope: Scope): Graph {
     [zones.entries]: columns - entries.length,
     [zones.exits]: columns,
   });
-  // Requests through the proxy are not among the flows, so these lines have no traffic to show.
-  const routes = [...domains].map(([target, { id: source }]): MapEdge => ({
-    id: `${source} ${target}`,
-    source,
-    target,
-    name: '',
-    label: '',
-    health: 'unknown',
-    bytesPerSecond: 0,
-  }));
+  const routes = [...domains].map(([serviceId, node]) => routeEdge(model, node, serviceId));
   return {
     ...common,
     frames: stacks.map((stack) => frameOf(model, stack)),
@@ -99,6 +90,23 @@ function domainNodes(services: readonly Service[], countMax: number): Map<string
       return group.map((service) => [service.id, node] as const);
     }),
   );
+}
+
+/** Requests through the proxy are not among the flows, so the line shows only the state of the service's worst route. */
+function routeEdge(model: Model, { id: source }: MapNode, target: string): MapEdge {
+  const domains = model.domainsOf(target);
+  const [worst] = worstFirst(domains.map(({ route }) => route).filter(isFaulty));
+  const affected = domains.filter(({ route }) => route.state === worst?.state);
+  const share = affected.length < domains.length ? `${affected.length} of ${domains.length} ` : '';
+  return {
+    id: `${source} ${target}`,
+    source,
+    target,
+    name: affected.map(({ name }) => name).join(', '),
+    label: worst === undefined ? '' : `${share}${worst.state}`,
+    health: worst?.health ?? 'unknown',
+    bytesPerSecond: 0,
+  };
 }
 
 /** The peers and other stacks at the far end of the connections. Those that do not fit into their row share a node. */

@@ -25,6 +25,7 @@ import { useRequest } from './use-request.ts';
 
 const snapshotPeriodMs = 2000;
 const historyPeriodMs = 5000;
+const domainsPeriodMs = 5000;
 const pages = {
   services: ServiceTable,
   hosts: HostTable,
@@ -47,6 +48,7 @@ export function App(): VNode {
 
   const snapshot = useRequest('snapshot', { at: atMs }, atMs === undefined ? snapshotPeriodMs : undefined);
   const listed = useRequest('problems', {}, snapshotPeriodMs);
+  const routed = useRequest('domains', {}, domainsPeriodMs);
   const history = useRequest('history', {}, historyPeriodMs);
   const access = useRequest('access', {}).data;
   // A past snapshot is loaded once, so only the history can tell that the connection is lost.
@@ -54,7 +56,11 @@ export function App(): VNode {
   // An earlier list says nothing about a cluster that no longer answers, and the leader keeps none of the past.
   const problemsError = listed.error ?? error;
   const problems = problemsError === undefined && atMs === undefined ? listed.data?.problems : undefined;
-  const model = useMemo(() => snapshot.data && modelOf(snapshot.data, problems), [snapshot.data, problems]);
+  const domains = routed.error === undefined && atMs === undefined ? routed.data : undefined;
+  const model = useMemo(
+    () => snapshot.data && modelOf(snapshot.data, problems, domains),
+    [snapshot.data, problems, domains],
+  );
   const results = useMemo(
     () => (model && isMap(view) && query.trim() ? search(model, query) : undefined),
     [model, view, query],

@@ -42,7 +42,9 @@ export function ClusterMap(props: MapProps): VNode {
 
   const onTap = (id: string | undefined): void => {
     const node = nodes.find((one) => one.id === id);
-    onSelect((node ?? edges.find((one) => one.id === id))?.selection);
+    const edge = edges.find((one) => one.id === id);
+    // The line from a domain opens its service.
+    onSelect(node?.selection ?? edge?.selection ?? nodes.find((one) => one.id === edge?.target)?.selection);
     if (node?.kind === 'group') open(view === 'hosts' ? [node.id] : [...path, node.id]);
     if (node?.kind === 'neighbour') goTo(node.members[0] ?? '');
   };
@@ -80,7 +82,7 @@ export function ClusterMap(props: MapProps): VNode {
     : selection?.kind === 'network' &&
       model.services.filter(({ networkIds }) => networkIds.includes(selection.id)).map(({ id }) => id);
   const isDimmed = ({ members }: MapNode): boolean => found !== false && !members.some((id) => found.includes(id));
-  const labelled = routes.filter(({ edge }) => edge.selection);
+  const labelled = routes.filter(({ edge }) => edge.selection ?? isNotable(edge));
   const hasLabel = ({ edge, hasRoom }: Route): boolean =>
     isNotable(edge) || (hasRoom && tangled.size === 0 && labelled.length <= clearEdgesMax);
   const itemProps = (id: string) => ({
