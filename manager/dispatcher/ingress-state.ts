@@ -116,24 +116,21 @@ function describeRetained(service: Service, view: View): PortGroup[] {
   const groups = Map.groupBy(tasks, (task) => retainedPortsOf(task, service));
   groups.delete(undefined);
   if (groups.size === 0) return [];
-  const keyOf = ({ publishedPort, protocol }: Service['ports'][number]): string => `${publishedPort}/${protocol}`;
-  const taken = new Set([
-    ...view
-      .list('SERVICE')
-      .flatMap(({ id, ports, removing }) =>
-        removing ? [] : ports.filter(({ mode }) => id !== service.id || mode === 'HOST'),
-      )
-      .map(keyOf),
-    ...(view.routedServices().length === 0 ? [] : ingressPorts.map((port) => `${port}/TCP`)),
-  ]);
-  const own = new Set(service.ports.flatMap((port) => (port.mode === 'INGRESS' ? keyOf(port) : [])));
   return [...groups].map(([ports = [], old]) => ({
-    ports: ports.filter((port) => own.has(keyOf(port)) || !taken.has(keyOf(port))),
+    ports: ports.filter((port) => !isTakenOver(port, service, view)),
     containerIds: old.flatMap(({ status }) => status.containerId || []).toSorted(),
     nodeIds: [
       ...new Set(old.flatMap((task) => (placementOf(task, view.get('NODE', task.nodeId)) ? task.nodeId : []))),
     ].toSorted(),
   }));
+}
+
+function isTakenOver({ protocol, publishedPort }: Service['ports'][number], service: Service, view: View): boolean {
+  const own = service.ports.filter((port) => port.protocol === protocol && port.publishedPort === publishedPort);
+  if (own.some(({ mode }) => mode === 'INGRESS')) return false;
+  if (view.lookup('SERVICE', 'published', protocol, String(publishedPort)).length > 0) return true;
+  const isProxyPort = protocol === 'TCP' && ingressPorts.some((port) => port === publishedPort);
+  return isProxyPort && view.routedServices().length > 0;
 }
 
 function placementOf(task: Task, node: Node | undefined): Placement | undefined {

@@ -43,6 +43,7 @@ const lookupKeys: KeysOfKind = {
     ...domainKeys(service),
     ...memberKeys(service),
     ...stackKeys(service),
+    ...publishedKeys(service),
     ...(ingressPortsOf(service.spec).length > 0 && !service.removing ? [joinKey('ingress-port')] : []),
   ],
   NETWORK: stackKeys,
@@ -114,6 +115,12 @@ function domainKeys(service: Service): string[] {
   if (hosts.length === 0) return [];
   const secrets = passwordsInForce(service).map((name) => joinKey('password', name));
   return [joinKey('routed'), ...hosts.map((host) => joinKey('host', host)), ...secrets];
+}
+
+/** Of both modes. */
+function publishedKeys({ ports, removing }: Service): string[] {
+  const keys = ports.map(({ protocol, publishedPort }) => joinKey('published', protocol, String(publishedPort)));
+  return removing ? [] : [...new Set(keys)];
 }
 
 /** Ports that every node answers on belong to one service; both those asked for and those the allocator chose. */
