@@ -19,6 +19,11 @@ export function ServicePanel(props: ObjectProps): VNode {
   if (service === undefined) return <Missing noun="service" />;
   const tasks = worstFirst(model.tasksOf(service.id)).map((task) => taskEntry(model, task, 'host'));
   const networks = model.networks.filter(({ id }) => service.networkIds.includes(id));
+  const states = new Map(model.domainsOf(service.id).map(({ name, route }) => [name, route.state]));
+  const domains = service.domains.map((name) => {
+    const state = states.get(name) ?? 'healthy';
+    return state === 'healthy' ? name : `${name} (${state})`;
+  });
   const lookups = model.failedLookups.filter(({ serviceId }) => serviceId === service.id);
   return (
     <>
@@ -30,7 +35,7 @@ export function ServicePanel(props: ObjectProps): VNode {
           State: service.state,
           Rollout: service.progress || service.rollout === 'none' ? '' : service.rollout,
           Image: service.progress ? '' : service.image,
-          Domains: service.domains.join('\n'),
+          Domains: domains.join('\n'),
           Ports: service.ports,
           'DNS errors': lookups.map(({ name, reason, count }) => `${name}: ${reason} (${count}×)`).join('\n'),
         }}
