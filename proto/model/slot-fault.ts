@@ -1,5 +1,6 @@
 /** Pure. Why the slots of a service do not serve. */
 import { describeCrashLoop } from './crash-loop.ts';
+import { domainPortLabel } from './domain-labels.ts';
 import type { Node, Task } from './objects.ts';
 import { hasFailed, isActive, isServing, isUnplaced, slotOf } from './task-status.ts';
 
@@ -9,6 +10,8 @@ export interface SlotFault {
   readonly cause: string;
   /** The task that `cause` describes. */
   readonly task: Task;
+  /** An `unready` task listens only on other ports than its domain's. */
+  readonly isPortWrong?: boolean;
 }
 
 interface Context {
@@ -36,7 +39,13 @@ function faultOf([task, previous]: readonly Task[], { nodeOf, nowMs }: Context):
     return { kind: 'node-down', cause: error || `node ${node.description.hostname} is down`, task };
   if (isActive(task) && isUnplaced(task) && blocked === true) return { kind: 'unplaced', cause: reasonOf(task), task };
   if (isActive(task) && (state === 'RUNNING' || (state === 'STARTING' && error !== '')))
-    return { kind: 'unready', cause: error || 'its health check fails', task };
+    // Released agents report a wrong port only as text.
+    return {
+      kind: 'unready',
+      cause: error || 'its health check fails',
+      task,
+      isPortWrong: error.includes(domainPortLabel),
+    };
   const failed = isActive(task) ? previous : task;
   if (failed === undefined || !hasFailed(failed) || (!isActive(task) && task.desiredState === 'SHUTDOWN'))
     return undefined;

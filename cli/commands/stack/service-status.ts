@@ -1,7 +1,6 @@
 import type { DataStatus } from '../../../proto/gen/tallship/v1/DataStatus.ts';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
-import { domainLabel } from '../../../proto/model/domain-labels.ts';
 import { formatRoute } from '../../../proto/model/domain-name.ts';
 import {
   isGlobal,
@@ -187,9 +186,12 @@ function healthOf({ kind, task }: SlotFault): Verdict['health'] {
   return kind === 'unplaced' ? 'pending' : 'failed';
 }
 
-function nextOf({ kind, cause, task }: SlotFault, command: (verb: string, rest?: string) => string): string {
+function nextOf(
+  { kind, cause, task, isPortWrong }: SlotFault,
+  command: (verb: string, rest?: string) => string,
+): string {
   if (kind === 'node-down' || kind === 'unplaced') return cause.includes(missingOnHostRemedy) ? '' : 'tsctl node ls';
-  const isMisconfigured = task.status.checkFailure === 'CHECK_CANNOT_RUN' || cause.includes(domainLabel);
+  const isMisconfigured = task.status.checkFailure === 'CHECK_CANNOT_RUN' || isPortWrong;
   if (kind === 'unready' && isMisconfigured) return command('deploy', '');
   // A rejected task has never run, so it has no log.
   return task.status.state === 'REJECTED' ? `tsctl service ps --no-trunc ${task.serviceName}` : command('logs');

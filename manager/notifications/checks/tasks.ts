@@ -1,4 +1,3 @@
-import { domainLabel } from '../../../proto/model/domain-labels.ts';
 import { isJob, type Service } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes.ts';
 import { slotFaults, type SlotFault } from '../../../proto/model/slot-fault.ts';
@@ -58,9 +57,9 @@ export function faultOf(view: View, { id }: Service, nowMs: number): SlotFault |
   return faults.find(({ kind, task }) => kind !== 'unplaced' || !task.storage?.stopFirst);
 }
 
-function commandOf(service: Service, { kind, task, cause }: SlotFault): string {
+function commandOf(service: Service, { kind, task, isPortWrong }: SlotFault): string {
   const [route] = domainOf(service)?.routes ?? [];
-  if (kind === 'unready' && route !== undefined && cause.includes(domainLabel)) return traceCommand(service, route);
+  if (isPortWrong && route !== undefined) return traceCommand(service, route);
   if (kind === 'node-down') return tsctl('node', 'ls');
   return kind === 'unplaced'
     ? tsctl('service', 'ps', '--no-trunc', task.serviceName)
