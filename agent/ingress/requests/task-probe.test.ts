@@ -49,32 +49,24 @@ describe('probing a task', { skip: skipUnless(process.getuid?.() === 0, 'needs r
         assert.equal(await verdictOn(servers[spoken](), expected), spoken === expected ? 'ok' : mismatch);
       });
 
-  it('accepts HTTP/2 over TLS, and a server that knows no HEAD or rejects the request', async () => {
+  it('accepts HTTP/2 over TLS, and a server that rejects the request', async () => {
     assert.equal(await verdictOn(http2.createSecureServer({ key, cert }), secure), 'ok');
     for (const status of [301, 400, 401, 404, 405, 426, 501])
       assert.equal(await verdictOn(answering(status), plain), 'ok');
   });
 
-  it('accepts a server that fails HEAD but serves GET', async () => {
-    const hangsUp = http.createServer(({ method, socket }, response) =>
-      method === 'HEAD' ? socket.destroy() : response.end(),
-    );
-    const fails = http.createServer(({ method }, response) => response.writeHead(method === 'HEAD' ? 500 : 200).end());
-    assert.deepEqual([await verdictOn(hangsUp, plain), await verdictOn(fails, plain)], ['ok', 'ok']);
+  it('judges a server by its response to GET, whatever it does with HEAD', async () => {
+    const failing = (failed: string): Server =>
+      http.createServer(({ method }, response) => response.writeHead(method === failed ? 500 : 200).end());
+    assert.equal(await verdictOn(failing('HEAD'), plain), 'ok');
+    assert.match(await verdictOn(failing('GET'), plain), /HTTP 500/);
   });
 
-  it('judges a server that knows no HEAD by its response to GET, if there is one', async () => {
-    const clock = new VirtualClock();
-    const verdictWith = (status: number, listener: http.RequestListener): Promise<string> => {
-      const server = http.createServer((request, response) =>
-        request.method === 'HEAD' ? response.writeHead(status).end() : listener(request, response),
-      );
-      return verdictOn(server, plain, { clock });
-    };
-    for (const status of [405, 501]) {
-      assert.match(await verdictWith(status, (_, response) => response.writeHead(500).end()), /HTTP 500/);
-      assert.equal(await verdictWith(status, () => void clock.advance(10_000)), 'ok');
-    }
+  it('accepts a response that never ends, and hangs up', async () => {
+    const closed = Promise.withResolvers<void>();
+    const server = http.createServer((_, response) => response.on('close', closed.resolve).write('data: 1\n\n'));
+    assert.equal(await verdictOn(server, plain), 'ok');
+    await closed.promise;
   });
 
   it('accepts a 503 during maintenance, but no other fault', async () => {
@@ -110,7 +102,7 @@ describe('probing a task', { skip: skipUnless(process.getuid?.() === 0, 'needs r
       response.end();
     });
     await verdictOn(server, plain);
-    assert.deepEqual(seen, ['HEAD', '/api/', 'shop.test', 'tallship-probe']);
+    assert.deepEqual(seen, ['GET', '/api/', 'shop.test', 'tallship-probe']);
   });
 
   it('tells the ways to fail apart', async () => {

@@ -37,7 +37,7 @@ type Outcome = { readonly status: number } | Failure;
 
 interface Question {
   /** HTTP/2 is asked only for its settings. */
-  readonly kind: 'HEAD' | 'GET' | 'WebSocket';
+  readonly kind: 'GET' | 'WebSocket';
   readonly responseMs: number;
 }
 
@@ -49,7 +49,6 @@ const http2Preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\u0004\0
 const settingsFrame = 4;
 const frameHeaderBytes = 9;
 const failingStatuses = new Set([500, 502, 503, 504]);
-const unknownMethodStatuses = new Set([405, 501]);
 const connectErrors: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   EHOSTUNREACH: 'no route to the task',
@@ -64,7 +63,7 @@ export async function probeTask(target: ProbeTarget, options: ProbeOptions): Pro
   const protocols = ['TASK_PROTOCOL_HTTPS', 'TASK_PROTOCOL_GRPC', 'TASK_PROTOCOL_HTTP'] as const;
   const suspects = 'status' in outcome ? protocols.slice(0, 1) : options.triesOthers ? protocols : [];
   for (const protocol of isMisunderstood ? suspects.filter((one) => one !== target.protocol) : []) {
-    const other = await attempt({ ...target, protocol }, { kind: 'HEAD', responseMs: connectTimeoutMs }, options);
+    const other = await attempt({ ...target, protocol }, { kind: 'GET', responseMs: connectTimeoutMs }, options);
     if (!('status' in other)) continue;
     const advice = `set the label ${label.protocol.key} to ${names[protocol].toLowerCase()}`;
     return {
@@ -80,20 +79,14 @@ export async function probeTask(target: ProbeTarget, options: ProbeOptions): Pro
 }
 
 /**
- * HEAD costs the task least, but some working servers mishandle it, are slow to answer their first request, or serve only WebSockets.
- * So a failure counts only if a GET fails too. A server without WebSockets ignores the offer to upgrade.
+ * Asks as a visitor does, and hangs up after the status line. Some working servers are slow to answer their first request, or serve
+ * only WebSockets, so silence counts only if a handshake gets none either. A server without WebSockets ignores the offer to upgrade.
  */
 async function ask(target: ProbeTarget, options: ProbeOptions): Promise<Outcome> {
   const send = (kind: Question['kind']): Promise<Outcome> =>
     attempt(target, { kind, responseMs: responseTimeoutMs }, options);
-  const outcome = await send('HEAD');
-  if (options.signal.aborted) return outcome;
-  if ('status' in outcome && unknownMethodStatuses.has(outcome.status)) {
-    // The server has responded, so a GET that it holds open is no fault.
-    const second = await send('GET');
-    return 'status' in second ? second : outcome;
-  }
-  if ('status' in outcome) return failingStatuses.has(outcome.status) ? send('GET') : outcome;
+  const outcome = await send('GET');
+  if (options.signal.aborted || 'status' in outcome) return outcome;
   return outcome.kind === 'closed' || outcome.kind === 'stalled' ? send('WebSocket') : outcome;
 }
 
@@ -110,7 +103,7 @@ function requestOf({ host, path }: ProbeTarget, kind: Question['kind']): string 
     'User-Agent: tallship-probe',
     ...(kind === 'WebSocket' ? upgrade : ['Connection: close']),
   ];
-  return `${kind === 'HEAD' ? 'HEAD' : 'GET'} ${path} HTTP/1.1\r\n${headers.join('\r\n')}\r\n\r\n`;
+  return `GET ${path} HTTP/1.1\r\n${headers.join('\r\n')}\r\n\r\n`;
 }
 
 async function attempt(target: ProbeTarget, question: Question, options: ProbeOptions): Promise<Outcome> {
