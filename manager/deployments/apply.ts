@@ -4,7 +4,7 @@ import type { DeploymentState } from '../../proto/gen/tallship/v1/DeploymentStat
 import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
-import { isGlobal, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
+import { isEqual, isGlobal, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import { isRolledBack } from '../../proto/model/judge.ts';
 import { lastWorking, routeDownError } from '../../proto/model/revisions.ts';
 import { listChanges, planLines } from '../../proto/model/stack-changes.ts';
@@ -12,14 +12,15 @@ import { planStack } from '../../proto/model/stack-plan.ts';
 import { withNames, withoutRegistryAuth } from '../../proto/model/stack.ts';
 import { isActive, isServing, slotOf } from '../../proto/model/task-status.ts';
 import { AppError, decode } from '../../proto/rpc/index.ts';
-import { acceptRelease, declareReplicas, retainSettings } from '../orchestrator/index.ts';
-import type { Transaction } from '../store/index.ts';
+import { acceptRelease, declareReplicas, retainSettings, rollBack } from '../orchestrator/index.ts';
+import { clusterVersion, type Transaction } from '../store/index.ts';
 import { retryPreparationFor } from '../volumes/index.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
 import { assess } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
 import { removeObjects } from './removal.ts';
+import { heldRoutes } from './routes.ts';
 import { keepsScale } from '../../proto/model/kept-scale.ts';
 import { changesOfStep, exitedTasks, isRunningCheck, rollbackSteps } from './steps.ts';
 import { namesIn, storedStack } from './stored-stack.ts';
@@ -65,6 +66,7 @@ export class DeploymentUpdate {
         return this.#warn(decision.warnings);
       case 'fail':
         this.#setStatus({ progress: [...decision.progress] });
+        for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
         return decision.blamesUnchanged ? this.#halt(decision.error) : this.#fail(decision.error);
       case 'deleted':
         this.#report(decision.results);
@@ -144,6 +146,7 @@ export class DeploymentUpdate {
     if (step.action !== 'STEP_APPLY')
       return this.#set({ services: this.#deployment.services.filter(({ id }) => !step.ids.includes(id)) });
     this.#retain(written);
+    this.#awaitRoutes(written);
     const ids = new Map(written.map(({ id, spec }) => [spec.name, id]));
     this.#expect(
       step.services.flatMap(({ name }) => this.#resumed(ids.get(name) ?? view.byName('SERVICE', name)?.id ?? '') ?? []),
@@ -168,12 +171,22 @@ export class DeploymentUpdate {
       retainSettings(this.#tx, before, { isRelease: true });
   }
 
+  #awaitRoutes(written: readonly Service[]): void {
+    if (clusterVersion(this.#tx.view) < 4) return;
+    for (const service of written) {
+      const names = heldRoutes(this.#tx.view, service);
+      if (!isEqual(names, service.awaitedRoutes?.names ?? []))
+        this.#tx.patch('SERVICE', service.id, { awaitedRoutes: { names } });
+    }
+  }
+
   #restore(step: DeploymentStep): void {
     const { targetRevision: revision, status } = this.#deployment;
     const { services, warnings } = this.#writer.restore(this.#tx, status.stack, revision, step.ids);
     // A second restore only removes the services that the first one spared.
     if (status.rollback?.restored) return this.#warn(warnings.filter((one) => !status.warnings.includes(one)));
     this.#retain(services);
+    this.#awaitRoutes(services);
     const others = { networks: [], secrets: [], configs: [] };
     const specs = services.map(({ spec }) => withoutRegistryAuth(withNames(spec, namesIn(this.#tx))));
     const plan = planStack({ ...others, services: specs }, { ...storedStack(this.#tx.view, status.stack), ...others });
@@ -224,6 +237,26 @@ export class DeploymentUpdate {
     const { summary } = { ...this.#tx.get('REVISION', id) };
     if (summary !== undefined)
       this.#tx.patch('REVISION', id, { summary: { ...summary, status: 'unverified', error: routeDownError } });
+  }
+
+  /** The orchestrator judges only new tasks that run beside old ones. A rollback of the whole stack includes this service. */
+  #followFailureAction(id: string, failure: string): void {
+    const { options, status, startVersion } = this.#deployment;
+    const service = this.#tx.get('SERVICE', id);
+    if (service?.spec.update.failureAction !== 'FAILURE_ROLLBACK' || service.specVersion <= startVersion) return;
+    if (options.rollbackOnFailure || status.rollback !== undefined) return;
+    const message = `update failed, rolling back: ${failure}`;
+    const update = {
+      state: 'ROLLING_BACK',
+      message,
+      failure,
+      startedAtMs: 0,
+      completedAtMs: 0,
+      specVersion: 0,
+    } as const;
+    rollBack(this.#tx, service, update, this.#tx.nowMs);
+    if (this.#tx.get('SERVICE', id)?.update.state === 'ROLLING_BACK')
+      this.#warn([`service ${service.spec.name} is being rolled back, because its failure_action is rollback`]);
   }
 
   /** Ends a deploy that waited in vain for an unchanged dependency. A rollback could not repair that service. */

@@ -11,7 +11,7 @@ import { hasReported, recoveryMs } from '../routes/index.ts';
 import type { View } from '../store/index.ts';
 import { assess, isOpen, type Assessment } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
-import { disprovedRevision, routesBefore, routesDown } from './routes.ts';
+import { disprovedRevision, routesBefore, routesDown, successorDeadline } from './routes.ts';
 import { isRunningCheck } from './steps.ts';
 
 const defaultTimeoutMs = 600_000;
@@ -55,6 +55,8 @@ export type Decision =
       readonly progress: readonly WaitProgress[];
       /** Only dependencies that the deploy did not change have failed. */
       readonly blamesUnchanged?: boolean;
+      /** The changed services whose update has completed, but whose routes are down. */
+      readonly brokenIds?: readonly string[];
     }
   | {
       readonly type: 'deleted';
@@ -134,12 +136,19 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     const untilMs = Math.max(stable.sinceMs + step.settleMs, monitoredMs);
     if (nowMs < untilMs) return { type: 'wait', untilMs, stable };
     const down = verifiesSpecs(deployment, step) ? routesDown(view, deployment, all, moment.proxies) : undefined;
-    const broken = down?.filter(({ isBlamed }) => isBlamed).map(({ assessment }) => assessment) ?? [];
     const poll = { type: 'wait', untilMs: nowMs + proxyPollMs, stable } as const;
     const reportedMs = Math.max(untilMs + probeWaitMs, moment.leaderSinceMs + leaderGraceMs);
-    if (down !== undefined && nowMs < reportedMs && !moment.proxies().every(hasReported)) return poll;
-    if (broken.length > 0 && nowMs < Math.min(stable.sinceMs + recoveryMs, deadlineMs)) return poll;
-    if (broken.length > 0) return giveUp(deployment, broken, failureCode, progress);
+    const isReported = down === undefined || moment.proxies().every(hasReported);
+    if (!isReported && nowMs < reportedMs) return poll;
+    const broken = down?.filter(({ isBlamed }) => isBlamed) ?? [];
+    if (broken.length > 0) {
+      const isCertain = isReported && broken.some(({ startedAtMs }) => nowMs >= startedAtMs);
+      if (!isCertain && nowMs < Math.min(stable.sinceMs + recoveryMs, deadlineMs)) return poll;
+      const culprits = broken.map(({ assessment }) => assessment);
+      const decision = giveUp(deployment, culprits, failureCode, progress);
+      const brokenIds = culprits.flatMap(({ condition }) => (condition.unchanged ? [] : condition.id));
+      return decision.type === 'fail' ? { ...decision, brokenIds: [...new Set(brokenIds)] } : decision;
+    }
     const unwell = all.filter(({ state }) => state !== 'done');
     return {
       type: 'pass',
@@ -152,7 +161,11 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
   if (nowMs >= deadlineMs && awaitsOldTasks(step))
     return { type: 'pass', progress: [], warnings: open.map(({ problem }) => problem) };
   if (nowMs >= deadlineMs) return giveUp(deployment, open, 'timeout', progress);
-  if (!open.every(({ isUnplaced }) => isUnplaced)) return { type: 'wait', untilMs: deadlineMs, stable };
+  const dueMs = open.map((one) => successorDeadline(view, deployment, one));
+  const overdue = open.filter((_, at) => nowMs >= (dueMs[at] ?? Infinity));
+  if (overdue.length > 0) return giveUp(deployment, overdue, failureCode, progress);
+  if (!open.every(({ isUnplaced }) => isUnplaced))
+    return { type: 'wait', untilMs: Math.min(deadlineMs, ...dueMs), stable };
   if (nowMs < stable.sinceMs + stuckMs)
     return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
   if (!isStopping(view, deployment.status.stack)) return giveUp(deployment, open, failureCode, progress);

@@ -1,6 +1,7 @@
 /** A release is a deploy or rollback that takes something away while old tasks run. What it takes stays until they have stopped. */
 import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { formatRoute } from '../../proto/model/domain-name.ts';
 import { occupiesNode, optionsOf, type Service } from '../../proto/model/index.ts';
 import { replacesTasks, runsOldTask, withdrawsSettings } from '../orchestrator/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
@@ -38,13 +39,19 @@ export function awaitsOldTasks(step: DeploymentStep | undefined): boolean {
   return step?.conditions[0]?.until === 'UNTIL_REPLACED';
 }
 
-/** Whether a service that a rollback removes can run beside the restored ones: it holds nothing that they may need. */
+/** Whether a service that a rollback removes has a route of one that the rollback has to create again, as after a rename. */
+export function awaitsSuccessor(view: View, { spec }: Service, restored: readonly ServiceSpec[]): boolean {
+  const routesOf = (one: ServiceSpec): string[] => optionsOf(one).domain?.routes.map(formatRoute) ?? [];
+  const created = restored.filter(({ name }) => view.byName('SERVICE', name) === undefined);
+  return clusterVersion(view) >= 4 && !new Set(routesOf(spec)).isDisjointFrom(new Set(created.flatMap(routesOf)));
+}
+
+/** Whether a service that a rollback removes can run beside the restored ones: it holds no port, resource or alias that they may need. */
 export function mayLinger({ spec }: Pick<Service, 'spec'>, restored: readonly ServiceSpec[]): boolean {
   const aliasesOf = ({ task }: ServiceSpec): string[] => task.networks.flatMap(({ aliases }) => aliases);
   const { nanoCpus, memoryBytes, generic } = spec.task.reservations;
   return (
     spec.ports.length + nanoCpus + memoryBytes + generic.length === 0 &&
-    optionsOf(spec).domain === undefined &&
     new Set(aliasesOf(spec)).isDisjointFrom(new Set(restored.flatMap(aliasesOf)))
   );
 }

@@ -1,8 +1,12 @@
-/** Pure. Compares a stack's routes before and after a deploy or rollback. */
-import type { Deployment } from '../../proto/model/index.ts';
+/** Pure. Compares a stack's routes before and after a deploy or rollback, by their names, whichever service has them. */
+import { formatRoute, matchRoute } from '../../proto/model/domain-name.ts';
+import { optionsOf, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/ingress-nodes.ts';
-import { domainOf } from '../../proto/model/routes.ts';
-import { checkRoutes } from '../routes/index.ts';
+import { monitorOf } from '../../proto/model/monitor.ts';
+import { activeRoutes, awaitsOtherPort, claimedRoutes, domainOf } from '../../proto/model/routes.ts';
+import { isActive, isFailingCheck } from '../../proto/model/task-status.ts';
+import { slowStartMs } from '../orchestrator/index.ts';
+import { checkRoutes, recoveryMs } from '../routes/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import type { Assessment } from './progress.ts';
 
@@ -10,6 +14,16 @@ type LiveProxies = () => readonly IngressNodeState[];
 
 /** A later fault of a route likely has another cause than the revision. */
 const probationMs = 600_000;
+/** Docker's defaults. */
+const checkDefaults = { intervalMs: 30_000, retries: 3 };
+
+export interface RouteDown {
+  readonly assessment: Assessment;
+  /** It worked before the deployment, and is down for every proxy. */
+  readonly isBlamed: boolean;
+  /** When the tasks that the deployment started have had their time to start. Infinity if that is unknown. */
+  readonly startedAtMs: number;
+}
 
 /** The routes that work before the deployment changes anything. Undefined if they are known already, or there are none to compare. */
 export function routesBefore(view: View, deployment: Deployment, proxies: LiveProxies): string[] | undefined {
@@ -21,12 +35,45 @@ export function routesBefore(view: View, deployment: Deployment, proxies: LivePr
   if (services.length === 0) return undefined;
   if (!changesNothing(deployment)) {
     const live = proxies();
-    return services.flatMap((one) => checkRoutes(view, one, live)).flatMap(({ route, works }) => (works ? route : []));
+    const checks = services.flatMap((one) => checkRoutes(view, one, live));
+    const working = checks.flatMap(({ route, works }) => (works ? route : []));
+    return [...new Set([...working, ...splitRoutes(view, deployment, services, working)])];
   }
   // Repeating a failed deploy does not make it a success.
   const last = view.get('DEPLOYMENT', `${status.stack}/${status.number - 1}`);
   const isRepeated = last?.status.error !== undefined && last.status.rollback === undefined;
   return isRepeated ? last.workingRoutes?.names : undefined;
+}
+
+/** The routes that the deployment writes and whose requests a working route answers so far, such as `shop.test/api` under `shop.test`. */
+function splitRoutes(
+  view: View,
+  { status, steps, targetRevision }: Deployment,
+  services: readonly Service[],
+  working: readonly string[],
+): string[] {
+  const target = view
+    .lookup('REVISION', 'stack', status.stack)
+    .find(({ summary }) => summary.revision === targetRevision);
+  const served = activeRoutes(services);
+  return (target?.services ?? steps.flatMap((step) => step.services))
+    .flatMap((spec) => optionsOf(spec).domain?.routes ?? [])
+    .filter(({ host, path }) => {
+      const match = matchRoute(served, host, path);
+      return match !== undefined && working.includes(formatRoute(match));
+    })
+    .map(formatRoute);
+}
+
+/** The routes of a written service that another one has in `view`. */
+export function heldRoutes(view: View, { id, spec }: Service): string[] {
+  return (optionsOf(spec).domain?.routes ?? [])
+    .filter((route) =>
+      claimedRoutes(view.routedServices(route.host)).some(
+        (held) => held.service.id !== id && formatRoute(held) === formatRoute(route),
+      ),
+    )
+    .map(formatRoute);
 }
 
 /** The stack's newest revision, if it counts as healthy but one of its routes has gone down soon after its deploy. */
@@ -42,13 +89,13 @@ function changesNothing({ status }: Deployment): boolean {
   return status.changes.length === 0 && status.rollback === undefined;
 }
 
-/** The routes that are down or in doubt, and whether the deployment is to blame. Undefined if no service has a domain. */
+/** The routes that are down or in doubt. Undefined if no service has a domain. */
 export function routesDown(
   view: View,
   deployment: Deployment,
   assessments: readonly Assessment[],
   proxies: LiveProxies,
-): { assessment: Assessment; isBlamed: boolean }[] | undefined {
+): RouteDown[] | undefined {
   const routed = assessments.flatMap((one) => {
     const service = view.byName('SERVICE', one.condition.name);
     return service !== undefined && domainOf(service) !== undefined ? [{ one, service }] : [];
@@ -57,12 +104,49 @@ export function routesDown(
   const live = proxies();
   return routed.flatMap(({ one, service }) => {
     const condition = { ...one.condition, id: service.id };
-    const isJudged = !condition.unchanged || changesNothing(deployment);
     return checkRoutes(view, service, live)
       .filter(({ isDoubtful }) => isDoubtful)
-      .map(({ route, cause }) => ({
+      .map(({ route, cause, isUnreachable }) => ({
         assessment: { ...one, condition, problem: `${condition.name}: ${route} is down: ${cause}` },
-        isBlamed: isJudged && cause !== undefined && deployment.workingRoutes?.names.includes(route) === true,
+        isBlamed: cause !== undefined && deployment.workingRoutes?.names.includes(route) === true,
+        startedAtMs: condition.unchanged ? Infinity : startEndOf(view, deployment, isUnreachable ? service : undefined),
       }));
   });
+}
+
+/** Of one service, or else of the stack: an application may answer with errors while a service that it needs starts. */
+function startEndOf(view: View, deployment: Deployment, service: Service | undefined): number {
+  return (service ? [service] : view.lookup('SERVICE', 'stack', deployment.status.stack))
+    .flatMap(({ id }) => view.tasksOfService(id).filter(isActive))
+    .map((task) => {
+      const { goodSinceMs } = task.status;
+      const mayHaveReloaded = task.reload !== undefined && task.version > deployment.startVersion;
+      if (goodSinceMs === 0 || mayHaveReloaded) return Infinity;
+      return goodSinceMs < deployment.createdAtMs ? 0 : goodSinceMs + startMsOf(task);
+    })
+    .reduce((latest, atMs) => Math.max(latest, atMs), 0);
+}
+
+/** A check may pass before the application works, so only a declared `start_period` says how long its start can take. */
+function startMsOf({ spec }: Task): number {
+  const { startPeriodMs = 0, intervalMs, retries } = spec.container.healthCheck ?? {};
+  if (startPeriodMs === 0) return recoveryMs;
+  return startPeriodMs + (retries || checkDefaults.retries) * (intervalMs || checkDefaults.intervalMs);
+}
+
+/**
+ * When the wait gives up on a new service that is to take over a working route, but stays unhealthy. No update watches such a service,
+ * so it gets the time that an update would give it. Infinity for any other service.
+ */
+export function successorDeadline(view: View, deployment: Deployment, { condition }: Assessment): number {
+  const service = condition.until === 'UNTIL_HEALTHY' ? view.byName('SERVICE', condition.name) : undefined;
+  const names = deployment.workingRoutes?.names ?? [];
+  if (!service || !domainOf(service)?.routes.some((route) => names.includes(formatRoute(route)))) return Infinity;
+  const tasks = view.tasksOfService(service.id);
+  if (tasks.some(({ status }) => status.goodSinceMs !== 0)) return Infinity;
+  const graceMs = Math.max(slowStartMs, monitorOf(service.spec.update));
+  return tasks
+    .filter((task) => isActive(task) && isFailingCheck(task) && !awaitsOtherPort(task, service))
+    .map(({ status }) => Math.max(status.atMs, deployment.stepStartedAtMs) + graceMs)
+    .reduce((earliest, atMs) => Math.min(earliest, atMs), Infinity);
 }

@@ -26,7 +26,7 @@ import { decode, encode } from '../../proto/rpc/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { Handovers, stopped as stoppedSpec, type Handover } from './handover.ts';
-import { mayLinger, releaseSteps } from './release.ts';
+import { awaitsSuccessor, mayLinger, releaseSteps } from './release.ts';
 import { startOrder, type Batch, type StartOrder } from './start-order.ts';
 import { storedStack, type ViewedStack } from './stored-stack.ts';
 
@@ -176,9 +176,11 @@ export function rollbackSteps(view: View, revision: Revision, options: StepOptio
   const missing = networks.filter(({ name }) => view.byName('NETWORK', name) === undefined);
   const { optionalServices } = summary;
   const release = releaseSteps(view, stored.services, specs, addedIds);
-  // Until the second restore, the outgoing tasks keep the services that were added for them.
+  // Until the second restore, the outgoing tasks keep the services that were added for them, and a renamed service keeps its routes.
+  const isNeeded = (one: Service): boolean =>
+    optionsOf(one.spec).domain === undefined ? release.length > 0 : awaitsSuccessor(view, one, specs);
   const lingering = stored.services.filter(
-    (one) => release.length > 0 && addedIds.includes(one.id) && mayLinger(one, specs),
+    (one) => addedIds.includes(one.id) && isNeeded(one) && mayLinger(one, specs),
   );
   const steps = [
     ...waitSteps(blockingNetworks(view, missing)),

@@ -41,17 +41,54 @@ interface Target extends Member {
   readonly format: Format;
 }
 
-/** `routes` are the active routes of `service`. The first backend has the service's own ID. */
+/** One route, as one version of the service takes it. */
+interface Described {
+  /** Unique within the service. */
+  readonly key: string;
+  readonly route: IngressService['routes'][number];
+  readonly shared: Omit<IngressService, 'id' | 'name' | 'stack' | 'routes' | 'canary'>;
+  readonly targets: readonly Target[];
+  readonly isPlain: boolean;
+  readonly isStandby: boolean;
+}
+
+/** `routes` are the served and the standby routes of `service`. The first backend has the service's own ID. */
 export function backendsOf(view: View, service: Service, routes: readonly ActiveRoute[]): Backend[] {
   const tasks = view.tasksOfService(service.id);
   const members = membersOf(view, service, tasks);
   const canary = tasks.some(({ canaryPercent, status }) => canaryPercent && !isFinal(status.state));
-  const described = routes.map((route) => {
-    const { host, path, port, options } = route;
-    const targets = targetsOf(route, members);
-    const { protocol, stripPrefix, prefix } = targets[0]?.format ?? formatOf(route, options);
-    const rules = rulesOf(view, route);
-    const shared = {
+  const described = routes.flatMap((route) => {
+    const [served = [], ...others] = versionsOf(route, members);
+    return [
+      describe(view, route, served),
+      ...others.map((targets) => describe(view, { ...route, isStandby: true }, targets)),
+    ];
+  });
+  const groups = Map.groupBy(
+    described.toSorted((a, b) => Number(a.isStandby) - Number(b.isStandby) || Number(b.isPlain) - Number(a.isPlain)),
+    ({ shared, isStandby, targets }) =>
+      JSON.stringify([shared, isStandby, targets.map(({ task, port }) => [task.id, port])]),
+  );
+  return [...groups.values()].flatMap(([first, ...others], index) => {
+    if (first === undefined) return [];
+    const id = index === 0 ? service.id : `${service.id}.${hash('sha256', first.key).slice(0, 10)}`;
+    const own = [first, ...others].map(({ route }) => route);
+    const routing = first.isStandby ? { routes: [], standby: { routes: own } } : { routes: own };
+    return {
+      service: { id, name: service.spec.name, stack: ownerOf(service.spec), ...routing, ...first.shared, canary },
+      servers: serversOf(id, first.targets),
+    };
+  });
+}
+
+function describe(view: View, route: ActiveRoute, targets: readonly Target[]): Described {
+  const { host, path, port, options, isStandby = false } = route;
+  const { protocol, stripPrefix, prefix } = targets[0]?.format ?? formatOf(route, options);
+  const rules = rulesOf(view, route);
+  return {
+    key: isStandby ? `${formatRoute(route)} ${protocol} ${prefix}` : formatRoute(route),
+    route: { host, path, ...(stripPrefix && prefix !== path && { prefix }) },
+    shared: {
       https: options.https !== 'HTTPS_OFF',
       redirect: options.https === 'HTTPS_REDIRECT',
       sticky: options.sticky,
@@ -60,23 +97,11 @@ export function backendsOf(view: View, service: Service, routes: readonly Active
       ...(protocol && { protocol }),
       ...(port && { port }),
       ...(rules && { rules }),
-    };
-    const isPlain = !route.isRetained && rules === undefined;
-    return { route: { host, path, ...(stripPrefix && prefix !== path && { prefix }) }, shared, targets, isPlain };
-  });
-  const groups = Map.groupBy(
-    described.toSorted((a, b) => Number(b.isPlain) - Number(a.isPlain)),
-    ({ shared, targets }) => JSON.stringify([shared, targets.map(({ task, port }) => [task.id, port])]),
-  );
-  return [...groups.values()].flatMap(([first, ...others], index) => {
-    if (first === undefined) return [];
-    const id = index === 0 ? service.id : `${service.id}.${hash('sha256', formatRoute(first.route)).slice(0, 10)}`;
-    const own = [first, ...others].map(({ route }) => route);
-    return {
-      service: { id, name: service.spec.name, stack: ownerOf(service.spec), routes: own, ...first.shared, canary },
-      servers: serversOf(id, first.targets),
-    };
-  });
+    },
+    targets,
+    isPlain: !route.isRetained && rules === undefined,
+    isStandby,
+  };
 }
 
 function membersOf(view: View, service: Service, tasks: readonly Task[]): Member[] {
@@ -95,15 +120,15 @@ function formatOf({ protocol, path, prefix = path }: DomainRoute, { stripPrefix 
   return { protocol, stripPrefix, prefix: stripPrefix ? prefix : '' };
 }
 
-/** While an update changes the format, the route stays with the version that has more tasks. Canaries do not count. */
-function targetsOf(route: ActiveRoute, members: readonly Member[]): Target[] {
+/** The tasks by format. The first version, which has the most tasks apart from canaries, gets the requests; the others are only probed. */
+function versionsOf(route: ActiveRoute, members: readonly Member[]): Target[][] {
   if (route.redirectTo !== undefined) return [];
   const targets = members.flatMap((member) => targetOf(route, member) ?? []);
   const versions = [...Map.groupBy(targets, ({ format }) => `${format.protocol} ${format.prefix}`).values()];
   const votesOf = (version: readonly Target[]): number =>
     2 * version.filter(({ task }) => task.canaryPercent === undefined).length +
     Number(version.some(({ isCurrent }) => isCurrent));
-  return versions.toSorted((a, b) => votesOf(b) - votesOf(a))[0] ?? [];
+  return versions.toSorted((a, b) => votesOf(b) - votesOf(a));
 }
 
 function targetOf(route: ActiveRoute, member: Member): Target | undefined {

@@ -5,7 +5,7 @@ import { ingressPortsOf, ingressSettingsOf } from '../../proto/model/ingress-set
 import { isProtected } from '../../proto/model/route-protections.ts';
 import { hasRouteOptions, hostsOf, type ActiveRoute } from '../../proto/model/routes.ts';
 import { ingressFeed, serverItemId } from '../../proto/rpc/feed-page.ts';
-import { servedRoutes } from '../routes/index.ts';
+import { servedRoutes, standbyRoutes } from '../routes/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
 import { Feed, type Item, type List } from './feed.ts';
 import { backendsOf, type Backend } from './proxy-backends.ts';
@@ -82,9 +82,11 @@ export class ProxyFeed {
 
   /** A service gains or loses a route or a protection also when another one changes. */
   #updateRoutes(view: View): void {
-    const [before, now] = [this.#routes, Map.groupBy(servedRoutes(view), ({ service }) => service.id)];
+    const served = servedRoutes(view);
+    const before = this.#routes;
+    const now = Map.groupBy([...served, ...standbyRoutes(view, served)], ({ service }) => service.id);
     const textOf = (routes: readonly ActiveRoute[] = []): string =>
-      JSON.stringify(routes.map((route) => [formatRoute(route), route.inherited]));
+      JSON.stringify(routes.map((route) => [formatRoute(route), route.inherited, route.isStandby]));
     for (const id of new Set([...before.keys(), ...now.keys()]))
       if (textOf(before.get(id)) !== textOf(now.get(id))) this.#staleServiceIds.add(id);
     this.#routes = now;

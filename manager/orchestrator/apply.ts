@@ -192,7 +192,7 @@ function failGroup(tx: Transaction, failed: Service, cause: Service['update'], n
   }
 }
 
-function rollBack(tx: Transaction, planned: Service, update: Service['update'], nowMs: number): void {
+export function rollBack(tx: Transaction, planned: Service, update: Service['update'], nowMs: number): void {
   const { previousSpec, ...service } = expectSameSpec(tx, planned);
   if (previousSpec === undefined) return;
   const restored = [{ ...service, spec: previousSpec }];

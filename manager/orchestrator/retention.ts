@@ -80,9 +80,11 @@ export function retainSettings(tx: Transaction, before: Service, { isRelease = f
 
 /** A deploy or rollback of the stack has succeeded. That says nothing about the services that it left out. */
 export function acceptRelease(tx: Transaction, stack: string, omittedIds: readonly string[]): void {
-  for (const { id, retained } of tx.view.lookup('SERVICE', 'stack', stack))
+  for (const { id, retained, awaitedRoutes } of tx.view.lookup('SERVICE', 'stack', stack)) {
+    if (awaitedRoutes?.names.length) tx.patch('SERVICE', id, { awaitedRoutes: { names: [] } });
     if (!omittedIds.includes(id) && retained.some(({ awaitsDeploy }) => awaitsDeploy))
       tx.patch('SERVICE', id, { retained: retained.map((one) => ({ ...one, awaitsDeploy: false })) });
+  }
 }
 
 /** A task on a node that is down must not keep a rule in force. */

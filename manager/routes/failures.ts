@@ -6,6 +6,7 @@ import { activeRoutes, releaseOf } from '../../proto/model/routes.ts';
 import { isServing } from '../../proto/model/task-status.ts';
 import type { View } from '../store/index.ts';
 import { countTasks, judgeReports } from './health.ts';
+import { isStandby } from './served.ts';
 
 /** How long an application may answer with errors while it starts. The agents wait as long for its port. */
 export const recoveryMs = 90_000;
@@ -23,15 +24,20 @@ export function hasReported({ current, status }: IngressNodeState): boolean {
   return status.error !== '' || (current && status.serving && status.tasks?.isProbing !== true);
 }
 
-/**
- * The routes that the service's tasks answer, or will after maintenance, each as `HOST[/PATH]`. Only one that is down for all
- * proxies has a `cause`. One `isDoubtful` if it is down for some, or if no proxy that could clear it has reported.
- */
-export function checkRoutes(
-  view: View,
-  service: Service,
-  proxies: readonly IngressNodeState[],
-): { route: string; works: boolean; isDoubtful: boolean; cause: string | undefined }[] {
+export interface RouteCheck {
+  /** `HOST[/PATH]`. */
+  readonly route: string;
+  /** This service serves it, and it is not down. */
+  readonly works: boolean;
+  /** It is down for some proxies, or no proxy that could clear it has reported. */
+  readonly isDoubtful: boolean;
+  /** Set if it is down for all proxies. */
+  readonly cause: string | undefined;
+  readonly isUnreachable: boolean;
+}
+
+/** The routes that the service's tasks answer, or will after maintenance or after taking them over from another service. */
+export function checkRoutes(view: View, service: Service, proxies: readonly IngressNodeState[]): RouteCheck[] {
   const statuses = new Map(proxies.map(({ nodeId, status }) => [nodeId, status]));
   const hasTasks = countTasks(view, service).readyTasks > 0;
   const witnesses = proxies.filter((proxy) => proxy.status.error === '' && hasReported(proxy));
@@ -44,7 +50,8 @@ export function checkRoutes(
       const isDown = fault?.health === 'down';
       const cause = isDown && proxies.length > 0 && proxies.every(isReporting) ? fault.error : undefined;
       const isDoubtful = isDown || (witnesses.length < proxies.length && witnesses.every(isReporting));
-      return { route: formatRoute(route), works: hasTasks && !isDown, isDoubtful, cause };
+      const works = hasTasks && !isDown && !isStandby(view, service, route);
+      return { route: formatRoute(route), works, isDoubtful, cause, isUnreachable: fault?.isUnreachable === true };
     });
 }
 

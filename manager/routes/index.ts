@@ -12,7 +12,7 @@ export {
 } from './health.ts';
 export { checkRoutes, hasReported, liveProxies, recoveryMs, regressionOf, type Proxies } from './failures.ts';
 export { ingressOverview } from './overview.ts';
-export { servedRoutes } from './served.ts';
+export { isStandby, servedRoutes, standbyRoutes } from './served.ts';
 export { configureIngress, settingsAfter, warningsOfSettings } from './settings.ts';
 export { findSideEffects } from './side-effects.ts';
 export { falseProtections } from './false-protections.ts';

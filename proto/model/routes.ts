@@ -21,6 +21,8 @@ export interface ActiveRoute extends Inheriting {
   readonly options: DomainOptions;
   /** The spec no longer has the route, but the release that removes it has not been accepted yet. */
   readonly isRetained?: boolean;
+  /** Another service of the stack still serves it. Only `standbyRoutes` returns such routes. */
+  readonly isStandby?: boolean;
 }
 
 export function domainOf(service: Service): DomainOptions | undefined {
@@ -127,7 +129,7 @@ export function ownerOf({ labels }: Pick<ServiceSpec, 'labels'>): string {
 
 /**
  * The routes that are served, sorted by host and path. The API refuses conflicts, but a release that ignored the labels may have stored
- * some: then the oldest service wins.
+ * some: then the oldest service wins. A route that a deployment moves stays with its holder.
  */
 export function activeRoutes(services: readonly Service[]): ActiveRoute[] {
   const sorted = services.toSorted((a, b) => a.createdAtMs - b.createdAtMs || (a.id < b.id ? -1 : 1));
@@ -136,6 +138,9 @@ export function activeRoutes(services: readonly Service[]): ActiveRoute[] {
     if (options === undefined || portOfSpec(service.spec) === undefined) return [];
     return options.routes.map((route) => ({ ...route, service, options }));
   });
+  const isAwaited = (route: ActiveRoute): boolean =>
+    route.service.awaitedRoutes?.names.includes(formatRoute(route)) === true;
+  claimed.sort((a, b) => Number(isAwaited(a)) - Number(isAwaited(b)));
   const owners = new Map<string, string>();
   const routes = new Map<string, ActiveRoute>();
   for (const route of [...claimed, ...sorted.flatMap(retainedRoutes)]) {

@@ -8,6 +8,7 @@ import { ingressSettingsOf, isIngressNode } from '../../../proto/model/ingress-s
 import { activeRoutes, domainOf, hostsOf, ownerOf, type ActiveRoute } from '../../../proto/model/routes.ts';
 import { isActive } from '../../../proto/model/task-status.ts';
 import {
+  isStandby,
   judgeClaim,
   judgeReports,
   judgeRetained,
@@ -109,7 +110,7 @@ export function domainFailing(reports: ProxyReports, denials: Denials): Check {
       const options = domainOf(service);
       const routes = options?.routes.map((route) => ({ ...route, options })) ?? [];
       const tasks = judgeTasks(view, service, nowMs);
-      const forwarded = routes.filter((route) => needsTasks(view, route));
+      const forwarded = routes.filter((route) => needsTasks(view, route) && !isStandby(view, service, route));
       if (tasks?.health === 'down' && forwarded.length > 0)
         return judgeOutage(view, service, { ...tasks, routes: forwarded }, nowMs);
       const statuses = reports.current(view);
@@ -131,8 +132,9 @@ export function domainFailing(reports: ProxyReports, denials: Denials): Check {
       const fault = faults.find(({ health }) => health !== 'degraded') ?? faults[0];
       if (fault === undefined) return { state: 'ok', cause: 'its domains no longer fail' };
       const affected = faults.filter(({ health }) => health === fault.health).map(({ route }) => route);
+      const health = isStandby(view, service, fault.route) ? 'standby' : fault.health;
       if (fault.nodeIds === undefined)
-        return failing(service, affected, fault, tsctl('ingress', 'inspect', formatRoute(fault.route)));
+        return failing(service, affected, { ...fault, health }, tsctl('ingress', 'inspect', formatRoute(fault.route)));
       // The proxy has already confirmed the fault of a task.
       const confirmed = (error: string, command: string): Failing => ({
         ...failing(service, affected, { ...fault, error }, command),
@@ -170,14 +172,20 @@ function judgeOutage(
 
 type Failing = Extract<Verdict, { state: 'failing' }>;
 
+const states = {
+  inactive: 'not served',
+  standby: 'served by another service',
+  down: 'down',
+  degraded: 'failing in part',
+};
+
 function failing(
   { id, spec }: Service,
   routes: readonly DomainRoute[],
-  { health, error, nodeIds = [] }: RouteFault,
+  { health, error, nodeIds = [] }: Omit<RouteFault, 'health'> & { health: keyof typeof states },
   command: string,
 ): Failing {
-  const state = { inactive: 'not served', down: 'down', degraded: 'failing in part' }[health];
-  const title = `${routesText(routes)} ${state}`;
+  const title = `${routesText(routes)} ${states[health]}`;
   const description = {
     object: spec.name,
     title,
@@ -186,7 +194,7 @@ function failing(
     serviceIds: [id],
     nodeIds,
     parts: routes.map(formatRoute),
-    isCritical: health !== 'degraded',
+    isCritical: health === 'inactive' || health === 'down',
   };
   return { state: 'failing', description };
 }

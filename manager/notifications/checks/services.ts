@@ -6,7 +6,7 @@ import { domainOf } from '../../../proto/model/routes.ts';
 import { stackOf } from '../../../proto/model/stack.ts';
 import { isWanted } from '../../../proto/model/task-state.ts';
 import { hasFailed, isServing, slotOf } from '../../../proto/model/task-status.ts';
-import { needsTasks } from '../../routes/index.ts';
+import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { covered, flapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
 
@@ -30,8 +30,7 @@ export function routesText(routes: readonly DomainRoute[]): string {
 /** Ends a title about a service's tasks with what that means for its visitors. */
 export function outageText(view: View, service: Service): string {
   const options = domainOf(service);
-  const routes =
-    options?.routes.map((route) => ({ ...route, options })).filter((route) => needsTasks(view, route)) ?? [];
+  const routes = options?.routes.filter((route) => needsTasks(view, route) && !isStandby(view, service, route)) ?? [];
   return routes.length === 0 || view.tasksOfService(service.id).some(isServing)
     ? ''
     : `, so ${routesText(routes)} down`;

@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { ProxyFeed } from '../../../manager/dispatcher/proxy-feed.ts';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
 import { setMaintenance, ingressOverview } from '../../../manager/routes/index.ts';
+import { formatRoute } from '../../../proto/model/domain-name.ts';
 import { ingressCapability } from '../../../proto/model/ingress-nodes.ts';
-import { portOfTask } from '../../../proto/model/routes.ts';
-import { isServing } from '../../../proto/model/task-status.ts';
+import { behaviorLabel } from '../../../proto/model/service-options.ts';
 import { chain, labels, service, Stack } from './stack.ts';
 
 const errors = 'the task responds with HTTP 500';
@@ -20,6 +22,14 @@ function site(image: string, own: object = {}, more: ServiceSpecInput = {}): Des
   return chain({ ...service('web', image, { network: 'net' }), labels: { ...labels, ...domain }, ...more });
 }
 
+/** A deploy with `--prune`. */
+function sites(...all: [name: string, image: string, domain: string][]): DesiredStackInput {
+  const services = all.flatMap(
+    ([name, image, domain]) => site(image, { 'tallship.domain': domain }, { name }).services ?? [],
+  );
+  return { services, groups: [{ services: all.map(([name]) => name) }], prune: true };
+}
+
 async function start(t: TestContext, first = site('v1')) {
   const stack = await Stack.start(t);
   const { cluster } = stack;
@@ -30,20 +40,24 @@ async function start(t: TestContext, first = site('v1')) {
     proxies.silentUntilMs = cluster.clock.now() + 4000;
     cluster.lead();
   };
-  const serving = () =>
-    stack.services().flatMap((web) =>
-      cluster
-        .tasks(web.id)
-        .filter(isServing)
-        .map((task) => ({ task, image: task.spec.container.image, port: portOfTask(web, task) })),
-    );
+  let built = ProxyFeed.build(cluster.store.view());
+  const servers = () => {
+    const view = cluster.store.view();
+    if (built.feed.version !== view.version) built = ProxyFeed.build(view);
+    const { feed } = built;
+    return [...feed.list('ingressServers'), ...feed.list('serversWithOptions')].flatMap(({ id, serviceId, port }) => {
+      const [task, backend] = [view.get('TASK', id), feed.list('ingressServices').find((one) => one.id === serviceId)];
+      return task && backend ? { task, backend, port, image: task.spec.container.image } : [];
+    });
+  };
   cluster.proxies = () => {
     const nowMs = cluster.clock.now();
-    const faults = serving().flatMap(({ task, image, port }) => {
+    const faults = servers().flatMap(({ task, image, port, backend: { routes, standby } }) => {
       const fails = image.startsWith('errors') || (image === 'slow' && nowMs < task.status.goodSinceMs + 80_000);
       const isUnreachable = port !== 80;
       const reason = isUnreachable ? refused : errors;
-      return fails || isUnreachable ? [{ taskId: task.id, routes: ['shop.test'], reason, isUnreachable }] : [];
+      const probed = (standby?.routes ?? routes).map(formatRoute);
+      return fails || isUnreachable ? [{ taskId: task.id, routes: probed, reason, isUnreachable }] : [];
     });
     const connected = nowMs >= proxies.silentUntilMs;
     return cluster.agents.map(({ nodeId }, at) => {
@@ -59,11 +73,24 @@ async function start(t: TestContext, first = site('v1')) {
   await elect();
   await cluster.clock.advance(5000);
   await stack.mustDeploy(first);
+  /** Of the tasks that get the requests of `shop.test`. */
   const images = (): string[] =>
-    serving()
+    servers()
+      .filter(({ backend }) => backend.routes.map(formatRoute).includes('shop.test'))
       .map(({ image }) => image)
       .toSorted();
-  return { stack, cluster, proxies, elect, images };
+  /** From now on, collects each value of `images` during a deployment. */
+  const watchImages = (): Set<string> => {
+    const seen = new Set<string>();
+    stack.onTick = () => void seen.add(images().join());
+    return seen;
+  };
+  const timed = async (desired: DesiredStackInput) => {
+    const startMs = cluster.clock.now();
+    const status = await stack.deploy(desired);
+    return { ...status, durationMs: cluster.clock.now() - startMs };
+  };
+  return { stack, cluster, proxies, elect, images, watchImages, timed };
 }
 
 test('a wrong port fails the deploy and its repetition, and no rollback chooses it', async (t) => {
@@ -175,4 +202,115 @@ test('a rolling update pauses before it replaces the other tasks, also when it i
     assert.match(error?.message ?? '', /paused: 1 of 3 tasks failed: shop.test: the task responds with HTTP 500/);
     assert.deepEqual(images(), ['errors', 'v1', 'v1']);
   }
+});
+
+test('a renamed service takes its route over only once it works, also in a rollback', async (t) => {
+  const { stack, watchImages } = await start(t);
+  const seen = watchImages();
+  for (let attempts = 0; attempts < 2; attempts += 1) {
+    const { error } = await stack.deploy(sites(['app', 'errors', 'shop.test']));
+    assert.equal(error?.message, `app: shop.test is down: ${errors}`);
+  }
+  assert.deepEqual([stack.specs(), [...seen]], [['app errors', 'web v1'], ['v1']]);
+  await stack.mustDeploy(sites(['app', 'v2', 'shop.test']));
+  assert.deepEqual([stack.specs(), [...seen]], [['app v2'], ['v1', 'v2']]);
+  const back = await stack.ended(await stack.submit({ rollbackTo: 1 }));
+  assert.deepEqual([back.state, stack.specs(), [...seen]], ['DEPLOYMENT_SUCCEEDED', ['web v1'], ['v1', 'v2']]);
+});
+
+test('a failed rename is rolled back, and a rollback to a broken name fails, while the site stays up', async (t) => {
+  const { stack, watchImages } = await start(t, sites(['old', 'errors', 'shop.test']));
+  await stack.mustDeploy(sites(['web', 'v1', 'shop.test']));
+  const seen = watchImages();
+  const failed = await stack.deploy(sites(['app', 'errors', 'shop.test']), { rollbackOnFailure: true });
+  assert.equal(failed.error?.message, `app: shop.test is down: ${errors}`);
+  assert.deepEqual([failed.rollback?.error, stack.specs()], [undefined, ['web v1']]);
+  const back = await stack.ended(await stack.submit({ rollbackTo: 1 }));
+  assert.deepEqual([back.rollback?.error?.message, [...seen]], [`old: shop.test is down: ${errors}`, ['v1']]);
+});
+
+test('a route that moves to a broken service fails the deploy', async (t) => {
+  const first = sites(['web', 'v1', 'shop.test'], ['admin', 'errors', 'admin.test']);
+  const moves = [
+    ['shop.test', sites(['web', 'v1', 'admin.test'], ['admin', 'errors', 'shop.test'])],
+    ['shop.test', sites(['admin', 'errors', 'admin.test shop.test'])],
+    ['shop.test/api', sites(['web', 'v1', 'shop.test'], ['admin', 'errors', 'shop.test/api'])],
+  ] as const;
+  for (const [route, desired] of moves) {
+    const { stack } = await start(t, first);
+    assert.equal((await stack.deploy(desired)).error?.message, `admin: ${route} is down: ${errors}`);
+    assert.deepEqual(stack.specs(), ['admin errors', 'web v1']);
+  }
+});
+
+test('a service that is pruned keeps its route until an older service works on it', async (t) => {
+  const { stack, watchImages } = await start(t, sites(['admin', 'v0', 'admin.test']));
+  await stack.mustDeploy(sites(['admin', 'v0', 'admin.test'], ['web', 'v1', 'shop.test']));
+  const seen = watchImages();
+  const { error } = await stack.deploy(sites(['admin', 'errors', 'admin.test shop.test']));
+  assert.match(error?.message ?? '', /shop.test is down/);
+  assert.deepEqual([...seen], ['v1']);
+  await stack.mustDeploy(sites(['admin', 'v2', 'admin.test shop.test']));
+  assert.deepEqual([...seen], ['v1', 'v2']);
+});
+
+test('a path that was down does not fail a later deploy', async (t) => {
+  const { stack } = await start(t, sites(['web', 'v1', 'shop.test'], ['api', 'errors', 'shop.test/api']));
+  await stack.mustDeploy(sites(['web', 'v2', 'shop.test'], ['api', 'errors2', 'shop.test/api']));
+});
+
+test('a wrong port of running tasks fails at once and follows failure_action', async (t) => {
+  const rollsBack = { update: { failureAction: 'FAILURE_ROLLBACK' } } as const;
+  const { stack, cluster, timed } = await start(t, site('v1', {}, rollsBack));
+  await cluster.clock.advance(30_000);
+  const { error, durationMs, workingRevision } = await timed(site('v1', { 'tallship.domain.port': '8080' }, rollsBack));
+  assert.deepEqual([error?.message, workingRevision], [`web: shop.test is down: ${refused}`, 0]);
+  assert.ok(durationMs < 10_000, `${durationMs} ms`);
+  await stack.until(() => stack.services()[0]?.update.state === 'ROLLBACK_COMPLETED');
+  assert.equal(stack.services()[0]?.spec.labels['tallship.domain.port'], '80');
+  const failed = cluster.store
+    .view()
+    .lookup('REVISION', 'stack', 's')
+    .find(({ summary }) => summary.status === 'failed');
+  assert.equal(failed?.services[0]?.labels['tallship.domain.port'], '8080');
+});
+
+test('only a declared start period shortens the time in which a new task may answer with errors', async (t) => {
+  for (const startPeriodMs of [0, 10_000]) {
+    const { timed } = await start(t);
+    const healthCheck = { test: ['CMD', 'true'], intervalMs: 2000, startPeriodMs };
+    const task = { container: { image: 'errors', healthCheck }, networks: [{ network: 'net' }] };
+    const { error, durationMs } = await timed(site('errors', {}, { task }));
+    assert.equal(error?.message, `web: shop.test is down: ${errors}`);
+    const graceMs = startPeriodMs === 0 ? 90_000 : 16_000;
+    assert.ok(durationMs >= graceMs && durationMs < graceMs + 20_000, `${durationMs} ms`);
+  }
+});
+
+test('a canary with another protocol gets no requests, but fails if its probes do', async (t) => {
+  const { stack, watchImages } = await start(t, site('v1', canary, startFirst));
+  const changed = { ...canary, 'tallship.domain.protocol': 'h2c' };
+  const seen = watchImages();
+  const { error } = await stack.deploy(site('errors', changed, startFirst));
+  assert.match(error?.message ?? '', /canary.*shop.test: the task responds with HTTP 500/);
+  assert.deepEqual([...seen], ['v1']);
+  await stack.mustDeploy(site('v2', changed, startFirst));
+});
+
+test('a renamed service that stays unhealthy fails as early as an update, and its site is not listed as down', async (t) => {
+  const { cluster, timed, images } = await start(t);
+  const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
+  const task = { container: { image: 'v2', healthCheck: { test: ['CMD', 'false'] } }, networks: [{ network: 'net' }] };
+  const renamed = site('v2', { [behaviorLabel]: 'compose' }, { name: 'app', task });
+  const { error, durationMs } = await timed({ ...renamed, prune: true });
+  assert.match(error?.message ?? '', /^app has 0 of 1 tasks healthy; waiting until healthy: /);
+  assert.ok(durationMs > 60_000 && durationMs < 180_000, `${durationMs} ms`);
+  assert.deepEqual(images(), ['v1']);
+  await cluster.clock.advance(30_000);
+  const titles = notified.problems('s').map(({ title }) => title);
+  assert.deepEqual(titles.toSorted(), [
+    'service app has 0 of 1 tasks ready',
+    'shop.test is served by another service',
+    'the deploy of stack s failed',
+  ]);
 });

@@ -4,6 +4,7 @@
 import type { IngressRouteInput as _tallship_v1_IngressRouteInput, IngressRoute as _tallship_v1_IngressRoute } from '../../tallship/v1/IngressRoute.ts';
 import type { TaskProtocolInput as _tallship_v1_TaskProtocolInput, TaskProtocol as _tallship_v1_TaskProtocol } from '../../tallship/v1/TaskProtocol.ts';
 import type { RouteRulesInput as _tallship_v1_RouteRulesInput, RouteRules as _tallship_v1_RouteRules } from '../../tallship/v1/RouteRules.ts';
+import type { StandbyRoutesInput as _tallship_v1_StandbyRoutesInput, StandbyRoutes as _tallship_v1_StandbyRoutes } from '../../tallship/v1/StandbyRoutes.ts';
 
 /**
  * The routes of one service that share their port and options. Each is a backend of the proxy. No two have the same route.
@@ -40,6 +41,10 @@ export interface IngressServiceInput {
    */
   'port'?: (number);
   'rules'?: (_tallship_v1_RouteRulesInput);
+  /**
+   * Set instead of `routes` while another service or version has them. The servers are probed, but get no requests.
+   */
+  'standby'?: (_tallship_v1_StandbyRoutesInput);
 }
 
 /**
@@ -77,4 +82,8 @@ export interface IngressService {
    */
   'port'?: (number);
   'rules'?: (_tallship_v1_RouteRules);
+  /**
+   * Set instead of `routes` while another service or version has them. The servers are probed, but get no requests.
+   */
+  'standby'?: (_tallship_v1_StandbyRoutes);
 }

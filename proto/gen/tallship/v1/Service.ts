@@ -8,6 +8,7 @@ import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPo
 import type { ServiceOptionsInput as _tallship_v1_ServiceOptionsInput, ServiceOptions as _tallship_v1_ServiceOptions } from '../../tallship/v1/ServiceOptions.ts';
 import type { TaskCountsInput as _tallship_v1_TaskCountsInput, TaskCounts as _tallship_v1_TaskCounts } from '../../tallship/v1/TaskCounts.ts';
 import type { RetainedSettingsInput as _tallship_v1_RetainedSettingsInput, RetainedSettings as _tallship_v1_RetainedSettings } from '../../tallship/v1/RetainedSettings.ts';
+import type { AwaitedRoutesInput as _tallship_v1_AwaitedRoutesInput, AwaitedRoutes as _tallship_v1_AwaitedRoutes } from '../../tallship/v1/AwaitedRoutes.ts';
 import type { AutoscaleStatusInput as _tallship_v1_AutoscaleStatusInput, AutoscaleStatus as _tallship_v1_AutoscaleStatus } from '../../tallship/v1/AutoscaleStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -55,6 +56,10 @@ export interface ServiceInput {
    * What earlier specs had and the present one lacks, oldest first.
    */
   'retained'?: (_tallship_v1_RetainedSettingsInput)[];
+  /**
+   * Routes that a deployment gave it while another service had them. That service keeps them for as long as it claims them.
+   */
+  'awaitedRoutes'?: (_tallship_v1_AwaitedRoutesInput);
   /**
    * Scaling changes `spec.replicas` but not `spec_version`. While it differs, this is the count from before, which revisions record.
    */
@@ -125,6 +130,10 @@ export interface Service {
    * What earlier specs had and the present one lacks, oldest first.
    */
   'retained': (_tallship_v1_RetainedSettings)[];
+  /**
+   * Routes that a deployment gave it while another service had them. That service keeps them for as long as it claims them.
+   */
+  'awaitedRoutes'?: (_tallship_v1_AwaitedRoutes);
   /**
    * Scaling changes `spec.replicas` but not `spec_version`. While it differs, this is the count from before, which revisions record.
    */
