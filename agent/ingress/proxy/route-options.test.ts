@@ -93,6 +93,21 @@ if (inOwnMounts(import.meta.filename)) {
     });
     after(() => node[Symbol.asyncDispose]());
 
+    test('a standby backend gets no requests until it has the route', async () => {
+      const { server } = await node.startTask('next', 'next');
+      const routes = [{ host: 'other.test', path: '/next' }];
+      const withNext = (more: Partial<IngressService>): IngressConfig => ({
+        ...config,
+        services: [...config.services, backend('next', [], undefined, more)],
+        servers: [...config.servers, server],
+      });
+      await node.proxy.apply(withNext({ standby: { routes } }));
+      assert.deepEqual([await reached('https://other.test/next'), node.proxy.status().error], ['shop', '']);
+      await node.proxy.apply(withNext({ routes }));
+      assert.equal(await reached('https://other.test/next'), 'next');
+      await node.proxy.apply(config);
+    });
+
     test('a password guards its path, and reaches neither the task nor the configuration', async () => {
       const refused = await send('https://shop.test/admin/users');
       assert.equal(refused.status, 401);
