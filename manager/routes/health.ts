@@ -2,6 +2,7 @@
 import type { DomainRoute } from '../../proto/gen/tallship/v1/DomainRoute.ts';
 import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
 import type { RouteStatus } from '../../proto/gen/tallship/v1/RouteStatus.ts';
+import type { TaskFault } from '../../proto/gen/tallship/v1/TaskFault.ts';
 import { servedCertificate } from '../../proto/model/certificates.ts';
 import { formatRoute, matchRoute, wildcardOf } from '../../proto/model/domain-name.ts';
 import { isOlderThan } from '../../proto/model/format.ts';
@@ -9,6 +10,7 @@ import { isGlobal, type Node, type Service, type Task } from '../../proto/model/
 import { ingressNetworkOf, runsProxy } from '../../proto/model/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../proto/model/ingress-settings.ts';
 import { maintenanceOf } from '../../proto/model/maintenance.ts';
+import { failedRequestsMin } from '../../proto/model/requests.ts';
 import { isProtected } from '../../proto/model/route-protections.ts';
 import {
   activeRoutes,
@@ -27,7 +29,7 @@ import { duplicateRoutes, foreignDomains, problemsOfDomain } from './problems.ts
 export interface RouteFault {
   readonly health: 'inactive' | 'down' | 'degraded';
   readonly error: string;
-  /** The ingress nodes that report it. */
+  /** The ingress nodes that report it. If visitors' requests show it, those without visitors agree. */
   readonly nodeIds?: readonly string[];
   /** A proxy gets no connection to the task. */
   readonly isUnreachable?: boolean;
@@ -136,33 +138,51 @@ function judgeVersions(view: View, service: Service): RouteFault | undefined {
   return { health: old.length === proxies.length ? 'down' : 'degraded', error };
 }
 
-function judgeRequests(
+/** What the proxies report of the route's tasks that are ready. A report outlasts its task for a moment. */
+function reportsOf(
   view: View,
   { id }: Service,
   route: DomainRoute,
   statuses: ProxyStatuses,
-): RouteFault | undefined {
-  const faults = [...statuses].flatMap(([nodeId, { tasks }]) =>
-    (tasks?.faults ?? []).flatMap(({ routes, taskId, reason, isUnreachable }) => {
-      const task = view.get('TASK', taskId);
-      // A report outlasts its task for a moment.
+  list: 'faults' | 'suspects',
+): (TaskFault & { nodeId: string; task: Task })[] {
+  return [...statuses].flatMap(([nodeId, { tasks }]) =>
+    (tasks?.[list] ?? []).flatMap((fault) => {
+      const task = view.get('TASK', fault.taskId);
       const isCurrent = task?.serviceId === id && isServing(task);
-      return isCurrent && routes.includes(formatRoute(route)) ? [{ nodeId, task, reason, isUnreachable }] : [];
+      return isCurrent && fault.routes.includes(formatRoute(route)) ? [{ ...fault, nodeId, task }] : [];
     }),
   );
-  const [first] = faults;
-  if (first === undefined) return undefined;
+}
+
+/** Visitors may be few, and spread over all tasks and proxies or use only one. So their failed requests are added up. */
+function judgeRequests(
+  view: View,
+  service: Service,
+  route: DomainRoute,
+  statuses: ProxyStatuses,
+): RouteFault | undefined {
+  const faults = reportsOf(view, service, route, statuses, 'faults');
+  const reports = [...faults, ...reportsOf(view, service, route, statuses, 'suspects')];
+  const failed = reports.reduce((sum, { failedRequests }) => sum + failedRequests, 0);
+  const isServed = statuses.values().some(({ tasks }) => tasks?.servedRoutes.includes(formatRoute(route)));
+  const [first] = reports;
+  if (first !== undefined && first.failedRequests > 0 && failed >= failedRequestsMin && !isServed)
+    return { health: 'down', error: first.reason, nodeIds: [...statuses.keys()] };
+  if (first === undefined || faults.length === 0) return undefined;
   const nameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
   const nodeIds = [...new Set(faults.map(({ nodeId }) => nodeId))];
   const failing = new Set(faults.map(({ task }) => task.id)).size;
-  const ready = view.tasksOfService(id).filter(isServing).length;
+  const ready = view.tasksOfService(service.id).filter(isServing).length;
   // A proxy without visitors sees no request fail, so only a connection that fails says something about the proxy's own node.
   const isLocal = first.isUnreachable && nodeIds.length < proxiesOf(view).length;
+  // One client that repeats a failing request can outnumber all who are served.
+  const isPartial = isServed && first.failedRequests > 0;
   const which =
     failing < ready ? `${failing} of ${ready} tasks fail, such as that on ${nameOf(first.task.nodeId)}: ` : '';
   const where = isLocal ? ` (seen from ${nodeIds.map(nameOf).join(', ')})` : '';
   return {
-    health: failing < ready || isLocal ? 'degraded' : 'down',
+    health: failing < ready || isLocal || isPartial ? 'degraded' : 'down',
     error: `${which}${first.reason}${where}`,
     nodeIds,
     isUnreachable: first.isUnreachable,

@@ -78,3 +78,6 @@ function add(a: readonly number[], b: readonly number[], factor = 1): number[] {
 function sumOf(counts: readonly number[]): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }
+
+/** Fewer failed requests say nothing about a task or a route. */
+export const failedRequestsMin = 5;

@@ -19,9 +19,10 @@ let image = '';
 let dashboard: ChildProcess | undefined;
 let dashboardUrl = '';
 
-/** `/` is missing, and `/cgi-bin/fail` answers 500. */
+/** `/` is missing, `/cgi-bin/fail` answers 500, and `/cgi-bin/hang` never answers. */
 const www = String.raw`mkdir -p /tmp/cgi-bin; cd /tmp
-  printf '#!/bin/sh\nprintf "Status: 500 X\\r\\n\\r\\n"\n' >cgi-bin/fail; chmod +x cgi-bin/fail; exec busybox httpd -f -p`;
+  printf '#!/bin/sh\nprintf "Status: 500 X\\r\\n\\r\\n"\n' >cgi-bin/fail
+  printf '#!/bin/sh\nexec busybox sleep 100\n' >cgi-bin/hang; chmod +x cgi-bin/*; exec busybox httpd -f -p`;
 const answers = (script: string): string => `exec busybox nc -ll -p 80 -e sh -c '${script}'`;
 
 function site(name: string, script: string, more: object = {}, deploy: object = {}): object {
@@ -118,6 +119,7 @@ it('names the faults of services, and forgets them with their tasks', async (t) 
     silent: site('silent', 'exec busybox sleep 600'),
     errors: site('errors', answers(String.raw`read line; printf "HTTP/1.0 500 X\r\n\r\n"; busybox sleep 1`)),
     api: site('api', `${www} 80`),
+    slow: site('slow', `${www} 80`),
     hangup: site('hangup', answers('read line')),
     stalled: site('stalled', answers('busybox cat >/dev/null')),
     crash: site('crash', 'exit 3'),
@@ -128,8 +130,10 @@ it('names the faults of services, and forgets them with their tasks', async (t) 
   };
   const { code, stderr } = await release('bad', services, '--detach');
   assert.equal(code, 0, stderr);
-  const url = `http://${lab.mainAddress('h1')}/cgi-bin/fail?[1-5]`;
-  const visit = (): Promise<unknown> => lab.exec(cluster.lab, 'router', ['curl', '-s', '-H', 'Host: api.test', url]);
+  const get = (host: string, path: string): string =>
+    `curl -s -m 1 -H 'Host: ${host}' http://${lab.mainAddress('h1')}/cgi-bin/${path}`;
+  const visit = (): Promise<unknown> =>
+    lab.exec(cluster.lab, 'router', ['sh', '-c', `${get('slow.test', 'hang')}; ${get('api.test', 'fail')}; true`]);
   const expected = [
     /other.test is down: port 80 does not speak HTTP/,
     /port.test is down: .*it listens on 81, so check tallship.domain.port/,
@@ -137,6 +141,7 @@ it('names the faults of services, and forgets them with their tasks', async (t) 
     /silent.test is down: .*listens? on port 80/,
     /errors.test is down: the task responds with HTTP 500/,
     /api.test is down: most requests end with a 5xx status/,
+    /slow.test is down: most requests end .* without a response/,
     /hangup.test is down: the task closes the connection without a response/,
     /stalled.test is down: the task does not respond/,
     /crash.test is down: .*exit \(3\)/,

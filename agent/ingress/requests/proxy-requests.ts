@@ -38,8 +38,8 @@ export class ProxyRequests {
   async update(services: readonly IngressService[]): Promise<void> {
     const canaries = (all: readonly IngressService[]): string =>
       all.flatMap(({ id, canary }) => (canary ? id : [])).join();
-    // Otherwise a canary's first report would include requests from before it started.
-    if (canaries(services) !== canaries(this.#services)) await this.counter.read();
+    // Otherwise a canary's first report would include requests from before it started, and a new task's would be lost.
+    if (canaries(services) !== canaries(this.#services) || this.tasks.needsReading) await this.counter.read();
     this.#services = services;
     const logged = services.filter(({ accessLog }) => accessLog).map(({ id }) => id);
     await this.#logs.update(logged).catch((err: unknown) => this.#log.warn({ err }, 'cannot keep access logs'));

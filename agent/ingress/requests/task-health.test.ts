@@ -30,15 +30,49 @@ async function start(t: TestContext, first?: Failure['kind'], earlierRequests = 
 test('a task that works is probed once, whether it is idle or some of its requests fail', async (t) => {
   const { task, after } = await start(t);
   assert.deepEqual([await after(100), await after(100, 1000, 200), await after(1, 9, 8)], Array(3).fill(undefined));
-  assert.deepEqual([task.probes, task.changes], [1, 1]);
+  assert.equal(task.probes, 1);
+});
+
+test('steady traffic causes no reports', async (t) => {
+  const { task, after } = await start(t);
+  await after(1, 1000, 200);
+  const { changes } = task;
+  await after(100, 1000, 200);
+  assert.equal(task.changes, changes);
 });
 
 test('requests that keep failing are one verdict, which ends with a success or after a minute without failures', async (t) => {
-  const { task, after } = await start(t);
+  const { after } = await start(t);
   assert.deepEqual([await after(2, 3, 3), await after(50, 10, 4), await after(50, 10, 9)], Array(3).fill('errors'));
-  assert.equal(task.changes, 2);
   assert.equal(await after(1, 10), undefined);
   assert.deepEqual([await after(2, 3, 3), await after(11), await after(1)], ['errors', 'errors', undefined]);
+});
+
+test('requests that keep arriving and get no response are a fault, but long polls are none', async (t) => {
+  const { after } = await start(t);
+  assert.deepEqual([await after(1, 0, 0, { started: 50 }), await after(20)], [undefined, undefined]);
+  const hanging = (readings: number): Promise<string | undefined> => after(readings, 0, 0, { started: 2 });
+  assert.deepEqual([await hanging(2), await hanging(1), await after(1, 1)], [undefined, 'errors', undefined]);
+});
+
+test('a task whose first requests fail stays new until there is a verdict, for 20 s at most', async (t) => {
+  for (const [readings, requests, errors, verdict] of [
+    [1, 4, 4, 'errors'],
+    [1, 1, 0, undefined],
+    [3, 0, 0, undefined],
+  ] as const) {
+    const { health, after } = await start(t);
+    assert.deepEqual([await after(1, 1, 1), health.isNew], [undefined, true]);
+    assert.deepEqual([await after(readings, requests, errors), health.isNew], [verdict, false]);
+  }
+});
+
+test('a task serves visitors while some keep succeeding, however many requests fail', async (t) => {
+  const { health, after } = await start(t);
+  const serves = (readings: number, successes: number): Promise<boolean> =>
+    after(readings, 500 + successes, 500).then(() => health.visitors.isServing);
+  const seen = [await serves(1, 1), await serves(1, 1), await serves(3, 0), await serves(1, 0)];
+  assert.deepEqual(seen, [false, true, true, false]);
 });
 
 test('a fault is found without visitors, must show twice, and ends without visitors', async (t) => {

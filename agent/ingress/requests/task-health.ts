@@ -1,14 +1,6 @@
 import type { Clock } from '../../../proto/base/index.ts';
 import type { Failure } from './task-probe.ts';
-
-/** What one task did between two readings of the proxy's counters. */
-export interface Traffic {
-  readonly started: number;
-  readonly requests: number;
-  readonly errors: number;
-  /** It fails the proxy's connection check. */
-  readonly isDown: boolean;
-}
+import { isWorking, VisitorRecord, type Traffic } from './visitor-record.ts';
 
 export interface TaskHealthOptions {
   readonly clock: Clock;
@@ -21,12 +13,10 @@ const confirmMs = 2000;
 const reprobeMs = 5000;
 /** A deploy waits this long at most for the first probe. */
 const firstProbeMsMax = 2000;
-/** Visitors' requests are failing when at least half of them do, for two readings, and at least this many. */
-const errorsMin = 5;
-/** Failed requests stop counting when none has followed for this long. */
-const errorsKeptMs = 60_000;
+/** A deploy waits this long at most for more requests to a new task that has failed its first ones. */
+const firstRequestsMsMax = 20_000;
 
-const failingRequests: Failure = {
+export const failingRequests: Failure = {
   kind: 'errors',
   reason: 'most requests end with a 5xx status or without a response',
 };
@@ -36,46 +26,50 @@ const failingRequests: Failure = {
  * and for as long as it fails. Requests that succeed overrule a probe, which asks for only one path.
  */
 export class TaskHealth {
-  /** Its first probe has not ended, or has found a fault that is yet to be confirmed. */
-  isNew = true;
+  readonly visitors = new VisitorRecord();
+  /** The first reading is only a baseline: its requests may have gone to another task, port or path. */
+  hasBaseline = false;
   readonly #options: TaskHealthOptions;
   readonly #stop = new AbortController();
   readonly #cancelGrace: () => void;
+  readonly #addedAtMs: number;
+  #isUnprobed = true;
+  #isInDoubt = false;
   #probed: Failure | undefined;
   #unconfirmed: Failure | undefined;
-  #streak = { errors: 0, readings: 0, lastAtMs: 0 };
   /** Counts the readings with successful requests, so that a probe can tell whether one has overtaken it. */
   #successes = 0;
-  #hasReading = false;
   #isProbing = false;
   #cancelProbe: (() => void) | undefined;
 
   constructor(options: TaskHealthOptions) {
     this.#options = options;
-    this.#cancelGrace = options.clock.after(firstProbeMsMax, () => this.#change(() => (this.isNew = false)));
+    this.#addedAtMs = options.clock.now();
+    this.#cancelGrace = options.clock.after(firstProbeMsMax, () => this.#change(() => (this.#isUnprobed = false)));
     void this.#probe({ isFirst: true });
   }
 
-  get failure(): Failure | undefined {
-    const { errors, readings } = this.#streak;
-    return this.#probed ?? (errors >= errorsMin && readings >= 2 ? failingRequests : undefined);
+  /** Its first probe has not ended, or that probe or its first requests suggest a fault that is yet to be confirmed. */
+  get isNew(): boolean {
+    return this.#isUnprobed || this.#isInDoubt;
   }
 
-  observe({ started, requests, errors, isDown }: Traffic): void {
-    // The first reading includes earlier requests, which may have gone to another port or path of the task.
-    if (!this.#hasReading) return void (this.#hasReading = true);
+  get failure(): Failure | undefined {
+    return this.#probed ?? (this.visitors.isFailing ? failingRequests : undefined);
+  }
+
+  observe(traffic: Traffic): void {
+    if (!this.hasBaseline) return void (this.hasBaseline = true);
+    const { started, requests, errors, isDown } = traffic;
     const nowMs = this.#options.clock.now();
-    // Between a quarter and a half, the verdict stays as it is.
-    const [isWorking, isFailing] = [4 * errors < requests, errors > 0 && 2 * errors >= requests];
     this.#change(() => {
-      const streak = this.#streak;
-      if (isFailing) this.#streak = { errors: streak.errors + errors, readings: streak.readings + 1, lastAtMs: nowMs };
-      else if (isWorking || (errors === 0 && nowMs - streak.lastAtMs >= errorsKeptMs))
-        this.#streak = { errors: 0, readings: 0, lastAtMs: 0 };
-      if (!isWorking) return;
+      this.visitors.add(traffic, nowMs);
+      const isYoung = nowMs - this.#addedAtMs < firstRequestsMsMax;
+      this.#isInDoubt = isYoung && this.failure === undefined && this.visitors.hasOnlyFailed;
+      if (!isWorking(traffic)) return;
       this.#successes += 1;
       this.#probed = this.#unconfirmed = undefined;
-      this.isNew = false;
+      this.#isUnprobed = false;
     });
     const isSuspect = isDown || (requests === errors && started + errors > 0);
     if (isSuspect && this.#cancelProbe === undefined) void this.#probe();
@@ -102,7 +96,7 @@ export class TaskHealth {
       const isCertain = failure?.kind === 'protocol' || failure?.kind === 'stalled' || this.#unconfirmed !== undefined;
       if (failure === undefined || (isCertain && !isSameFault(this.#probed, failure))) this.#probed = failure;
       this.#unconfirmed = failure;
-      this.isNew = (this.isNew || isFirst) && failure !== undefined && this.#probed === undefined;
+      this.#isUnprobed = (this.#isUnprobed || isFirst) && failure !== undefined && this.#probed === undefined;
     });
     if (failure === undefined) return;
     this.#cancelProbe = clock.after(this.#probed === undefined ? confirmMs : reprobeMs, () => {
@@ -112,9 +106,10 @@ export class TaskHealth {
   }
 
   #change(apply: () => void): void {
-    const [failure, isNew] = [this.failure, this.isNew];
+    const state = (): unknown[] => [this.failure, this.isNew, this.visitors.failedRequests, this.visitors.isServing];
+    const before = state();
     apply();
-    if (failure !== this.failure || isNew !== this.isNew) this.#options.onChange();
+    if (state().some((value, at) => value !== before[at])) this.#options.onChange();
   }
 }
 

@@ -1,11 +1,12 @@
 import type { Clock, Log } from '../../../proto/base/index.ts';
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
+import type { TaskFault } from '../../../proto/gen/tallship/v1/TaskFault.ts';
 import type { TaskFindings } from '../../../proto/gen/tallship/v1/TaskFindings.ts';
 import { formatRoute } from '../../../proto/model/domain-name.ts';
 import { isEqual } from '../../../proto/model/index.ts';
 import { attemptsBetween, type Reading } from './counters.ts';
-import { TaskHealth } from './task-health.ts';
-import { probeTask, type ProbeTarget } from './task-probe.ts';
+import { failingRequests, TaskHealth } from './task-health.ts';
+import { probeTask, type Failure, type ProbeTarget } from './task-probe.ts';
 
 export interface TaskMonitorOptions {
   readonly namespacePath: string;
@@ -51,13 +52,19 @@ export class TaskMonitor {
     for (const [key, { health }] of before) if (this.#watched.get(key)?.health !== health) health.stop();
   }
 
+  /** A task's requests count only from the first reading after it was added. */
+  get needsReading(): boolean {
+    return this.#watched.values().some(({ health }) => !health.hasBaseline);
+  }
+
   /** Two successive readings of the current worker. `before` is undefined for a worker that has just started. */
   observe(before: Reading | undefined, after: Reading): void {
     for (const [slot, server] of after.servers) {
       const earlier = before?.servers.get(slot);
+      const health = this.#watched.get(`${server.backend}/${server.taskId}`)?.health;
       // In a slot that changed hands, some of the requests may be those of the earlier task.
-      if (earlier !== undefined && earlier.taskId !== server.taskId) continue;
-      this.#watched.get(`${server.backend}/${server.taskId}`)?.health.observe({
+      if (earlier !== undefined && earlier.taskId !== server.taskId && health?.hasBaseline) continue;
+      health?.observe({
         ...attemptsBetween(earlier, server),
         started: server.started - (earlier?.started ?? 0),
         isDown: server.state === 'down',
@@ -67,10 +74,12 @@ export class TaskMonitor {
 
   findings(): TaskFindings {
     const all = [...this.#watched.values()];
-    const faults = all.flatMap(({ taskId, routes, health: { failure } }) =>
-      failure ? [{ taskId, routes, reason: failure.reason, isUnreachable: failure.kind === 'unreachable' }] : [],
-    );
-    return { faults, isProbing: all.some(({ health }) => health.isNew) };
+    const faults = all.flatMap((one) => (one.health.failure ? faultOf(one, one.health.failure) : []));
+    const suspects = all
+      .filter(({ health }) => health.failure === undefined && health.visitors.failedRequests > 0)
+      .map((one) => faultOf(one, failingRequests));
+    const served = new Set(all.flatMap(({ routes, health }) => (health.visitors.isServing ? routes : [])));
+    return { faults, suspects, servedRoutes: [...served], isProbing: all.some(({ health }) => health.isNew) };
   }
 
   #watch(target: ProbeTarget): TaskHealth {
@@ -85,4 +94,10 @@ export class TaskMonitor {
       probe: (options) => probeTask(target, { ...options, clock }).catch(ignore),
     });
   }
+}
+
+function faultOf({ taskId, routes, health }: Watched, failure: Failure): TaskFault {
+  const isUnreachable = failure.kind === 'unreachable';
+  const failedRequests = isUnreachable ? 0 : health.visitors.failedRequests;
+  return { taskId, routes, reason: failure.reason, isUnreachable, failedRequests };
 }

@@ -33,7 +33,12 @@ const slowStart = { listDelayMs: 20_000, delayMs: 180_000 };
 
 const routedIds = (view: View): string[] => view.routedServices().map(({ id }) => id);
 
-/** The last status of each proxy that reports anything wrong, by node ID. */
+function isUnwell({ error, refused, tasks }: ProxyStatus): boolean {
+  const { faults = [], suspects = [] } = tasks ?? {};
+  return error !== '' || Object.keys(refused).length + faults.length + suspects.length > 0;
+}
+
+/** The last status of each proxy, by node ID. */
 export class ProxyReports {
   readonly #statuses = new Map<string, ProxyStatus>();
 
@@ -41,13 +46,12 @@ export class ProxyReports {
     return this.#statuses.get(nodeId);
   }
 
-  /** Returns whether there is news. */
+  /** Returns whether there is news. The routes that one proxy serves matter only while any reports something wrong. */
   observe(nodeId: string, status: ProxyStatus | undefined): boolean {
-    const { error = '', refused = {}, tasks } = status ?? {};
-    const isWell = error === '' && Object.keys(refused).length === 0 && !tasks?.faults.length;
-    if (status === undefined || isWell) return this.#statuses.delete(nodeId);
-    this.#statuses.set(nodeId, status);
-    return true;
+    const isNews = this.#statuses.values().some(isUnwell) || (status !== undefined && isUnwell(status));
+    if (status === undefined) this.#statuses.delete(nodeId);
+    else this.#statuses.set(nodeId, status);
+    return isNews;
   }
 
   /** A node that stops being an ingress node does not withdraw its status. */

@@ -34,7 +34,7 @@ async function start(t: TestContext, first = site('v1')) {
   const stack = await Stack.start(t);
   const { cluster } = stack;
   for (const agent of cluster.agents) agent.capabilities.push(ingressCapability);
-  const proxies = { silentUntilMs: 0, reporting: cluster.agents.length };
+  const proxies = { silentUntilMs: 0, reporting: cluster.agents.length, visitors: (_at: number): object => ({}) };
   const elect = async (): Promise<void> => {
     await cluster.abdicate();
     proxies.silentUntilMs = cluster.clock.now() + 4000;
@@ -57,11 +57,14 @@ async function start(t: TestContext, first = site('v1')) {
       const isUnreachable = port !== 80;
       const reason = isUnreachable ? refused : errors;
       const probed = (standby?.routes ?? routes).map(formatRoute);
-      return fails || isUnreachable ? [{ taskId: task.id, routes: probed, reason, isUnreachable }] : [];
+      return fails || isUnreachable
+        ? [{ taskId: task.id, routes: probed, reason, isUnreachable, failedRequests: 0 }]
+        : [];
     });
     const connected = nowMs >= proxies.silentUntilMs;
     return cluster.agents.map(({ nodeId }, at) => {
-      const tasks = connected && at < proxies.reporting && { tasks: { faults, isProbing: false } };
+      const findings = { faults, suspects: [], servedRoutes: [], isProbing: false, ...proxies.visitors(at) };
+      const tasks = connected && at < proxies.reporting && { tasks: findings };
       return {
         nodeId,
         connected,
@@ -133,6 +136,20 @@ test('a fault that only some proxies report fails nothing', async (t) => {
   const { stack, proxies } = await start(t, site('v1', {}, { replicas: 2 }));
   proxies.reporting = 1;
   await stack.mustDeploy(site('errors', {}, { replicas: 2 }));
+});
+
+test('errors of the visitors of one proxy fail a deploy, unless other visitors are served', async (t) => {
+  for (const servedRoutes of [[], ['shop.test']]) {
+    const { stack, cluster, proxies } = await start(t);
+    const fault = { routes: ['shop.test'], reason: errors, isUnreachable: false, failedRequests: 5 };
+    proxies.visitors = (at) => {
+      const tasks = stack.services().flatMap(({ id }) => cluster.tasks(id));
+      const broken = tasks.filter(({ spec }) => spec.container.image === 'v2');
+      return at === 0 ? { faults: broken.map(({ id }) => ({ ...fault, taskId: id })) } : { servedRoutes };
+    };
+    const { error } = await stack.deploy(site('v2'));
+    assert.equal(error?.message, servedRoutes.length === 0 ? `web: shop.test is down: ${errors}` : undefined);
+  }
 });
 
 test('a deploy on which no proxy reports passes, but stays unverified', async (t) => {

@@ -24,6 +24,8 @@ function site(image: string, more: ServiceSpecInput = {}): ServiceSpecInput {
 }
 
 /** A healthy cluster that serves `shop.test`. */
+const noFindings = { faults: [], suspects: [], servedRoutes: [], isProbing: false };
+
 async function start(t: TestContext) {
   const stack = await Stack.start(t);
   const { cluster } = stack;
@@ -42,8 +44,15 @@ async function start(t: TestContext) {
   const change = (apply: (tx: Transaction) => unknown): Promise<unknown> =>
     cluster.store.update((tx) => void apply(tx));
   const reportTask = (nodeId: string, reason: string, isUnreachable = false, routes = ['shop.test']): void => {
-    const faults = cluster.tasks(id).map((task) => ({ taskId: task.id, routes, reason, isUnreachable }));
-    notified.reportProxy(nodeId, { tasks: { faults, isProbing: false } });
+    const faults = cluster
+      .tasks(id)
+      .map((task) => ({ taskId: task.id, routes, reason, isUnreachable, failedRequests: 0 }));
+    notified.reportProxy(nodeId, { tasks: { ...noFindings, faults } });
+  };
+  const reportErrors = (nodeId: string, list: 'faults' | 'suspects', failedRequests: number): void => {
+    const fault = { routes: ['shop.test'], reason: 'errors', isUnreachable: false, failedRequests };
+    const faults = cluster.tasks(id).map((task) => ({ ...fault, taskId: task.id }));
+    notified.reportProxy(nodeId, { tasks: { ...noFindings, [list]: faults } });
   };
   const lines = (): string =>
     notified
@@ -54,7 +63,7 @@ async function start(t: TestContext) {
   const raft = { linearizableRead: async () => undefined };
   const attach = (): ReturnType<typeof attachCli> =>
     attachCli(cluster, { Notifications: notificationsService(cluster.store, raft, leader, () => notified) });
-  return { stack, cluster, notified, id, first, second, change, reportTask, lines, attach };
+  return { stack, cluster, notified, id, first, second, change, reportTask, reportErrors, lines, attach };
 }
 
 type Site = Awaited<ReturnType<typeof start>>;
@@ -119,6 +128,27 @@ const faults: Record<string, readonly [plant: (site: Site) => unknown, listed: R
   'a task that one proxy cannot reach': [
     ({ reportTask, second }) => reportTask(second, 'timed out', true),
     /^domain-failing: shop.test is failing in part: timed out \(seen from node2\)$/,
+  ],
+  'a blocked task among others that serve': [
+    async ({ cluster, notified, id, second }) => {
+      await cluster.update(id, (spec) => ({ ...spec, replicas: 3 }));
+      await cluster.clock.advance(5000);
+      const fault = { routes: ['shop.test'], reason: 'timed out', isUnreachable: true, failedRequests: 0 };
+      const faults = [{ ...fault, taskId: cluster.tasks(id)[0]?.id ?? '' }];
+      notified.reportProxy(second, { tasks: { ...noFindings, faults, servedRoutes: ['shop.test'] } });
+    },
+    /^domain-failing: shop.test is failing in part: 1 of 3 tasks fail, .*: timed out \(seen from node2\)$/,
+  ],
+  'a site whose few visitors all get errors': [
+    ({ reportErrors, first, second }) => [first, second].map((nodeId) => reportErrors(nodeId, 'suspects', 3)),
+    /^domain-failing: shop.test is down: errors$/,
+  ],
+  'a client that gets errors while another proxy serves visitors': [
+    ({ reportErrors, notified, first, second }) => {
+      reportErrors(first, 'faults', 5);
+      notified.reportProxy(second, { tasks: { ...noFindings, servedRoutes: ['shop.test'] } });
+    },
+    /^domain-failing: shop.test is failing in part: errors$/,
   ],
   'a certificate that is refused': [
     ({ change }) => change((tx) => tx.put('ISSUANCE', { id: 'shop.test', directory, error: 'rate limited' })),
@@ -190,6 +220,17 @@ test('deploys, scaling, a completed job, a stop and an election list nothing at 
   await change((tx) => tx.patch('SERVICE', id, { stopped: true }));
   await wait();
   assert.deepEqual(notified.payloads(), []);
+});
+
+test('occasional errors list nothing', async (t) => {
+  const { cluster, notified, first, second, reportErrors, lines } = await start(t);
+  reportErrors(first, 'suspects', 1);
+  await cluster.clock.advance(listedWithinMs);
+  assert.equal(lines(), '');
+  notified.reportProxy(second, { tasks: { ...noFindings, servedRoutes: ['shop.test'] } });
+  for (const { nodeId } of cluster.agents) if (nodeId !== second) reportErrors(nodeId, 'suspects', 4);
+  await cluster.clock.advance(listedWithinMs);
+  assert.equal(lines(), '');
 });
 
 test('a failing domain reaches the targets and every command, and ends with its tasks', async (t) => {

@@ -16,6 +16,10 @@ export interface TaskFaultInput {
    * The proxy gets no connection, which may be a fault of its own node.
    */
   'isUnreachable'?: (boolean);
+  /**
+   * How many requests of visitors show the fault, up to five. Zero if the task is unreachable.
+   */
+  'failedRequests'?: (number);
 }
 
 /**
@@ -32,4 +36,8 @@ export interface TaskFault {
    * The proxy gets no connection, which may be a fault of its own node.
    */
   'isUnreachable': (boolean);
+  /**
+   * How many requests of visitors show the fault, up to five. Zero if the task is unreachable.
+   */
+  'failedRequests': (number);
 }
