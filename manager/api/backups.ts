@@ -1,17 +1,11 @@
 import { NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
 import { overviewOf, requireConfig, watchBackups, type BackupLeader } from '../backups/index.ts';
-import type { RaftNode } from '../raft/index.ts';
-import type { Store } from '../store/index.ts';
-import { actorOf, requireOperator } from './access.ts';
-import { callByName, intercept } from './intercept.ts';
-import type { LeaderClient } from './leader-client.ts';
+import { actorOf } from './access.ts';
+import { leaderService, type LeaderPorts } from './leader-service.ts';
 
 type Backups = Implementation<'Backups'>;
 
-export interface BackupsServiceOptions {
-  readonly store: Store;
-  readonly raft: Pick<RaftNode, 'linearizableRead'>;
-  readonly leader: Pick<LeaderClient, 'isLeading' | 'to'>;
+export interface BackupsServiceOptions extends LeaderPorts {
   /** The component of the current term. */
   readonly backups: () => BackupLeader | undefined;
 }
@@ -31,11 +25,5 @@ export function backupsService({ store, raft, leader, backups }: BackupsServiceO
     WatchBackups: (_, { signal }) => watchBackups(store, signal),
     VerifyBackups: ({ readPercent }, { signal }) => current().verify(readPercent, signal),
   };
-  return intercept('Backups', own, async ({ name, input, context }, next) => {
-    requireOperator(context, store.view());
-    if (name === 'WatchBackups') return next(input, context);
-    if (!leader.isLeading) return callByName(leader.to('Backups', context), name, input);
-    await raft.linearizableRead(context.signal);
-    return next(input, context);
-  });
+  return leaderService('Backups', own, { store, raft, leader }, 'WatchBackups');
 }

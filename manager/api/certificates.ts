@@ -9,9 +9,9 @@ import {
 } from '../certificates/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
-import { actorOf, requireOperator } from './access.ts';
-import { callByName, intercept } from './intercept.ts';
+import { actorOf } from './access.ts';
 import type { LeaderClient } from './leader-client.ts';
+import { leaderService } from './leader-service.ts';
 
 type Certificates = Implementation<'Certificates'>;
 
@@ -47,13 +47,7 @@ export function certificatesService(
     },
     WatchCertificates: (_, { signal }) => watchCertificates(store, signal),
   };
-  return intercept('Certificates', own, async ({ name, input, context }, next) => {
-    requireOperator(context, store.view());
-    if (name === 'WatchCertificates') return next(input, context);
-    if (!leader.isLeading) return callByName(leader.to('Certificates', context), name, input);
-    await raft.linearizableRead(context.signal);
-    return next(input, context);
-  });
+  return leaderService('Certificates', own, { store, raft, leader }, 'WatchCertificates');
 }
 
 /** A hook's output may quote a secret. */

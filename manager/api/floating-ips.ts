@@ -1,19 +1,13 @@
 import { systemClock } from '../../proto/base/index.ts';
 import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
 import { eventsOf, FloatingRequests, type FloatingLeases } from '../floating/index.ts';
-import type { RaftNode } from '../raft/index.ts';
-import type { Store } from '../store/index.ts';
-import { actorOf, requireOperator } from './access.ts';
-import { callByName, intercept } from './intercept.ts';
-import type { LeaderClient } from './leader-client.ts';
+import { actorOf } from './access.ts';
 import { find } from '../../proto/rpc/find.ts';
+import { leaderService, type LeaderPorts } from './leader-service.ts';
 
 type FloatingIps = Implementation<'FloatingIps'>;
 
-export interface FloatingServicesOptions {
-  readonly store: Store;
-  readonly raft: Pick<RaftNode, 'linearizableRead'>;
-  readonly leader: Pick<LeaderClient, 'isLeading' | 'to'>;
+export interface FloatingServicesOptions extends LeaderPorts {
   /** Undefined on a manager that does not lead. */
   readonly floating: () => FloatingLeases | undefined;
 }
@@ -51,13 +45,7 @@ export function floatingServices({ store, raft, leader, floating }: FloatingServ
     },
   };
   return {
-    FloatingIps: intercept('FloatingIps', own, async ({ name, input, context }, next) => {
-      requireOperator(context, store.view());
-      if (name === 'WatchFloatingIps') return next(input, context);
-      if (!leader.isLeading) return callByName(leader.to('FloatingIps', context), name, input);
-      await raft.linearizableRead(context.signal);
-      return next(input, context);
-    }),
+    FloatingIps: leaderService('FloatingIps', own, { store, raft, leader }, 'WatchFloatingIps'),
     FloatingLeases: {
       async Renew(renewal, { peer }) {
         if (typeof peer !== 'object') throw new AppError('forbidden', 'only a node of this cluster may do this');

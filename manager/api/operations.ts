@@ -2,9 +2,9 @@ import { hasEnded, type Operation } from '../../proto/model/operations.ts';
 import { AppError, type Implementation } from '../../proto/rpc/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store, Transaction, View } from '../store/index.ts';
-import { actorOf, requireOperator } from './access.ts';
-import { callByName, intercept } from './intercept.ts';
+import { actorOf } from './access.ts';
 import type { LeaderClient } from './leader-client.ts';
+import { leaderService } from './leader-service.ts';
 import { operationRecords, servicesOf, type OperationRecord } from './operation-records.ts';
 
 type Operations = Implementation<'Operations'>;
@@ -22,12 +22,7 @@ export function operationsService(
       return present(findOperation(store.view(), id), store.view());
     },
   };
-  return intercept('Operations', own, async ({ name, input, context }, next) => {
-    requireOperator(context, store.view());
-    if (!leader.isLeading) return callByName(leader.to('Operations', context), name, input);
-    await raft.linearizableRead(context.signal);
-    return next(input, context);
-  });
+  return leaderService('Operations', own, { store, raft, leader });
 }
 
 function runningOperations(view: View): Operation[] {

@@ -1,17 +1,11 @@
 import { NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
 import type { RestoreRequests } from '../backups/restore/index.ts';
-import type { RaftNode } from '../raft/index.ts';
-import type { Store } from '../store/index.ts';
-import { actorOf, requireOperator } from './access.ts';
-import { callByName, intercept } from './intercept.ts';
-import type { LeaderClient } from './leader-client.ts';
+import { actorOf } from './access.ts';
+import { leaderService, type LeaderPorts } from './leader-service.ts';
 
 type Restores = Implementation<'Restores'>;
 
-export interface RestoresServiceOptions {
-  readonly store: Store;
-  readonly raft: Pick<RaftNode, 'linearizableRead'>;
-  readonly leader: Pick<LeaderClient, 'isLeading' | 'to'>;
+export interface RestoresServiceOptions extends LeaderPorts {
   /** The component of the current term. */
   readonly restores: () => RestoreRequests | undefined;
 }
@@ -27,10 +21,5 @@ export function restoresService({ store, raft, leader, restores }: RestoresServi
     GetRestore: async ({ id }) => current().get(id),
     CancelRestore: ({ id }, context) => current().cancel(id, actorOf(context)),
   };
-  return intercept('Restores', own, async ({ name, input, context }, next) => {
-    requireOperator(context, store.view());
-    if (!leader.isLeading) return callByName(leader.to('Restores', context), name, input);
-    await raft.linearizableRead(context.signal);
-    return next(input, context);
-  });
+  return leaderService('Restores', own, { store, raft, leader });
 }
