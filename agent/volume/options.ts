@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { parseSize } from '../../proto/base/size.ts';
+import { isEqual } from '../../proto/model/equal.ts';
 import { problemOfVolumeOptions } from '../../proto/model/volume-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { diskFileOptions } from '../host/index.ts';
@@ -48,9 +49,5 @@ export function checkName(name: string): void {
 
 /** Whether a request for an existing volume asks for something else than there is. */
 export function differs(wanted: Readonly<Record<string, string>>, found: Readonly<Record<string, string>>): boolean {
-  const names = Object.keys(wanted);
-  return (
-    names.length > 0 &&
-    (names.length !== Object.keys(found).length || names.some((name) => wanted[name] !== found[name]))
-  );
+  return Object.keys(wanted).length > 0 && !isEqual(wanted, found);
 }

@@ -1,10 +1,9 @@
 /** An anonymous volume can be recorded under its generated name, and then pins its slot like a named one. See discovery.ts. */
 import type { TaskStorage } from '../../proto/gen/tallship/v1/TaskStorage.ts';
-import { dataMountsOf, normalizeSource } from '../../proto/model/index.ts';
+import { dataMountsOf, normalizeSource, ownerOfSlot, type MountOwner } from '../../proto/model/index.ts';
 import type { DataMount, Task, Volume, VolumeUser } from '../../proto/model/index.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
-import { ownerOfSlot, type MountOwner } from './mount-owner.ts';
 
 const blankMount = decode('Mount', encode('Mount', { type: 'VOLUME' }));
 

@@ -3,12 +3,18 @@ import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.
 import type { MoveMember } from '../../proto/gen/tallship/v1/MoveMember.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
-import { defaultOptions, isGlobal, mountsOf, normalizeSource, optionsOf } from '../../proto/model/index.ts';
+import {
+  defaultOptions,
+  isGlobal,
+  mountsOf,
+  normalizeSource,
+  optionsOf,
+  ownerOfSlot,
+} from '../../proto/model/index.ts';
 import type { Node, Service, Task, Volume, VolumeUser } from '../../proto/model/index.ts';
 import { storageOf, type View } from '../store/index.ts';
 import { mountsAnonymous } from './anonymous.ts';
 import { entryOn } from './inventory.ts';
-import { ownerOfSlot } from './mount-owner.ts';
 import { newestFirst } from './tasks.ts';
 import { mountsOfTask, pinningMountsOf, servicesWith, slotsOf } from './users.ts';
 import { isStaleOn } from './volumes.ts';
@@ -49,9 +55,9 @@ export function dataOf(service: Service, view: View): DataEntry[] {
 
 /** The entries of one slot that can have a record, even if the slot was scaled away. Only `nodeId` knows which project files it has written. */
 export function dataOfSlot(user: VolumeUser, slot: number, view: View, nodeId = ''): DataEntry[] {
-  const owner = { ...ownerOfSlot(user, slot), nodeId };
-  const pinning = new Set(pinningMountsOf(owner, view).map(({ source }) => source));
-  return pinningMountsOf({ ...owner, options: defaultOptions }, view).map(({ source, mount }) => {
+  const owner = ownerOfSlot(user, slot);
+  const pinning = new Set(pinningMountsOf(owner, view, nodeId).map(({ source }) => source));
+  return pinningMountsOf({ ...owner, options: defaultOptions }, view, nodeId).map(({ source, mount }) => {
     const { anonymous } = { ...view.get('VOLUME', source) };
     const exclusion = pinning.has(source) ? '' : disposable;
     return { source, target: normalizeSource(mount.target), slot, exclusion, ...(anonymous && { anonymous }) };

@@ -3,7 +3,7 @@ import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../proto/model/content.ts';
 import { overlaps } from '../../proto/model/data-access.ts';
-import { programOf, serverOf, type Process } from '../../proto/model/database-servers.ts';
+import { processOf, programOf, serverOf } from '../../proto/model/database-servers.ts';
 import { isEqual, isGlobal, optionsOf } from '../../proto/model/index.ts';
 import { normalizeSource, type Service, type Volume, type VolumeUser } from '../../proto/model/index.ts';
 import { command } from '../../proto/model/recovery-advice.ts';
@@ -15,14 +15,10 @@ import { dataOfSlot, disposesOf, hasData } from './data-inventory.ts';
 import { hasAnonymousVolumes, stateOn } from './inventory.ts';
 import { describePin } from './messages.ts';
 import { explainRefusal } from './refusal.ts';
+import type { Findings } from './settings/check.ts';
 import { slotsOf, Users } from './users.ts';
 import { copyOn, Volumes } from './volumes.ts';
 import { writersOfService, type SpecWriter } from './writers.ts';
-
-interface Findings {
-  readonly errors: string[];
-  readonly warnings: string[];
-}
 
 /** Data that one slot of a stored service writes to. */
 interface Held {
@@ -355,10 +351,6 @@ class Check {
     const left = { owner, source, target, nodeIds: held.nodeIds, isMounted };
     this.errors.add(explainRefusal(spec.name, left, next, this.#volumes));
   }
-}
-
-function processOf({ task: { container } }: ServiceSpec): Process {
-  return { ...container, argv: [...container.command, ...container.args], isOneOff: false };
 }
 
 function imageNameOf(spec: ServiceSpec): string {

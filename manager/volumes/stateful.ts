@@ -1,4 +1,4 @@
-import { serverOf } from '../../proto/model/database-servers.ts';
+import { processOf, serverOf } from '../../proto/model/database-servers.ts';
 import { describeSource, disposableLabel, mountsOf, optionsOf, type VolumeUser } from '../../proto/model/index.ts';
 import { isLocal } from './affinity.ts';
 import { anonymousDatabasesOf } from './anonymous.ts';
@@ -13,11 +13,11 @@ import { databasesOf, describeDatabase } from './writers.ts';
 export function explainStateful(user: VolumeUser, volumes: Volumes, context: () => DataContext): string | undefined {
   const { view } = volumes;
   const { name, task: spec } = user.spec;
-  const { image, command, args, env, mounts, volumesFrom } = spec.container;
+  const { mounts, volumesFrom } = spec.container;
   if (optionsOf(user).disposable) return undefined;
   const [database] = mounts.length === 0 ? [] : databasesOf(user, context());
   if (database !== undefined) return describeDatabase(database);
-  const server = serverOf({ image, argv: [...command, ...args], env, isOneOff: false });
+  const server = serverOf(processOf(user.spec));
   if (server !== undefined) return `it runs a ${server.engine} database`;
   const pinned = mountsOf(user, 1).find(({ source }) => isLocal(source, volumes));
   if (pinned !== undefined)

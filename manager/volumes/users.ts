@@ -7,13 +7,13 @@ import {
   mountsOf,
   optionsOf,
   type DataMount,
+  type MountOwner,
   type Task,
   type VolumeUser,
 } from '../../proto/model/index.ts';
 import { stackLabel, stackOf } from '../../proto/model/stack.ts';
 import { claimedSlots, type View } from '../store/index.ts';
 import { anonymousMountsOf } from './anonymous.ts';
-import type { MountOwner } from './mount-owner.ts';
 import { writtenFilesOf } from './written-files.ts';
 
 /** Marking data as disposable does not replace tasks, so the service's current options apply to them. */
@@ -21,12 +21,13 @@ export function mountsOfTask(task: Task, view: View): DataMount[] {
   if (task.spec.container.mounts.length === 0 && view.lookup('VOLUME', 'anonymous', task.serviceName).length === 0)
     return [];
   const service = view.get('SERVICE', task.serviceId);
-  return pinningMountsOf({ ...task, options: service === undefined ? defaultOptions : optionsOf(service) }, view);
+  const options = service === undefined ? defaultOptions : optionsOf(service);
+  return pinningMountsOf({ ...task, options }, view, task.nodeId);
 }
 
 /** The volumes and directories of a task or slot, the project files that it has written, and its recorded anonymous volumes. */
-export function pinningMountsOf(owner: MountOwner, view: View): DataMount[] {
-  return [...dataMountsOf(owner), ...writtenFilesOf(owner, view), ...anonymousMountsOf(owner, view)];
+export function pinningMountsOf(owner: MountOwner, view: View, nodeId = ''): DataMount[] {
+  return [...dataMountsOf(owner), ...writtenFilesOf(owner, nodeId, view), ...anonymousMountsOf(owner, view)];
 }
 
 export function isSingle({ spec }: VolumeUser): boolean {

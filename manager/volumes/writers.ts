@@ -1,4 +1,3 @@
-import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
 import {
   areRivals,
   overlaps,
@@ -7,6 +6,7 @@ import {
   type Access,
   type Writer,
 } from '../../proto/model/data-access.ts';
+import { processOf } from '../../proto/model/database-servers.ts';
 import {
   describeSource,
   isGlobal,
@@ -17,7 +17,7 @@ import {
   type VolumeUser,
 } from '../../proto/model/index.ts';
 import { storageOf } from '../store/index.ts';
-import { stateOn } from './inventory.ts';
+import { entriesBySource, stateOn } from './inventory.ts';
 import type { DataContext } from './pin.ts';
 import type { Volumes } from './volumes.ts';
 
@@ -26,16 +26,13 @@ export type SpecWriter = SpecMount & Writer;
 /** Only one process may run on a `server` database. An `embedded` one locks its files, which works on one node. */
 export type Database = SpecWriter & { readonly kind: 'server' | 'embedded' };
 
-const labelled = new WeakMap<readonly StorageEntry[], ReadonlyMap<string, Access | undefined>>();
-
 export function writersOfService(user: VolumeUser, volumes: Volumes, slot = 1): SpecWriter[] {
   const { name: serviceName, labels, mode, task: spec } = user.spec;
   const mounts = writableMountsOf({ serviceId: user.id, serviceName, labels, slot, spec }).map((mount) => ({
     ...mount,
     access: mount.access ?? labelledAccess(mount.source, volumes),
   }));
-  const { image, command, args, env } = spec.container;
-  return writersOf({ image, argv: [...command, ...args], env, isOneOff: isJob(mode) }, mounts);
+  return writersOf({ ...processOf(user.spec), isOneOff: isJob(mode) }, mounts);
 }
 
 /** A change of labels replaces no task, so those of the service apply. */
@@ -82,14 +79,9 @@ export function describeDatabase({ source, access, engine }: Writer): string {
 /** The label of a volume that was created by hand, which only its node knows. */
 function labelledAccess(source: string, { view, nodes }: Volumes): Access | undefined {
   for (const node of nodes) {
-    const access = labelsOf(storageOf(view, node).entries).get(source);
+    const label = entriesBySource(storageOf(view, node).entries).get(source)?.access;
+    const access = label === undefined ? undefined : parseAccess(label);
     if (access !== undefined) return access;
   }
   return undefined;
-}
-
-function labelsOf(entries: readonly StorageEntry[]): ReadonlyMap<string, Access | undefined> {
-  const index = labelled.get(entries) ?? new Map(entries.map(({ source, access }) => [source, parseAccess(access)]));
-  labelled.set(entries, index);
-  return index;
 }

@@ -1,19 +1,18 @@
 import { managedPathOf } from '../../proto/model/content.ts';
 import { isWritableProjectFile } from '../../proto/model/data-mounts.ts';
-import { dataMountsOf, type DataMount } from '../../proto/model/index.ts';
+import { dataMountsOf, type DataMount, type MountOwner } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import { stateOn } from './inventory.ts';
-import type { MountOwner } from './mount-owner.ts';
 
 const directories = new WeakMap<View, readonly string[]>();
 
 /** Project files that were deployed as content, and became data when a container wrote to them. */
-export function writtenFilesOf(owner: MountOwner, view: View): DataMount[] {
+export function writtenFilesOf(owner: MountOwner, nodeId: string, view: View): DataMount[] {
   const { spec } = owner;
   const mounts = spec.container.mounts.filter(isWritableProjectFile).flatMap(({ project, ...mount }) => {
     if (project === undefined) return [];
     const paths = [mount.source, ...projectsDirectories(view).map((root) => managedPathOf(root, project.key))];
-    const source = writtenPath(owner, paths, view);
+    const source = writtenPath(owner, nodeId, paths, view);
     return source === undefined ? [] : [{ ...mount, source, project: { ...project, nodeId: '', dataRoot: source } }];
   });
   return mounts.length === 0
@@ -22,7 +21,8 @@ export function writtenFilesOf(owner: MountOwner, view: View): DataMount[] {
 }
 
 function writtenPath(
-  { serviceId, serviceName, slot, nodeId }: MountOwner,
+  { serviceId, serviceName, slot }: MountOwner,
+  nodeId: string,
   paths: string[],
   view: View,
 ): string | undefined {

@@ -21,7 +21,8 @@ export interface DataMount {
 /** A service that exists, or that a deploy is about to write. */
 export type VolumeUser = Pick<Service, 'id' | 'spec' | 'options'>;
 
-type MountOwner = Pick<Task, 'serviceId' | 'serviceName' | 'labels' | 'slot' | 'spec' | 'options'>;
+/** The fields of a task that decide what it mounts. */
+export type MountOwner = Pick<Task, 'serviceId' | 'serviceName' | 'labels' | 'slot' | 'spec' | 'options'>;
 
 const networkFileSystem =
   /^(nfs4?|cifs|smb3|smbfs|afs|lustre|beegfs|gpfs|gfs2|ocfs2|davfs|(fuse\.)?(ceph|ceph-fuse|glusterfs|sshfs|s3fs|rclone|juicefs|gcsfuse|seaweedfs|moosefs|mfs))$/;
@@ -98,10 +99,15 @@ export function writableMountsOf(owner: MountOwner): SpecMount[] {
   });
 }
 
+/** Stands for a task that the slot would get. */
+export function ownerOfSlot(user: VolumeUser, slot: number): MountOwner {
+  const { name: serviceName, labels, task: spec } = user.spec;
+  return { serviceId: user.id, serviceName, labels, slot, spec, options: optionsOf(user) };
+}
+
 /** The data mounts of one slot of a service. */
 export function mountsOf(service: VolumeUser, slot: number): DataMount[] {
-  const { name: serviceName, labels, task: spec } = service.spec;
-  return dataMountsOf({ serviceId: service.id, serviceName, labels, slot, spec }, optionsOf(service));
+  return dataMountsOf(ownerOfSlot(service, slot));
 }
 
 /** Host paths that a task only reads. They pin nothing, but not every node may have them. */

@@ -1,4 +1,5 @@
 /** Recognizes database servers by image and command, which works before they have written a file. */
+import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import { normalizeSource } from './data-source.ts';
 
 export interface Process {
@@ -82,6 +83,11 @@ const launcher = /^(exec|env|nice|then|else|do|tini|dumb-init|setpriv|(ba|da|a)?
 const launcherWithUser = /^(gosu|su-exec|su|runuser|chpst|s6-setuidgid)$/;
 /** Arguments with which a server's program does not serve its data. */
 const notServing = /^(--version|-V|--help|--sentinel)$/;
+
+export function processOf({ task: { container } }: ServiceSpec): Process {
+  const { image, command, args, env } = container;
+  return { image, argv: [...command, ...args], env, isOneOff: false };
+}
 
 export function isDatabasePath(target: string): boolean {
   return databasePaths.has(target);

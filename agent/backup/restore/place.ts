@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { isWithin } from '../../../proto/model/content.ts';
 import { describeSource, isBindSource } from '../../../proto/model/index.ts';
 import { keptLabel } from '../../../proto/model/replication-steps.ts';
-import { settingLabels, type Labels } from '../../../proto/model/replication-options.ts';
+import { withoutSettings, type Labels } from '../../../proto/model/replication-options.ts';
 import type { ItemReference } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import {
@@ -91,7 +91,7 @@ function volumePlace(reference: ItemReference, volumes: VolumeStore): Place {
   };
   // No slot uses the kept copy of an anonymous volume, so it is listed like a named one.
   const keptLabels = ({ [anonymousLabel]: _anonymous, ...labels }: Labels): Labels => ({
-    ...Object.fromEntries(Object.entries(labels).filter(([key]) => !settingLabels.includes(key))),
+    ...withoutSettings(labels),
     [keptLabel]: name,
   });
   return {

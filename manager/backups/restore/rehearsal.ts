@@ -9,8 +9,9 @@ import { isDockerSocket } from '../../../proto/model/docker-socket.ts';
 import { withoutAutoscaleLabel } from '../../../proto/model/autoscale.ts';
 import { domainLabel, withoutDomainLabels } from '../../../proto/model/domain-labels.ts';
 import { isBindSource, isHostPath, normalizeSource, optionsOf } from '../../../proto/model/index.ts';
+import { pickLabels } from '../../../proto/model/labels/check.ts';
 import { command } from '../../../proto/model/recovery-advice.ts';
-import { settingLabels, type Labels } from '../../../proto/model/replication-options.ts';
+import { withoutSettings, type Labels } from '../../../proto/model/replication-options.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { stackOf, type Objects } from './objects.ts';
 
@@ -20,11 +21,7 @@ const routingLabel = /^(traefik\.|caddy(_\d+)?(\.|$))/;
 /** Replication and driver options belong to the original. So does a device or directory that the options name. */
 export function asPlainCopy(data: BackupSource, source: string): BackupSource {
   const isKept = (key: string): boolean => key !== stackLabel && !key.startsWith('com.docker.volume.');
-  return { ...data, source, options: {}, isAnonymous: false, labels: filterLabels(data.labels, isKept) };
-}
-
-function filterLabels(labels: Labels, isKept: (key: string) => boolean): Record<string, string> {
-  return Object.fromEntries(Object.entries(labels).filter(([key]) => isKept(key) && !settingLabels.includes(key)));
+  return { ...data, source, options: {}, isAnonymous: false, labels: pickLabels(withoutSettings(data.labels), isKept) };
 }
 
 export class Rehearsal {
@@ -97,9 +94,7 @@ export class Rehearsal {
   }
 
   #labels(labels: Labels): Record<string, string> {
-    const kept = Object.fromEntries(
-      Object.entries(withoutAutoscaleLabel(withoutDomainLabels(labels))).filter(([key]) => !routingLabel.test(key)),
-    );
+    const kept = pickLabels(withoutAutoscaleLabel(withoutDomainLabels(labels)), (key) => !routingLabel.test(key));
     return stackLabel in labels ? { ...kept, [stackLabel]: this.#name } : kept;
   }
 
@@ -164,7 +159,7 @@ export class Rehearsal {
   #mount(mount: Mount, service: string, lacks: (what: string) => void): Mount[] {
     const template = mount.source.replaceAll(/\{\{-?\s*\.Service\.Name\s*-?\}\}/g, () => service);
     if (mount.type === 'VOLUME') {
-      const volumeLabels = this.#labels(filterLabels(mount.volumeLabels, () => true));
+      const volumeLabels = this.#labels(withoutSettings(mount.volumeLabels));
       const volumeOptions = mount.volumeOptions['type'] === 'tmpfs' ? mount.volumeOptions : {};
       return [{ ...mount, source: template && this.nameOf(template), volumeDriver: '', volumeOptions, volumeLabels }];
     }

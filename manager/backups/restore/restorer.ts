@@ -3,6 +3,7 @@ import { isUnderway, type Restore } from '../../../proto/model/restore.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { startJobs, type Job } from '../../store/jobs.ts';
+import { isDown } from '../../volumes/move/state.ts';
 import { loadersOf } from './loader.ts';
 import { removeLoaders, RestoreRun, runItemStep, type RestorerOptions } from './run.ts';
 import { isUp } from './state.ts';
@@ -22,7 +23,7 @@ function jobsOf(restore: Restore, options: RestorerOptions): [string, Job][] {
   const view = store.view();
   if (isUnderway(restore)) {
     const fail = (reason: string): Promise<number> => store.update((tx) => endRestore(tx, id, reason));
-    const down = status.items.find(({ nodeId }) => (view.get('NODE', nodeId)?.status.state ?? 'DOWN') === 'DOWN');
+    const down = status.items.find(({ nodeId }) => isDown(nodeId, view));
     if (down !== undefined && !status.isSwitched) return [[`${id} fail`, () => fail(`${down.hostname} went down`)]];
     const run: Job = (signal) =>
       new RestoreRun(id, options, signal).run().catch(async (error: unknown) => {

@@ -7,6 +7,7 @@ import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { retrySteps, runStep, stepLimitsMs, untilStopped, untilStored } from '../../store/jobs.ts';
 import { stateOn } from '../../volumes/inventory.ts';
+import { isDown } from '../../volumes/move/state.ts';
 import { describeScope } from './choose.ts';
 import { changeOf, createServices, deploymentsOf, type Writer } from './create.ts';
 import { loadersOf, loaderSpec, type Staged } from './loader.ts';
@@ -149,10 +150,7 @@ export class RestoreRun {
   async #swap(): Promise<void> {
     const { store } = this.#options;
     // A task on a node that is down uses a copy that becomes stale.
-    const running = (view: View): Task[] =>
-      usersOf(this.#restore, view).filter(
-        ({ nodeId }) => (view.get('NODE', nodeId)?.status.state ?? 'DOWN') !== 'DOWN',
-      );
+    const running = (view: View): Task[] => usersOf(this.#restore, view).filter(({ nodeId }) => !isDown(nodeId, view));
     await untilStopped(running, { ...this.#options, signal: this.#signal });
     await store.update((tx) => tx.update('RESTORE', { ...underway(tx, this.#id), mayHaveSwapped: true }));
     const { items } = this.#restore.status;

@@ -4,14 +4,15 @@ import {
   isGlobal,
   joinedServicesOf,
   lackingPlacement,
+  ownerOfSlot,
   readOnlyPathsOf,
+  type MountOwner,
   type Node,
   type Task,
 } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import type { TryPlacement } from '../../store/index.ts';
 import { dataOfSlot, hasData } from '../data-inventory.ts';
-import { ownerOfSlot } from '../mount-owner.ts';
 import { currentTasks, unfinishedTasks } from '../tasks.ts';
 import { copyOn, type Volumes } from '../volumes.ts';
 import { mountsOfTask } from '../users.ts';
@@ -58,7 +59,7 @@ function belongs(resident: Resident, group: { sources: string[]; members: Reside
   return resident.slot !== 0 && (reads || hasMember(group, resident) || group.members.some(isJoined));
 }
 
-function residentOf(owner: Parameters<typeof readOnlyPathsOf>[0], sources: readonly string[]): Resident {
+function residentOf(owner: MountOwner, sources: readonly string[]): Resident {
   return { ...owner, sources, reads: readOnlyPathsOf(owner), joins: joinedServicesOf(owner.spec.container) };
 }
 

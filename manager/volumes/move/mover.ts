@@ -6,7 +6,7 @@ import { runStep, startJobs, stepLimitsMs, type Job } from '../../store/jobs.ts'
 import { reportsAll } from '../inventory.ts';
 import { hostnameOf } from '../replication/state.ts';
 import { moveStranded, strandedVolumes } from './drain.ts';
-import { hasMovedOn, isActive, isOriginalLost, isReady } from './state.ts';
+import { hasMovedOn, isActive, isDown, isOriginalLost, isReady } from './state.ts';
 import { callOf, MoveRun, type MoverOptions } from './run.ts';
 import { failMove } from './transitions.ts';
 
@@ -34,9 +34,7 @@ function jobsOf(move: VolumeMove, options: MoverOptions): [string, Job][] {
   const view = store.view();
   if (isActive(move)) {
     const fail = (reason: string): Promise<number> => store.update((tx) => failMove(tx, id, reason));
-    const down = [move.fromId, move.toId].find(
-      (nodeId) => (view.get('NODE', nodeId)?.status.state ?? 'DOWN') === 'DOWN',
-    );
+    const down = [move.fromId, move.toId].find((nodeId) => isDown(nodeId, view));
     if (down !== undefined) return [[`${id} fail`, () => fail(`${hostnameOf(view, down)} went down`)]];
     const run: Job = (signal) =>
       new MoveRun(id, options, signal).run().catch(async (error: unknown) => {

@@ -18,12 +18,13 @@ export function isReady(nodeId: string, view: View): boolean {
   return view.get('NODE', nodeId)?.status.state === 'READY';
 }
 
-export function overlaps(source: string, other: string): boolean {
-  return isWithin(source, other) || isWithin(other, source);
+/** Also true for a node that was removed. A node that is reconnecting is neither ready nor down. */
+export function isDown(nodeId: string, view: View): boolean {
+  return (view.get('NODE', nodeId)?.status.state ?? 'DOWN') === 'DOWN';
 }
 
 export function involves({ sources }: Pick<VolumeMove, 'sources'>, source: string): boolean {
-  return sources.some((other) => overlaps(source, other));
+  return sources.some((other) => isWithin(source, other) || isWithin(other, source));
 }
 
 export function hasMember({ members }: Pick<VolumeMove, 'members'>, { serviceId, slot }: MoveMember): boolean {

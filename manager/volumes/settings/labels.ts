@@ -1,7 +1,14 @@
 /** Which labels are in effect for a volume, and what the mounts of services declare. */
 import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
-import { dataMountsOf, defaultOptions, isEqual, isGlobal, type VolumeUser } from '../../../proto/model/index.ts';
+import {
+  dataMountsOf,
+  defaultOptions,
+  isEqual,
+  isGlobal,
+  ownerOfSlot,
+  type VolumeUser,
+} from '../../../proto/model/index.ts';
 import { label } from '../../../proto/model/labels/table.ts';
 import {
   pickVolumeLabels,
@@ -45,7 +52,7 @@ export function settingsOf(view: View, name: string): ReplicationOptions {
 
 /** A service's mounts of named volumes, by name, including those that hold no data of the cluster's. */
 export function namedMountsOf(user: VolumeUser, view: View): [string, Mount][] {
-  const { name: serviceName, labels, task, mode } = user.spec;
+  const { task, mode } = user.spec;
   return task.container.mounts
     .filter(({ type, source }) => type === 'VOLUME' && source !== '')
     .flatMap((mount): [string, Mount][] => {
@@ -53,7 +60,7 @@ export function namedMountsOf(user: VolumeUser, view: View): [string, Mount][] {
       const bare = { ...mount, volumeDriver: '', volumeOptions: {}, volumeLabels: {} };
       const spec = { ...task, container: { ...task.container, mounts: [bare] } };
       return (isGlobal(mode) ? [0] : slotsOf(user, view)).map((slot) => {
-        const [expanded] = dataMountsOf({ serviceId: user.id, serviceName, labels, slot, spec }, defaultOptions);
+        const [expanded] = dataMountsOf({ ...ownerOfSlot(user, slot), spec }, defaultOptions);
         return [expanded?.source ?? mount.source, mount];
       });
     });

@@ -6,6 +6,7 @@ import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { VolumeProtection } from '../../../proto/gen/tallship/v1/VolumeProtection.ts';
 import type { Replication } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
+import { isReady } from '../move/state.ts';
 import { wantsFailover } from '../replication/fence.ts';
 import { explainBusy, groupOf, isMeantToRun } from '../replication/group.ts';
 import { preparationOf } from '../replication/preparation.ts';
@@ -69,14 +70,13 @@ export function addReplicationMetrics(scrape: Scrape, view: View, nowMs: number)
     .list('VOLUME_SETTINGS')
     .map(({ id }) => ({ id, ...settingsOf(view, id), standbys: protectionOf(id, view, nowMs)?.standbys ?? [] }))
     .filter(({ copies }) => copies > 1);
-  const isUp = (nodeId = ''): boolean => view.get('NODE', nodeId)?.status.state === 'READY';
   scrape.table(volumes, ({ id }) => ({ volume: id }), {
     volume_desired_copies: ['Copies that a replicated volume asks for', ({ copies }) => copies],
     volume_copies: [
       'Complete copies on nodes that are up, including the one in use',
       ({ id, standbys }) =>
-        Number(isUp(view.get('VOLUME', id)?.ownerNodeId)) +
-        standbys.filter(({ nodeId, ageMs }) => ageMs !== undefined && isUp(nodeId)).length,
+        Number(isReady(view.get('VOLUME', id)?.ownerNodeId ?? '', view)) +
+        standbys.filter(({ nodeId, ageMs }) => ageMs !== undefined && isReady(nodeId, view)).length,
     ],
     volume_copy_interval_seconds: ['How often standby copies are updated', ({ intervalMs }) => intervalMs / 1000],
   });
