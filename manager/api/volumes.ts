@@ -111,5 +111,5 @@ async function changeCopy(
     change(tx, source);
     warnings = describeGivenUp(source, tx.view, tx);
   }, actor);
-  return { copies: listCopies(store.view()).filter((copy) => copy.source === source), anonymous: [], warnings };
+  return { copies: listCopies(store.view(), [source]), anonymous: [], warnings };
 }

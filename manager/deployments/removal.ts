@@ -75,8 +75,13 @@ export function reasonToKeep(view: View, stack: string, copy: VolumeCopy): strin
   const { source, hostname, services } = copy;
   const { stack: creator = stack, keptFrom } = { ...entryOf(view, copy) };
   if (creator !== stack) return `stack ${creator} created it`;
-  const user = view
-    .list('SERVICE')
+  const candidates = [
+    ...view.lookup('SERVICE', 'mounts', source),
+    ...services.flatMap((name) => view.byName('SERVICE', name) ?? []),
+    // These have given up their names, but their tasks may still write.
+    ...view.lookup('SERVICE', 'removing'),
+  ];
+  const user = candidates
     .filter(({ spec }) => stackOfLabels(spec.labels) !== stack)
     .find(
       ({ spec }) => services.includes(spec.name) || spec.task.container.mounts.some((one) => one.source === source),

@@ -42,8 +42,9 @@ async function deleteVolumes(
   const { store, writer } = options;
   const { id, status, steps } = deployment;
   const { ids: names = [], copies: confirmed = [], epoch } = { ...steps[0] };
+  const sources = [...names, ...confirmed.map((key) => key.slice(key.indexOf('/') + 1))];
   const copiesIn = (view: View): VolumeCopy[] =>
-    listCopies(view).filter(
+    listCopies(view, sources).filter(
       (copy) =>
         confirmed.includes(keyOf(copy)) || (names.includes(copy.source) && entryOf(view, copy)?.stack === status.stack),
     );

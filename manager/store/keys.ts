@@ -40,6 +40,8 @@ const lookupKeys: KeysOfKind = {
     ...(optionsOf(service).oneOff && !service.removing ? [joinKey('one-off')] : []),
     ...((optionsOf(service).autoscale ?? service.autoscale) && !service.removing ? [joinKey('autoscale')] : []),
     ...joinedServicesOf(service.spec.task.container).map((name) => joinKey('joins', name)),
+    ...new Set(service.spec.task.container.mounts.map(({ source }) => joinKey('mounts', source))),
+    ...(service.removing ? [joinKey('removing')] : []),
     ...domainKeys(service),
     ...memberKeys(service),
     ...stackKeys(service),

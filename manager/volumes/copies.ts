@@ -6,7 +6,7 @@ import { anonymousVolumesOf } from './anonymous.ts';
 import { dataOf, goesWithService } from './data-inventory.ts';
 import { blocks, involves, isActive, isReady } from './move/state.ts';
 import { requireNoHold } from './hold.ts';
-import { describeData, entryOn, isMissing, isRolledBack, pinsNothing, stateOn } from './inventory.ts';
+import { describeData, entriesBySource, entryOn, isMissing, isRolledBack, pinsNothing, stateOn } from './inventory.ts';
 import { recordOf, rivalsOf } from './discovery.ts';
 import { servicesWith } from './users.ts';
 import {
@@ -31,14 +31,16 @@ const accessModeNames = {
   ACCESS_COPY_PER_NODE: 'copy-per-node',
 };
 
-/** Every copy of every named volume and pinned directory. */
-export function listCopies(view: View): VolumeCopy[] {
+/** Every copy of every named volume and pinned directory, or `only` of these sources. */
+export function listCopies(view: View, only?: readonly string[]): VolumeCopy[] {
   const volumes = new Volumes(view);
+  const recorded = only?.flatMap((source) => view.get('VOLUME', source) ?? []) ?? view.list('VOLUME');
   const reported = volumes.nodes
-    .flatMap((node) => storageOf(view, node).entries)
+    .map((node) => storageOf(view, node).entries)
+    .flatMap((entries) => only?.flatMap((source) => entriesBySource(entries).get(source) ?? []) ?? entries)
     .filter(({ slotMount, database }) => slotMount === undefined || database !== undefined)
     .filter(({ source, state }) => !isBindSource(source) || state === 'STORAGE_USED');
-  const sources = new Set([...view.list('VOLUME').map(({ id }) => id), ...reported.map(({ source }) => source)]);
+  const sources = new Set([...recorded.map(({ id }) => id), ...reported.map(({ source }) => source)]);
   return [...sources].toSorted().flatMap((source) => copiesOf(source, volumes));
 }
 

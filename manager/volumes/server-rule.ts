@@ -10,6 +10,7 @@ import {
   type VolumeUser,
 } from '../../proto/model/index.ts';
 import type { DataConstraint, Transaction } from '../store/index.ts';
+import { isDown } from './move/state.ts';
 import { isEligible, type DataContext } from './pin.ts';
 import { isSplitAmongMembers } from './sharing.ts';
 import { newestFirst } from './tasks.ts';
@@ -71,8 +72,8 @@ export class ServerRule {
     const writers = writersOfTask(task, volumes);
     if (writers.length === 0) return undefined;
     this.#removed ??= volumes.view
-      .list('SERVICE')
-      .flatMap(({ id, removing }) => (removing ? volumes.view.tasksOfService(id) : []))
+      .lookup('SERVICE', 'removing')
+      .flatMap(({ id }) => volumes.view.tasksOfService(id))
       .filter((other) => this.#isKnownToRun(other));
     for (const other of this.#removed) {
       const writer = writersOfTask(other, volumes).find((theirs) => writers.some((own) => overlaps(own, theirs)));
@@ -129,9 +130,7 @@ export class ServerRule {
   }
 
   #isKnownToRun(task: Task): boolean {
-    return (
-      occupiesNode(task) && (this.#context.volumes.view.get('NODE', task.nodeId)?.status.state ?? 'DOWN') !== 'DOWN'
-    );
+    return occupiesNode(task) && !isDown(task.nodeId, this.#context.volumes.view);
   }
 }
 

@@ -1,11 +1,11 @@
 /** A newer image may convert a service's data for good, so the move to one is either held back or shown. */
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { writableMountsOf } from '../../../proto/model/data-mounts.ts';
-import { serverOf } from '../../../proto/model/database-servers.ts';
-import { optionsOf, type Service } from '../../../proto/model/index.ts';
+import { processOf, serverOf } from '../../../proto/model/database-servers.ts';
+import { optionsOf, ownerOfSlot, type Service } from '../../../proto/model/index.ts';
 import { note } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
-import { listVolumeCopies } from '../volume/cluster.ts';
 import type { ResolveFlags } from './resolve-image.ts';
 
 /** Call once `spec` has its tag's present digest, which this may take back. Returns the plan's lines about an upgrade. */
@@ -14,13 +14,14 @@ export async function checkUpgrade(
   spec: ServiceSpec,
   deployed: Service | undefined,
   { resolvePolicy }: ResolveFlags,
+  listCopies: () => Promise<readonly VolumeCopy[]>,
 ): Promise<string[]> {
   const { container, placement } = spec.task;
   const [tag = '', digest] = container.image.split('@');
   if (digest === undefined || !hasData(spec)) return [];
   const control = await context.control();
   // The records of volumes outlive `down`.
-  const copies = (deployed ? [] : await listVolumeCopies(control)).filter(
+  const copies = (deployed ? [] : await listCopies()).filter(
     ({ status, images }) => status !== 'stale' && spec.name in images,
   );
   const before = deployed?.spec.task.container.image ?? copies[0]?.images[spec.name];
@@ -39,15 +40,14 @@ export async function checkUpgrade(
   return [];
 }
 
-function hasData({ name, labels, task }: ServiceSpec): boolean {
-  const { image, command, args, env, mounts } = task.container;
-  const owner = { serviceId: '', serviceName: name, labels, slot: 1, spec: task };
+function hasData(spec: ServiceSpec): boolean {
+  const owner = ownerOfSlot({ id: '', spec }, 1);
   if (optionsOf(owner).disposable) return false;
   return (
     writableMountsOf(owner).some(({ access }) => access !== 'shared') ||
-    mounts.some(({ type, source }) => type === 'VOLUME' && source === '') ||
+    spec.task.container.mounts.some(({ type, source }) => type === 'VOLUME' && source === '') ||
     // Its image declares the volume.
-    serverOf({ image, argv: [...command, ...args], env, isOneOff: false }) !== undefined
+    serverOf(processOf(spec)) !== undefined
   );
 }
 

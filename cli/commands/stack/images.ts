@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
+import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { imageContentOf } from '../../../proto/model/content.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { label } from '../../../proto/model/labels/table.ts';
@@ -18,6 +19,7 @@ import { buildImage } from '../image/build-image.ts';
 import { withTag } from '../image/names.ts';
 import { pushImage } from '../image/transfer.ts';
 import { pinTask, queryImage, type PinFlags } from '../service/pin-image.ts';
+import { listVolumeCopies } from '../volume/cluster.ts';
 import { checkUpgrade } from './data-image.ts';
 import { keepDeployedImage, type ResolveFlags } from './resolve-image.ts';
 
@@ -89,6 +91,8 @@ export async function prepareImages(context: Context, request: ImageRequest): Pr
     if (image.digest !== '') container.imageContent = `${container.image}@${image.digest}`;
     if (container.platform === '') placement.platforms = image.platforms;
   };
+  let copies: Promise<VolumeCopy[]> | undefined;
+  const listCopies = (): Promise<VolumeCopy[]> => (copies ??= context.control().then(listVolumeCopies));
   const prepare = async (spec: ServiceSpec): Promise<string[]> => {
     const { container } = spec.task;
     const name = container.image;
@@ -98,7 +102,9 @@ export async function prepareImages(context: Context, request: ImageRequest): Pr
     // A new label on the deployed image would restart its tasks. The planner keeps the label that it has.
     if (inputs !== undefined && (!deployed || markOf('', container) !== markOf('', deployed.spec.task.container)))
       container.labels[buildInputsLabel] = markOf(inputs, container);
-    return local.has(withTag(name)) || name.includes('@') ? [] : checkUpgrade(context, spec, deployed, flags);
+    return local.has(withTag(name)) || name.includes('@')
+      ? []
+      : checkUpgrade(context, spec, deployed, flags, listCopies);
   };
   return (await Promise.all(services.map(prepare))).flat();
 }
