@@ -107,12 +107,18 @@ export function beginRemoval(
   const { view } = tx;
   const services = servicesOf(view, stack);
   const { networks, secrets, configs } = storedStack(view, stack);
+  const binds = services
+    .flatMap(({ spec }) => spec.task.container.mounts)
+    .flatMap(({ type, readOnly, source }) => (type === 'BIND' && !readOnly ? source : []));
+  // The Stack remembers these, because a later removal with volumes finds no services to ask.
   const external = [
-    ...new Set([...(view.get('STACK', stack)?.externalVolumes ?? []), ...mountedVolumes(services, stack).external]),
+    ...new Set([
+      ...(view.get('STACK', stack)?.externalVolumes ?? []),
+      ...mountedVolumes(services, stack).external,
+      ...binds,
+    ]),
   ];
-  const mounts = services.flatMap(({ spec }) => spec.task.container.mounts);
-  const keepsData =
-    !confirmed || external.length > 0 || mounts.some(({ type, readOnly }) => type === 'BIND' && !readOnly);
+  const keepsData = !confirmed || external.length > 0;
   const files = [...secrets, ...configs].filter(({ rotation }) => rotation === undefined);
   // No file has the content of a rotated one, so it is removed only after all data that may need it.
   const rotated = keepsData ? [] : [...secrets, ...configs].filter(({ rotation }) => rotation !== undefined);

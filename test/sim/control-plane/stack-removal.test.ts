@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { planRemoval } from '../../../manager/deployments/index.ts';
+import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { keptLabel } from '../../../proto/model/replication-steps.ts';
 import { attachCli, runOn } from './cli-cluster.ts';
 import { labels, service, Stack } from './stack.ts';
 
-function database(volumeLabels: Record<string, string> = labels): ServiceSpecInput {
+function database(volumeLabels: Record<string, string> = labels, ...others: MountInput[]): ServiceSpecInput {
   const spec = service('db', 'v1', { network: 's_net', secret: 's_key' });
-  const mounts = [{ type: 'VOLUME' as const, source: 'data', target: '/data', volumeLabels }];
+  const mounts = [{ type: 'VOLUME' as const, source: 'data', target: '/data', volumeLabels }, ...others];
   return { ...spec, task: { ...spec.task, container: { ...spec.task?.container, mounts } } };
 }
 
@@ -108,16 +109,21 @@ describe("a stack's removal", { concurrency: true }, () => {
     assert.deepEqual(planRemoval(stack.cluster.store.view(), 's', []).volumes, ['data']);
   });
 
-  for (const [title, volumeLabels, left] of [
-    ['keeps a rotated secret for an external volume', {}, 1],
-    ['deletes a rotated secret with the last data', labels, 0],
+  const bind = { type: 'BIND', source: '/srv/db', target: '/db', createHostPath: true } as const;
+  for (const [title, spec, left, isSecond] of [
+    ['keeps a rotated secret for an external volume', database({}), 1],
+    ['keeps a rotated secret for a bind mount', database(labels, bind), 1],
+    ['keeps a rotated secret for a bind mount of services that were removed earlier', database(labels, bind), 1, true],
+    ['deletes a rotated secret if the only bind mount is read-only', database(labels, { ...bind, readOnly: true }), 0],
+    ['deletes a rotated secret with the last data', database(), 0],
   ] as const)
     it(title, async (t) => {
       const stack = await Stack.start(t);
-      await stack.mustDeploy({ ...objects, services: [database(volumeLabels)] });
+      await stack.mustDeploy({ ...objects, services: [spec] });
       const { store } = stack.cluster;
       const id = store.view().byName('SECRET', 's_key')?.id ?? '';
       await store.update((tx) => void tx.patch('SECRET', id, { rotation: { name: 's_key', number: 2, signal: '' } }));
+      if (isSecond) await stack.ended(await stack.submit({ removal: {} }));
       const { state } = await stack.ended(await stack.submit(withVolumes(stack)));
       assert.deepEqual([state, store.view().list('SECRET').length], ['DEPLOYMENT_SUCCEEDED', left]);
     });

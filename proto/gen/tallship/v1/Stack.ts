@@ -22,7 +22,7 @@ export interface StackInput {
    */
   'inputs'?: (_tallship_v1_DeployInputsInput);
   /**
-   * The volumes that the stack used without owning them when it was removed. Their labels may still name the stack.
+   * The volumes and writable bind sources that the stack used without owning them when it was removed. A volume's labels may still name the stack.
    */
   'externalVolumes'?: (string)[];
 }
@@ -45,7 +45,7 @@ export interface Stack {
    */
   'inputs'?: (_tallship_v1_DeployInputs);
   /**
-   * The volumes that the stack used without owning them when it was removed. Their labels may still name the stack.
+   * The volumes and writable bind sources that the stack used without owning them when it was removed. A volume's labels may still name the stack.
    */
   'externalVolumes': (string)[];
 }
