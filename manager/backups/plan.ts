@@ -63,12 +63,18 @@ function planDumps(view: View, copies: readonly DataCopy[]): { dumps: CaptureReq
   return { dumps, undumped: expected.difference(dumped) };
 }
 
-/** The copies that the service's dump may come from: those with a known database, or else all that the service writes to. */
+/**
+ * The copies that the service's dump may come from: those with a known database, or else all that the service writes to. Many images
+ * declare an anonymous volume for a cache, so those do not count if the user has excluded only the named ones.
+ */
 function filledByDump({ spec }: Service, own: readonly DataCopy[]): DataCopy[] {
   const known = own.filter(({ isDatabase }) => isDatabase || own.length === 1);
   if (known.length > 0) return known;
   const readOnly = spec.task.container.mounts.filter((mount) => mount.readOnly).map(({ source }) => source);
-  return own.filter((copy) => !readOnly.includes(copy.source) && (copy.skipped === '' || isExcluded(copy)));
+  const written = own.filter((copy) => !readOnly.includes(copy.source) && (copy.skipped === '' || isExcluded(copy)));
+  const isNamed = ({ users }: DataCopy): boolean => users.every(({ anonymous }) => anonymous === undefined);
+  const named = written.filter(isNamed);
+  return named.length > 0 && written.every((copy) => isNamed(copy) === isExcluded(copy)) ? named : written;
 }
 
 function projectPathsOf({ source, users }: DataCopy): string[] {

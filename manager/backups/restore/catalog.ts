@@ -9,12 +9,12 @@ import { find } from '../../../proto/rpc/find.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { readyNodes } from '../repository.ts';
-import { candidatesOf, describeScope, explainPassedOver, itemsIn } from './choose.ts';
+import { candidatesOf, describeScope, explainPassedOver, itemsIn, type Scope } from './choose.ts';
 import { savedServices } from './objects.ts';
 import { RepositoryReader, SavedState, type ReaderPorts } from './repository.ts';
 
 export interface CatalogOptions extends ReaderPorts {
-  readonly request: StartRestoreRequest;
+  readonly request: StartRestoreRequest & Scope;
   readonly signal: AbortSignal;
 }
 
@@ -81,7 +81,7 @@ type Chosen = Pick<Found, 'run' | 'state' | 'warnings'>;
 /** The newest run that fits the request and has something to restore. */
 async function chooseRun(
   runs: readonly BackupRun[],
-  request: StartRestoreRequest,
+  request: CatalogOptions['request'],
   stateOf: (run: BackupRun) => Promise<SavedState>,
 ): Promise<Chosen> {
   const candidates = candidatesOf(runs, request);

@@ -15,7 +15,10 @@ import { describeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { Rehearsal } from './rehearsal.ts';
 
-export type Scope = Pick<StartRestoreRequest, 'source' | 'stack' | 'name' | 'loadCommands'>;
+export interface Scope extends Pick<StartRestoreRequest, 'source' | 'stack' | 'name' | 'loadCommands'> {
+  /** Whether the restore creates the services of these files, and the cluster has no data that they would start on. */
+  readonly startsEmpty?: (files: BackupItem) => boolean;
+}
 type Choice = Scope & Pick<StartRestoreRequest, 'backup' | 'atMs'>;
 
 export function describeScope({ source, stack }: Pick<Scope, 'source' | 'stack'>): string {
@@ -41,15 +44,19 @@ export function itemsIn({ items }: BackupRun, scope: Scope): BackupItem[] {
 }
 
 /**
- * A load empties the volumes that it fills. So without `--load`, a dump fills only a volume that must be its own: where several could be,
- * an excluded one may hold other files that no backup has.
+ * A load empties the volumes that it fills. So without `--load`, a dump fills only a volume that must be its own, or that would otherwise
+ * start empty: where several could be its own, an excluded one may hold other files that no backup has.
  */
 function sourcesToFill(dump: BackupItem, files: readonly BackupItem[], scope: Scope): BackupSource[] {
   const own = files.filter((item) => canFill(dump, item));
   // In a backup from before version 4, a dump took the place of its files.
   if (own.length === 0) return dump.sources;
-  if (!isRequested(dump, scope))
-    return dump.sources.length > 1 || own.some((item) => isSaved(item) || item.error === leftOut) ? [] : dump.sources;
+  if (!isRequested(dump, scope)) {
+    const filled = own
+      .filter((item) => !isSaved(item) && item.error !== leftOut)
+      .filter((item) => dump.sources.length === 1 || (item.skipped !== '' && scope.startsEmpty?.(item)));
+    return dump.sources.filter(({ source }) => filled.some(({ sources }) => sources[0]?.source === source));
+  }
   const excluded = own.filter(({ skipped }) => skipped !== '').map(({ sources }) => sources[0]?.source);
   const chosen = scope.source === '' ? excluded : [scope.source];
   return dump.sources.filter(({ source }) => chosen.length === 0 || chosen.includes(source));
@@ -69,6 +76,10 @@ export function adviseLoad(files: BackupItem, run: BackupRun, scope: Scope): str
   const dump = dumpFor(files, run.items);
   if (dump === undefined || isRequested(dump, scope) || dumpFor(files, itemsIn(run, scope)) !== undefined) return '';
   return `; if the ${dump.name} belongs there, add --load ${serviceOf(dump, scope)}`;
+}
+
+function adviseLoads(run: BackupRun, scope: Scope): string {
+  return [...new Set(itemsIn(run, scope).map((item) => adviseLoad(item, run, scope)))].join('');
 }
 
 export const leftOut = 'is left out with --skip';
@@ -105,6 +116,8 @@ export function explainPassedOver(run: BackupRun, scope: Scope): string {
   const id = run.id.slice(0, 12);
   const names = failedItems(run, scope).map(({ name }) => name);
   const time = new Date(run.startedAtMs).toISOString();
+  if (!itemsIn(run, scope).some(isSaved) && scope.source !== '')
+    return `backup ${id} is newer (${time}), but lacks the files of ${describeScope(scope)}${adviseLoads(run, scope)}`;
   return `backup ${id} is newer (${time}), but lacks ${names.join(', ')}; restore the rest from it with --backup ${id}`;
 }
 
@@ -139,7 +152,9 @@ export function candidatesOf(all: readonly BackupRun[], choice: Choice): Candida
   const runs = timely.filter((run) =>
     failedItems(run, choice).every((item) => !saved.has(item.name) && dumpFor(item, itemsIn(run, choice))),
   );
-  if (runs.length > 0) return { runs, incomplete: timely.filter((run) => !runs.includes(run)) };
+  const isIncomplete = (run: BackupRun): boolean =>
+    !runs.includes(run) && timeOf(run, choice) <= atMs && (relevant.includes(run) || adviseLoads(run, choice) !== '');
+  if (runs.length > 0) return { runs, incomplete: named.filter(isIncomplete) };
   const advice = `restore what the newest one has with --backup ${newest.id}`;
   throw new AppError('failedPrecondition', `no backup has all of ${describeScope(choice)}; ${advice}`);
 }

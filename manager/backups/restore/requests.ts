@@ -1,5 +1,6 @@
 /** Answers clients: plans a restore, records it for the restorer, and reports on it. */
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
+import type { BackupItem } from '../../../proto/model/backups.ts';
 import { contentOf } from '../../../proto/model/content.ts';
 import { describeSource, isBindSource, isHostPath, normalizeSource } from '../../../proto/model/index.ts';
 import { operationAdvice } from '../../../proto/model/operations.ts';
@@ -10,6 +11,7 @@ import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { clusterVersion, previewTransaction, type NewObject, type Transaction, type View } from '../../store/index.ts';
 import { requireNoHold } from '../../volumes/hold.ts';
 import { requireNoOtherWriter, type LatestReports } from '../../volumes/other-writer.ts';
+import { currentCopies, Volumes } from '../../volumes/volumes.ts';
 import { contentItemsOf, findBackup, readerOf } from './catalog.ts';
 import { describeScope, skipping } from './choose.ts';
 import { clusterChanges } from './cluster.ts';
@@ -21,12 +23,12 @@ import {
   restoreRotations,
   restoreVariables,
 } from './create.ts';
-import { namesOf } from './objects.ts';
+import { hasStack, namesOf } from './objects.ts';
 import { planRestore } from './plan.ts';
 import type { RestorerOptions } from './run.ts';
 import { isUp, restoresOf, statusOf, usersOf } from './state.ts';
 import { cancelRestore, makeCurrent, recordAnonymous, sourcesAround } from './transitions.ts';
-import { undoItems } from './undo.ts';
+import { undoItems, undoSubjectOf } from './undo.ts';
 
 /** How many can still be undone. */
 const restoresMax = 20;
@@ -80,8 +82,9 @@ export class RestoreRequests {
     return this.get(id);
   }
 
-  async #draft(request: StartRestoreRequest, signal: AbortSignal): Promise<Draft> {
+  async #draft(given: StartRestoreRequest, signal: AbortSignal): Promise<Draft> {
     const { store, writer } = this.#options;
+    const request = { ...given, startsEmpty: (files: BackupItem) => startsEmpty(files, given, store.view()) };
     const { repository, run, state, allRuns, ...found } = await findBackup({ ...this.#options, request, signal });
     const view = store.view();
     const node = request.node === '' ? undefined : find(view, 'NODE', request.node);
@@ -154,9 +157,23 @@ export class RestoreRequests {
   #draftUndo({ id, undo }: StartRestoreRequest): Draft {
     const view = this.#options.store.view();
     const earlier = findRestore(view, undo);
-    const status = { subject: `what restore ${earlier.id.slice(0, 12)} replaced`, items: undoItems(earlier, view) };
+    const status = { subject: undoSubjectOf(earlier.id), items: undoItems(earlier, view) };
     return { restore: complete(id, { status }, view), builds: [] };
   }
+}
+
+/** See `Scope.startsEmpty`. A node may have a directory without reporting it, so a bind source does not count as empty. */
+function startsEmpty({ services, sources }: BackupItem, request: StartRestoreRequest, view: View): boolean {
+  if (request.source !== '') return false;
+  if (request.name !== '') return true;
+  if (request.stack !== '' && hasStack(view, request.stack)) return false;
+  const volumes = new Volumes(view);
+  const isAbsent = (source: string): boolean =>
+    !isBindSource(source) && currentCopies(volumes.get(source)).length + volumes.holdersOf(source).length === 0;
+  return (
+    services.every((name) => view.byName('SERVICE', name) === undefined) &&
+    sources.every(({ source }) => isAbsent(source))
+  );
 }
 
 function problemOf({ id, source, stack, cluster, undo, name, ...request }: StartRestoreRequest): string | undefined {

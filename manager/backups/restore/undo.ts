@@ -1,4 +1,5 @@
 import { describeSource } from '../../../proto/model/index.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
 import type { Restore, RestoreItem } from '../../../proto/model/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
@@ -7,10 +8,19 @@ import { copyOn, Volumes } from '../../volumes/volumes.ts';
 import { currentHolder, requireUsable } from './hosts.ts';
 import { isUp } from './state.ts';
 
+export function undoSubjectOf(id: string): string {
+  return `what restore ${id.slice(0, 12)} replaced`;
+}
+
 /** An undo is a restore from what an earlier one has kept. So it keeps what it replaces, and can be undone too. */
 export function undoItems({ id, status }: Restore, view: View): RestoreItem[] {
   const refusal = (reason: string): AppError => new AppError('failedPrecondition', `cannot undo ${id}: ${reason}`);
   if (!status.isSwitched) throw refusal('that restore has changed no data');
+  const undo = view.list('RESTORE').find((one) => one.status.isSwitched && one.status.subject === undoSubjectOf(id));
+  if (undo !== undefined) {
+    const reversal = command('backup', 'restore', '--undo', undo.id.slice(0, 12));
+    throw refusal(`that restore was already undone; to reverse the undo, run ${reversal}`);
+  }
   const volumes = new Volumes(view);
   const items = status.items.flatMap((item): RestoreItem[] => {
     const { data, kept } = item;

@@ -78,6 +78,48 @@ test('a dump that may belong in several volumes replaces none of them unasked', 
   assert.deepEqual(origins(one), ['shop_data ORIGIN_DUMP']);
 });
 
+test('an anonymous volume does not keep a dump from the excluded named one', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const mounts = ['shop_data', { source: '', target: '/index' }];
+  await cluster.data.deploy('shop_db', mounts, { labels, on: 1 });
+  await cluster.backUp();
+  await cluster.data.deploy('shop_db', mounts, { labels: onlyDumps, on: 1 });
+  await cluster.data.sim.clock.advance(5000);
+  const { id, items } = await cluster.backUp();
+  assert.equal(items.filter(({ kind }) => kind === 'BACKUP_DATA').length, 2);
+  for (const scope of [{ source: 'shop_data' }, { stack: 'shop' }]) {
+    const plan = await cluster.begin({ ...scope, dryRun: true });
+    const dumped = origins(plan).filter((one) => one.endsWith('DUMP'));
+    assert.deepEqual([plan.backupId, dumped], [id, ['shop_data ORIGIN_DUMP']]);
+  }
+});
+
+test('a dump that may belong in several volumes is loaded if its service would otherwise start empty', async (t) => {
+  const cluster = await RestoreCluster.start(t);
+  const deploy = (own: Record<string, string>): Promise<unknown> =>
+    cluster.data.deploy('shop_db', ['shop_data', 'shop_uploads'], { labels: own, on: 1 });
+  await deploy(labels);
+  const older = await cluster.backUp();
+  await deploy(onlyDumps);
+  cluster.data.agent(1).disk.rows.set('shop_data', ['row']);
+  const dumped = await cluster.backUp();
+  const one = await cluster.begin({ source: 'shop_data', dryRun: true });
+  assert.equal(one.backupId, older.id);
+  assert.match(one.warnings.join(), /is newer .* lacks the files of volume shop_data; .* add --load shop_db/);
+  const advised = await cluster.begin({ source: 'shop_data', loadCommands: { shop_db: '' }, dryRun: true });
+  assert.deepEqual([advised.backupId, origins(advised)], [dumped.id, ['shop_data ORIGIN_DUMP']]);
+
+  const copy = await cluster.begin({ stack: 'shop', name: 'trial', dryRun: true });
+  assert.deepEqual(origins(copy), ['trial_data ORIGIN_DUMP', 'trial_uploads ORIGIN_FILES']);
+  await cluster.data.remove('shop_db');
+  assert.deepEqual(origins(await cluster.begin({ stack: 'shop', dryRun: true })), ['shop_uploads ORIGIN_FILES']);
+
+  const blank = await RestoreCluster.start(t, cluster.bucket);
+  const restored = await blank.restore({ stack: 'shop', repository }, 20_000);
+  assert.deepEqual(origins(restored), ['shop_data ORIGIN_DUMP', 'shop_uploads ORIGIN_FILES']);
+  assert.deepEqual([restored.error, restored.created], ['', ['service shop_db']]);
+});
+
 test('a dump is loaded into an excluded anonymous volume', async (t) => {
   const cluster = await RestoreCluster.start(t);
   const excluding = { ...dumps, 'tallship.backup.exclude': '/tables' };

@@ -64,6 +64,10 @@ test('the command shows its plan, restores a volume, and prints an undo that wor
     [seen(cluster), cluster.kept.get(undone.items[0]?.kept ?? '')],
     [['node1: new', 'node2: new'], ['old']],
   );
+  const again = await cluster.tsctl(/--undo \w+$/m.exec(err)?.[0] ?? '');
+  const [, reversal = ''] =
+    /^tsctl: .*already undone; .*restore (--undo \w+)`/.exec(again.err) ?? assert.fail(again.err);
+  assert.deepEqual([(await cluster.tsctl(reversal)).code, seen(cluster)], [0, ['node1: old', 'node2: new']]);
   for (const [line, error] of [
     ['', /give one of VOLUME/],
     ['shop_data --as=', /--as is empty/],
