@@ -15,10 +15,11 @@ import { FakeManager } from '../../cli/testing/fake-manager.ts';
 import { runTsctl, type Outcome } from '../../cli/testing/run-tsctl.ts';
 import { serveTunnel } from '../../cli/testing/serve-tunnel.ts';
 import { VirtualClock } from '../../proto/base/index.ts';
+import type { VolumeCopyInput } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { stackLabel } from '../../proto/model/stack.ts';
 
 /** The first node's agent is too old to keep volumes, and the third node is down. */
-async function openCluster(t: TestContext) {
+async function openCluster(t: TestContext, copies: VolumeCopyInput[] = []) {
   const old = await FakeEngine.start({});
   const volumes = await openVolumeStore({ root: join(old.directory, 'volumes'), clock: new VirtualClock(0) });
   const context = { volumes, events: { emit: () => undefined } } as unknown as ApiContext;
@@ -28,7 +29,9 @@ async function openCluster(t: TestContext) {
   const manager = await FakeManager.start({
     onTunnel: (stream) => serveTunnel(stream, { n1: old, n2: agent }),
     methods: {
+      SubmitDeployment: async () => ({ state: 'DEPLOYMENT_SUCCEEDED' }),
       ListVolumes: async ({ serviceIds }) => ({
+        copies,
         anonymous: serviceIds.map((serviceId) => ({ serviceId, nodeId: 'n2', hostname: 'h2' })),
       }),
     },
@@ -77,6 +80,47 @@ for (const removal of ['service rm shop_search', 'stack rm shop', 'compose -p sh
     assert.match(config.out, new RegExp(`- ${kept}:/data\\n`), config.err);
   });
 }
+
+test('a removal says that it keeps a recorded anonymous volume only if that is a database', async (t) => {
+  const copy = { nodeId: 'n2', hostname: 'h2', status: 'active', services: ['shop_search'] };
+  const { tsctl } = await openCluster(t, [
+    { ...copy, source: 'replicated', anonymousTarget: '/index' },
+    { ...copy, source: 'tables', anonymousTarget: '/tables', isDatabase: true },
+  ]);
+  const { err } = await tsctl('stack rm shop');
+  assert.deepEqual(err.match(/^keeping .*/gm), ['keeping volume tables on h2 (the database at /tables)']);
+  assert.match(err, /deleting any other anonymous volumes of shop_search on h2; for 7 days/);
+});
+
+for (const creation of [
+  'stack deploy -d --no-resolve-image -p shop',
+  'stack diff --no-resolve-image -p shop',
+  'service create -d --no-resolve-image --name shop_search search',
+])
+  test(`${creation} names the deleted data that the service starts without`, async (t) => {
+    const { manager, directory, kept, tsctl, release } = await openCluster(t);
+    writeFileSync(join(directory, 'compose.yaml'), 'services: { search: { image: search } }');
+    await tsctl('stack rm shop');
+    await release();
+    manager.put('CLUSTER', { formatVersion: 3 });
+    const { code, out, err } = await tsctl(creation);
+    assert.equal(code, 0, err);
+    const [warning = ''] =
+      /^warning: service shop_search starts without .* at \/data on h2 .*/m.exec(err) ?? assert.fail(err);
+    assert.equal((await tsctl(suggestionIn({ code, out, err: warning }))).out, `${kept}\n`);
+  });
+
+for (const file of ['services: [', 'name: shop\nservices: { search: { image: "${TAG:?}" } }'])
+  test(`stack rm --volumes names a Compose file that does not load: ${JSON.stringify(file)}`, async (t) => {
+    const { directory, tsctl } = await openCluster(t);
+    writeFileSync(join(directory, 'compose.yaml'), file);
+    const { code, err } = await tsctl('stack rm --volumes shop');
+    assert.equal(code, 0, err);
+    assert.match(
+      err,
+      /^warning: the Compose file does not load, so a volume that has become external[^]*compose\.yaml/,
+    );
+  });
 
 for (const [mounts, current] of [
   [[], 'another anonymous volume'],

@@ -12,6 +12,7 @@ import { defaultWait, waitForServices, type WaitOptions } from '../../converge/w
 import { print } from '../../base/io.ts';
 import { addFlags, applyFlags, take } from '../shared/flags.ts';
 import { registryAuthOf } from '../image/credentials.ts';
+import { warnOfDeletedVolumes } from '../volume/deleted.ts';
 import { applyDomainDefaults } from './domain-defaults.ts';
 import { emptyPolicy, flagsOn, windowsFlags } from './flags.ts';
 import { pinTask, withPinFlag, type PinFlags } from './pin-image.ts';
@@ -116,7 +117,11 @@ export function createCommand(context: Context): Command {
     addRegistryAuth(context, spec, flags);
     const service = await createService(await context.control(), spec);
     print(context.io, service.id);
-    await follow(context, [service], flags, { monitored: [service] });
+    try {
+      await follow(context, [service], flags, { monitored: [service] });
+    } finally {
+      await warnOfDeletedVolumes(context, [spec.name]);
+    }
     if (!flags.detach) await reportUrls(context, [service.spec], flags.quiet);
   });
 }

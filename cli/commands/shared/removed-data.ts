@@ -26,19 +26,21 @@ export async function describeRemovedData(
   const ownNames = new Set(names.values());
   const kept = copies
     .filter((copy) => sources.has(copy.source) || copy.services.some((name) => ownNames.has(name)))
-    .filter(({ status }) => status !== 'missing' && status !== 'reserved');
+    .filter(({ status }) => status !== 'missing' && status !== 'reserved')
+    // An anonymous volume is also listed if it is replicated or was moved, but only a database outlasts its service.
+    .filter(({ source, anonymousTarget, isDatabase }) => !anonymousTarget || isDatabase || sources.has(source));
   const keeps = kept
     .filter(({ source }) => deleted?.includes(source) !== true)
-    .map(({ source, hostname, status, projectKey, anonymousTarget }) => {
+    .map(({ source, hostname, status, projectKey, anonymousTarget, isDatabase }) => {
       const kind = isBindSource(source) ? `${projectKey === '' ? 'bind' : 'project'} path` : 'volume';
-      const database = anonymousTarget ? ` (the database at ${anonymousTarget})` : '';
+      const database = anonymousTarget && isDatabase ? ` (the database at ${anonymousTarget})` : '';
       return `keeping ${kind} ${source} on ${hostname}${database}${status === 'stale' ? ' (a stale copy)' : ''}`;
     });
   const nodes = anonymous.length === 0 ? [] : await control.list('NODE');
   const deletes = anonymous.map(({ serviceId, nodeId, hostname }) => {
     const name = names.get(serviceId) ?? serviceId;
     const hasDatabase = kept.some(
-      (copy) => copy.anonymousTarget && copy.nodeId === nodeId && copy.services.includes(name),
+      (copy) => copy.anonymousTarget && copy.isDatabase && copy.nodeId === nodeId && copy.services.includes(name),
     );
     const line = `deleting ${hasDatabase ? 'any other' : 'the'} anonymous volumes of ${name} on ${hostname}`;
     if (deleted !== undefined || nodes.some((node) => node.id === nodeId && isOlderThan(node, 4))) return line;

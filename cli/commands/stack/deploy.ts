@@ -9,6 +9,7 @@ import type { Context } from '../../context.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { checkPorts } from '../service/listeners.ts';
 import { reportUrls } from '../shared/urls.ts';
+import { warnOfDeletedVolumes } from '../volume/deleted.ts';
 import { loadWithTasks } from './changes.ts';
 import { withFileFlags } from './content.ts';
 import { diffStack } from './diff.ts';
@@ -16,7 +17,7 @@ import { deploymentOptionsOf, withRevisionFlags, type RevisionFlags } from './fl
 import { followDeployment, submit } from './follow.ts';
 import { deployFromClient } from './legacy/deploy.ts';
 import { runsDeployments } from './legacy/version.ts';
-import { prepareStack, withServiceFlags, type PlanFlags, type PreparedStack } from './prepare.ts';
+import { addedServicesOf, prepareStack, withServiceFlags, type PlanFlags, type PreparedStack } from './prepare.ts';
 import { withComposeFlags } from './read.ts';
 import { reporting, type Report } from './report.ts';
 import { withResolveFlags } from './resolve-image.ts';
@@ -66,7 +67,12 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
     desired,
     options: { ...deploymentOptionsOf({ ...flags, message }), rerunsExited: flags.rerunsExited === true },
   });
-  await followDeployment(context, status, flags, report);
+  try {
+    await followDeployment(context, status, flags, report);
+  } finally {
+    // As late as possible, because the nodes take a moment to list the volumes of a stack that has just been removed.
+    await warnOfDeletedVolumes(context, addedServicesOf(prepared));
+  }
   const before = status.changes.length === 0 ? await early : undefined;
   const { tasks, portNotes, problems } = before?.isSettled ? before : await inspect();
   warnOfMissingData(context, tasks);

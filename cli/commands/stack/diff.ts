@@ -1,8 +1,9 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../base/exit-codes.ts';
+import { warnOfDeletedVolumes } from '../volume/deleted.ts';
 import { withFileFlags } from './content.ts';
-import { prepareStack, withServiceFlags, type PlanFlags } from './prepare.ts';
+import { addedServicesOf, prepareStack, withServiceFlags, type PlanFlags } from './prepare.ts';
 import { withComposeFlags } from './read.ts';
 import { reporting, showValuesOption, withReportFlag, type Report, type ReportFlags } from './report.ts';
 import { withResolveFlags } from './resolve-image.ts';
@@ -27,7 +28,8 @@ export function diffCommand(context: Context): Command {
 }
 
 export async function diffStack(context: Context, flags: DiffFlags, report: Report): Promise<void> {
-  await prepareStack(context, { ...flags, dryRun: true }, report);
+  const prepared = await prepareStack(context, { ...flags, dryRun: true }, report);
+  await warnOfDeletedVolumes(context, addedServicesOf(prepared));
   report.outcome = report.changes.length > 0 ? 'changed' : 'unchanged';
   if (flags.exitCode && report.outcome === 'changed') context.exitCode = exitCodes.changed;
 }

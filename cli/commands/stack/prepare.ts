@@ -157,6 +157,12 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   return { project, specs, desired, stored, leaderDeploys: version >= 3, planned };
 }
 
+/** The names of the services that the deploy creates. */
+export function addedServicesOf({ specs, stored }: PreparedStack): string[] {
+  const existing = new Set(stored.filter(({ removing }) => !removing).map(({ spec }) => spec.name));
+  return specs.services.map(({ name }) => name).filter((name) => !existing.has(name));
+}
+
 function completeDomain(
   context: Context,
   project: Project,

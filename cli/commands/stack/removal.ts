@@ -6,7 +6,7 @@ import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, note } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
-import { localStackName } from '../../client/local-project.ts';
+import { isInProject, localStackName } from '../../client/local-project.ts';
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { readCompose } from './read.ts';
@@ -53,11 +53,16 @@ async function localProject(
     return (await readCompose(context, { ...flags, profile: ['*'] }, { stack, isLocal: true, isPeek: true })).project;
   } catch (error) {
     const { projectName: _, ...files } = flags;
-    const isNeeded =
-      (flags.composeFile ?? flags.envFile) !== undefined ||
-      (isEmpty && (await localStackName(context.io, files).catch(() => undefined)) === stack);
-    if (!isNeeded) return undefined;
-    throw new AppError('invalid', `cannot tell which volumes are external: ${toAppError(error).message}`, error);
+    const local = await localStackName(context.io, files).catch(() => undefined);
+    const { message } = toAppError(error);
+    if ((flags.composeFile ?? flags.envFile) !== undefined || (isEmpty && local === stack))
+      throw new AppError('invalid', `cannot tell which volumes are external: ${message}`, error);
+    // Files that do not even give a name may be this stack's.
+    if (local === stack || (local === undefined && isInProject(context.io))) {
+      const effect = 'a volume that has become external since the last deploy is deleted too';
+      note(context.io, `warning: the Compose file does not load, so ${effect}: ${message}`);
+    }
+    return undefined;
   }
 }
 

@@ -1,19 +1,25 @@
 import { Command } from 'commander';
 import { deletedVolumesPath, type DeletedVolume } from '../../../proto/model/deleted-volume.ts';
+import { isOlderThan } from '../../../proto/model/format.ts';
 import { describeSource, normalizeSource } from '../../../proto/model/index.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note, print } from '../../base/io.ts';
-import type { Engine } from '../../client/engine.ts';
+import type { Engine, EngineRequest } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { ifRouteExists } from '../../legacy/agents.ts';
 import { printList, type ListFlags, type Listing } from '../../output/list.ts';
 import { matcherOf } from '../../output/match.ts';
+import { printableCell } from '../../output/table.ts';
 import { decimalSize, timestamp } from '../../output/units.ts';
 import type { FilterFlags } from '../shared/filters.ts';
 import { forEachArgument } from '../shared/for-each.ts';
 
 /** Without a manager, `nodeId` is undefined and stands for the target host. */
 type Row = DeletedVolume & { readonly nodeId: string | undefined; readonly hostname: string };
+
+/** A node that does not answer must not hold up a deploy. */
+const lookupTimeoutMs = 3000;
 
 const listing: Listing<Row> = {
   id: ({ name }) => name,
@@ -29,8 +35,8 @@ const listing: Listing<Row> = {
 };
 
 /** An agent of an earlier release keeps none. */
-export async function deletedVolumesOf(engine: Engine): Promise<DeletedVolume[]> {
-  return (await ifRouteExists(engine.json<DeletedVolume[]>('GET', deletedVolumesPath))) ?? [];
+export async function deletedVolumesOf(engine: Engine, request: EngineRequest = {}): Promise<DeletedVolume[]> {
+  return (await ifRouteExists(engine.json<DeletedVolume[]>('GET', deletedVolumesPath, request))) ?? [];
 }
 
 /** Asks every node, unless `--node` selects one. A host without a manager can ask only itself. */
@@ -49,6 +55,25 @@ async function findDeleted(context: Context): Promise<Row[]> {
     }),
   );
   return (await Promise.all(lists)).flat();
+}
+
+/** Names the data that new services start without, which removed services of the same names have left on reachable nodes. Never throws. */
+export async function warnOfDeletedVolumes(context: Context, services: readonly string[]): Promise<void> {
+  if (services.length === 0) return;
+  const nodes = await (await context.control()).list('NODE').catch(() => []);
+  const signal = AbortSignal.timeout(lookupTimeoutMs);
+  const lookups = nodes
+    .filter((node) => node.status.state !== 'DOWN' && !isOlderThan(node, 4))
+    .map(async ({ id, description: { hostname } }) =>
+      (await deletedVolumesOf(await context.engine(id), { signal }))
+        .filter(({ service }) => services.includes(service))
+        .map(
+          ({ service, target }) =>
+            `warning: service ${service} starts without the data that it had at ${target} on ${hostname} before it was removed; ${command('volume', 'undelete', service)} brings it back`,
+        ),
+    );
+  const warnings = await Promise.all(lookups.map((lookup) => lookup.catch(() => [])));
+  for (const warning of new Set(warnings.flat())) note(context.io, printableCell(warning));
 }
 
 export async function printDeletedVolumes(context: Context, flags: ListFlags & FilterFlags): Promise<void> {
