@@ -41,15 +41,19 @@ function pauseOf(task: Task, service: Service, { nodes, volumes }: Workload): st
   const data = volumes.copies.filter(({ nodeId, services }) => nodeId === task.nodeId && services.includes(spec.name));
   const single = data.find(({ protection }) => (protection?.standbys.length ?? 0) === 0);
   if (single !== undefined) return stops(`${single.source} has no standby copy`);
-  if (volumes.anonymous.some(({ serviceId, nodeId }) => serviceId === service.id && nodeId === task.nodeId))
-    return stops('it has anonymous volumes');
+  const hasAnonymous = volumes.anonymous.some(
+    ({ serviceId, nodeId }) => serviceId === service.id && nodeId === task.nodeId,
+  );
+  // They move with a replicated volume.
+  if (hasAnonymous && data.length === 0) return stops('it has anonymous volumes');
   if (isGlobal(spec.mode)) return stops('it is a global service');
   if (optionsOf(service).outagePolicy === 'OUTAGE_WAIT') return stops('its outage policy is wait');
   const ties = hostTiesOf(spec, () => undefined);
   const others = nodes.filter((node) => node.id !== task.nodeId && acceptsTasks(node));
   if (ties.usesGateway || others.every((node) => lackingPlacement(node, spec.task) !== undefined))
     return stops('no other node can run it');
-  if (data.length > 0) return `pauses briefly to move ${data.map(({ source }) => source).join(', ')} to a standby`;
+  if (data.length > 0)
+    return `pauses briefly to move ${data.map(({ source, anonymousTarget }) => anonymousTarget ?? source).join(', ')} to a standby`;
   const device = ties.paths.find(({ isRequired }) => isRequired)?.name ?? ties.cdiDevices[0];
   if (device !== undefined) return `stops until the host is back, unless another node has ${device}`;
   const hasPartners = ties.dials || ties.shared.length > 0 || joinedServicesOf(spec.task.container).length > 0;

@@ -15,7 +15,7 @@ interface VolumeJson
 /** No volume is replicated while a manager is older. */
 interface MoveJson extends Omit<
   VolumeMove,
-  'version' | 'createdAtMs' | 'updatedAtMs' | 'anonymous' | 'phase' | 'replicated' | 'activated'
+  'version' | 'createdAtMs' | 'updatedAtMs' | 'anonymous' | 'phase' | 'replicated' | 'activated' | 'setAside'
 > {
   readonly anonymous: AnonymousSlots;
   readonly phase: string;
@@ -70,6 +70,7 @@ export const volumeCodecs: RecordCodecs = {
       updatedAtMs: _updatedAtMs,
       replicated: _replicated,
       activated: _activated,
+      setAside: _setAside,
       ...move
     }): MoveJson => ({
       ...move,

@@ -15,6 +15,7 @@ import { domainFailing, proxyFailed, ProxyReports } from './checks/domains.ts';
 import { LinkCheck } from './checks/links.ts';
 import { floatingIpDown } from './checks/floating-ips.ts';
 import { diskLow, managerUnreachable, nodeDown, poolLow } from './checks/nodes.ts';
+import { moveFailed, restoreFailed } from './checks/operations.ts';
 import { crashLoop, deployFailed, updateFailed } from './checks/services.ts';
 import { tasksFailing } from './checks/tasks.ts';
 import { copyLate, failover, volumeUnavailable } from './checks/volumes.ts';
@@ -94,6 +95,8 @@ export class Detector {
       certificateExpiring,
       deployFailed,
       updateFailed,
+      moveFailed,
+      restoreFailed,
       failover,
       copyLate,
       backupFailed,

@@ -4,7 +4,7 @@ import type { Service } from '../../proto/model/index.ts';
 import { dataCopiesOf, type DataCopy } from '../backups/index.ts';
 import { membersOn } from '../scheduler/index.ts';
 import type { View } from '../store/index.ts';
-import { dataOf, type DataEntry } from '../volumes/data-inventory.ts';
+import { keptDataOf, type DataEntry } from '../volumes/data-inventory.ts';
 import { holdOn } from '../volumes/hold.ts';
 import { currentNodes, hasUnrecordedData, stateOn } from '../volumes/inventory.ts';
 import { explainUnavailable } from '../volumes/messages.ts';
@@ -45,6 +45,7 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
         source,
         target,
         isAnonymous: anonymous !== undefined,
+        slot: anonymous?.slot ?? 0,
         nodeId: copy?.nodeId ?? '',
         hostname: copy?.hostname ?? '',
         ...(newestCopy && { newestCopy }),
@@ -90,8 +91,10 @@ function describeOtherData(source: string, view: View): string[] {
 
 /** Slots that share a volume have one entry. */
 function entriesOf(service: Service, view: View): { service: string; entry: DataEntry }[] {
-  const unique = new Map(dataOf(service, view).map((entry) => [`${entry.nodeId} ${entry.source}`, entry]));
-  return [...unique.values()].map((entry) => ({ service: service.spec.name, entry }));
+  const unique = new Map(keptDataOf(service, view).map((entry) => [`${entry.nodeId} ${entry.source}`, entry]));
+  return [...unique.values()]
+    .toSorted((a, b) => a.slot - b.slot)
+    .map((entry) => ({ service: service.spec.name, entry }));
 }
 
 /** A node may have an unrelated volume of the same name, which the service does not use. */

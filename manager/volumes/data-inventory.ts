@@ -12,6 +12,7 @@ import {
   ownerOfSlot,
 } from '../../proto/model/index.ts';
 import type { Node, Service, Task, Volume, VolumeUser } from '../../proto/model/index.ts';
+import { command } from '../../proto/model/recovery-advice.ts';
 import { storageOf, type View } from '../store/index.ts';
 import { mountsAnonymous } from './anonymous.ts';
 import { entryOn } from './inventory.ts';
@@ -51,6 +52,20 @@ export function dataOf(service: Service, view: View): DataEntry[] {
     }),
   );
   return [...recorded, ...others];
+}
+
+/** Also lists what the cluster keeps for the service but no slot mounts, such as the database of a replica that was scaled away. */
+export function keptDataOf(service: Service, view: View): DataEntry[] {
+  const entries = dataOf(service, view);
+  const unused = view
+    .lookup('VOLUME', 'anonymous', service.spec.name)
+    .flatMap(({ id: source, anonymous, ownerNodeId }) => {
+      if (anonymous === undefined || ownerNodeId === '' || entries.some((entry) => entry.source === source)) return [];
+      const { slot, target } = anonymous;
+      const exclusion = explainExcluded(service, source, target) || explainUnused(slot, ownerNodeId, service, view);
+      return { source, target, slot, anonymous, exclusion };
+    });
+  return [...entries, ...unused];
 }
 
 /** The entries of one slot that can have a record, even if the slot was scaled away. Only `nodeId` knows which project files it has written. */
@@ -136,7 +151,10 @@ function explainUnused(slot: number, nodeId: string, service: Service, view: Vie
   const tasks = view
     .tasksOfSlot(service.id, { slot, nodeId: '' })
     .filter(({ desiredState }) => desiredState !== 'REMOVE');
-  if (tasks.length === 0 && service.spec.replicas > 0 && !service.stopped) return 'its replica was scaled away';
+  if (tasks.length === 0 && service.spec.replicas > 0 && !service.stopped) {
+    const scale = command('service', 'scale', `${service.spec.name}=${Math.max(slot, service.spec.replicas + 1)}`);
+    return `its replica was scaled away; ${scale} uses it again`;
+  }
   const [latest] = newestFirst(tasks.filter((one) => one.nodeId !== ''));
   // A move takes the slot's claims along, even while the slot has no task.
   const homeId = claimedNodeOf(service, slot, view) ?? latest?.nodeId ?? nodeId;

@@ -7,6 +7,9 @@ export type { Operation };
 /** The error of a restore, a promotion or a backup that a user has cancelled. */
 export const cancelledError = 'it was cancelled';
 
+/** How long a failed move or restore is a problem, unless it is repeated. */
+export const failureListedMs = 24 * 3600_000;
+
 export function hasEnded({ phase }: Pick<Operation, 'phase'>): boolean {
   return phase === 'done' || phase === 'failed';
 }

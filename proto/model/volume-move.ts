@@ -58,16 +58,18 @@ type SourceAction =
   | Action<'seal', 'projectPaths'>
   | Action<'retire'>;
 
+type Keeping = Partial<Fields<Request, 'keepAs'>>;
+
 type TargetAction =
-  | (Action<'prepare'> & { readonly sizes?: MoveReply['sizes'] })
+  | (Action<'prepare'> & Keeping & { readonly sizes?: MoveReply['sizes'] })
   | Action<'discard'>
   | Pass<'invalidate' | 'receive'>
-  | Action<'install', 'files' | 'records'>;
+  | (Action<'install', 'files' | 'records'> & Keeping);
 
 export type MoveAction = SourceAction | TargetAction | Action<'finish'>;
 export type MoveStep = MovedData & MoveAction;
 
-export interface MoveReply extends Partial<Fields<Response, 'files' | 'records'>> {
+export interface MoveReply extends Partial<Fields<Response, 'files' | 'records' | 'setAside'>> {
   readonly anonymous?: AnonymousSlots;
   readonly sizes?: Response['sizes'] | undefined;
 }

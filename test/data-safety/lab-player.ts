@@ -306,15 +306,8 @@ export class LabPlayer implements Player {
         await tsctl(this.#cluster, ['node', 'update', '--availability', 'active', id]);
   }
 
-  /** After a restore, a move no longer replaces the copy that an earlier one left, so the user removes it as told. */
   async #move(database: Served, host: Host, detach: boolean): Promise<Refusal> {
-    const args = ['volume', 'move', ...flag(detach, '--detach'), await this.#cli.source(database), host];
-    const refusal = await this.#cli.try(...args);
-    const other = named.find((one) =>
-      refusal?.includes(`${host} already has other data in volume ${volumeNames[one]}`),
-    );
-    if (other === undefined) return refusal;
-    return (await this.#removeCopy(other, host)) ?? this.#cli.try(...args);
+    return this.#cli.try('volume', 'move', ...flag(detach, '--detach'), await this.#cli.source(database), host);
   }
 
   /** Trusts the cluster about which copies are stale, as a user would. */

@@ -4,6 +4,7 @@ import type { Clock } from '../../../proto/base/index.ts';
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { isWithin } from '../../../proto/model/content.ts';
 import { isBindSource } from '../../../proto/model/index.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
 import { itemsOf, type MoveReply, type MoveStep } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Content } from '../../content/index.ts';
@@ -55,11 +56,8 @@ export class MoveSteps {
     if (step.type === 'describe') return this.#describe(step, items, streams);
     if (step.type === 'seal') return this.#seal(step, items, streams);
     if (step.type === 'prepare') await this.#requireSpace(step, items, streams);
+    if (step.type === 'install') return this.#installAll(step, items, streams);
     for (const item of items) await this.#change(step, item, streams);
-    if (step.type === 'install') {
-      await this.#options.content.files.importRecords(step.records);
-      await this.#options.storage.receive(step);
-    }
     return {};
   }
 
@@ -73,7 +71,6 @@ export class MoveSteps {
       );
     }
     if (step.type === 'prepare') return this.#prepare(step, item, streams);
-    if (step.type === 'install') return this.#install(step, item, streams);
     if (step.type === 'discard') await this.#discard(step, item, streams);
     else if (step.type === 'retire') await this.#retire(step, item, streams);
     else if (step.type === 'finish') await item.marker.remove();
@@ -140,26 +137,43 @@ export class MoveSteps {
     return { files, records: await this.#options.content.files.exportRecords(projectPaths) };
   }
 
-  async #prepare(step: MoveStep, item: Item, streams: ByteStreams): Promise<void> {
+  async #prepare(step: StepOf<'prepare'>, item: Item, streams: ByteStreams): Promise<void> {
     await this.#driver.requireCopy();
-    await requireVacant(step, item, streams);
+    await nameToKeep(step, item, streams);
     this.#driver.create(dirname(item.staging.work), 0o755);
     this.#driver.create(item.staging.root, 0o700);
   }
 
-  async #install(step: StepOf<'install'>, item: Item, streams: ByteStreams): Promise<void> {
+  async #installAll(step: StepOf<'install'>, items: readonly Item[], streams: ByteStreams): Promise<MoveReply> {
+    const setAside: string[] = [];
+    for (const item of items) {
+      const kept = await this.#install(step, item, streams);
+      if (kept !== undefined) setAside.push(kept);
+    }
+    await this.#options.content.files.importRecords(step.records);
+    await this.#options.storage.receive(step);
+    return { setAside };
+  }
+
+  /** Returns the volume or path that has got the node's stale copy. */
+  async #install(step: StepOf<'install'>, item: Item, streams: ByteStreams): Promise<string | undefined> {
     const { source, tree, staging } = item;
     const staged = step.files.includes(source) ? join(staging.root, singleFileName) : staging.root;
-    await requireVacant(step, item, streams);
+    const keepAs = await nameToKeep(step, item, streams);
     await item.marker.write(staged, step.id, streams);
     const { volumes } = this.#options;
-    const paths = { incoming: staged, live: tree.root, kept: join(staging.work, 'replaced') };
+    if (keepAs !== undefined && !isBindSource(source)) {
+      await volumes.replace(source, staged, async () => keepAs);
+      return keepAs;
+    }
+    const kept = keepAs === undefined ? join(staging.work, 'replaced') : join(dirname(tree.root), keepAs);
     try {
-      await volumes.swap(paths, () => item.requireUnused());
+      await volumes.swap({ incoming: staged, live: tree.root, kept }, () => item.requireUnused());
     } finally {
       // A swap can be complete although the removal of its journal has failed.
       if (!isBindSource(source) && !this.#driver.exists(staged) && this.#driver.exists(tree.root)) volumes.load(source);
     }
+    return keepAs && kept;
   }
 
   /** Deletes an installed copy only if this move put it there and nothing has used it. */
@@ -182,13 +196,23 @@ export class MoveSteps {
   }
 }
 
-async function requireVacant({ sources, replaceable }: MoveStep, item: Item, streams: ByteStreams): Promise<void> {
+/** Undefined if the target has nothing to keep: no data, or only what another node has too. Throws if its data is not a stale copy. */
+async function nameToKeep(
+  step: StepOf<'prepare' | 'install'>,
+  item: Item,
+  streams: ByteStreams,
+): Promise<string | undefined> {
+  const { sources, replaceable, keepAs = {} } = step;
   item.requirePlain('target');
   item.requireUnused();
-  if (!item.hasData) return;
+  if (!item.hasData) return undefined;
   const mayReplace = replaceable.includes(item.source) || !sources.includes(item.source);
-  if (mayReplace && (await item.marker.unchangedSince(streams)) !== undefined) return;
-  throw item.refusal('already exists and holds other data; back it up and remove it first');
+  if (mayReplace && (await item.marker.unchangedSince(streams)) !== undefined) return undefined;
+  if (Object.hasOwn(keepAs, item.source)) return keepAs[item.source];
+  const advice = isBindSource(item.source)
+    ? 'rename it there with `mv`'
+    : `give it up with ${command('volume', 'forget', item.source, 'NODE')}`;
+  throw item.refusal(`already exists on the target and holds other data; ${advice}, and repeat the move`);
 }
 
 function isTask({ config }: Container): boolean {

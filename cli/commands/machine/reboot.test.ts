@@ -14,7 +14,7 @@ const volumes = {
     { source: 'rows', nodeId: 'vm1', services: ['db', 'mixed'], protection: { standbys: [{ nodeId: 'vm2' }] } },
     { source: '/srv/files', nodeId: 'vm1', services: ['mixed'] },
   ],
-  anonymous: [{ serviceId: 'cache', nodeId: 'vm1' }],
+  anonymous: ['cache', 'db'].map((serviceId) => ({ serviceId, nodeId: 'vm1' })),
 };
 const manager = await FakeManager.start({ methods: { ListVolumes: async () => volumes } });
 after(() => manager.stop());

@@ -9,7 +9,7 @@ export function dataRowsOf(data: readonly DataStatus[]): DataStatus[] {
 
 export function dataListing(rows: readonly DataStatus[], nowMs: number): Listing<DataStatus> {
   const columns: Listing<DataStatus>['columns'] = [
-    { title: 'DATA', value: (row, full) => (row.isAnonymous && !full ? `${row.service}:${row.target}` : row.source) },
+    { title: 'DATA', value: (row, full) => (row.isAnonymous && !full ? mountOf(row, rows) : row.source) },
     { title: 'NODE', value: ({ hostname }) => hostname || 'none' },
     {
       title: 'NEWEST COPY',
@@ -22,6 +22,12 @@ export function dataListing(rows: readonly DataStatus[], nowMs: number): Listing
     { title: 'NOTE', detail: true, value: noteOf },
   ];
   return { id: ({ source }) => source, columns: columns.filter(({ detail }) => !detail || rows.some(noteOf)) };
+}
+
+/** Names the replica if the service has several volumes for the path. */
+function mountOf({ service, slot, target }: DataStatus, rows: readonly DataStatus[]): string {
+  const hasOthers = rows.some((row) => row.service === service && row.target === target && row.slot !== slot);
+  return `${service}${hasOthers ? `.${slot}` : ''}:${target}`;
 }
 
 function noteOf({ exclusion, problems, otherData }: DataStatus): string {

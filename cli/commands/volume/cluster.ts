@@ -2,9 +2,11 @@ import { Command } from 'commander';
 import type { StandbyStatus } from '../../../proto/gen/tallship/v1/StandbyStatus.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isEqual, isFinal, optionsOf } from '../../../proto/model/index.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
 import { withoutSettings, type Labels } from '../../../proto/model/replication-options.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
+import type { Engine } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { callIfSupported, callOrRefuse } from '../../legacy/managers.ts';
@@ -104,6 +106,23 @@ export async function withLabelsInEffect<Volume extends { Name: string; Labels: 
     const labels = { ...withoutSettings(volume.Labels ?? {}), ...settings };
     return isEqual(labels, volume.Labels ?? {}) ? volume : { ...volume, Labels: labels };
   });
+}
+
+/** A node does not know that its copy is stale, or where the current one is. */
+export async function warnIfStale(context: Context, engine: Engine, name: string): Promise<void> {
+  const copies = (await copiesIfAvailable(context)).filter(({ source }) => source === name);
+  const stale = copies.filter(({ status }) => status === 'stale');
+  if (stale.length === 0) return;
+  const { Swarm: swarm } = await engine.json<{ Swarm?: { NodeID?: string } }>('GET', '/info');
+  const own = stale.find(({ nodeId }) => nodeId === swarm?.NodeID);
+  if (own === undefined) return;
+  const current = copies.find(({ status }) => !['stale', 'missing', 'unassigned'].includes(status));
+  const hint =
+    current && `; see the current one with ${command('--node', current.hostname, 'volume', 'inspect', name)}`;
+  note(
+    context.io,
+    `warning: the copy of volume ${name} on ${own.hostname} is stale, and no service uses it${hint ?? ''}`,
+  );
 }
 
 /** Says which nodes have a volume that the target node lacks. Undefined if the cluster knows of none. */

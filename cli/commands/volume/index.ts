@@ -16,6 +16,7 @@ import {
   forgetCommand,
   locationHint,
   printClusterVolumes,
+  warnIfStale,
   withLabelsInEffect,
   withLocationHint,
 } from './cluster.ts';
@@ -45,7 +46,8 @@ const listing: Listing<Volume> = {
 export function volumeCommand(context: Context): Command {
   const inspect = inspectCommand(context, 'volume', async (engine, name) => {
     const volume = await withLocationHint(context, name, engine.json<Volume>('GET', `/volumes/${name}`));
-    return (await withLabelsInEffect(context, [volume]))[0];
+    const [[shown]] = await Promise.all([withLabelsInEffect(context, [volume]), warnIfStale(context, engine, name)]);
+    return shown;
   });
   return new Command('volume')
     .description('Manage volumes')

@@ -3,7 +3,7 @@ import { sleep, systemClock } from '../../../proto/base/clock.ts';
 import { newId } from '../../../proto/base/id.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
-import type { Node, Service } from '../../../proto/model/index.ts';
+import { describeSource, type Node, type Service } from '../../../proto/model/index.ts';
 import { operationAdvice } from '../../../proto/model/operations.ts';
 import { command } from '../../../proto/model/recovery-advice.ts';
 import { volumeOptionsOf } from '../../../proto/model/replication-options.ts';
@@ -45,7 +45,8 @@ export function moveCommand(context: Context): Command {
       });
       if (move.phase === 'done' && move.from === move.to) note(context.io, `${source} is already on ${move.to}`);
       else if (flags.cancel) note(context.io, `cancelled the move to ${move.to}; the data stays on ${move.from}`);
-      else if (!detach) await followMove(context, move, flags);
+      else if (detach) note(context.io, `the move has started; ${operationAdvice(move.id, { canCancel: true })}`);
+      else await followMove(context, move, flags);
       print(context.io, source);
     });
 }
@@ -62,7 +63,7 @@ export function listSources(
 }
 
 export function noteSetAside({ io }: Context, { to, setAside }: Pick<VolumeMoveStatus, 'to' | 'setAside'>): void {
-  for (const name of setAside) note(io, `${to} had other data, which is set aside there as volume ${name}`);
+  for (const name of setAside) note(io, `${to} had other data, which is set aside there as ${describeSource(name)}`);
 }
 
 async function followMove(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {

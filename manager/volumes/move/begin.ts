@@ -1,6 +1,7 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { describeSource, isBindSource, optionsOf, type Node } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/format.ts';
+import { command } from '../../../proto/model/recovery-advice.ts';
 import { acceptsTasks } from '../../../proto/model/shutdown.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { clusterVersion, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
@@ -15,6 +16,7 @@ import { isLive, unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes, newCopy, withCopy } from '../volumes.ts';
 import { explainUnplaceable, moveGroupOf, type MoveGroup } from './group.ts';
 import { replicatedOf } from './replicated.ts';
+import { canSetAside } from './set-aside.ts';
 import { involves, isReady } from './state.ts';
 
 export interface MoveOptions {
@@ -171,7 +173,7 @@ function chooseTarget(
   throw refusal(source, reasons.join('\n') || 'there is no other node');
 }
 
-/** The agent checks the disk itself. This covers what the cluster already knows. Under the names in `renamable`, only a current copy is in the way. */
+/** The agent checks the disk itself. This covers what the cluster already knows. Under the names in `renamable`, unknown data is not in the way. */
 function occupied(
   node: Node,
   { sources }: MoveGroup,
@@ -183,7 +185,8 @@ function occupied(
   if (unmounted !== undefined) return `the file system of ${unmounted} is not mounted on ${hostname}`;
   const taken = sources.filter((source) => {
     const copy = copyOn(volumes.get(source), node.id);
-    if (renamable.includes(source) && (copy === undefined || copy.state === 'COPY_STALE')) return false;
+    if (copy === undefined && renamable.includes(source)) return false;
+    if (copy?.state === 'COPY_STALE' && canSetAside(node, volumes.view)) return false;
     if (copy !== undefined) return copy.isSuperseded !== true;
     return !isBindSource(source) && stateOn(volumes.view, node, source) === 'STORAGE_USED';
   });
@@ -195,7 +198,18 @@ function occupied(
     const status = copiesOf(source, volumes).find(({ nodeId }) => nodeId === node.id)?.status;
     return `${describeData(source, volumes.view)}, listed as ${status}`;
   });
-  return `${hostname} already has other data in ${listed.join(', and ')} by \`tsctl volume ls --cluster\`; back that data up and remove it first`;
+  const advice = taken.map((source) => adviceFor(source, node, volumes));
+  return `${hostname} already has other data in ${listed.join(', and ')} by \`tsctl volume ls --cluster\`; ${[...new Set(advice)].join('; ')}`;
+}
+
+/** How to get the node's copy out of the way without losing it. */
+function adviceFor(source: string, node: Node, volumes: Volumes): string {
+  const { hostname } = node.description;
+  if (!canSetAside(node, volumes.view))
+    return `back that data up and remove it first${isBindSource(source) ? '' : `, with ${command('--node', hostname, 'volume', 'rm', source)}`}`;
+  if (volumes.get(source).claims.some(({ nodeId }) => nodeId === node.id))
+    return `services use both copies, which ${command('volume', 'merge', source)} combines`;
+  return `after ${command('volume', 'forget', source, hostname)}, a move keeps that data under another name`;
 }
 
 /** Why the slots could not run on the node. */

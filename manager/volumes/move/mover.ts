@@ -1,5 +1,6 @@
 import { sleep, type Running } from '../../../proto/base/index.ts';
 import type { VolumeMove } from '../../../proto/model/index.ts';
+import { failureListedMs } from '../../../proto/model/operations.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { runStep, startJobs, stepLimitsMs, type Job } from '../../store/jobs.ts';
@@ -43,9 +44,11 @@ function jobsOf(move: VolumeMove, options: MoverOptions): [string, Job][] {
     return [[`${id} run`, run]];
   }
   if (move.unclean.length > 0) return move.unclean.flatMap((nodeId) => cleanUpJobs(move, nodeId, options));
+  const keptMs =
+    move.failedAtMs === undefined ? retentionMs : Math.max(0, move.failedAtMs + failureListedMs - clock.now());
   const expire: Job = (signal) =>
-    sleep(clock, retentionMs, signal).then(() => store.update((tx) => tx.remove('VOLUME_MOVE', id)));
-  return [[`${id} expire`, expire]];
+    sleep(clock, keptMs, signal).then(() => store.update((tx) => tx.remove('VOLUME_MOVE', id)));
+  return [[`${id} expire ${move.failedAtMs}`, expire]];
 }
 
 /** What a node has to do once the move has ended. */

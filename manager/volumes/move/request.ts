@@ -36,7 +36,7 @@ export function moveStatusOf(move: VolumeMove, view: View): VolumeMoveStatus {
   const [from, to] = [hostnameOf(view, move.fromId), hostnameOf(view, move.toId)];
   const names = {
     descriptions: descriptionsOf(sources, view),
-    setAside: keptSince(replicated, to, move.createdAtMs, view),
+    setAside: [...keptSince(replicated, to, move.createdAtMs, view), ...move.setAside],
   };
   return { id, phase: phaseNames[move.phase], error, sources, replicated, services, from, to, settled, ...names };
 }

@@ -16,6 +16,7 @@ import type { TryPlacement } from '../../store/index.ts';
 import { retrySteps, runStep, stepLimitsMs, untilStopped, type StepCalls, type StepPorts } from '../../store/jobs.ts';
 import { awaitInventory, type JobContext } from '../replication/context.ts';
 import { catchUp, fetchImages, findPooled, handOver, shortRoundMs } from './replicated.ts';
+import { namesToKeep } from './set-aside.ts';
 import { activeMove, involves } from './state.ts';
 import { beginFinalPass, remainingTasks, switchCopies } from './transitions.ts';
 
@@ -92,7 +93,9 @@ export class MoveRun {
       type: 'seal',
       projectPaths: this.#projectPaths(),
     });
-    await this.#call('toId', { type: 'install', files, records });
+    const { setAside = [] } = await this.#call('toId', { type: 'install', files, records, keepAs: this.#keepAs() });
+    if (setAside.length > 0)
+      await this.#options.store.update((tx) => tx.patch('VOLUME_MOVE', this.#id, { setAside: [...setAside] }));
   }
 
   async #copyAllLive(): Promise<void> {
@@ -109,7 +112,7 @@ export class MoveRun {
   async #copyLive(): Promise<void> {
     const { anonymous, sizes } = await this.#describe(true);
     await this.#options.store.update((tx) => tx.put('VOLUME_MOVE', { ...this.#move, anonymous }));
-    await this.#call('toId', { type: 'prepare', sizes });
+    await this.#call('toId', { type: 'prepare', sizes, keepAs: this.#keepAs() });
     await this.#copy('first');
     if ((await this.#copy('checksum')) > shortRoundMs) await this.#copy('catchUp');
   }
@@ -134,6 +137,10 @@ export class MoveRun {
     const slots = this.#move.members.map(({ serviceId, slot }) => `${serviceId}.${slot}`).toSorted();
     const { anonymous = {}, sizes } = await this.#call('fromId', { type: 'describe', slots, measure });
     return { anonymous: packAnonymous(anonymous), sizes };
+  }
+
+  #keepAs(): Record<string, string> {
+    return namesToKeep(this.#move, itemsOf(plainDataOf(this.#move)), this.#options.store.view());
   }
 
   #projectPaths(): string[] {

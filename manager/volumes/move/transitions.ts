@@ -1,7 +1,7 @@
 /** The changes of phase. Each is one transaction, and rechecks what may have changed while the data was copied. */
 import { isEqual, type Node, type Task, type VolumeMove } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { requireTurns, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
+import { clusterVersion, requireTurns, type Transaction, type TryPlacement, type View } from '../../store/index.ts';
 import { stopUsers } from '../hold.ts';
 import { describeData } from '../inventory.ts';
 import { noteMoved, noteReplaced } from '../replication/state.ts';
@@ -10,7 +10,9 @@ import { copyOn, newCopy, Volumes, withCopy, withReplacedCopy } from '../volumes
 import { placementObstacle } from './begin.ts';
 import { moveGroupOf } from './group.ts';
 import { undoActivation } from './replicated.ts';
-import { activeMove, hasMember, isActive } from './state.ts';
+import { activeMove, hasMember, involves, isActive } from './state.ts';
+
+const cancelled = 'the move was cancelled';
 
 export function remainingTasks(move: VolumeMove, view: View): Task[] {
   return unfinishedTasks(move.fromId, view).filter((task) => hasMember(move, task));
@@ -52,17 +54,34 @@ export function switchCopies(tx: Transaction, id: string, tryPlacement: TryPlace
     if (move.replicated.includes(source)) noteMoved(tx, source, move);
     else noteReplaced(tx, source);
   }
+  clearFailures(tx, move);
   tx.put('VOLUME_MOVE', { ...activeMove(tx.view, id), phase: 'MOVE_DONE' });
 }
 
 export function cancelMove(tx: Transaction, id: string): void {
-  failMove(tx, id, 'the move was cancelled');
+  failMove(tx, id, cancelled);
 }
 
 /** Releases the tasks to start on the source again. Does nothing once the move has ended. */
 export function failMove(tx: Transaction, id: string, error: string): void {
   const move = tx.get('VOLUME_MOVE', id);
   if (move === undefined || !isActive(move)) return;
-  tx.put('VOLUME_MOVE', { ...move, phase: 'MOVE_FAILED', error });
+  // A host that shuts down only tries to hand its volumes over, and reports the outcome itself.
+  const isHandOver = move.createdAtMs >= (tx.view.get('NODE', move.fromId)?.status.shutdown?.startedAtMs ?? Infinity);
+  const isProblem = error !== cancelled && !isHandOver && clusterVersion(tx.view) >= 4;
+  if (isProblem) clearFailures(tx, move);
+  tx.put('VOLUME_MOVE', {
+    ...move,
+    phase: 'MOVE_FAILED',
+    error,
+    ...(isProblem && { failedAtMs: Math.floor(tx.nowMs) }),
+  });
   undoActivation(tx, move);
+}
+
+/** The outcome of a move replaces that of the earlier ones of its data. */
+function clearFailures(tx: Transaction, move: VolumeMove): void {
+  for (const { failedAtMs, ...earlier } of tx.view.list('VOLUME_MOVE'))
+    if (failedAtMs !== undefined && earlier.sources.some((source) => involves(move, source)))
+      tx.put('VOLUME_MOVE', earlier);
 }

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { dataListing } from '../../../cli/commands/stack/data-status.ts';
 import { listData } from '../../../manager/protection/data-status.ts';
 import { dataOf } from '../../../manager/volumes/data-inventory.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+import { runOn, suggestion } from './cli-cluster.ts';
+import { stateDirectory } from './disk.ts';
 import { DataCluster } from './data-cluster.ts';
 import { moveVolume } from '../../../manager/api/volumes.ts';
 
@@ -20,6 +23,20 @@ test('the status asks for no promotion during an automatic failover, and names t
   assert.doesNotMatch(String(listData(view(), [], 0).map(({ problems }) => problems)), /volume promote/);
   await cluster.wait(60);
   assert.deepEqual(listData(view(), [], 0)[0]?.otherData, ['it failed over from node1, which may have later writes']);
+});
+
+test('the status lists the database of a replica that was scaled away', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('db', [queue], { replicas: 2, on: 1 });
+  const rows = () => listData(cluster.sim.store.view(), [], 0);
+  for (const { source } of rows())
+    cluster.agent(1).machine.disk.put(`${stateDirectory}/volumes/${source}/_data/PG_VERSION`, '17');
+  await cluster.sim.clock.advance(20_000);
+  await cluster.deploy('db', [queue], { replicas: 1, on: 1 });
+  assert.deepEqual(
+    rows().map(({ slot, hostname }) => `${slot} ${hostname}`),
+    ['1 node1', '2 node1'],
+  );
 });
 
 test('a move lists the copy that it leaves of the volume of a replica that was scaled away', async (t) => {
@@ -41,7 +58,15 @@ test('a move lists the copy that it leaves of the volume of a replica that was s
   });
   await cluster.sim.clock.advance(20_000);
   assert.ok(cluster.copies().includes(`${name} node1 stale`), cluster.copies().join());
-  await scale(2);
+  const rows = listData(cluster.sim.store.view(), [], 0);
+  const {
+    columns: [first],
+  } = dataListing(rows, 0);
+  assert.deepEqual(
+    rows.map((row) => first?.value(row, false)),
+    ['data', 'db.1:/queue', 'db.2:/queue'],
+  );
+  await runOn(cluster.sim, suggestion(rows.at(-1)?.exclusion ?? '', 'service scale'));
   assert.deepEqual([cluster.nodesOf('db'), cluster.agent(2).disk.rows.get(name)], [[2, 2], ['kept']]);
   assert.ok(entries().some(({ source, exclusion }) => source === name && exclusion === ''));
 });

@@ -290,7 +290,7 @@ test('a waiting task announces the automatic failover, and offers choices only i
   assert.match(messages(), /tsctl volume forget data node1`; no automatic failover: node2 is paused/);
 });
 
-test('a stale copy on the standby node refuses a move, also in a dry run, and is kept by a failover', async (t) => {
+test('a stale copy on the standby node refuses no move, and is kept by a failover', async (t) => {
   const cluster = await ReplicatedCluster.create(t, {
     async prepare(one) {
       await one.setDisk(2, 'data', 'STORAGE_USED');
@@ -304,7 +304,7 @@ test('a stale copy on the standby node refuses a move, also in a dry run, and is
     },
   });
   assert.deepEqual(cluster.standbys(), ['node2']);
-  await assert.rejects(cluster.promote({ dryRun: true }), /node2 already has other data in volume data/);
+  assert.equal((await cluster.promote({ dryRun: true })).phase, 'PROMOTION_MOVE');
   await cluster.power(1, 'off');
   const { tsctl, stop } = await attachCli(cluster.sim);
   const { err } = await tsctl('volume promote --host-is-off data');

@@ -58,6 +58,40 @@ async function followElections({ sim }: ReplicatedCluster): Promise<(leading: bo
   };
 }
 
+test('anonymous volumes follow a replicated one through reboots, and the status always lists them', async (t) => {
+  const mounts = ['data', { source: '', target: '/queue' }];
+  const labels = { 'tallship.behavior': 'compose' };
+  const cluster = await ReplicatedCluster.create(t, {
+    prepare: (one) => one.deploy('db', mounts, { replicas: 3, labels }),
+  });
+  await cluster.deploy('web', ['uploads', { source: '', target: '/thumbs' }], { on: 1 });
+  await cluster.wait(40);
+  await cluster.deploy('db', mounts, { replicas: 1, labels });
+  const anonymous = () => listData(cluster.sim.store.view(), [], 0).filter(({ isAnonymous }) => isAnonymous);
+  const check = (): void =>
+    assert.deepEqual([...new Set(anonymous().map(({ service, slot }) => `${service}.${slot}`))].toSorted(), [
+      'db.1',
+      'db.2',
+      'db.3',
+      'web.1',
+    ]);
+  check();
+  const { source } = anonymous().find(({ service, slot }) => service === 'db' && slot === 1) ?? assert.fail();
+  cluster.agent(1).disk.rows.set(source, ['queued']);
+  for (let round = 0; round < 2; round += 1) {
+    const [from = 0] = cluster.nodesOf('db');
+    await shutDown(cluster, [from], check);
+    cluster.agent(from).powerOn();
+    for (let ticks = 0; ticks < 160; ticks += 1) await cluster.wait(0.25).then(check);
+    const [to = 0] = cluster.nodesOf('db');
+    const mounted = cluster
+      .agent(to)
+      .containers.list()
+      .some((one) => one.status === 'running' && one.mounts.some(({ name }) => name === source));
+    assert.deepEqual([to === from, mounted, cluster.rows(to, source)], [false, true, ['queued']]);
+  }
+});
+
 const rarely = { 'tallship.copies.interval': '2m' };
 
 for (const [name, labels] of Object.entries({ automatic: auto, manual: {} })) {

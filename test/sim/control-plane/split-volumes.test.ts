@@ -126,9 +126,13 @@ class Hosts {
       const { path } = volumes.inspect(exchange.text('source'));
       exchange.stream('application/x-tar').end(execFileSync('tar', ['-C', path, '-c', '.']));
     });
+    const info = route('admin', 'GET', '/info', async (exchange) =>
+      exchange.send(200, { Swarm: { NodeID: `node${node}` } }),
+    );
     const routes = [
       create,
       backup,
+      info,
       ...backupRoutes(parts as unknown as BackupParts).filter(({ pattern }) => pattern !== backup.pattern),
       ...volumeRoutes(parts as unknown as ApiContext),
     ];
@@ -189,10 +193,12 @@ for (const labels of [swarm, { ...swarm, [stackLabel]: 'blog' }]) {
       for (const node of [1, 2, 3])
         await hosts.write(node, { [`only${node}`]: 'new', same: 'same', index: `of ${node}` });
       const before = [1, 2, 3].map((node) => hosts.read(node));
+      const [, suggested] = await hosts.refused('volume move --from node1 uploads node2', /services use both copies/);
       const [merge = ''] = await hosts.refused(
         'volume update --label-add tallship.copies=2 uploads',
         /separate copies/,
       );
+      assert.equal(suggested, merge);
       const [stop = '', start = ''] = await hosts.refused(merge, /tasks are using it/);
       await hosts.run(stop);
       await hosts.until(() =>
@@ -228,6 +234,8 @@ for (const labels of [swarm, { ...swarm, [stackLabel]: 'blog' }]) {
         /is on node2; .* select this node with --node to use its stale copy/,
       );
       assert.match(await hosts.run('--node node1 create -v uploads:/data app'), /gets a stale copy/);
+      const inspect = suggestion(await hosts.run('volume inspect uploads'), '--node node2');
+      assert.doesNotMatch(await hosts.run(inspect), /stale/);
     },
   );
 }

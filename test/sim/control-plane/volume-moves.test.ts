@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { moveVolume } from '../../../manager/api/volumes.ts';
+import { moveFailed } from '../../../manager/notifications/checks/operations.ts';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { listData } from '../../../manager/protection/data-status.ts';
 import { adoptCopy, markRestored } from '../../../manager/volumes/index.ts';
 import type { MoveVolumeRequest } from '../../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
-import { attachCli } from './cli-cluster.ts';
+import { attachCli, runOn, suggestion } from './cli-cluster.ts';
 import { DataCluster } from './data-cluster.ts';
 
 let requests = 0;
@@ -96,7 +99,7 @@ test('the copy of a failed move is kept while the source is down, and can be ado
   assert.deepEqual(cluster.agent(2).disk.rows.get('data'), ['row']);
 });
 
-test('a stale copy stays listed while its host rejoins after a restore, and a move back names it', async (t) => {
+test('a stale copy stays listed while its host rejoins after a restore, and a move back keeps it', async (t) => {
   const cluster = await start(t);
   const { sim } = cluster;
   const saved = sim.store.view().get('VOLUME', 'data') ?? assert.fail();
@@ -117,7 +120,72 @@ test('a stale copy stays listed while its host rejoins after a restore, and a mo
   cluster.agent(1).nodeId = 'rejoined';
   await cluster.power(1, 'on');
   assert.deepEqual(cluster.copies(), ['data node1 stale', 'data node3 active']);
-  await assert.rejects(move(cluster, 'node1'), /node1 already has other data in volume data, listed as stale/);
+  cluster.agent(3).disk.rows.set('data', ['row', 'later']);
+  const { err } = await runOn(sim, 'volume move data node1');
+  const [, kept = ''] = /set aside there as volume (\S+)/.exec(err) ?? assert.fail(err);
+  const { rows } = cluster.agent(1).disk;
+  assert.deepEqual([rows.get('data'), rows.get(kept)], [['row', 'later'], ['row']]);
+});
+
+test('a move back keeps the stale copies that have changed', async (t) => {
+  const cluster = await start(t);
+  await cluster.deploy('db', ['data', '/srv/app', { source: '', target: '/queue' }]);
+  const sources = listData(cluster.sim.store.view(), [], 0).map(({ source }) => source);
+  assert.doesNotMatch((await runOn(cluster.sim, 'volume move data node2')).err, /set aside/);
+  const { rows } = cluster.agent(1).disk;
+  for (const source of sources) {
+    rows.set(source, ['stray']);
+    cluster.agent(2).disk.rows.set(source, ['current']);
+  }
+  const { err } = await runOn(cluster.sim, 'volume move data node1');
+  const kept = [...err.matchAll(/set aside there as .*?(\S+)$/gm)].map(([, name = '']) => name);
+  assert.deepEqual(
+    [...sources, ...kept].flatMap((source) => rows.get(source)),
+    ['current', 'current', 'current', 'stray', 'stray', 'stray'],
+    err,
+  );
+  assert.deepEqual(cluster.nodesOf('db'), [1]);
+});
+
+test('the command that a refusal names lets the move go on, and loses nothing', async (t) => {
+  const cluster = await start(t);
+  await cluster.setDisk(3, 'data', 'STORAGE_USED');
+  const { rows } = cluster.agent(3).disk;
+  rows.set('data', ['other']);
+  const refusal = await move(cluster, 'node3').then(() => assert.fail(), String);
+  await runOn(cluster.sim, suggestion(refusal, 'volume forget'));
+  const { err } = await runOn(cluster.sim, 'volume move data node3');
+  const [, kept = ''] = /set aside there as volume (\S+)/.exec(err) ?? assert.fail(err);
+  assert.deepEqual([rows.get('data'), rows.get(kept)], [['row'], ['other']]);
+});
+
+test('a detached move that fails is a problem until it is repeated, or for a day', async (t) => {
+  const cluster = await start(t);
+  const { sim } = cluster;
+  const notified = await Notified.start(t, sim.store, sim.clock, sim);
+  const problems = () => notified.problems().filter(({ kind }) => kind === 'move-failed');
+  const fail = async (node: number): Promise<void> => {
+    onFirst(cluster, 'prepare', () => cluster.agent(node).powerOff());
+    assert.match((await runOn(sim, `volume move -d data node${node}`)).err, /tsctl operation wait/);
+    await sim.clock.advance(60_000);
+    await cluster.power(node, 'on');
+  };
+  await fail(2);
+  await sim.clock.advance(11 * 60_000);
+  const [{ title, command } = assert.fail(), ...others] = problems();
+  assert.deepEqual([title, others], ['the move of volume data to node2 failed', []]);
+  await runOn(sim, command.replace('tsctl ', ''));
+  assert.deepEqual([problems(), cluster.nodesOf('db')], [[], [2]]);
+
+  await fail(3);
+  const { id, failedAtMs = 0 } =
+    sim.store
+      .view()
+      .list('VOLUME_MOVE')
+      .find((one) => one.failedAtMs) ?? assert.fail();
+  const stateAfter = (hours: number): string =>
+    moveFailed.judge(sim.store.view(), id, { nowMs: failedAtMs + hours * 3600_000, isOpen: true }).state;
+  assert.deepEqual([stateAfter(23), stateAfter(24)], ['failing', 'removed']);
 });
 
 test('a refused move lists all the data that is in its way', async (t) => {

@@ -40,6 +40,10 @@ export interface DataStatusInput {
    * Where nodes keep other data of this volume, which no service uses.
    */
   'otherData'?: (string)[];
+  /**
+   * For an anonymous volume: the replica that it belongs to.
+   */
+  'slot'?: (number);
 }
 
 /**
@@ -78,4 +82,8 @@ export interface DataStatus {
    * Where nodes keep other data of this volume, which no service uses.
    */
   'otherData': (string)[];
+  /**
+   * For an anonymous volume: the replica that it belongs to.
+   */
+  'slot': (number);
 }

@@ -28,6 +28,10 @@ export interface MoveStepRequestInput {
   'sizes'?: ({[key: string]: _tallship_v1_DataSizeInput});
   'files'?: (string)[];
   'records'?: ({[key: string]: string});
+  /**
+   * By item: the name under which the target keeps its stale copy, unless that is redundant. A path stays in its directory.
+   */
+  'keepAs'?: ({[key: string]: string});
 }
 
 export interface MoveStepRequest {
@@ -53,4 +57,8 @@ export interface MoveStepRequest {
   'sizes': ({[key: string]: _tallship_v1_DataSize});
   'files': (string)[];
   'records': ({[key: string]: string});
+  /**
+   * By item: the name under which the target keeps its stale copy, unless that is redundant. A path stays in its directory.
+   */
+  'keepAs': ({[key: string]: string});
 }

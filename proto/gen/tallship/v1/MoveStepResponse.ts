@@ -18,6 +18,10 @@ export interface MoveStepResponseInput {
    * By path: the node's record of which project files it has delivered there.
    */
   'records'?: ({[key: string]: string});
+  /**
+   * The volumes and paths that have got stale copies.
+   */
+  'setAside'?: (string)[];
 }
 
 export interface MoveStepResponse {
@@ -34,4 +38,8 @@ export interface MoveStepResponse {
    * By path: the node's record of which project files it has delivered there.
    */
   'records': ({[key: string]: string});
+  /**
+   * The volumes and paths that have got stale copies.
+   */
+  'setAside': (string)[];
 }

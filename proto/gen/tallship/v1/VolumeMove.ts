@@ -44,6 +44,14 @@ export interface VolumeMoveInput {
    * By replicated source: the generation at which the target may have made its copy writable.
    */
   'activated'?: ({[key: string]: number | string | Long});
+  /**
+   * The volumes and paths in which the target keeps the stale copies that were in the way.
+   */
+  'setAside'?: (string)[];
+  /**
+   * Set while the failure is listed as a problem. A later move of the same data clears it.
+   */
+  'failedAtMs'?: (number | string | Long);
 }
 
 export interface VolumeMove {
@@ -84,4 +92,12 @@ export interface VolumeMove {
    * By replicated source: the generation at which the target may have made its copy writable.
    */
   'activated': ({[key: string]: number});
+  /**
+   * The volumes and paths in which the target keeps the stale copies that were in the way.
+   */
+  'setAside': (string)[];
+  /**
+   * Set while the failure is listed as a problem. A later move of the same data clears it.
+   */
+  'failedAtMs'?: (number);
 }

@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { restoresService } from '../../../manager/api/restores.ts';
+import { restoreFailed } from '../../../manager/notifications/checks/operations.ts';
+import { listData } from '../../../manager/protection/data-status.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { attachCli } from './cli-cluster.ts';
+import { RestoreCluster } from './restore-cluster.ts';
+
+/** A named and an anonymous volume on node 1. Both have the row `old`, also in a backup. */
+async function start(t: TestContext): Promise<{ cluster: RestoreCluster; sources: string[] }> {
+  const cluster = await RestoreCluster.start(t);
+  const { data } = cluster;
+  await data.deploy('db', ['data', { source: '', target: '/queue' }], { labels: { [stackLabel]: 'shop' } });
+  const sources = listData(data.sim.store.view(), [], 0).map(({ source }) => source);
+  for (const source of sources) data.agent(1).disk.rows.set(source, ['old']);
+  await cluster.backUp();
+  return { cluster, sources };
+}
+
+test('a move keeps the copies that an undone restore has left on the target', async (t) => {
+  const { cluster, sources } = await start(t);
+  const { id } = await cluster.restore({ source: 'data', node: 'node2' }, 20_000);
+  const { rows } = cluster.data.agent(2).disk;
+  for (const source of sources) rows.set(source, ['undone']);
+  assert.equal((await cluster.tsctl(`--undo ${id} -f`)).code, 0);
+  const { code, err } = await cluster.run('volume move data node2');
+  const kept = [...err.matchAll(/set aside there as volume (\S+)/g)].map(([, name = '']) => name);
+  assert.deepEqual(
+    [code, ...[...sources, ...kept].flatMap((name) => rows.get(name))],
+    [0, 'old', 'old', 'undone', 'undone'],
+    err,
+  );
+});
+
+test('a restore that fails is a problem until it is repeated, or for a day', async (t) => {
+  const { cluster } = await start(t);
+  const { store, clock } = cluster.data.sim;
+  cluster.onStep = ({ type }) => {
+    if (type === 'download') throw new AppError('failedPrecondition', 'damaged');
+  };
+  const { id } = await cluster.restore({ source: 'data' }, 20_000);
+  const stateAfter = (hours: number): string =>
+    restoreFailed.judge(store.view(), id, { nowMs: clock.now() + hours * 3600_000, isOpen: true }).state;
+  assert.deepEqual([stateAfter(23), stateAfter(24)], ['failing', 'removed']);
+  const raft = { linearizableRead: async () => undefined };
+  const leader = { isLeading: true, to: (): never => assert.fail() };
+  const Restores = restoresService({ store, raft, leader, restores: () => cluster.requests });
+  const cli = await attachCli(cluster.data.sim, { Restores });
+  const { err } = await cli.tsctl(`operation wait ${id}`);
+  await cli.stop();
+  assert.match(err, /damaged/);
+  cluster.onStep = () => undefined;
+  await cluster.restore({ source: 'data' }, 20_000);
+  assert.equal(stateAfter(0), 'removed');
+});
