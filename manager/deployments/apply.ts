@@ -55,7 +55,7 @@ export class DeploymentUpdate {
         return this.#next();
       case 'noteRoutes':
         if (decision.disproved !== undefined) this.#disprove(decision.disproved);
-        return this.#set({ workingRoutes: { names: decision.names } });
+        return this.#set({ workingRoutes: decision.routes });
       case 'pass':
         if (decision.hasRouteDown) this.#set({ hasRouteDown: true });
         if (decision.progress.length > 0) this.#setStatus({ progress: [...decision.progress] });

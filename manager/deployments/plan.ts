@@ -1,13 +1,14 @@
 import type { DeploymentError } from '../../proto/gen/tallship/v1/DeploymentError.ts';
 import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
+import type { RouteNames } from '../../proto/gen/tallship/v1/RouteNames.ts';
 import type { WaitProgress } from '../../proto/gen/tallship/v1/WaitProgress.ts';
-import { compareTaskStates, isEqual, type Deployment, type Service } from '../../proto/model/index.ts';
+import { compareTaskStates, isEqual, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/ingress-nodes.ts';
 import { stuckMs } from '../../proto/model/judge.ts';
 import { monitoredUntil, monitorMsDefault } from '../../proto/model/monitor.ts';
 import { withoutRegistryAuth } from '../../proto/model/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
-import { hasReported, recoveryMs } from '../routes/index.ts';
+import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
 import type { View } from '../store/index.ts';
 import { assess, isOpen, type Assessment } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
@@ -17,7 +18,7 @@ import { isRunningCheck } from './steps.ts';
 const defaultTimeoutMs = 600_000;
 /** Agents need this long to report to a new leader. */
 const leaderGraceMs = 30_000;
-/** How long a wait that is otherwise over lasts for a proxy that has not probed the new tasks. */
+/** How long a wait that is otherwise over lasts for a proxy that reports nothing. */
 const probeWaitMs = 10_000;
 /** The proxies' reports do not pass through the store. */
 const proxyPollMs = 100;
@@ -41,7 +42,7 @@ export interface Moment {
 export type Decision =
   | { readonly type: 'wait'; readonly untilMs: number; readonly stable: Stable }
   | { readonly type: 'perform'; readonly step: DeploymentStep }
-  | { readonly type: 'noteRoutes'; readonly names: string[]; readonly disproved: string | undefined }
+  | { readonly type: 'noteRoutes'; readonly routes: RouteNames; readonly disproved: string | undefined }
   | {
       readonly type: 'pass';
       readonly warnings: readonly string[];
@@ -73,8 +74,8 @@ export function decide(view: View, deployment: Deployment, moment: Moment): Deci
   if (step === undefined) return { type: 'finish' };
   const message = foreignChange(view, deployment);
   if (message !== undefined) return { type: 'superseded', message };
-  const names = routesBefore(view, deployment, moment.proxies);
-  if (names !== undefined) return noteRoutes(view, deployment, names, moment);
+  const routes = routesBefore(view, deployment, moment.proxies);
+  if (routes !== undefined) return noteRoutes(view, deployment, routes, moment);
   return step.action === 'STEP_WAIT' ? decideWait(view, deployment, step, moment) : { type: 'perform', step };
 }
 
@@ -82,12 +83,12 @@ export function decide(view: View, deployment: Deployment, moment: Moment): Deci
 function noteRoutes(
   view: View,
   { status }: Deployment,
-  names: string[],
+  routes: RouteNames,
   { nowMs, leaderSinceMs, proxies }: Moment,
 ): Decision {
   const live = proxies();
   if (live.length === 0 || live.some(hasReported) || nowMs >= leaderSinceMs + probeWaitMs)
-    return { type: 'noteRoutes', names, disproved: disprovedRevision(view, status.stack, proxies, nowMs) };
+    return { type: 'noteRoutes', routes, disproved: disprovedRevision(view, status.stack, proxies, nowMs) };
   return { type: 'wait', untilMs: nowMs + proxyPollMs, stable: { key: '', sinceMs: nowMs } };
 }
 
@@ -140,6 +141,8 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     const reportedMs = Math.max(untilMs + probeWaitMs, moment.leaderSinceMs + leaderGraceMs);
     const isReported = down === undefined || moment.proxies().every(hasReported);
     if (!isReported && nowMs < reportedMs) return poll;
+    if (down !== undefined && nowMs < untilMs + recoveryMs && awaitsVerdict(tasksOf(view, all), moment.proxies()))
+      return poll;
     const broken = down?.filter(({ isBlamed }) => isBlamed) ?? [];
     if (broken.length > 0) {
       const isCertain = isReported && broken.some(({ startedAtMs }) => nowMs >= startedAtMs);
@@ -170,6 +173,10 @@ function decideWait(view: View, deployment: Deployment, step: DeploymentStep, mo
     return { type: 'wait', untilMs: Math.min(deadlineMs, stable.sinceMs + stuckMs), stable };
   if (!isStopping(view, deployment.status.stack)) return giveUp(deployment, open, failureCode, progress);
   return { type: 'wait', untilMs: Math.min(deadlineMs, nowMs + stuckMs), stable: { ...stable, sinceMs: nowMs } };
+}
+
+function tasksOf(view: View, all: readonly Assessment[]): Task[] {
+  return all.flatMap(({ condition }) => view.tasksOfService(view.byName('SERVICE', condition.name)?.id ?? ''));
 }
 
 function verifiesSpecs({ recorded }: Deployment, step: DeploymentStep): boolean {

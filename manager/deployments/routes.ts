@@ -1,4 +1,5 @@
 /** Pure. Compares a stack's routes before and after a deploy or rollback, by their names, whichever service has them. */
+import type { RouteNames } from '../../proto/gen/tallship/v1/RouteNames.ts';
 import { formatRoute, matchRoute } from '../../proto/model/domain-name.ts';
 import { optionsOf, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/ingress-nodes.ts';
@@ -6,7 +7,7 @@ import { monitorOf } from '../../proto/model/monitor.ts';
 import { activeRoutes, awaitsOtherPort, claimedRoutes, domainOf } from '../../proto/model/routes.ts';
 import { isActive, isFailingCheck } from '../../proto/model/task-status.ts';
 import { slowStartMs } from '../orchestrator/index.ts';
-import { checkRoutes, recoveryMs } from '../routes/index.ts';
+import { checkRoutes, recoveryMs, type RouteCheck } from '../routes/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import type { Assessment } from './progress.ts';
 
@@ -19,14 +20,14 @@ const checkDefaults = { intervalMs: 30_000, retries: 3 };
 
 export interface RouteDown {
   readonly assessment: Assessment;
-  /** It worked before the deployment, and is down for every proxy. */
+  /** It worked before the deployment, and is down for every proxy or has a new flaw. */
   readonly isBlamed: boolean;
   /** When the tasks that the deployment started have had their time to start. Infinity if that is unknown. */
   readonly startedAtMs: number;
 }
 
 /** The routes that work before the deployment changes anything. Undefined if they are known already, or there are none to compare. */
-export function routesBefore(view: View, deployment: Deployment, proxies: LiveProxies): string[] | undefined {
+export function routesBefore(view: View, deployment: Deployment, proxies: LiveProxies): RouteNames | undefined {
   const { workingRoutes, recorded, startVersion, status } = deployment;
   if (workingRoutes !== undefined || recorded !== '' || clusterVersion(view) < 4) return undefined;
   const services = view
@@ -37,12 +38,13 @@ export function routesBefore(view: View, deployment: Deployment, proxies: LivePr
     const live = proxies();
     const checks = services.flatMap((one) => checkRoutes(view, one, live));
     const working = checks.flatMap(({ route, works }) => (works ? route : []));
-    return [...new Set([...working, ...splitRoutes(view, deployment, services, working)])];
+    const names = [...new Set([...working, ...splitRoutes(view, deployment, services, working)])];
+    return { names, flawed: checks.flatMap(({ route, flaw }) => (flaw === undefined ? [] : route)) };
   }
   // Repeating a failed deploy does not make it a success.
   const last = view.get('DEPLOYMENT', `${status.stack}/${status.number - 1}`);
   const isRepeated = last?.status.error !== undefined && last.status.rollback === undefined;
-  return isRepeated ? last.workingRoutes?.names : undefined;
+  return isRepeated ? last.workingRoutes : undefined;
 }
 
 /** The routes that the deployment writes and whose requests a working route answers so far, such as `shop.test/api` under `shop.test`. */
@@ -76,13 +78,21 @@ export function heldRoutes(view: View, { id, spec }: Service): string[] {
     .map(formatRoute);
 }
 
-/** The stack's newest revision, if it counts as healthy but one of its routes has gone down soon after its deploy. */
+/** The stack's newest revision, if it counts as healthy but one of its routes has gone down or shown a new flaw soon after its deploy. */
 export function disprovedRevision(view: View, stack: string, proxies: LiveProxies, nowMs: number): string | undefined {
   const last = view.lookup('REVISION', 'stack', stack).at(-1);
   if (last?.summary.status !== 'healthy' || nowMs - last.summary.createdAtMs > probationMs) return undefined;
   const live = proxies();
   const routes = view.lookup('SERVICE', 'stack', stack).flatMap((service) => checkRoutes(view, service, live));
-  return routes.some(({ cause }) => cause !== undefined) ? last.id : undefined;
+  const before = view
+    .lookup('DEPLOYMENT', 'stack', stack)
+    .findLast(({ status }) => status.revision === last.summary.revision);
+  return routes.some((one) => one.cause !== undefined || hasNewFlaw(one, before)) ? last.id : undefined;
+}
+
+function hasNewFlaw({ route, flaw }: RouteCheck, deployment: Deployment | undefined): boolean {
+  const { names = [], flawed = [] } = deployment?.workingRoutes ?? {};
+  return flaw !== undefined && names.includes(route) && !flawed.includes(route);
 }
 
 function changesNothing({ status }: Deployment): boolean {
@@ -104,13 +114,17 @@ export function routesDown(
   const live = proxies();
   return routed.flatMap(({ one, service }) => {
     const condition = { ...one.condition, id: service.id };
-    return checkRoutes(view, service, live)
-      .filter(({ isDoubtful }) => isDoubtful)
-      .map(({ route, cause, isUnreachable }) => ({
-        assessment: { ...one, condition, problem: `${condition.name}: ${route} is down: ${cause}` },
-        isBlamed: cause !== undefined && deployment.workingRoutes?.names.includes(route) === true,
+    return checkRoutes(view, service, live).flatMap((check) => {
+      const { route, cause, flaw, isDoubtful, isUnreachable } = check;
+      const isNewFlaw = hasNewFlaw(check, deployment);
+      if (!isDoubtful && !isNewFlaw) return [];
+      const state = cause === undefined ? `fails in part: ${flaw}` : `is down: ${cause}`;
+      return {
+        assessment: { ...one, condition, problem: `${condition.name}: ${route} ${state}` },
+        isBlamed: isNewFlaw || (cause !== undefined && deployment.workingRoutes?.names.includes(route) === true),
         startedAtMs: condition.unchanged ? Infinity : startEndOf(view, deployment, isUnreachable ? service : undefined),
-      }));
+      };
+    });
   });
 }
 

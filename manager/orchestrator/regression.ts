@@ -3,7 +3,7 @@ import type { Service } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/ingress-nodes.ts';
 import { monitorOf } from '../../proto/model/monitor.ts';
 import { domainOf } from '../../proto/model/routes.ts';
-import { recoveryMs, regressionOf } from '../routes/index.ts';
+import { awaitsVerdict, recoveryMs, regressionOf } from '../routes/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
 import { currentUpdate, type RegressionCheck } from './rollout.ts';
@@ -29,9 +29,11 @@ export function regressionCheck(
   const old = slots.flatMap(({ runners }) => runners.filter(isDirty));
   const graceMs = Math.max(recoveryMs, monitorOf(service.spec.update));
   return (task) => {
-    const cause = isGood(task) && !isDirty(task) ? regressionOf(service, task, old, proxies()) : undefined;
-    if (cause === undefined) return undefined;
+    if (!isGood(task) || isDirty(task)) return undefined;
+    const cause = regressionOf(service, task, old, proxies());
+    if (cause === undefined && !(old.length > 0 && awaitsVerdict([task], proxies()))) return undefined;
     plan.wakeAt(nowMs + pollMs);
+    if (cause === undefined) return { isFinal: false };
     return { cause, isFinal: plan.isDue(task.status.goodSinceMs + graceMs, nowMs) };
   };
 }

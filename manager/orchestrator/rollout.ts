@@ -12,8 +12,8 @@ import { isGood, isUp, type Slot } from './slot.ts';
 /** How long a new task may stay unhealthy while a deployment waits for it, unless `monitor` is longer. */
 export const slowStartMs = 60_000;
 
-/** What the proxies hold against a new task. It is final once the task has had its time to start. */
-export type RegressionCheck = (task: Task) => { readonly cause: string; readonly isFinal: boolean } | undefined;
+/** What the proxies hold against a new task; no cause while they probe it. It is final once the task has had its time to start. */
+export type RegressionCheck = (task: Task) => { readonly cause?: string; readonly isFinal: boolean } | undefined;
 
 /** What an update currently allows. */
 export interface Rollout {

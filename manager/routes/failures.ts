@@ -19,9 +19,22 @@ export function liveProxies(view: View, proxies: Proxies | undefined): IngressNo
   return proxies?.nodes().filter(({ nodeId }) => view.get('NODE', nodeId)?.status.state !== 'DOWN') ?? [];
 }
 
-/** The proxy has probed the tasks of the newest configuration, or cannot do so. */
+/** The proxy has reported on the newest configuration, or cannot do so. */
 export function hasReported({ current, status }: IngressNodeState): boolean {
-  return status.error !== '' || (current && status.serving && status.tasks?.isProbing !== true);
+  return status.error !== '' || (current && status.serving);
+}
+
+/** Whether a proxy has yet to give its verdict on one of the tasks. A task that hangs keeps it waiting for two timeouts of the probe. */
+export function awaitsVerdict(tasks: readonly Task[], proxies: readonly IngressNodeState[]): boolean {
+  const newIds = new Set(proxies.flatMap(({ status }) => status.tasks?.newTaskIds ?? []));
+  return tasks.some(({ id }) => newIds.has(id));
+}
+
+/** Only the proxies that have visitors see a flaw, so one report is enough. */
+function flawOf(task: Task, route: string, proxies: readonly IngressNodeState[]): string | undefined {
+  return proxies
+    .flatMap(({ status }) => status.tasks?.flaws ?? [])
+    .find(({ taskId, routes }) => taskId === task.id && routes.includes(route))?.reason;
 }
 
 export interface RouteCheck {
@@ -33,6 +46,8 @@ export interface RouteCheck {
   readonly isDoubtful: boolean;
   /** Set if it is down for all proxies. */
   readonly cause: string | undefined;
+  /** Set if one of its tasks serves visitors, but fails the probe or drops requests. */
+  readonly flaw: string | undefined;
   readonly isUnreachable: boolean;
 }
 
@@ -40,7 +55,10 @@ export interface RouteCheck {
 export function checkRoutes(view: View, service: Service, proxies: readonly IngressNodeState[]): RouteCheck[] {
   const statuses = new Map(proxies.map(({ nodeId, status }) => [nodeId, status]));
   const hasTasks = countTasks(view, service).readyTasks > 0;
-  const witnesses = proxies.filter((proxy) => proxy.status.error === '' && hasReported(proxy));
+  const tasks = view.tasksOfService(service.id).filter(isServing);
+  const witnesses = proxies.filter(
+    (one) => one.status.error === '' && hasReported(one) && !awaitsVerdict(tasks, [one]),
+  );
   return activeRoutes([service])
     .filter((route) => route.isRetained !== true && route.redirectTo === undefined)
     .map((route) => {
@@ -51,7 +69,9 @@ export function checkRoutes(view: View, service: Service, proxies: readonly Ingr
       const cause = isDown && proxies.length > 0 && proxies.every(isReporting) ? fault.error : undefined;
       const isDoubtful = isDown || (witnesses.length < proxies.length && witnesses.every(isReporting));
       const works = hasTasks && !isDown && !isStandby(view, service, route);
-      return { route: formatRoute(route), works, isDoubtful, cause, isUnreachable: fault?.isUnreachable === true };
+      const name = formatRoute(route);
+      const flaw = tasks.map((task) => flawOf(task, name, proxies)).find(Boolean);
+      return { route: name, works, isDoubtful, cause, flaw, isUnreachable: fault?.isUnreachable === true };
     });
 }
 
@@ -62,6 +82,7 @@ export function regressionOf(
   old: readonly Task[],
   proxies: readonly IngressNodeState[],
 ): string | undefined {
+  const routesOf = (one: Task): string[] => optionsOf(releaseOf(service, one)).domain?.routes.map(formatRoute) ?? [];
   const reasonsOf = ({ id }: Task, route: string): (string | undefined)[] =>
     proxies.map(
       ({ status }) =>
@@ -69,10 +90,13 @@ export function regressionOf(
     );
   const serves = (one: Task, route: string): boolean =>
     isServing(one) &&
-    optionsOf(releaseOf(service, one)).domain?.routes.some((own) => formatRoute(own) === route) === true &&
-    !reasonsOf(one, route).some(Boolean);
-  const route = proxies[0]?.status.tasks?.faults
-    .flatMap(({ taskId, routes }) => (taskId === task.id ? routes : []))
-    .find((name) => reasonsOf(task, name).every(Boolean) && old.some((one) => serves(one, name)));
-  return route && `${route}: ${reasonsOf(task, route)[0]}`;
+    routesOf(one).includes(route) &&
+    !reasonsOf(one, route).some(Boolean) &&
+    flawOf(one, route, proxies) === undefined;
+  for (const route of routesOf(task)) {
+    const reasons = reasonsOf(task, route);
+    const reason = (reasons.every(Boolean) ? reasons[0] : undefined) ?? flawOf(task, route, proxies);
+    if (reason !== undefined && old.some((one) => serves(one, route))) return `${route}: ${reason}`;
+  }
+  return undefined;
 }

@@ -10,7 +10,16 @@ export {
   proxyErrorOf,
   type RouteFault,
 } from './health.ts';
-export { checkRoutes, hasReported, liveProxies, recoveryMs, regressionOf, type Proxies } from './failures.ts';
+export {
+  awaitsVerdict,
+  checkRoutes,
+  hasReported,
+  liveProxies,
+  recoveryMs,
+  regressionOf,
+  type Proxies,
+  type RouteCheck,
+} from './failures.ts';
 export { ingressOverview } from './overview.ts';
 export { isStandby, servedRoutes, standbyRoutes } from './served.ts';
 export { configureIngress, settingsAfter, warningsOfSettings } from './settings.ts';

@@ -106,7 +106,9 @@ function nodeStatus(node: Node, proxy: IngressNodeState | undefined, hasRoutes: 
   if (!runsProxy(node, { constraints: [] })) return status('unsupported', proxyErrorOf(node, undefined));
   if (!hasRoutes) return status('idle');
   if (proxy?.status.error) return status('failed', proxy.status.error);
-  return status(proxy?.current && proxy.status.serving && !proxy.status.tasks?.isProbing ? 'serving' : 'updating');
+  return status(
+    proxy?.current && proxy.status.serving && !proxy.status.tasks?.newTaskIds.length ? 'serving' : 'updating',
+  );
 }
 
 function judgeNodes(nodes: readonly IngressNodeStatus[]): RouteFault | undefined {

@@ -14,12 +14,12 @@ async function start(t: TestContext, first?: Failure['kind'], earlierRequests = 
   const health = new TaskHealth({ clock, probe, onChange: () => (task.changes += 1) });
   t.after(() => health.stop());
   await clock.advance(0);
-  health.observe({ started: earlierRequests, requests: earlierRequests, errors: 0, isDown: false });
+  health.observe({ started: earlierRequests, requests: earlierRequests, errors: 0, dropped: 0, isDown: false });
   /** The verdict after some readings, each with this traffic. */
   const after = async (readings: number, requests = 0, errors = 0, more = {}): Promise<string | undefined> => {
     for (let at = 0; at < readings; at += 1) {
       await clock.advance(5000);
-      health.observe({ started: requests, requests, errors, isDown: false, ...more });
+      health.observe({ started: requests, requests, errors, dropped: 0, isDown: false, ...more });
       await clock.advance(0);
     }
     return health.failure?.kind;
@@ -96,18 +96,16 @@ test('requests that the task served before its port changed do not overrule the 
   assert.deepEqual([health.isNew, await after(1)], [true, 'unreachable']);
 });
 
-test('a first probe that fails late makes the task new again until the fault is confirmed', async (t) => {
+test('a task stays new for as long as its first probe takes', async (t) => {
   const clock = new VirtualClock();
   const { promise, resolve } = Promise.withResolvers<Failure>();
   const health = new TaskHealth({ clock, probe: () => promise, onChange: () => undefined });
   t.after(() => health.stop());
-  await clock.advance(3000);
-  assert.equal(health.isNew, false);
-  resolve({ kind: 'unreachable', reason: '' });
-  await clock.advance(0);
+  await clock.advance(20_000);
   assert.equal(health.isNew, true);
-  await clock.advance(3000);
-  assert.deepEqual([health.isNew, health.failure?.kind], [false, 'unreachable']);
+  resolve({ kind: 'stalled', reason: '' });
+  await clock.advance(0);
+  assert.deepEqual([health.isNew, health.failure?.kind], [false, 'stalled']);
 });
 
 test('a request without a response, or a failed connection check, has the task probed', async (t) => {
@@ -120,9 +118,19 @@ test('a request without a response, or a failed connection check, has the task p
   assert.equal(await after(2, 0, 0, { isDown: true }), 'unreachable');
 });
 
-test('visitors who are served overrule the probe, and end it', async (t) => {
-  const { task, after } = await start(t, 'errors');
-  assert.deepEqual([await after(1), await after(1, 1)], ['errors', undefined]);
+test('visitors who are served make a failed probe a flaw, which ends with its cause', async (t) => {
+  const { task, health, after } = await start(t, 'errors');
+  assert.deepEqual([await after(1), await after(1, 1), health.flaw?.kind], ['errors', undefined, 'errors']);
+  await after(20);
   const { probes } = task;
-  assert.deepEqual([await after(100), task.probes], [undefined, probes]);
+  assert.deepEqual([await after(120), task.probes - probes], [undefined, 10]);
+  task.fault = undefined;
+  assert.deepEqual([await after(12), health.flaw], [undefined, undefined]);
+});
+
+test('a task that keeps dropping one kind of request fails, but a rare drop is no fault', async (t) => {
+  const { health, after } = await start(t);
+  assert.deepEqual([await after(1, 30, 3, { dropped: 3 }), health.isNew], [undefined, true]);
+  assert.deepEqual([await after(1, 30, 3, { dropped: 3 }), health.flaw?.kind], ['closed', 'closed']);
+  assert.deepEqual([await after(50, 100, 2, { dropped: 2 }), health.flaw], [undefined, undefined]);
 });

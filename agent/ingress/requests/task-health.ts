@@ -11,8 +11,9 @@ export interface TaskHealthOptions {
 /** A task that is stopping, or whose network is not set up yet, fails one probe but not two. */
 const confirmMs = 2000;
 const reprobeMs = 5000;
-/** A deploy waits this long at most for the first probe. */
-const firstProbeMsMax = 2000;
+/** A task that serves visitors is asked less often once it has had its time to start, because its route's own path may always fail. */
+const overruledReprobeMs = 60_000;
+const startMs = 90_000;
 /** A deploy waits this long at most for more requests to a new task that has failed its first ones. */
 const firstRequestsMsMax = 20_000;
 
@@ -20,10 +21,11 @@ export const failingRequests: Failure = {
   kind: 'errors',
   reason: 'most requests end with a 5xx status or without a response',
 };
+const droppedRequests: Failure = { kind: 'closed', reason: 'some requests get no response from the task' };
 
 /**
  * Whether one task serves one backend of this node's proxy. The task is probed when it is added, when the counters suggest a fault,
- * and for as long as it fails. Requests that succeed overrule a probe, which asks for only one path.
+ * and for as long as it fails. Requests that succeed overrule a probe, which asks for only one path: the task then has only a flaw.
  */
 export class TaskHealth {
   readonly visitors = new VisitorRecord();
@@ -31,22 +33,20 @@ export class TaskHealth {
   hasBaseline = false;
   readonly #options: TaskHealthOptions;
   readonly #stop = new AbortController();
-  readonly #cancelGrace: () => void;
   readonly #addedAtMs: number;
   #isUnprobed = true;
   #isInDoubt = false;
   #probed: Failure | undefined;
   #unconfirmed: Failure | undefined;
-  /** Counts the readings with successful requests, so that a probe can tell whether one has overtaken it. */
-  #successes = 0;
+  /** The last requests of visitors succeeded. */
+  #isOverruled = false;
   #isProbing = false;
   #cancelProbe: (() => void) | undefined;
 
   constructor(options: TaskHealthOptions) {
     this.#options = options;
     this.#addedAtMs = options.clock.now();
-    this.#cancelGrace = options.clock.after(firstProbeMsMax, () => this.#change(() => (this.#isUnprobed = false)));
-    void this.#probe({ isFirst: true });
+    void this.#probe();
   }
 
   /** Its first probe has not ended, or that probe or its first requests suggest a fault that is yet to be confirmed. */
@@ -55,58 +55,64 @@ export class TaskHealth {
   }
 
   get failure(): Failure | undefined {
-    return this.#probed ?? (this.visitors.isFailing ? failingRequests : undefined);
+    if (this.#probed !== undefined && !this.#isOverruled) return this.#probed;
+    if (this.visitors.isFailing) return failingRequests;
+    return this.visitors.isDropping ? droppedRequests : undefined;
+  }
+
+  /** What fails while visitors are served. No client can cause it by repeating a bad request. */
+  get flaw(): Failure | undefined {
+    if (!this.#isOverruled && !this.visitors.isServing) return undefined;
+    return this.#probed ?? (this.visitors.isDropping ? droppedRequests : undefined);
   }
 
   observe(traffic: Traffic): void {
     if (!this.hasBaseline) return void (this.hasBaseline = true);
     const { started, requests, errors, isDown } = traffic;
-    const nowMs = this.#options.clock.now();
-    this.#change(() => {
-      this.visitors.add(traffic, nowMs);
-      const isYoung = nowMs - this.#addedAtMs < firstRequestsMsMax;
-      this.#isInDoubt = isYoung && this.failure === undefined && this.visitors.hasOnlyFailed;
-      if (!isWorking(traffic)) return;
-      this.#successes += 1;
-      this.#probed = this.#unconfirmed = undefined;
-      this.#isUnprobed = false;
-    });
     const isSuspect = isDown || (requests === errors && started + errors > 0);
-    if (isSuspect && this.#cancelProbe === undefined) void this.#probe();
+    const wasOverruled = this.#isOverruled;
+    this.#change(() => {
+      this.visitors.add(traffic, this.#options.clock.now());
+      this.#isInDoubt = this.#ageMs < firstRequestsMsMax && this.failure === undefined && this.visitors.isSuspect;
+      if (isWorking(traffic)) this.#isOverruled = true;
+      else if (isSuspect) this.#isOverruled = false;
+    });
+    if (isSuspect && (wasOverruled || this.#cancelProbe === undefined)) void this.#probe();
   }
 
   stop(): void {
     this.#stop.abort();
-    this.#cancelGrace();
     this.#cancelProbe?.();
   }
 
-  async #probe({ isFirst = false } = {}): Promise<void> {
+  get #ageMs(): number {
+    return this.#options.clock.now() - this.#addedAtMs;
+  }
+
+  async #probe(): Promise<void> {
     if (this.#isProbing) return;
     const { clock, probe } = this.#options;
     const { signal } = this.#stop;
-    const successes = this.#successes;
+    this.#cancelProbe?.();
+    this.#cancelProbe = undefined;
     this.#isProbing = true;
-    const result = await probe({ triesOthers: this.#probed === undefined, signal });
+    const failure = await probe({ triesOthers: this.#probed === undefined, signal });
     this.#isProbing = false;
     if (signal.aborted) return;
-    const failure = successes === this.#successes ? result : undefined;
-    this.#cancelGrace();
     this.#change(() => {
       const isCertain = failure?.kind === 'protocol' || failure?.kind === 'stalled' || this.#unconfirmed !== undefined;
       if (failure === undefined || (isCertain && !isSameFault(this.#probed, failure))) this.#probed = failure;
       this.#unconfirmed = failure;
-      this.#isUnprobed = (this.#isUnprobed || isFirst) && failure !== undefined && this.#probed === undefined;
+      this.#isUnprobed &&= failure !== undefined && this.#probed === undefined;
     });
     if (failure === undefined) return;
-    this.#cancelProbe = clock.after(this.#probed === undefined ? confirmMs : reprobeMs, () => {
-      this.#cancelProbe = undefined;
-      if (this.#unconfirmed !== undefined) void this.#probe();
-    });
+    const periodMs = this.#isOverruled && this.#ageMs >= startMs ? overruledReprobeMs : reprobeMs;
+    this.#cancelProbe = clock.after(this.#probed === undefined ? confirmMs : periodMs, () => void this.#probe());
   }
 
   #change(apply: () => void): void {
-    const state = (): unknown[] => [this.failure, this.isNew, this.visitors.failedRequests, this.visitors.isServing];
+    const { visitors } = this;
+    const state = (): unknown[] => [this.failure, this.flaw, this.isNew, visitors.failedRequests, visitors.isServing];
     const before = state();
     apply();
     if (state().some((value, at) => value !== before[at])) this.#options.onChange();

@@ -64,8 +64,10 @@ export class TaskMonitor {
       const health = this.#watched.get(`${server.backend}/${server.taskId}`)?.health;
       // In a slot that changed hands, some of the requests may be those of the earlier task.
       if (earlier !== undefined && earlier.taskId !== server.taskId && health?.hasBaseline) continue;
+      const attempts = attemptsBetween(earlier, server);
       health?.observe({
-        ...attemptsBetween(earlier, server),
+        ...attempts,
+        dropped: attempts.requests - (server.answered - (earlier?.answered ?? 0)),
         started: server.started - (earlier?.started ?? 0),
         isDown: server.state === 'down',
       });
@@ -79,7 +81,9 @@ export class TaskMonitor {
       .filter(({ health }) => health.failure === undefined && health.visitors.failedRequests > 0)
       .map((one) => faultOf(one, failingRequests));
     const served = new Set(all.flatMap(({ routes, health }) => (health.visitors.isServing ? routes : [])));
-    return { faults, suspects, servedRoutes: [...served], isProbing: all.some(({ health }) => health.isNew) };
+    const flaws = all.flatMap((one) => (one.health.flaw ? faultOf(one, one.health.flaw) : []));
+    const newTaskIds = all.flatMap(({ taskId, health }) => (health.isNew ? taskId : []));
+    return { faults, suspects, flaws, servedRoutes: [...served], newTaskIds };
   }
 
   #watch(target: ProbeTarget): TaskHealth {

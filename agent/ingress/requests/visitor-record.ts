@@ -6,6 +6,8 @@ export interface Traffic {
   /** Those that have been answered or have failed. */
   readonly requests: number;
   readonly errors: number;
+  /** The errors that ended without any response. */
+  readonly dropped: number;
   /** It fails the proxy's connection check. */
   readonly isDown: boolean;
 }
@@ -13,6 +15,9 @@ export interface Traffic {
 /** Failed requests stop counting when none has followed for this long. */
 const errorsKeptMs = 60_000;
 const successKeptMs = 20_000;
+const dropsKeptMs = 20_000;
+/** A server that closes idle connections drops a request now and then. */
+const dropShareMin = 0.05;
 /** Requests hang when more keep arriving for this long and none succeeds. Long polls arrive together, and then wait. */
 const hangMs = 9000;
 
@@ -26,6 +31,7 @@ export function isWorking({ requests, errors }: Traffic): boolean {
 /** What visitors have recently got from one task through one backend, as of the last reading. */
 export class VisitorRecord {
   #errors = noErrors;
+  #drops = noErrors;
   #waiting = noneWaiting;
   #successes = { readings: 0, isRecent: false, lastAtMs: 0 };
 
@@ -45,9 +51,14 @@ export class VisitorRecord {
     return isRecent && (readings >= 2 || this.failedRequests < failedRequestsMin);
   }
 
-  /** It has had requests, and each has failed or still waits. */
-  get hasOnlyFailed(): boolean {
-    return this.#successes.readings === 0 && this.#errors.count + this.#waiting.count > 0;
+  /** It keeps leaving requests without a response. Unlike a 5xx status, that is never the answer to a bad request. */
+  get isDropping(): boolean {
+    return this.#drops.count >= failedRequestsMin && this.#drops.readings >= 2;
+  }
+
+  /** It has dropped a request, or each of its requests has failed or still waits. */
+  get isSuspect(): boolean {
+    return this.#drops.count > 0 || (this.#successes.readings === 0 && this.#errors.count + this.#waiting.count > 0);
   }
 
   get #hanging(): number {
@@ -61,6 +72,7 @@ export class VisitorRecord {
     if (hasSuccess) this.#successes = { readings: readings + 1, isRecent: true, lastAtMs: nowMs };
     else if (nowMs - lastAtMs >= successKeptMs) this.#successes.isRecent = false;
     this.#addErrors(traffic, nowMs);
+    this.#addDrops(traffic, nowMs);
     if (hasSuccess) this.#waiting = noneWaiting;
     else this.#addWaiting(traffic, nowMs);
   }
@@ -72,6 +84,13 @@ export class VisitorRecord {
     if (errors > 0 && 2 * errors >= requests)
       this.#errors = { count: count + errors, readings: readings + 1, lastAtMs: nowMs };
     else if (isWorking(traffic) || (errors === 0 && nowMs - lastAtMs >= errorsKeptMs)) this.#errors = noErrors;
+  }
+
+  #addDrops({ requests, dropped }: Traffic, nowMs: number): void {
+    const { count, readings, lastAtMs } = this.#drops;
+    if (dropped > 0 && dropped >= dropShareMin * requests)
+      this.#drops = { count: count + dropped, readings: readings + 1, lastAtMs: nowMs };
+    else if (nowMs - lastAtMs >= dropsKeptMs) this.#drops = noErrors;
   }
 
   #addWaiting({ started, requests }: Traffic, nowMs: number): void {

@@ -63,7 +63,7 @@ async function start(t: TestContext, first = site('v1')) {
     });
     const connected = nowMs >= proxies.silentUntilMs;
     return cluster.agents.map(({ nodeId }, at) => {
-      const findings = { faults, suspects: [], servedRoutes: [], isProbing: false, ...proxies.visitors(at) };
+      const findings = { faults, suspects: [], servedRoutes: [], flaws: [], newTaskIds: [], ...proxies.visitors(at) };
       const tasks = connected && at < proxies.reporting && { tasks: findings };
       return {
         nodeId,
@@ -149,6 +149,54 @@ test('errors of the visitors of one proxy fail a deploy, unless other visitors a
     };
     const { error } = await stack.deploy(site('v2'));
     assert.equal(error?.message, servedRoutes.length === 0 ? `web: shop.test is down: ${errors}` : undefined);
+  }
+});
+
+test('a flaw that one proxy sees fails a release, unless the route had one before', async (t) => {
+  for (const [replicas, flawed] of [
+    [1, /v2/],
+    [3, /v2/],
+    [3, /v/],
+  ] as const) {
+    const { stack, cluster, proxies, images } = await start(t, site('v1', {}, { ...oneByOne, replicas }));
+    const flaw = { routes: ['shop.test'], reason: errors, isUnreachable: false, failedRequests: 0 };
+    proxies.visitors = (at) => {
+      const tasks = stack.services().flatMap(({ id }) => cluster.tasks(id));
+      const broken = tasks.filter(({ spec }) => at === 0 && flawed.test(spec.container.image));
+      return { flaws: broken.map(({ id }) => ({ ...flaw, taskId: id })), servedRoutes: ['shop.test'] };
+    };
+    const { error } = await stack.deploy(site('v2', {}, { ...oneByOne, replicas }));
+    if (flawed.test('v1')) assert.deepEqual([error, stack.history().at(-1)], [undefined, 'deploy healthy']);
+    else assert.match(error?.message ?? '', /shop.test( fails in part)?: the task responds with HTTP 500/);
+    if (replicas === 3) assert.deepEqual(images(), flawed.test('v1') ? ['v2', 'v2', 'v2'] : ['v1', 'v1', 'v2']);
+  }
+});
+
+test('no rollback chooses a release whose flaw showed only after its deploy', async (t) => {
+  const { stack, cluster, proxies } = await start(t);
+  await stack.mustDeploy(site('v2'));
+  const flaw = { routes: ['shop.test'], reason: errors, isUnreachable: false, failedRequests: 0 };
+  const broken = stack.services().flatMap(({ id }) => cluster.tasks(id));
+  proxies.visitors = () => ({ flaws: broken.map(({ id }) => ({ ...flaw, taskId: id })) });
+  await stack.mustDeploy(site('v3'));
+  assert.equal((await stack.ended(await stack.submit({ rollbackTo: 0 }))).rollback?.revision, 1);
+});
+
+test('a release waits for the verdict on a task that hangs', async (t) => {
+  for (const [release, left] of [
+    [site('errors', {}, oneByOne), ['errors', 'v1', 'v1']],
+    [sites(['app', 'errors', 'shop.test']), ['v1', 'v1', 'v1']],
+  ] as const) {
+    const { stack, cluster, proxies, images } = await start(t, site('v1', {}, oneByOne));
+    proxies.visitors = () => {
+      const tasks = stack.services().flatMap(({ id }) => cluster.tasks(id));
+      const probed = tasks.filter(
+        ({ spec, status }) => spec.container.image === 'errors' && cluster.clock.now() < status.goodSinceMs + 25_000,
+      );
+      return probed.length === 0 ? {} : { faults: [], newTaskIds: probed.map(({ id }) => id) };
+    };
+    assert.match((await stack.deploy(release)).error?.message ?? '', /HTTP 500/);
+    assert.deepEqual(images(), left);
   }
 });
 

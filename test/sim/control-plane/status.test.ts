@@ -24,7 +24,7 @@ function site(image: string, more: ServiceSpecInput = {}): ServiceSpecInput {
 }
 
 /** A healthy cluster that serves `shop.test`. */
-const noFindings = { faults: [], suspects: [], servedRoutes: [], isProbing: false };
+const noFindings = { faults: [], suspects: [], servedRoutes: [], flaws: [], newTaskIds: [] };
 
 async function start(t: TestContext) {
   const stack = await Stack.start(t);

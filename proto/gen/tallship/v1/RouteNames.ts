@@ -7,6 +7,10 @@ export interface RouteNamesInput {
    * Each is `HOST[/PATH]`.
    */
   'names'?: (string)[];
+  /**
+   * Those of `names` that worked only in part; see `TaskFindings.flaws`.
+   */
+  'flawed'?: (string)[];
 }
 
 export interface RouteNames {
@@ -14,4 +18,8 @@ export interface RouteNames {
    * Each is `HOST[/PATH]`.
    */
   'names': (string)[];
+  /**
+   * Those of `names` that worked only in part; see `TaskFindings.flaws`.
+   */
+  'flawed': (string)[];
 }

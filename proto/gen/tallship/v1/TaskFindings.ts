@@ -9,10 +9,6 @@ import type { TaskFaultInput as _tallship_v1_TaskFaultInput, TaskFault as _talls
 export interface TaskFindingsInput {
   'faults'?: (_tallship_v1_TaskFaultInput)[];
   /**
-   * A task that has just been added has no verdict yet.
-   */
-  'isProbing'?: (boolean);
-  /**
    * Tasks whose last requests have failed, but too few for a fault. The leader adds up those of all proxies.
    */
   'suspects'?: (_tallship_v1_TaskFaultInput)[];
@@ -20,6 +16,14 @@ export interface TaskFindingsInput {
    * The routes on which a task has recently served visitors. Each is `HOST[/PATH]`.
    */
   'servedRoutes'?: (string)[];
+  /**
+   * Tasks that serve visitors, but fail the probe or drop some requests. A release must not add such a flaw.
+   */
+  'flaws'?: (_tallship_v1_TaskFaultInput)[];
+  /**
+   * Tasks that have just been added, and have no verdict yet.
+   */
+  'newTaskIds'?: (string)[];
 }
 
 /**
@@ -28,10 +32,6 @@ export interface TaskFindingsInput {
 export interface TaskFindings {
   'faults': (_tallship_v1_TaskFault)[];
   /**
-   * A task that has just been added has no verdict yet.
-   */
-  'isProbing': (boolean);
-  /**
    * Tasks whose last requests have failed, but too few for a fault. The leader adds up those of all proxies.
    */
   'suspects': (_tallship_v1_TaskFault)[];
@@ -39,4 +39,12 @@ export interface TaskFindings {
    * The routes on which a task has recently served visitors. Each is `HOST[/PATH]`.
    */
   'servedRoutes': (string)[];
+  /**
+   * Tasks that serve visitors, but fail the probe or drop some requests. A release must not add such a flaw.
+   */
+  'flaws': (_tallship_v1_TaskFault)[];
+  /**
+   * Tasks that have just been added, and have no verdict yet.
+   */
+  'newTaskIds': (string)[];
 }
