@@ -1,5 +1,7 @@
-import { compareTaskStates, isFinal, isGlobal, meshNetworkId, type Task } from '../../proto/model/index.ts';
-import { hostsOf } from '../../proto/model/routes.ts';
+import { matchRoute, wildcardOf } from '../../proto/model/domain-name.ts';
+import { compareTaskStates, isFinal, isGlobal, meshNetworkId, optionsOf } from '../../proto/model/index.ts';
+import type { Service, Task } from '../../proto/model/index.ts';
+import { activeRoutes, hostsOf } from '../../proto/model/routes.ts';
 import { ingressDrained } from '../../proto/rpc/feed-page.ts';
 import type { View } from '../store/index.ts';
 
@@ -42,15 +44,17 @@ export class Drains {
 
   /** Whether the task's agent must not be sent the stop yet. */
   isHeld(task: Task, view: View): boolean {
-    if (!isStoppedWhileServing(task) || !hasSuccessors(task, view)) return false;
+    const service = isStoppedWhileServing(task) ? view.get('SERVICE', task.serviceId) : undefined;
+    if (service === undefined) return false;
+    const hasMovedRoute = hasRouteSuccessor(service, view);
+    if (!hasMovedRoute && !hasSuccessors(task, service)) return false;
     const known = this.#drains.get(task.id);
     if (known !== undefined) return !known.isOver;
     const networkIds = task.endpointIds.flatMap((id) => view.get('ENDPOINT', id)?.networkId ?? []);
     const { nodeId, version } = task;
     const untilMs = this.#now() + holdMsMax;
     if (this.isEmpty) this.#onFirst();
-    const service = view.get('SERVICE', task.serviceId);
-    const isRouted = service !== undefined && hostsOf(service).length > 0;
+    const isRouted = hasMovedRoute || hostsOf(service).length > 0;
     this.#drains.set(task.id, { nodeId, version, networkIds, isRouted, feeds: undefined, untilMs, isOver: false });
     return true;
   }
@@ -93,10 +97,22 @@ function isStoppedWhileServing({ status, desiredState }: Task): boolean {
   return status.state === 'RUNNING' && status.healthy && compareTaskStates(desiredState, 'RUNNING') > 0;
 }
 
-/** When a whole service stops, no task can take over its connections. */
-function hasSuccessors(task: Task, view: View): boolean {
-  const service = view.get('SERVICE', task.serviceId);
-  if (service === undefined || service.removing || service.stopped) return false;
+/** Whether another service now gets the requests for a route that this one had. Each proxy sends them here until it has reloaded. */
+function hasRouteSuccessor(service: Service, view: View): boolean {
+  const { id, previousSpec, retained } = service;
+  const releases = [optionsOf(service), ...(previousSpec ? [optionsOf(previousSpec)] : []), ...retained];
+  return releases
+    .flatMap(({ domain }) => domain?.routes ?? [])
+    .some(({ host, path }) => {
+      const claimants = [host, wildcardOf(host)].flatMap((name) => view.routedServices(name));
+      const holder = matchRoute(activeRoutes(claimants), host, path)?.service;
+      return holder !== undefined && holder.id !== id;
+    });
+}
+
+/** When a whole service stops, none of its tasks can take over its connections. */
+function hasSuccessors(task: Task, service: Service): boolean {
+  if (service.removing || service.stopped) return false;
   const isReachable = task.endpointIds.length > 0 || service.ports.length > 0;
   return isReachable && (isGlobal(service.spec.mode) || service.spec.replicas > 0);
 }

@@ -62,13 +62,13 @@ async function startInternet(): Promise<void> {
   );
 }
 
-function deployRelease(release: string, ...flags: string[]): Promise<string> {
+function deployRelease(name: string, release: string, ...flags: string[]): Promise<string> {
   const labels = { 'tallship.domain': domain, 'tallship.domain.port': '8000' };
   const policy = { labels, placement: { constraints: ['node.hostname == h2'] }, update_config: { monitor: '1s' } };
   const file = join(directory, 'compose.yaml');
   writeFileSync(
     file,
-    JSON.stringify({ services: { web: { image, environment: { RELEASE: release }, deploy: policy } } }),
+    JSON.stringify({ services: { [name]: { image, environment: { RELEASE: release }, deploy: policy } } }),
   );
   return tsctl(cluster, ['stack', 'deploy', '-c', file, ...flags, 'shop']);
 }
@@ -105,7 +105,7 @@ describe('a site with a domain', { skip }, () => {
   });
 
   it('gets its certificate although the leader changes in the middle of the order', async () => {
-    await deployRelease('0', '--detach');
+    await deployRelease('site', '0', '--detach');
     await until('the leader finalizes the order', ({ stalled }) => stalled !== '');
     const { stalled } = await visitors();
     const old = cluster.hosts.find((host) => lab.mainAddress(host) === stalled) ?? assert.fail(stalled);
@@ -127,9 +127,9 @@ describe('a site with a domain', { skip }, () => {
     assert.match(await tsctl(cluster, ['ingress', 'cert', 'ls']), /\nshop.example.org +acme /);
   });
 
-  it('fails no request in three deploys of its one replica', async (t) => {
-    for (const release of ['1', '2', '3']) {
-      await deployRelease(release);
+  it('fails no request in three deploys of its one replica, of which two rename the service', async (t) => {
+    for (const [release, name] of Object.entries({ 1: 'site', 2: 'front', 3: 'web' })) {
+      await deployRelease(name, release, '--prune');
       await until(
         `all WebSockets have left the release before ${release}`,
         ({ closed }) => closed >= addresses.length * +release,

@@ -222,6 +222,39 @@ describe('ingress nodes', () => {
     assert.deepEqual([...hosts.a.stopped], ['first']);
   });
 
+  const removeWeb = (): Promise<void> => change((tx) => tx.patch('SERVICE', 'web', { removing: true }));
+  const replaceWeb = (replicas: number): Promise<void> =>
+    change((tx) => {
+      const previousSpec = tx.get('SERVICE', 'web')?.spec;
+      tx.put('SERVICE', { id: 'web', spec: { name: 'web', replicas, task }, previousSpec });
+    });
+  for (const [what, domain, giveUp] of [
+    ['is removed', 'shop.example.org', removeWeb],
+    ['is removed from under a wildcard', '*.example.org', removeWeb],
+    ['loses its domain', 'shop.example.org', () => replaceWeb(1)],
+    ['loses its domain and all replicas', 'shop.example.org', () => replaceWeb(0)],
+  ] as const) {
+    it(`stops the task of a service that ${what} only after every proxy has moved the route`, async () => {
+      await putService('next', domain);
+      await addTask('second', 'next', '10.9.0.6');
+      hosts.b.withheld.add(ingressDrained);
+      await giveUp();
+      await stopTask('first');
+      await settle(5000);
+      assert.deepEqual([serversOn(hosts.b), [...hosts.a.stopped]], [['10.9.0.6:8000'], []]);
+      await hosts.b.catchUp();
+      assert.deepEqual([...hosts.a.stopped], ['first']);
+    });
+  }
+
+  it('stops the task of a removed service at once if no service takes over its route', async () => {
+    await putService('api', 'shop.example.org/api');
+    hosts.b.withheld.add(ingressDrained);
+    await removeWeb();
+    await stopTask('first');
+    assert.deepEqual([...hosts.a.stopped], ['first']);
+  });
+
   it('lets a stuck proxy delay only tasks with a domain, and those for 15 seconds', async () => {
     hosts.b.withheld.add(ingressDrained);
     await putService('db');
