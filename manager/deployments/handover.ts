@@ -130,7 +130,7 @@ function neededPortsOf(spec: ServiceSpec): string[] {
 }
 
 /** What a service holds until its tasks have ended: the data that it writes to, and its fixed addresses. */
-export function resourcesOf(spec: ServiceSpec, view: View): string[] {
+function resourcesOf(spec: ServiceSpec, view: View): string[] {
   const { container, networks } = spec.task;
   const local = mountsOf({ id: spec.name, spec }, 1).filter(({ mount }) => !mount.readOnly);
   // These include volumes on network file systems, which tie no task to a node.

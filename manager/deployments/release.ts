@@ -2,10 +2,9 @@
 import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { formatRoute } from '../../proto/model/domain-name.ts';
-import { isEqual, occupiesNode, optionsOf, type Service } from '../../proto/model/index.ts';
+import { occupiesNode, optionsOf, type Service } from '../../proto/model/index.ts';
 import { replacesTasks, runsOldTask, withdrawsSettings } from '../orchestrator/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
-import { resourcesOf } from './handover.ts';
 
 /** Whether the service has a task that runs another spec than its stored one. */
 export function hasOldTask(view: View, id: string): boolean {
@@ -42,39 +41,9 @@ export function awaitsOldTasks(step: DeploymentStep | undefined): boolean {
 
 /** Whether a service that a rollback removes has a route of one that the rollback has to create again, as after a rename. */
 export function awaitsSuccessor(view: View, { spec }: Service, restored: readonly ServiceSpec[]): boolean {
+  const routesOf = (one: ServiceSpec): string[] => optionsOf(one).domain?.routes.map(formatRoute) ?? [];
   const created = restored.filter(({ name }) => view.byName('SERVICE', name) === undefined);
   return clusterVersion(view) >= 4 && !new Set(routesOf(spec)).isDisjointFrom(new Set(created.flatMap(routesOf)));
-}
-
-/**
- * By the name of each service that gives a route to new ones, the names of those. A new service is left out if it may not be able
- * to start before the other has changed. `services` and `specs` refer to other objects by name.
- */
-export function routeSuccessors(
-  view: View,
-  services: readonly Service[],
-  specs: readonly ServiceSpec[],
-): Map<string, string[]> {
-  const created = specs.filter((spec) => routesOf(spec).length > 0 && view.byName('SERVICE', spec.name) === undefined);
-  // A new service in front of the holder may need the holder's new networks or rules to reach it.
-  const accessOf = (spec: ServiceSpec): unknown => [spec.task.networks, optionsOf(spec).policy];
-  const keepsAccess = (holder: ServiceSpec): boolean =>
-    specs.some((spec) => spec.name === holder.name && isEqual(accessOf(spec), accessOf(holder)));
-  const succeeds = (next: ServiceSpec, holder: ServiceSpec): boolean =>
-    routesOf(next).some((route) => routesOf(holder).includes(route)) &&
-    keepsAccess(holder) &&
-    new Set(resourcesOf(next, view)).isDisjointFrom(new Set(resourcesOf(holder, view))) &&
-    mayLinger({ spec: { ...next, ports: [] } }, [holder]);
-  return new Map(
-    services.flatMap(({ spec }) => {
-      const names = created.filter((next) => succeeds(next, spec)).map(({ name }) => name);
-      return names.length === 0 ? [] : [[spec.name, names] as const];
-    }),
-  );
-}
-
-function routesOf(spec: ServiceSpec): string[] {
-  return optionsOf(spec).domain?.routes.map(formatRoute) ?? [];
 }
 
 /** Whether a service that a rollback removes can run beside the restored ones: it holds no port, resource or alias that they may need. */

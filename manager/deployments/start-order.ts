@@ -12,31 +12,16 @@ export interface Batch {
 
 export interface StartOrder {
   readonly first: readonly Batch[];
-  /** The services that need an unchanged one to recover or that give a route to a new one, and their dependents. They come last, so that they hold up no others. */
+  /** The services that need an unchanged one to recover, and their dependents. They come last, so that they hold up no others. */
   readonly held: readonly Batch[];
 }
 
-/** Pure. A service keeps its routes until their `successors` work, unless one of those has to wait itself. */
+/** Pure. As in Compose, `service_started` is met by an `unchanged` service, because an earlier deploy has started it. */
 export function startOrder(
-  view: View,
-  desired: DesiredStack,
-  written: readonly ServiceSpec[],
-  unchanged: ReadonlySet<string>,
-  successors: ReadonlyMap<string, readonly string[]>,
-): StartOrder {
-  const order = batchesOf(view, desired, written, unchanged, new Set(successors.keys()));
-  const heldNames = new Set(order.held.flatMap(({ services }) => services.map(({ name }) => name)));
-  const possible = new Map([...successors].filter(([, names]) => !names.some((name) => heldNames.has(name))));
-  return possible.size === successors.size ? order : startOrder(view, desired, written, unchanged, possible);
-}
-
-/** As in Compose, `service_started` is met by an `unchanged` service, because an earlier deploy has started it. */
-function batchesOf(
   view: View,
   { groups, dependencies }: DesiredStack,
   written: readonly ServiceSpec[],
   unchanged: ReadonlySet<string>,
-  routeHolders: ReadonlySet<string>,
 ): StartOrder {
   const indexes = new Map(groups.flatMap(({ services }, index) => services.map((name) => [name, index] as const)));
   const edges = Map.groupBy(dependencies, ({ service }) => service);
@@ -53,7 +38,7 @@ function batchesOf(
       ({ name, until }) => until !== 'UNTIL_STARTED' || !unchanged.has(name),
     );
     const blocking = all.filter((one) => heldNames.has(one.name) || (unchanged.has(one.name) && !isMet(view, one)));
-    const blocked = members.filter((spec) => routeHolders.has(spec.name) || blocking.some((one) => needs(spec, one)));
+    const blocked = members.filter((spec) => blocking.some((one) => needs(spec, one)));
     const free = members.filter((spec) => !blocked.includes(spec));
     if (free.length > 0) first.push({ services: free, conditions: all.filter((one) => !blocking.includes(one)) });
     if (blocked.length > 0) held.push({ services: blocked, conditions: all });

@@ -26,7 +26,7 @@ import { decode, encode } from '../../proto/rpc/index.ts';
 import { clusterVersion, type View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { Handovers, stopped as stoppedSpec, type Handover } from './handover.ts';
-import { awaitsSuccessor, mayLinger, releaseSteps, routeSuccessors } from './release.ts';
+import { awaitsSuccessor, mayLinger, releaseSteps } from './release.ts';
 import { startOrder, type Batch, type StartOrder } from './start-order.ts';
 import { storedStack, type ViewedStack } from './stored-stack.ts';
 
@@ -80,9 +80,7 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   const handovers = new Handovers(view, [...stored.services, ...stored.removing], specs.services, prunedIds);
   // Any manager may have to resume the steps, so all of them must know each kind of step.
   const isUpgraded = clusterVersion(view) >= 4;
-  const unchangedNames = new Set(isUpgraded ? unchanged.map(({ spec }) => spec.name) : []);
-  const successors = routeSuccessors(view, isUpgraded ? stored.services : [], specs.services);
-  const order = startOrder(view, desired, written, unchangedNames, successors);
+  const order = startOrder(view, desired, written, new Set(isUpgraded ? unchanged.map(({ spec }) => spec.name) : []));
   const writes = writeSteps(order, handovers, (some) => verifyStep(some, judged, optionalServices));
   const required = unchanged.filter(({ spec }) => !optionalServices.includes(spec.name));
   const prune = pruneSteps(prunedIds);
