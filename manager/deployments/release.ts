@@ -39,7 +39,7 @@ export function awaitsOldTasks(step: DeploymentStep | undefined): boolean {
   return step?.conditions[0]?.until === 'UNTIL_REPLACED';
 }
 
-/** Whether a service that a rollback removes has a route of one that the rollback has to create again, as after a rename. */
+/** Whether a service that a deploy or rollback removes has a route of one that it creates, as in a rename. */
 export function awaitsSuccessor(view: View, { spec }: Service, restored: readonly ServiceSpec[]): boolean {
   const routesOf = (one: ServiceSpec): string[] => optionsOf(one).domain?.routes.map(formatRoute) ?? [];
   const created = restored.filter(({ name }) => view.byName('SERVICE', name) === undefined);

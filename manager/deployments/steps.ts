@@ -32,6 +32,8 @@ import { storedStack, type ViewedStack } from './stored-stack.ts';
 
 /** The shortest watch, whatever the monitor period: even a program that exits immediately is briefly running. */
 export const settleMs = 2000;
+/** A service gets its first visitors only when it has taken over a route. The proxies read their counters twice in this time. */
+const takeOverMs = 10_000;
 
 const nothing = { services: [], networks: [], secrets: [], configs: [] };
 
@@ -89,6 +91,9 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
     ({ spec, retained }) => retained.length > 0 && desired.omittedServices.includes(spec.name),
   );
   const [prunedFirst, prunedLast] = options.detach && release.length === 0 ? [prune, []] : [[], prune];
+  const handsOver = stored.services.some(
+    (one) => prunedIds.includes(one.id) && awaitsSuccessor(view, one, specs.services),
+  );
   const steps = [
     ...networkSteps(view, plan.networks),
     ...(options.detach && isUpgraded ? detachedSteps(view, writes, handovers) : writes),
@@ -97,6 +102,7 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
     verify,
     ...release,
     ...prunedLast,
+    ...(handsOver && !options.detach ? [{ ...verify, settleMs: takeOverMs }] : []),
     { ...recordStep('healthy'), ids: omitted.map(({ id }) => id) },
     ...removalSteps(stored, prunedIds),
     ...pruneSteps(desired.prune ? extrasOf(plan.networks) : []),

@@ -61,10 +61,16 @@ export function needsTasks(view: View, route: DomainRoute): boolean {
   return route.redirectTo === undefined && maintenanceOf(view, route) === undefined;
 }
 
-export function judgeClaim(view: View, { id, spec }: Service, route: DomainRoute): RouteFault | undefined {
+export function judgeClaim(
+  view: View,
+  { id, spec, awaitedRoutes }: Service,
+  route: DomainRoute,
+): RouteFault | undefined {
   const claimants = view.routedServices(route.host);
   const owner = activeRoutes(claimants).find((one) => formatRoute(one) === formatRoute(route))?.service;
   if (owner?.id === id && ingressNetworkOf(spec.task, view) !== undefined) return undefined;
+  if (owner !== undefined && owner.id !== id && awaitedRoutes?.names.includes(formatRoute(route)))
+    return { health: 'inactive', error: `service ${owner.spec.name} keeps serving it until a deploy succeeds` };
   const rivals = claimants.filter((other) => other.id !== id);
   const drivers = spec.task.networks.map(({ network }) => view.get('NETWORK', network)?.spec.driver ?? '');
   const [error = ''] = [
@@ -144,7 +150,7 @@ function reportsOf(
   { id }: Service,
   route: DomainRoute,
   statuses: ProxyStatuses,
-  list: 'faults' | 'suspects',
+  list: 'faults' | 'suspects' | 'flaws',
 ): (TaskFault & { nodeId: string; task: Task })[] {
   return [...statuses].flatMap(([nodeId, { tasks }]) =>
     (tasks?.[list] ?? []).flatMap((fault) => {
@@ -162,9 +168,16 @@ function judgeRequests(
   route: DomainRoute,
   statuses: ProxyStatuses,
 ): RouteFault | undefined {
-  const faults = reportsOf(view, service, route, statuses, 'faults');
+  const ready = view.tasksOfService(service.id).filter(isServing).length;
+  const flaws = reportsOf(view, service, route, statuses, 'flaws');
+  // If all tasks have a flaw, the route's own path may never have worked.
+  const isUneven = new Set(flaws.map(({ task }) => task.id)).size < ready;
+  const confirmed = reportsOf(view, service, route, statuses, 'faults');
+  const faults = confirmed.length === 0 && isUneven ? flaws : confirmed;
   const reports = [...faults, ...reportsOf(view, service, route, statuses, 'suspects')];
-  const failed = reports.reduce((sum, { failedRequests }) => sum + failedRequests, 0);
+  const failed = reports
+    .filter((one) => !flaws.includes(one))
+    .reduce((sum, { failedRequests }) => sum + failedRequests, 0);
   const isServed = statuses.values().some(({ tasks }) => tasks?.servedRoutes.includes(formatRoute(route)));
   const [first] = reports;
   if (first !== undefined && first.failedRequests > 0 && failed >= failedRequestsMin && !isServed)
@@ -173,7 +186,6 @@ function judgeRequests(
   const nameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
   const nodeIds = [...new Set(faults.map(({ nodeId }) => nodeId))];
   const failing = new Set(faults.map(({ task }) => task.id)).size;
-  const ready = view.tasksOfService(service.id).filter(isServing).length;
   // A proxy without visitors sees no request fail, so only a connection that fails says something about the proxy's own node.
   const isLocal = first.isUnreachable && nodeIds.length < proxiesOf(view).length;
   // One client that repeats a failing request can outnumber all who are served.

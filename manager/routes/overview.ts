@@ -11,6 +11,7 @@ import { ingressSettingsOf, isIngressNode } from '../../proto/model/ingress-sett
 import { maintenanceOf } from '../../proto/model/maintenance.ts';
 import { describeRoute, ownerOf, portOfSpec, type ActiveRoute } from '../../proto/model/routes.ts';
 import type { View } from '../store/index.ts';
+import { awaitsVerdict } from './failures.ts';
 import {
   countTasks,
   judgeClaim,
@@ -42,6 +43,7 @@ export function ingressOverview(view: View, proxies: readonly IngressNodeState[]
     const { id, spec } = service;
     const counts = countTasks(view, service);
     const tasks = judgeTasks(view, service, nowMs);
+    const probing = awaitsVerdict(view.tasksOfService(id), proxies);
     const common = { serviceId: id, service: spec.name, stack: ownerOf(spec), ...counts };
     const active = new Map(served.get(id)?.map((route) => [formatRoute(route), route]));
     return [...declaredRoutes(service), ...active.values().filter(({ isRetained }) => isRetained)].map((declared) => {
@@ -81,6 +83,7 @@ export function ingressOverview(view: View, proxies: readonly IngressNodeState[]
         error,
         ...(certificate && { certificate }),
         ...(route.isRetained && { retained: true }),
+        ...(probing && { probing }),
       };
     });
   });
@@ -106,9 +109,7 @@ function nodeStatus(node: Node, proxy: IngressNodeState | undefined, hasRoutes: 
   if (!runsProxy(node, { constraints: [] })) return status('unsupported', proxyErrorOf(node, undefined));
   if (!hasRoutes) return status('idle');
   if (proxy?.status.error) return status('failed', proxy.status.error);
-  return status(
-    proxy?.current && proxy.status.serving && !proxy.status.tasks?.newTaskIds.length ? 'serving' : 'updating',
-  );
+  return status(proxy?.current && proxy.status.serving ? 'serving' : 'updating');
 }
 
 function judgeNodes(nodes: readonly IngressNodeStatus[]): RouteFault | undefined {

@@ -51,7 +51,8 @@ async function settledRoutes(context: Context, names: readonly string[], isQuiet
     const routes = all.filter(({ service, retained }) => names.includes(service) && !retained);
     const hasProxy = nodes.some(({ error }) => error === '');
     const isPending = hasProxy && routes.some(({ certificate }) => certificate?.state === 'pending');
-    const isSettled = !isPending && nodes.every(({ state }) => state !== 'updating');
+    const isSettled =
+      !isPending && !routes.some(({ probing }) => probing) && nodes.every(({ state }) => state !== 'updating');
     if (isSettled || systemClock.now() >= deadlineMs) return routes;
     if (isPending && !isAnnounced) note(context.io, 'waiting for certificates');
     isAnnounced ||= isPending;

@@ -168,7 +168,12 @@ test('a flaw that one proxy sees fails a release, unless the route had one befor
     const { error } = await stack.deploy(site('v2', {}, { ...oneByOne, replicas }));
     if (flawed.test('v1')) assert.deepEqual([error, stack.history().at(-1)], [undefined, 'deploy healthy']);
     else assert.match(error?.message ?? '', /shop.test( fails in part)?: the task responds with HTTP 500/);
-    if (replicas === 3) assert.deepEqual(images(), flawed.test('v1') ? ['v2', 'v2', 'v2'] : ['v1', 'v1', 'v2']);
+    if (replicas === 1) continue;
+    const [route] = ingressOverview(cluster.store.view(), cluster.proxies?.() ?? [], cluster.clock.now()).routes ?? [];
+    assert.deepEqual(
+      [route?.health, images().join()],
+      flawed.test('v1') ? ['healthy', 'v2,v2,v2'] : ['degraded', 'v1,v1,v2'],
+    );
   }
 });
 
@@ -180,6 +185,27 @@ test('no rollback chooses a release whose flaw showed only after its deploy', as
   proxies.visitors = () => ({ flaws: broken.map(({ id }) => ({ ...flaw, taskId: id })) });
   await stack.mustDeploy(site('v3'));
   assert.equal((await stack.ended(await stack.submit({ rollbackTo: 0 }))).rollback?.revision, 1);
+});
+
+test('a renamed service that fails only its visitors is rolled back after it has taken the route', async (t) => {
+  const { stack, cluster, proxies, images } = await start(t);
+  const flaw = { routes: ['shop.test'], reason: errors, isUnreachable: false, failedRequests: 0 };
+  proxies.visitors = () => {
+    const app = images().includes('v2') ? cluster.store.view().byName('SERVICE', 'app') : undefined;
+    return { flaws: cluster.tasks(app?.id ?? '').map(({ id }) => ({ ...flaw, taskId: id })) };
+  };
+  const { error, rollback } = await stack.deploy(sites(['app', 'v2', 'shop.test']), { rollbackOnFailure: true });
+  assert.equal(error?.message, `app: shop.test fails in part: ${errors}`);
+  assert.deepEqual([rollback?.error, images()], [undefined, ['v1']]);
+});
+
+test('a probe that has not ended marks its route, and not the proxy', async (t) => {
+  const { stack, cluster, proxies } = await start(t);
+  proxies.visitors = () => ({
+    newTaskIds: stack.services().flatMap(({ id }) => cluster.tasks(id).map((one) => one.id)),
+  });
+  const { routes, nodes } = ingressOverview(cluster.store.view(), cluster.proxies?.() ?? [], cluster.clock.now());
+  assert.deepEqual([routes?.[0]?.probing, nodes?.[0]?.state], [true, 'serving']);
 });
 
 test('a release waits for the verdict on a task that hangs', async (t) => {

@@ -225,7 +225,7 @@ describe('ingress nodes', () => {
   const removeWeb = (): Promise<void> => change((tx) => tx.patch('SERVICE', 'web', { removing: true }));
   const replaceWeb = (replicas: number): Promise<void> =>
     change((tx) => {
-      const previousSpec = tx.get('SERVICE', 'web')?.spec;
+      const previousSpec = tx.get('SERVICE', 'web')?.spec ?? assert.fail();
       tx.put('SERVICE', { id: 'web', spec: { name: 'web', replicas, task }, previousSpec });
     });
   for (const [what, domain, giveUp] of [

@@ -7,7 +7,7 @@ export interface IngressNodeStatusInput {
   'hostname'?: (string);
   'address'?: (string);
   /**
-   * `idle` (no service has a domain), `serving`, `updating` (it has yet to apply the newest routes, or to probe a new task), `failed`, `down` or `unsupported`.
+   * `idle` (no service has a domain), `serving`, `updating` (it has yet to apply the newest routes), `failed`, `down` or `unsupported`.
    */
   'state'?: (string);
   'error'?: (string);
@@ -18,7 +18,7 @@ export interface IngressNodeStatus {
   'hostname': (string);
   'address': (string);
   /**
-   * `idle` (no service has a domain), `serving`, `updating` (it has yet to apply the newest routes, or to probe a new task), `failed`, `down` or `unsupported`.
+   * `idle` (no service has a domain), `serving`, `updating` (it has yet to apply the newest routes), `failed`, `down` or `unsupported`.
    */
   'state': (string);
   'error': (string);

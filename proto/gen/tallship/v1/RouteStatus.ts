@@ -39,6 +39,10 @@ export interface RouteStatusInput {
    * Set if only the old version has the route, until the release is accepted.
    */
   'retained'?: (boolean);
+  /**
+   * Set while a proxy has yet to give its verdict on a new task.
+   */
+  'probing'?: (boolean);
 }
 
 export interface RouteStatus {
@@ -77,4 +81,8 @@ export interface RouteStatus {
    * Set if only the old version has the route, until the release is accepted.
    */
   'retained'?: (boolean);
+  /**
+   * Set while a proxy has yet to give its verdict on a new task.
+   */
+  'probing'?: (boolean);
 }
