@@ -69,7 +69,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
       return term.running;
     },
   });
-  const services = createServices({
+  const { forUsers, forNodes } = createServices({
     store,
     raft,
     lease,
@@ -105,27 +105,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     },
   };
   try {
-    servers.push(
-      ...(await listen(
-        config,
-        listener,
-        services,
-        admitClients({
-          certificates: services.Certificates,
-          control: services.Control,
-          telemetry: services.Telemetry,
-          notifications: services.Notifications,
-          ingress: services.Ingress,
-          floatingIps: services.FloatingIps,
-          backups: services.Backups,
-          restores: services.Restores,
-          operations: services.Operations,
-          replication: services.VolumeReplication,
-          store,
-          raft,
-        }),
-      )),
-    );
+    servers.push(...(await listen(config, listener, { ...forUsers, ...forNodes }, admitClients(forUsers, store))));
     if (config.mode !== 'restart') await untilClusterLoaded(store);
     // A request usually follows `cluster init` at once, and the first election is slow on a busy host.
     if (config.mode === 'init') await untilLeading(raft);

@@ -5,14 +5,14 @@ import { dnsHookProtocol } from '../proto/model/hooks.ts';
 import { AppError, NotLeaderError, type Implementation, type Implementations } from '../proto/rpc/index.ts';
 import {
   createControl,
-  forwardToLeader,
+  guardServices,
   notificationsService,
   telemetryService,
   type LeaderClient,
 } from './api/index.ts';
 import { backupsService, type BackupsServiceOptions } from './api/backups.ts';
 import { certificatesService } from './api/certificates.ts';
-import { ingressService } from './api/ingress.ts';
+import { createIngress } from './api/ingress.ts';
 import { floatingServices, type FloatingServicesOptions } from './api/floating-ips.ts';
 import { operationsService } from './api/operations.ts';
 import { restoresService, type RestoresServiceOptions } from './api/restores.ts';
@@ -28,10 +28,10 @@ import type { Detector } from './notifications/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import type { ReadLease } from './read-lease.ts';
 import type { Store } from './store/index.ts';
+import type { LatestReports } from './volumes/index.ts';
 
 /** A certificate renewal waits this long for a quorum, and then proceeds without one. */
 const refreshTimeoutMs = 2000;
-import type { LatestReports } from './volumes/index.ts';
 
 export interface ServicesOptions {
   readonly store: Store;
@@ -60,22 +60,7 @@ export function createServices({
   backups,
   restores,
   detector,
-}: ServicesOptions): Implementations &
-  Required<
-    Pick<
-      Implementations,
-      | 'Certificates'
-      | 'Control'
-      | 'Ingress'
-      | 'FloatingIps'
-      | 'Telemetry'
-      | 'Notifications'
-      | 'Backups'
-      | 'Restores'
-      | 'Operations'
-      | 'VolumeReplication'
-    >
-  > {
+}: ServicesOptions): { readonly forUsers: Implementations; readonly forNodes: Implementations } {
   const clusterMetrics = new ClusterMetrics(store, raft);
   const openTunnel: Dispatcher['openTunnel'] = async (nodeId, address) => {
     const current = dispatcher();
@@ -94,19 +79,21 @@ export function createServices({
     readLogs: (request, signal) => bus.readLogs(request, signal),
     readMetrics: async () => (await metrics.metrics()) + (await clusterMetrics.text()),
   });
-  return {
-    Control: forwardToLeader(control, leader, store),
+  const { FloatingIps, FloatingLeases } = floatingServices({ store, floating });
+  const forUsers: Implementations = {
+    Control: control,
     Telemetry: telemetryService(store, bus),
-    Notifications: notificationsService(store, raft, leader, detector),
-    Certificates: certificatesService(store, raft, leader),
-    Ingress: ingressService(
-      { store, raft, openTunnel, dnsHook, proxies: () => dispatcher()?.ingress.nodes() ?? [] },
-      leader,
-    ),
-    Backups: backupsService({ store, raft, leader, backups }),
-    VolumeReplication: volumeReplication(store, leader, latestReports),
-    Restores: restoresService({ store, raft, leader, restores }),
-    Operations: operationsService(store, raft, leader),
+    Notifications: notificationsService(store, detector),
+    Certificates: certificatesService(store),
+    Ingress: createIngress({ store, openTunnel, dnsHook, proxies: () => dispatcher()?.ingress.nodes() ?? [] }),
+    Backups: backupsService({ store, backups }),
+    VolumeReplication: volumeReplication(store, latestReports),
+    Restores: restoresService({ restores }),
+    Operations: operationsService(store),
+    StateEncryption: stateEncryption(store, raft),
+    FloatingIps,
+  };
+  const forNodes: Implementations = {
     Dispatcher: dispatcherService({
       dispatcher,
       view: () => store.view(),
@@ -119,11 +106,11 @@ export function createServices({
       forward: (request, context) =>
         leader.isLeading ? undefined : leader.to('CertificateAuthority', context).issue(request),
     }),
-    StateEncryption: stateEncryption(store, raft, leader),
     RaftTransport: { ...raft.service, Join: admitManagers(store, raft) },
-    ...floatingServices({ store, raft, leader, floating }),
+    FloatingLeases,
     ...nodeServices({ store, raft, bus }),
   };
+  return { forUsers: guardServices(forUsers, { store, raft, leader }), forNodes };
 }
 
 /**

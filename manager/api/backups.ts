@@ -1,22 +1,23 @@
 import { NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
 import { overviewOf, requireConfig, watchBackups, type BackupLeader } from '../backups/index.ts';
+import type { Store } from '../store/index.ts';
 import { actorOf } from './access.ts';
-import { leaderService, type LeaderPorts } from './leader-service.ts';
 
 type Backups = Implementation<'Backups'>;
 
-export interface BackupsServiceOptions extends LeaderPorts {
+export interface BackupsServiceOptions {
+  readonly store: Store;
   /** The component of the current term. */
   readonly backups: () => BackupLeader | undefined;
 }
 
-export function backupsService({ store, raft, leader, backups }: BackupsServiceOptions): Backups {
+export function backupsService({ store, backups }: BackupsServiceOptions): Backups {
   const current = (): BackupLeader => {
     const component = backups();
     if (component === undefined) throw new NotLeaderError('this manager is no longer the leader');
     return component;
   };
-  const own: Backups = {
+  return {
     ConfigureBackups: (request, context) => current().configure(request, actorOf(context), context.signal),
     GetBackups: async () => overviewOf(store.view()),
     GetRecoveryKey: async () => ({ key: requireConfig(store.view()).recoveryKey }),
@@ -25,5 +26,4 @@ export function backupsService({ store, raft, leader, backups }: BackupsServiceO
     WatchBackups: (_, { signal }) => watchBackups(store, signal),
     VerifyBackups: ({ readPercent }, { signal }) => current().verify(readPercent, signal),
   };
-  return leaderService('Backups', own, { store, raft, leader }, 'WatchBackups');
 }

@@ -7,21 +7,13 @@ import {
   statusWithHookError,
   watchCertificates,
 } from '../certificates/index.ts';
-import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
 import { actorOf } from './access.ts';
-import type { LeaderClient } from './leader-client.ts';
-import { leaderService } from './leader-service.ts';
 
 type Certificates = Implementation<'Certificates'>;
 
-export function certificatesService(
-  store: Store,
-  raft: Pick<RaftNode, 'linearizableRead'>,
-  leader: Pick<LeaderClient, 'isLeading' | 'to'>,
-  now: () => number = Date.now,
-): Certificates {
-  const own: Certificates = {
+export function certificatesService(store: Store, now: () => number = Date.now): Certificates {
+  return {
     async AddCertificate(request, context) {
       let added = { name: '', warnings: [] as string[] };
       await store.update((tx) => (added = addCertificate(tx, request)), actorOf(context));
@@ -46,22 +38,5 @@ export function certificatesService(
       return statusWithHookError(store.view(), host, now());
     },
     WatchCertificates: (_, { signal }) => watchCertificates(store, signal),
-  };
-  return leaderService('Certificates', own, { store, raft, leader }, 'WatchCertificates');
-}
-
-/** A hook's output may quote a secret. */
-export function readOnlyCertificates({ ListCertificates, WatchCertificates }: Certificates): Partial<Certificates> {
-  return {
-    WatchCertificates,
-    async ListCertificates(request, context) {
-      const { certificates = [] } = await ListCertificates(request, context);
-      return {
-        certificates: certificates.map((one) => {
-          const { hookError: _, ...status } = one.status ?? {};
-          return { ...one, status };
-        }),
-      };
-    },
   };
 }

@@ -7,6 +7,7 @@ import type { StoredObject } from '../../proto/model/index.ts';
 import { decode, encode, type CallContext } from '../../proto/rpc/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
+import { guarded } from '../testing/guarded.ts';
 import { createControl } from './index.ts';
 
 const local: CallContext = {
@@ -269,6 +270,7 @@ describe('control', () => {
 
   it('lets workers and strangers do nothing', async () => {
     const request = { kind: 'NODE', reference: 'x' } as const;
+    control = guarded({ Control: control }, store).Control;
     await assert.rejects(control.Get(request, { ...local, peer: undefined }), { code: 'unauthenticated' });
     const peer = { nodeId: 'w', clusterId: 'c', role: 'worker' } as const;
     await assert.rejects(control.Get(request, { ...local, peer }), { code: 'forbidden' });

@@ -1,6 +1,5 @@
 import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import type { ChangeRequest } from '../../proto/gen/tallship/v1/ChangeRequest.ts';
 import type { Kind } from '../../proto/gen/tallship/v1/Kind.ts';
 import { fieldOfKind, type KnownKind, type StoredObject } from '../../proto/model/index.ts';
 import { stoppedWarnings } from '../../proto/model/stack-changes.ts';
@@ -17,10 +16,9 @@ import { planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { anonymousHolders, changeWarnings, listCopies, reasonsToStay, type LatestReports } from '../volumes/index.ts';
 import { withProtection } from '../volumes/settings/index.ts';
-import { actorOf, requireOperator } from './access.ts';
+import { actorOf } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
 import { deploymentsOf, submitDeployment } from './deployments.ts';
-import { intercept } from './intercept.ts';
 import { withRelocatedLabels } from './labels.ts';
 import { ListPages } from './list-pages.ts';
 import { checkChanges, checkDeploy } from './plan-deploy.ts';
@@ -55,23 +53,7 @@ type Methods = Partial<Implementation<'Control'>>;
 
 /** The Control service as the leader answers it. */
 export function createControl(options: ControlOptions): Implementation<'Control'> {
-  const { store, raft } = options;
-  const methods = { ...objectMethods(options), ...clusterMethods(options), ...stackAndVolumeMethods(options) };
-  return intercept('Control', methods satisfies Implementation<'Control'>, async ({ name, input, context }, next) => {
-    requireOperator(context, store.view());
-    if (needsConfirmation(name, input, raft)) await raft.linearizableRead(context.signal);
-    return next(input, context);
-  });
-}
-
-/** A leader that is cut off must not answer from stale state. Its metrics, however, matter most at that time. */
-function needsConfirmation(name: string, input: unknown, raft: ControlOptions['raft']): boolean {
-  // `Sync` confirms the leadership for each of its requests.
-  if (name === 'Metrics' || name === 'Sync') return false;
-  const readTerm = name === 'Change' ? (input as ChangeRequest).readTerm : undefined;
-  if (readTerm === undefined) return true;
-  const { leading, term } = raft.status();
-  return !leading || term !== readTerm;
+  return { ...objectMethods(options), ...clusterMethods(options), ...stackAndVolumeMethods(options) };
 }
 
 function objectMethods({ store, raft, openTunnel, leasedRead = () => raft.linearizableRead() }: ControlOptions) {

@@ -1,18 +1,19 @@
 import { systemClock } from '../../proto/base/index.ts';
 import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
 import { eventsOf, FloatingRequests, type FloatingLeases } from '../floating/index.ts';
+import type { Store } from '../store/index.ts';
 import { actorOf } from './access.ts';
 import { find } from '../../proto/rpc/find.ts';
-import { leaderService, type LeaderPorts } from './leader-service.ts';
 
 type FloatingIps = Implementation<'FloatingIps'>;
 
-export interface FloatingServicesOptions extends LeaderPorts {
+export interface FloatingServicesOptions {
+  readonly store: Store;
   /** Undefined on a manager that does not lead. */
   readonly floating: () => FloatingLeases | undefined;
 }
 
-export function floatingServices({ store, raft, leader, floating }: FloatingServicesOptions): {
+export function floatingServices({ store, floating }: FloatingServicesOptions): {
   FloatingIps: FloatingIps;
   FloatingLeases: Implementation<'FloatingLeases'>;
 } {
@@ -45,23 +46,12 @@ export function floatingServices({ store, raft, leader, floating }: FloatingServ
     },
   };
   return {
-    FloatingIps: leaderService('FloatingIps', own, { store, raft, leader }, 'WatchFloatingIps'),
+    FloatingIps: own,
     FloatingLeases: {
       async Renew(renewal, { peer }) {
         if (typeof peer !== 'object') throw new AppError('forbidden', 'only a node of this cluster may do this');
         return leases().renew(peer.nodeId, renewal);
       },
-    },
-  };
-}
-
-/** A hook's output may quote a secret. */
-export function readOnlyFloatingIps({ ListFloatingIps, WatchFloatingIps }: FloatingIps): Partial<FloatingIps> {
-  return {
-    WatchFloatingIps,
-    async ListFloatingIps(request, context) {
-      const { addresses = [] } = await ListFloatingIps(request, context);
-      return { addresses: addresses.map((one) => ({ ...one, hookError: one.hookError ? 'the hook failed' : '' })) };
     },
   };
 }

@@ -1,9 +1,9 @@
-export { admitClients } from './client-access.ts';
 export { createControl, type ControlOptions } from './control.ts';
 export { startEvents } from './events.ts';
-export { forwardToLeader } from './forward.ts';
 export { LeaderClient } from './leader-client.ts';
 export { notificationsService } from './notifications.ts';
+export { admitClients } from './rights/clients.ts';
+export { guardServices } from './rights/interceptor.ts';
 export { stackWriter } from './stack-writer.ts';
 export { startOneOffCollector } from './one-off-collector.ts';
 export { startSweeper } from './sweeper.ts';

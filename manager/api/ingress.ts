@@ -1,7 +1,6 @@
 import type { IngressNodeState } from '../../proto/model/ingress-nodes.ts';
 import type { Implementation } from '../../proto/rpc/index.ts';
 import type { DnsHook } from '../certificates/index.ts';
-import type { RaftNode } from '../raft/index.ts';
 import {
   configureIngress,
   ingressOverview,
@@ -10,29 +9,22 @@ import {
   warningsOfSettings,
 } from '../routes/index.ts';
 import type { Store } from '../store/index.ts';
-import { actorOf, requireOperator } from './access.ts';
+import { actorOf } from './access.ts';
 import { checkIngressHosts } from './ingress-hosts.ts';
-import { callByName, intercept } from './intercept.ts';
-import type { LeaderClient } from './leader-client.ts';
 import type { OpenTunnel } from './tunnel.ts';
 
 type Ingress = Implementation<'Ingress'>;
 
 export interface IngressOptions {
   readonly store: Store;
-  readonly raft: Pick<RaftNode, 'linearizableRead'>;
   readonly openTunnel: OpenTunnel;
   readonly dnsHook: Pick<DnsHook, 'check'>;
   readonly proxies: () => readonly IngressNodeState[];
 }
 
-/** As the leader answers. */
-export function createIngress({ store, raft, openTunnel, dnsHook, proxies }: IngressOptions): Ingress {
+export function createIngress({ store, openTunnel, dnsHook, proxies }: IngressOptions): Ingress {
   return {
-    async GetIngress(_, { signal }) {
-      await raft.linearizableRead(signal);
-      return ingressOverview(store.view(), proxies(), Date.now());
-    },
+    GetIngress: async () => ingressOverview(store.view(), proxies(), Date.now()),
     async ConfigureIngress(request, context) {
       const view = store.view();
       const change = { before: view, after: view, settings: settingsAfter(view, request) };
@@ -49,12 +41,4 @@ export function createIngress({ store, raft, openTunnel, dnsHook, proxies }: Ing
       return {};
     },
   };
-}
-
-export function ingressService(options: IngressOptions, leader: Pick<LeaderClient, 'isLeading' | 'to'>): Ingress {
-  return intercept('Ingress', createIngress(options), async ({ name, input, context }, next) => {
-    requireOperator(context, options.store.view());
-    if (leader.isLeading) return next(input, context);
-    return callByName(leader.to('Ingress', context), name, input);
-  });
 }

@@ -15,6 +15,9 @@ import { actorOf } from './access.ts';
 /** Marks a forwarded call, so that it cannot loop between two managers that each believe the other is the leader. */
 const forwardedKey = 'ts-forwarded';
 
+/** The fingerprint of the client credential with which a forwarded call was made. */
+export const credentialKey = 'ts-credential';
+
 interface Connection {
   readonly address: string;
   readonly credentials: Credentials;
@@ -68,9 +71,10 @@ export class LeaderClient {
     const known = clients.get(key) ?? connect(service, { address: leader.address, credentials, isDirect });
     clients.set(key, known);
     const signal = AbortSignal.any([context.signal, closing.signal]);
+    const caller = context.credential && { [credentialKey]: context.credential.fingerprint };
     return withOptions(known as Client<Name>, {
       signal,
-      metadata: { [forwardedKey]: '1', ...actorHeader(actorOf(context)) },
+      metadata: { [forwardedKey]: '1', ...actorHeader(actorOf(context)), ...caller },
     });
   }
 

@@ -9,9 +9,9 @@ import { listAll, listCountedServices, narrowByFilters } from '../../proto/rpc/l
 import { messageBytesMax } from '../../proto/rpc/protocol.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
+import { asHolder } from '../testing/guarded.ts';
 import { createControl, type ControlOptions } from './control.ts';
 import { ListPages } from './list-pages.ts';
-import { readOnlyControl } from './read-only.ts';
 
 const local: CallContext = {
   peer: 'local',
@@ -20,14 +20,11 @@ const local: CallContext = {
   address: '',
 };
 let store: Store;
-let control: ReturnType<typeof readOnlyControl>;
+let control: ReturnType<typeof createControl>;
 let responseBytes: number[];
 
 async function list(request: ListRequestInput): Promise<ObjectList> {
-  const bytes = encode(
-    'ObjectList',
-    (await control.List?.(decode('ListRequest', encode('ListRequest', request)), local)) ?? {},
-  );
+  const bytes = encode('ObjectList', await control.List(decode('ListRequest', encode('ListRequest', request)), local));
   responseBytes.push(bytes.length);
   return decode('ObjectList', bytes);
 }
@@ -38,7 +35,8 @@ const listAsRelease: typeof list = ({ pageToken: _token, taskCounts: _counts, fi
 beforeEach(async () => {
   store = createMemoryStore({ now: () => 1 });
   const raft: ControlOptions['raft'] = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
-  control = readOnlyControl(createControl({ store, raft } as ControlOptions));
+  const Control = createControl({ store, raft } as ControlOptions);
+  control = (await asHolder({ Control }, store, { role: 'read-only' })).Control;
   responseBytes = [];
   await store.update((tx) => {
     tx.create('SERVICE', { id: 's', specVersion: 7, spec: { name: 'Web' } });

@@ -1,20 +1,13 @@
 import { hasEnded, type Operation } from '../../proto/model/operations.ts';
 import { AppError, type Implementation } from '../../proto/rpc/index.ts';
-import type { RaftNode } from '../raft/index.ts';
 import type { Store, Transaction, View } from '../store/index.ts';
 import { actorOf } from './access.ts';
-import type { LeaderClient } from './leader-client.ts';
-import { leaderService } from './leader-service.ts';
 import { operationRecords, servicesOf, type OperationRecord } from './operation-records.ts';
 
 type Operations = Implementation<'Operations'>;
 
-export function operationsService(
-  store: Store,
-  raft: Pick<RaftNode, 'linearizableRead'>,
-  leader: Pick<LeaderClient, 'isLeading' | 'to'>,
-): Operations {
-  const own: Operations = {
+export function operationsService(store: Store): Operations {
+  return {
     ListOperations: async () => ({ operations: runningOperations(store.view()) }),
     GetOperation: async ({ id }) => present(findOperation(store.view(), id), store.view()),
     async CancelOperation({ id }, context) {
@@ -22,7 +15,6 @@ export function operationsService(
       return present(findOperation(store.view(), id), store.view());
     },
   };
-  return leaderService('Operations', own, { store, raft, leader });
 }
 
 function runningOperations(view: View): Operation[] {

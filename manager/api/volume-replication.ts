@@ -4,21 +4,12 @@ import { AppError, type Implementation } from '../../proto/rpc/index.ts';
 import { tryPlacement } from '../scheduler/index.ts';
 import type { Store } from '../store/index.ts';
 import { applyPromoteRequest, type LatestReports } from '../volumes/index.ts';
-import { actorOf, requireOperator } from './access.ts';
-import type { LeaderClient } from './leader-client.ts';
+import { actorOf } from './access.ts';
 import { find } from '../../proto/rpc/find.ts';
 
-export function volumeReplication(
-  store: Store,
-  leader: LeaderClient,
-  latestReports: LatestReports,
-): Implementation<'VolumeReplication'> {
+export function volumeReplication(store: Store, latestReports: LatestReports): Implementation<'VolumeReplication'> {
   return {
-    async Promote(request, context) {
-      requireOperator(context, store.view());
-      if (!leader.isLeading) return leader.to('VolumeReplication', context).promote(request);
-      return promoteVolume(store, request, actorOf(context), latestReports);
-    },
+    Promote: (request, context) => promoteVolume(store, request, actorOf(context), latestReports),
   };
 }
 

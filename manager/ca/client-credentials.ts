@@ -1,8 +1,10 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import type { ClientCredential } from '../../proto/gen/tallship/v1/ClientCredential.ts';
 import type { CreateCredentialRequest } from '../../proto/gen/tallship/v1/CreateCredentialRequest.ts';
+import { isEqual } from '../../proto/model/index.ts';
+import { credentialRoles } from '../../proto/model/rights.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import type { Store, View } from '../store/index.ts';
+import { clusterVersion, type Store, type View } from '../store/index.ts';
 
 // A client's certificate is self-signed, and valid only while its fingerprint is stored. The root never signs it,
 // so everything that trusts the root rejects it: Raft, the dispatcher, certificate renewal, NATS and older managers.
@@ -33,18 +35,28 @@ export async function createCredential(
   request: CreateCredentialRequest,
   actor: string,
 ): Promise<ClientCredential> {
-  const { name, role, lifetimeMs } = request;
+  const { name, role, lifetimeMs, scope } = request;
   const fingerprint = fingerprintOf(validate(request).raw);
   await store.update((tx) => {
     const { nowMs } = tx;
+    // An older manager would ignore the scope.
+    if (scope !== undefined && clusterVersion(tx.view) < 4)
+      throw new AppError(
+        'unsupported',
+        'the managers are too old to limit a credential to stacks; upgrade all of them',
+      );
     const active = listCredentials(tx.view).filter(({ expiresAtMs }) => nowMs < expiresAtMs);
     const other = active.find((one) => one.name === name || one.fingerprint === fingerprint);
-    if (other?.name === name && other.fingerprint === fingerprint && other.role === role) return;
+    if (other?.name === name && other.fingerprint === fingerprint && other.role === role && isEqual(other.scope, scope))
+      return;
     if (other !== undefined) {
       throw new AppError('alreadyExists', `credential ${other.name} already exists; revoke it or choose another name`);
     }
     const times = { createdAtMs: nowMs, expiresAtMs: nowMs + lifetimeMs };
-    tx.put('CREDENTIAL', { id: name, details: { name, role, fingerprint, createdBy: actor, ...times } });
+    tx.put('CREDENTIAL', {
+      id: name,
+      details: { name, role, fingerprint, createdBy: actor, ...times, ...(scope && { scope }) },
+    });
   }, actor);
   return requireCredential(store.view(), name);
 }
@@ -61,14 +73,18 @@ function requireCredential(view: View, name: string): ClientCredential {
   return credential;
 }
 
-function validate({ name, role, lifetimeMs, certificate }: CreateCredentialRequest): X509Certificate {
+function validate({ name, role, lifetimeMs, certificate, scope }: CreateCredentialRequest): X509Certificate {
   if (!/^[a-z\d][\w.@-]{0,63}$/i.test(name)) {
     throw new AppError(
       'invalid',
       `invalid credential name ${JSON.stringify(name)}: use up to 64 letters, digits and _.@-, starting with a letter or digit`,
     );
   }
-  if (role !== 'admin' && role !== 'read-only') throw new AppError('invalid', 'the role must be admin or read-only');
+  if (!credentialRoles.some((known) => known === role))
+    throw new AppError('invalid', 'the role must be deployer, admin or read-only');
+  if (role === 'admin' && scope !== undefined) throw new AppError('invalid', 'an admin cannot be limited to stacks');
+  if ((role === 'deployer' || scope !== undefined) && !scope?.stacks.length)
+    throw new AppError('invalid', `name the stacks of this ${role} credential with --stack`);
   if (lifetimeMs < 1000 || lifetimeMs > lifetimeDaysMax * 24 * 3600_000) {
     throw new AppError('invalid', `a credential's lifetime must be between 1s and ${lifetimeDaysMax}d`);
   }

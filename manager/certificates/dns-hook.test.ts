@@ -4,7 +4,7 @@ import { after, before, describe, it, type TestContext } from 'node:test';
 import { AppError } from '../../proto/rpc/index.ts';
 import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { readOnlyCertificates } from '../api/certificates.ts';
+import { asHolder } from '../testing/guarded.ts';
 import { DnsHook } from './index.ts';
 import { DnsProvider } from './testing/dns-provider.ts';
 import { Internet } from './testing/internet.ts';
@@ -131,10 +131,8 @@ describe('DNS-01, with Pebble and pebble-challtestsrv', { skip }, () => {
     const { api } = leader;
     assert.equal((await api.RenewCertificate({ domain: host, force: false }, callContext)).hookError, hookError);
     assert.match(JSON.stringify(await api.ListCertificates({}, callContext)), /s3cret/);
-    const visible = JSON.stringify([
-      await readOnlyCertificates(api).ListCertificates?.({}, callContext),
-      leader.status(host),
-    ]);
+    const reader = await asHolder({ Certificates: api }, leader.store, { role: 'read-only' });
+    const visible = JSON.stringify([await reader.Certificates.ListCertificates({}, callContext), leader.status(host)]);
     assert.deepEqual([visible.split(error).length - 1, visible.includes('s3cret')], [2, false]);
     provider.failures.delete('add');
     assert.equal((await api.RenewCertificate({ domain: host, force: false }, callContext)).state, 'valid');

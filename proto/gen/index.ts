@@ -62,6 +62,7 @@ import type * as CopyMarks_ from './tallship/v1/CopyMarks.ts';
 import type * as CreateCredentialRequest_ from './tallship/v1/CreateCredentialRequest.ts';
 import type * as Credential_ from './tallship/v1/Credential.ts';
 import type * as CredentialList_ from './tallship/v1/CredentialList.ts';
+import type * as CredentialScope_ from './tallship/v1/CredentialScope.ts';
 import type * as DataBackup_ from './tallship/v1/DataBackup.ts';
 import type * as DataList_ from './tallship/v1/DataList.ts';
 import type * as DataRotation_ from './tallship/v1/DataRotation.ts';
@@ -479,6 +480,7 @@ export interface MessageTypes {
   CreateCredentialRequest: { input: CreateCredentialRequest_.CreateCredentialRequestInput; output: CreateCredentialRequest_.CreateCredentialRequest };
   Credential: { input: Credential_.CredentialInput; output: Credential_.Credential };
   CredentialList: { input: CredentialList_.CredentialListInput; output: CredentialList_.CredentialList };
+  CredentialScope: { input: CredentialScope_.CredentialScopeInput; output: CredentialScope_.CredentialScope };
   DataBackup: { input: DataBackup_.DataBackupInput; output: DataBackup_.DataBackup };
   DataList: { input: DataList_.DataListInput; output: DataList_.DataList };
   DataRotation: { input: DataRotation_.DataRotationInput; output: DataRotation_.DataRotation };

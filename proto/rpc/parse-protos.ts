@@ -13,7 +13,7 @@ export function protoFiles(directory: string): string[] {
 export function parseProtos(directory: string): protobuf.ReflectionObject[] {
   const root = new protobuf.Root();
   // Options are parsed without their declarations.
-  root.resolvePath = (_, file) => (file.endsWith('/since.proto') ? null : join(directory, file));
+  root.resolvePath = (_, file) => (/\/(since|access)\.proto$/.test(file) ? null : join(directory, file));
   return root.loadSync(protoFiles(directory)).define(packageName).nestedArray;
 }
 

@@ -1,6 +1,7 @@
 import type { MethodDefinition } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import type { MessageTypes, ServiceTypes } from '../gen/index.ts';
+import type { MethodRole } from '../model/rights.ts';
 import { Decoders } from './decoder.ts';
 import { encoderOf } from './encoder.ts';
 import { hotPaths } from './hot-paths.ts';
@@ -63,6 +64,9 @@ export interface Method extends MethodDefinition<object, object> {
   /** For direct calls: `responseSerialize` without copying large byte strings, which many connections may share. */
   readonly responseChunks: (value: object) => Uint8Array[];
   readonly direct: 'always' | 'optional' | undefined;
+  /** The options of access.proto. */
+  readonly role: MethodRole;
+  readonly isForwarded: boolean;
 }
 
 /** Of any message, in both directions. */
@@ -74,11 +78,15 @@ function compiledCodecOf(name: string): Codec {
 
 function methodOf(service: ServiceName, method: protobuf.Method): Method {
   const { name, requestType, responseType, requestStream = false, responseStream = false } = method;
+  const [role, isForwarded] = [method.getOption('(role)'), method.getOption('(forwarded)')];
+  if (role === undefined || isForwarded === undefined) throw new Error(`${service}.${name} lacks its access options`);
   const hotPath = hotPaths[`${service}/${name}`];
   const codecOf = hotPath === undefined ? loaderCodecOf : compiledCodecOf;
   return {
     path: `/${packageName}.${service}/${name}`,
     direct: hotPath?.direct,
+    role,
+    isForwarded,
     requestStream,
     responseStream,
     requestSerialize: (value) => codecOf(requestType).serialize(value),

@@ -3,7 +3,9 @@ import type { TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
 import type { ServiceTypes } from '../gen/index.ts';
+import type { ClientCredential } from '../gen/tallship/v1/ClientCredential.ts';
 import { protocolKey, protocolVersion } from '../model/format.ts';
+import type { MethodRole } from '../model/rights.ts';
 import { directProtocol } from './direct.ts';
 import { serveDirectly, type DirectService } from './direct-server.ts';
 import { AppError } from './error.ts';
@@ -29,6 +31,8 @@ import { writeTo } from './write.ts';
 export interface CallContext {
   /** Undefined: no certificate of this cluster. `local`: came over the unix socket, which only root can open. */
   readonly peer: Identity | 'local' | undefined;
+  /** The caller's client credential, also on the leader if a follower has forwarded the call. */
+  readonly credential?: ClientCredential | undefined;
   /** Aborted when the caller gives up or its connection is gone. */
   readonly signal: AbortSignal;
   readonly metadata: grpc.Metadata;
@@ -92,31 +96,15 @@ export interface RpcServer {
   stop(graceMs?: number): Promise<void>;
 }
 
-/** The roles that may call each service; undefined if no certificate is needed. */
-const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefined>> = {
-  Backups: ['manager', 'operator'],
-  Operations: ['manager', 'operator'],
-  Restores: ['manager', 'operator'],
-  CertificateAuthority: undefined,
-  Certificates: ['manager', 'operator'],
-  Control: ['manager', 'operator'],
-  Dispatcher: ['manager', 'worker'],
-  FloatingIps: ['manager', 'operator'],
-  FloatingLeases: ['manager', 'worker'],
-  RaftTransport: ['manager'],
-  Telemetry: ['manager', 'operator'],
-  LogStore: ['manager', 'worker'],
-  StateEncryption: ['manager', 'operator'],
-  Ingress: ['manager', 'operator'],
-  Notifications: ['manager', 'operator'],
-  ImageRetention: ['manager', 'worker'],
-  VolumeRetention: ['manager', 'worker'],
-  VolumeReplication: ['manager', 'operator'],
-};
+/** The certificates that may call a method with this role; undefined if it needs none. The manager checks users further. */
+function certificateRolesOf(role: MethodRole): readonly Identity['role'][] | undefined {
+  if (role === 'anyone') return undefined;
+  if (role === 'manager') return ['manager'];
+  return ['manager', role === 'node' ? 'worker' : 'operator'];
+}
 
-function findRefusal(path: string, peer: Identity | undefined): AppError | undefined {
-  const [, name] = /\.(\w+)\/\w+$/.exec(path) ?? [];
-  const roles = callers[name as ServiceName];
+function findRefusal({ role }: Method, peer: Identity | undefined): AppError | undefined {
+  const roles = certificateRolesOf(role);
   if (roles === undefined || (peer !== undefined && roles.includes(peer.role))) return undefined;
   if (peer === undefined) {
     return new AppError(
@@ -131,12 +119,16 @@ function findRefusal(path: string, peer: Identity | undefined): AppError | undef
 }
 
 /** Rejects callers before their message is read: decoding one can cost a thousand times more than sending it. */
-const authorizer: grpc.ServerInterceptor = ({ path }, call) => {
-  const refusal = findRefusal(path, peerOf(call));
-  // A pass-through interceptor would add work to every message.
-  if (refusal === undefined) return call as grpc.ServerInterceptingCall;
-  return new grpc.ServerInterceptingCall(call, { start: () => call.sendStatus(toStatus(refusal)) });
-};
+function authorizerOf(handlers: readonly Handler[]): grpc.ServerInterceptor {
+  const methods = new Map(handlers.map(({ method }) => [method.path, method]));
+  return ({ path }, call) => {
+    const method = methods.get(path);
+    const refusal = method && findRefusal(method, peerOf(call));
+    // A pass-through interceptor would add work to every message.
+    if (refusal === undefined) return call as grpc.ServerInterceptingCall;
+    return new grpc.ServerInterceptingCall(call, { start: () => call.sendStatus(toStatus(refusal)) });
+  };
+}
 
 /**
  * Limits per connection, by the peer's role. gRPC buffers and decodes a message before a handler sees it, so anonymous peers and
@@ -179,7 +171,7 @@ async function serveLocally(options: ServerOptions): Promise<RpcServer> {
 async function serveRemotely(options: ServerOptions, listener: TlsListener): Promise<RpcServer> {
   const handlers = handlersOf(options.services);
   const byRole = Object.entries(limits).map(([caller, limit]) => {
-    const server = createServer(handlers, options, { ...limit, interceptors: [authorizer] });
+    const server = createServer(handlers, options, { ...limit, interceptors: [authorizerOf(handlers)] });
     // The listener has already terminated TLS.
     const connections = server.createConnectionInjector(grpc.ServerCredentials.createInsecure());
     if (caller !== 'anonymous') widenFlowWindow(server);
@@ -277,10 +269,10 @@ function acceptDirect(
 ): void {
   const address = peer === 'local' ? 'unknown' : `${socket.remoteAddress}:${socket.remotePort}`;
   const find = (path: string, metadata: grpc.Metadata): DirectService => {
-    const refusal = peer === 'local' ? undefined : findRefusal(path, peer);
-    if (refusal !== undefined) throw refusal;
     const found = handlers.find(({ method }) => method.path === path && method.direct !== undefined);
     if (found === undefined) throw new AppError('unsupported', `unknown method ${path}`);
+    const refusal = peer === 'local' ? undefined : findRefusal(found.method, peer);
+    if (refusal !== undefined) throw refusal;
     return {
       method: found.method,
       handle: (input, signal) => found.handle(input, { peer, signal, metadata, address }),

@@ -40,12 +40,7 @@ export class Leader {
     after: (delayMs, callback) => systemClock.after(delayMs / this.speed, callback),
   };
   readonly store = createMemoryStore({ now: () => this.clock.now() });
-  readonly api = certificatesService(
-    this.store,
-    { linearizableRead: async () => undefined },
-    { isLeading: true, to: () => assert.fail() },
-    () => this.clock.now(),
-  );
+  readonly api = certificatesService(this.store, () => this.clock.now());
   /** Shortens the timers. */
   speed = 1;
   isServing = true;

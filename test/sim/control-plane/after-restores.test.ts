@@ -44,9 +44,7 @@ test('a restore that fails is a problem until it is repeated, or for a day', asy
   const stateAfter = (hours: number): string =>
     restoreFailed.judge(store.view(), id, { nowMs: clock.now() + hours * 3600_000, isOpen: true }).state;
   assert.deepEqual([stateAfter(23), stateAfter(24)], ['failing', 'removed']);
-  const raft = { linearizableRead: async () => undefined };
-  const leader = { isLeading: true, to: (): never => assert.fail() };
-  const Restores = restoresService({ store, raft, leader, restores: () => cluster.requests });
+  const Restores = restoresService({ restores: () => cluster.requests });
   const cli = await attachCli(cluster.data.sim, { Restores });
   const { err } = await cli.tsctl(`operation wait ${id}`);
   await cli.stop();

@@ -51,9 +51,7 @@ export class BackupCluster {
     const manager = { raftId: 1, address: '', leader: true, voter: true, reachability: 'REACHABLE' } as const;
     await store.update((tx) => tx.patch('NODE', cluster.data.agent(1).nodeId, { manager }));
     cluster.directory = await mkdtemp(join(tmpdir(), 'tallship-backups-'));
-    const leader = { isLeading: true, to: (): never => assert.fail() };
-    const raft = { linearizableRead: async () => undefined };
-    const services = { Backups: backupsService({ store, raft, leader, backups: () => cluster.leader }) };
+    const services = { Backups: backupsService({ store, backups: () => cluster.leader }) };
     const server = await serve({ address: `unix:${cluster.directory}/m.sock`, services, onError: () => undefined });
     t.after(async () => {
       await cluster.leader.stop();

@@ -34,9 +34,8 @@ async function start(t: TestContext, formatVersion = 3): Promise<Setup> {
   const store = createMemoryStore({ now });
   await store.update((tx) => tx.put('CLUSTER', { id: 'c', formatVersion }));
   const cwd = await mkdtemp(join(tmpdir(), 'tallship-cert-'));
-  const leader = { isLeading: true, to: () => assert.fail('the leader forwards nothing') };
   const services = {
-    Certificates: certificatesService(store, { linearizableRead: async () => undefined }, leader, now),
+    Certificates: certificatesService(store, now),
   };
   const socket = join(cwd, 'manager.sock');
   const server = await serve({ address: `unix:${socket}`, services, onError: (_, error) => assert.ifError(error) });

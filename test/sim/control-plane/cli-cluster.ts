@@ -8,7 +8,9 @@ import { createControl } from '../../../manager/api/index.ts';
 import { operationsService } from '../../../manager/api/operations.ts';
 import { promoteVolume } from '../../../manager/api/volume-replication.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
+import { asHolder, guarded } from '../../../manager/testing/guarded.ts';
 import type { LatestReports } from '../../../manager/volumes/index.ts';
+import type { ClientCredentialInput } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
 import { serve, type Implementations } from '../../../proto/rpc/index.ts';
 import { SimulatedCluster } from './cluster.ts';
 
@@ -37,6 +39,8 @@ export async function attachCli(
   more: Implementations = {},
   latestReports?: LatestReports,
   methods: Partial<Implementations['Control']> = {},
+  /** Without it, `tsctl` is root. */
+  credential?: ClientCredentialInput,
 ): Promise<CliCluster> {
   const stopped = new AbortController();
   const directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
@@ -55,12 +59,13 @@ export async function attachCli(
     latestReports,
   });
   const socket = `${directory}/manager.sock`;
-  const services: Implementations = {
+  const own: Implementations = {
     Control: { ...control, ...methods },
     VolumeReplication: { Promote: (request) => promoteVolume(cluster.store, request, undefined, latestReports) },
-    Operations: operationsService(cluster.store, raft, { isLeading: true, to: unused }),
+    Operations: operationsService(cluster.store),
     ...more,
   };
+  const services = credential ? await asHolder(own, cluster.store, credential) : guarded(own, cluster.store);
   const server = await serve({ address: `unix:${socket}`, services, onError: () => undefined });
   // tsctl waits in real time, so the cluster's clock runs beside it.
   const ticking = (async () => {

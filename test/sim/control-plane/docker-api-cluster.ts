@@ -14,7 +14,7 @@ import { nodeRoutes } from '../../../agent/engine-api/swarm/node-routes.ts';
 import { serviceRoutes } from '../../../agent/engine-api/swarm/service-routes.ts';
 import { taskRoutes } from '../../../agent/engine-api/swarm/task-routes.ts';
 import type { NetworkInfo } from '../../../agent/network/index.ts';
-import { createControl, forwardToLeader, LeaderClient } from '../../../manager/api/index.ts';
+import { createControl, guardServices, LeaderClient } from '../../../manager/api/index.ts';
 import type { Leadership, RaftStatus } from '../../../manager/raft/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { issueFor } from '../../../manager/testing/test-manager.ts';
@@ -135,7 +135,7 @@ export class TwoManagers {
     };
     const leader = new LeaderClient(raft, () => credentials);
     const shared = {
-      services: { Control: forwardToLeader({ ...own, Sync, Watch }, leader, this.store) },
+      services: guardServices({ Control: { ...own, Sync, Watch } }, { store: this.store, raft, leader }),
       onError: () => undefined,
     };
     const remote = await serve({ ...shared, address: '127.0.0.1:0', listener: new TlsListener(credentials) });

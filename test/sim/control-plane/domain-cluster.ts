@@ -69,7 +69,7 @@ export async function startDomainCluster(t: TestContext): Promise<DomainCluster>
   const socket = `${engine.directory}/manager.sock`;
   const services = {
     Control: createControl({ store, raft, openTunnel, readLogs: unused, readMetrics: unused }),
-    Ingress: createIngress({ store, raft, openTunnel, proxies, dnsHook: { check: async () => [] } }),
+    Ingress: createIngress({ store, openTunnel, proxies, dnsHook: { check: async () => [] } }),
   };
   const server = await serve({ address: `unix:${socket}`, services, onError: () => undefined });
   const stopped = new AbortController();

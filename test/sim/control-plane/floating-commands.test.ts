@@ -5,9 +5,10 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
-import { floatingServices, readOnlyFloatingIps } from '../../../manager/api/floating-ips.ts';
+import { floatingServices } from '../../../manager/api/floating-ips.ts';
 import { createControl } from '../../../manager/api/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
+import { asHolder } from '../../../manager/testing/guarded.ts';
 import { serve } from '../../../proto/rpc/index.ts';
 import { FloatingWorld } from './floating-world.ts';
 
@@ -27,14 +28,11 @@ async function start(t: TestContext, manager: 'current' | 'read-only' | 'old' = 
   const raft = { status: () => ({ members: [] }) as unknown as RaftStatus, linearizableRead: async () => undefined };
   const { FloatingIps: full } = floatingServices({
     store,
-    raft,
-    leader: { isLeading: true, to: unused },
     floating: () => leases,
   });
   const watched = Promise.withResolvers<void>();
   const FloatingIps: typeof full = {
     ...full,
-    ...(manager === 'read-only' && readOnlyFloatingIps(full)),
     async *WatchFloatingIps(request, context) {
       for await (const event of full.WatchFloatingIps(request, context)) {
         watched.resolve();
@@ -44,7 +42,8 @@ async function start(t: TestContext, manager: 'current' | 'read-only' | 'old' = 
   };
   const Control = createControl({ store, raft, openTunnel: unused, readLogs: unused, readMetrics: unused });
   const socket = join(directory, 'manager.sock');
-  const services = manager === 'old' ? { Control } : { Control, FloatingIps };
+  const all = manager === 'old' ? { Control } : { Control, FloatingIps };
+  const services = manager === 'read-only' ? await asHolder(all, store, { role: 'read-only' }) : all;
   const server = await serve({ address: `unix:${socket}`, services, onError: assert.ifError });
   // tsctl waits in real time, so the cluster's clock runs beside it.
   void (async () => {

@@ -35,14 +35,8 @@ async function run({ sim }: DataCluster, lines: readonly Line[]): Promise<Outcom
   const engines: Record<string, FakeEngine> = {};
   for (const host of sim.agents.filter(({ isOn }) => isOn))
     engines[host.nodeId] = await FakeEngine.start(answersOf(host));
-  const leader = { isLeading: true, to: () => assert.fail('the leader forwards nothing') };
   const more = {
-    Notifications: notificationsService(
-      sim.store,
-      { linearizableRead: async () => undefined },
-      leader,
-      () => undefined,
-    ),
+    Notifications: notificationsService(sim.store, () => undefined),
   };
   const cli = await attachCli(sim, more, undefined, { Tunnel: (stream) => serveTunnel(stream, engines) });
   try {

@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
-import { notificationsService, readOnlyNotifications } from '../../../manager/api/notifications.ts';
+import { notificationsService } from '../../../manager/api/notifications.ts';
 import { startReceiver } from '../../../manager/notifications/testing/receiver.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
+import { asHolder } from '../../../manager/testing/guarded.ts';
 import { serve } from '../../../proto/rpc/index.ts';
 
 interface Setup {
@@ -23,12 +24,8 @@ async function start(
   const store = given ?? createMemoryStore();
   await store.update((tx) => tx.put('CLUSTER', { id: 'c', formatVersion: 3, spec: { name: 'shop' } }));
   const directory = await mkdtemp(join(tmpdir(), 'tallship-notify-'));
-  const leader = { isLeading: true, to: () => assert.fail('the leader forwards nothing') };
-  const full = notificationsService(store, { linearizableRead: async () => undefined }, leader, () => undefined);
-  const services =
-    manager === 'old'
-      ? {}
-      : { Notifications: { ...full, ...(manager === 'read-only' && readOnlyNotifications(full)) } };
+  const all = manager === 'old' ? {} : { Notifications: notificationsService(store, () => undefined) };
+  const services = manager === 'read-only' ? await asHolder(all, store, { role: 'read-only' }) : all;
   const socket = join(directory, 'manager.sock');
   const server = await serve({ address: `unix:${socket}`, services, onError: assert.ifError });
   t.after(() => server.stop(100).then(() => rm(directory, { recursive: true })));

@@ -13,8 +13,6 @@ import { DataCluster } from './data-cluster.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
 import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
 
-const raft = { linearizableRead: async () => undefined };
-const leader = { isLeading: true, to: (): never => assert.fail() };
 const never = new Promise<void>(() => undefined);
 
 interface Cli {
@@ -140,7 +138,7 @@ describe('tsctl operation', { concurrency: true }, () => {
     await cluster.begin({ source: 'data' });
     await data.settle();
     cluster.stepMs = 0;
-    const Restores = restoresService({ store: data.sim.store, raft, leader, restores: () => cluster.requests });
+    const Restores = restoresService({ restores: () => cluster.requests });
     const use = async ({ ok, fails, list }: Cli): Promise<void> => {
       assert.deepEqual(await list(), ['restore: volume data: staging']);
       const cancel = suggested('cancel', await fails('volume move data node2'));
@@ -219,7 +217,7 @@ describe('tsctl operation', { concurrency: true }, () => {
       prepare: ({ sim }) => (sim.replicas.beforeStep = ({ type }) => type === 'convert' && never),
     });
     const { store } = cluster.sim;
-    const real = operationsService(store, raft, leader);
+    const real = operationsService(store);
     const GetOperation: typeof real.GetOperation = async (...input) => {
       const operation = await real.GetOperation(...input);
       await store.update((tx) => tx.put('VOLUME_SETTINGS', { id: 'data', labels: {} }));
@@ -250,7 +248,7 @@ describe('tsctl operation', { concurrency: true }, () => {
     const { nextRunAtMs = 0 } = cluster.data.sim.store.view().list('BACKUP_CONFIG')[0] ?? {};
     await cluster.clock.advance(nextRunAtMs - cluster.clock.now() + 1000);
     cluster.saveMs = 0;
-    const Backups = backupsService({ store: cluster.data.sim.store, raft, leader, backups: () => cluster.leader });
+    const Backups = backupsService({ store: cluster.data.sim.store, backups: () => cluster.leader });
     const use = async ({ ok, fails, list }: Cli): Promise<void> => {
       assert.deepEqual(await list(), ['backup: the cluster: running']);
       const cancel = suggested('cancel', await fails('backup configure /mnt/usb'));

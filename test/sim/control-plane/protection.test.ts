@@ -141,9 +141,7 @@ describe('a command that lowers protection says so', { concurrency: true }, () =
   it('turning backups off, and removing a node that they need', async (t) => {
     const cluster = await withBackups(t);
     const { store } = cluster.data.sim;
-    const leader = { isLeading: true, to: (): never => assert.fail() };
-    const raft = { linearizableRead: async () => undefined };
-    const more = { Backups: backupsService({ store, raft, leader, backups: () => cluster.leader }) };
+    const more = { Backups: backupsService({ store, backups: () => cluster.leader }) };
     const off = await warnings(cluster.data, 'backup configure --off -o json', more);
     assert.match(off, /^no volume is backed up: .* off/);
     assert.equal(await warnings(cluster.data, suggestion(off, 'backup'), more), '');

@@ -154,9 +154,6 @@ export class RestoreCluster {
     const services = {
       Control: createControl({ store, raft, openTunnel: unused, readLogs: unused, readMetrics: unused }),
       Restores: restoresService({
-        store,
-        raft,
-        leader: { isLeading: true, to: unused },
         restores: () => this.requests,
       }),
     };

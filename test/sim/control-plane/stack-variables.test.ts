@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
 import { describe, it, type TestContext } from 'node:test';
 import { createControl, type ControlOptions } from '../../../manager/api/index.ts';
-import { readOnlyControl } from '../../../manager/api/read-only.ts';
+import { asHolder } from '../../../manager/testing/guarded.ts';
 import { formatVersion } from '../../../proto/model/format.ts';
 import { decode, encode, type CallContext } from '../../../proto/rpc/index.ts';
 import { attachCli, startCliCluster, type CliCluster } from './cli-cluster.ts';
@@ -216,13 +216,11 @@ describe("a stack's variables", { concurrency: true }, () => {
     await shop.run(deploy);
     const { cluster } = shop.cli;
     const raft = { linearizableRead: async () => undefined };
-    const { GetStackVariables, UpdateStackVariables } = readOnlyControl(
-      createControl({ store: cluster.store, raft } as unknown as ControlOptions),
-    );
-    assert.ok(GetStackVariables && !UpdateStackVariables);
+    const Control = createControl({ store: cluster.store, raft } as unknown as ControlOptions);
+    const { GetStackVariables } = (await asHolder({ Control }, cluster.store, { role: 'read-only' })).Control;
     const answer = await GetStackVariables({ stack: 'shop', redacted: false }, { peer: 'local' } as CallContext);
     assert.doesNotMatch(JSON.stringify(decode('StackVariables', encode('StackVariables', answer))), /logs/);
-    const reader = new Checkout(await attachCli(cluster, {}, undefined, { GetStackVariables }));
+    const reader = new Checkout(await attachCli(cluster, {}, undefined, {}, { role: 'read-only' }));
     t.after(() => reader.cli.stop());
     await reader.compose(app, files);
     const diff = 'stack diff --no-resolve-image --exit-code';

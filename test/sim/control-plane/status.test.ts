@@ -59,10 +59,8 @@ async function start(t: TestContext) {
       .problems()
       .map(({ kind, title, cause }) => `${kind}: ${title}: ${cause}`)
       .join('\n');
-  const leader = { isLeading: true, to: () => assert.fail('the leader forwards nothing') };
-  const raft = { linearizableRead: async () => undefined };
   const attach = (): ReturnType<typeof attachCli> =>
-    attachCli(cluster, { Notifications: notificationsService(cluster.store, raft, leader, () => notified) });
+    attachCli(cluster, { Notifications: notificationsService(cluster.store, () => notified) });
   return { stack, cluster, notified, id, first, second, change, reportTask, reportErrors, lines, attach };
 }
 

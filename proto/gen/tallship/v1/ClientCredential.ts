@@ -1,12 +1,13 @@
 // @ts-nocheck
 // Original file: ca.proto
 
+import type { CredentialScopeInput as _tallship_v1_CredentialScopeInput, CredentialScope as _tallship_v1_CredentialScope } from '../../tallship/v1/CredentialScope.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface ClientCredentialInput {
   'name'?: (string);
   /**
-   * `admin` or `read-only`.
+   * `admin`, `deployer` or `read-only`.
    */
   'role'?: (string);
   /**
@@ -16,12 +17,16 @@ export interface ClientCredentialInput {
   'createdAtMs'?: (number | string | Long);
   'expiresAtMs'?: (number | string | Long);
   'createdBy'?: (string);
+  /**
+   * Absent: the role applies to the whole cluster.
+   */
+  'scope'?: (_tallship_v1_CredentialScopeInput);
 }
 
 export interface ClientCredential {
   'name': (string);
   /**
-   * `admin` or `read-only`.
+   * `admin`, `deployer` or `read-only`.
    */
   'role': (string);
   /**
@@ -31,4 +36,8 @@ export interface ClientCredential {
   'createdAtMs': (number);
   'expiresAtMs': (number);
   'createdBy': (string);
+  /**
+   * Absent: the role applies to the whole cluster.
+   */
+  'scope'?: (_tallship_v1_CredentialScope);
 }

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: control.proto
 
+import type { CredentialScopeInput as _tallship_v1_CredentialScopeInput, CredentialScope as _tallship_v1_CredentialScope } from '../../tallship/v1/CredentialScope.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface CreateCredentialRequestInput {
@@ -11,6 +12,7 @@ export interface CreateCredentialRequestInput {
    * PEM.
    */
   'certificate'?: (string);
+  'scope'?: (_tallship_v1_CredentialScopeInput);
 }
 
 export interface CreateCredentialRequest {
@@ -21,4 +23,5 @@ export interface CreateCredentialRequest {
    * PEM.
    */
   'certificate': (string);
+  'scope'?: (_tallship_v1_CredentialScope);
 }

@@ -1,9 +1,9 @@
-import type { TunnelFrame, TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
-import { versionOf } from '../../proto/model/format.ts';
-import type { Node } from '../../proto/model/index.ts';
-import { AppError, type Duplex } from '../../proto/rpc/index.ts';
-import { deniedToReadOnly, readOnlyHeader } from '../../proto/rpc/read-only.ts';
-import { readableTarget } from '../legacy/readable-paths.ts';
+import type { TunnelFrame, TunnelFrameInput } from '../../../proto/gen/tallship/v1/TunnelFrame.ts';
+import { versionOf } from '../../../proto/model/format.ts';
+import type { Node } from '../../../proto/model/index.ts';
+import { AppError, type Duplex } from '../../../proto/rpc/index.ts';
+import { deniedToReadOnly, readOnlyHeader } from '../../../proto/rpc/read-only.ts';
+import { readableTarget } from '../../legacy/readable-paths.ts';
 
 type Frames = Duplex<TunnelFrame, TunnelFrameInput>;
 

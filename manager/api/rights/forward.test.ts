@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { after, before, describe, it } from 'node:test';
-import type { TunnelFrame, TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
+import type { TunnelFrame, TunnelFrameInput } from '../../../proto/gen/tallship/v1/TunnelFrame.ts';
 import {
   createRoot,
   createSigningRequest,
   issueCertificate,
   type KeyAndCertificate,
-} from '../../proto/rpc/certificates.ts';
+} from '../../../proto/rpc/certificates.ts';
 import {
   connect,
   serve,
@@ -17,10 +17,10 @@ import {
   type Credentials,
   type Duplex,
   type RpcServer,
-} from '../../proto/rpc/index.ts';
-import type { Leadership, RaftStatus } from '../raft/index.ts';
-import { createMemoryStore, type Store } from '../store/index.ts';
-import { createControl, forwardToLeader, LeaderClient } from './index.ts';
+} from '../../../proto/rpc/index.ts';
+import type { Leadership, RaftStatus } from '../../raft/index.ts';
+import { createMemoryStore, type Store } from '../../store/index.ts';
+import { createControl, guardServices, LeaderClient } from '../index.ts';
 
 async function issue(root: KeyAndCertificate, nodeId: string, role: 'worker' | 'manager'): Promise<Credentials> {
   const { key, signingRequest } = await createSigningRequest();
@@ -90,9 +90,10 @@ describe('a manager that does not lead', () => {
       const rest = { role: 'follower', diskFull: false, refusal, members: [], clusterId: 'c' } as const;
       return { ...counters, ...rest, raftId: at + 1, leading: leading === at, leader };
     };
+    const raft = { status, linearizableRead: async () => undefined };
     const own = createControl({
       store,
-      raft: { status, linearizableRead: async () => undefined },
+      raft,
       openTunnel: async (nodeId) => {
         assert.equal(nodeId, 'w');
         const agent = new EchoAgent();
@@ -111,7 +112,7 @@ describe('a manager that does not lead', () => {
     const server = await serve({
       address: '127.0.0.1:0',
       listener: new TlsListener(credentials),
-      services: { Control: forwardToLeader(own, leader, store) },
+      services: guardServices({ Control: own }, { store, raft, leader }),
       onError: (_, error) => assert.fail(String(error)),
     });
     servers.push(server);

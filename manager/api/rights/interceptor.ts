@@ -1,0 +1,102 @@
+/** The one place that decides who may call the users' services, and which manager answers. */
+import type { ChangeRequest } from '../../../proto/gen/tallship/v1/ChangeRequest.ts';
+import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
+import { hasRole, isScoped, type MethodRole, type ScopedCredential } from '../../../proto/model/rights.ts';
+import { AppError, type CallContext, type Implementations, type ServiceName } from '../../../proto/rpc/index.ts';
+import { isCredentialValid } from '../../ca/index.ts';
+import type { RaftNode } from '../../raft/index.ts';
+import type { Store, View } from '../../store/index.ts';
+import { requireOperator } from '../access.ts';
+import { requireUpgraded } from '../feature-gate.ts';
+import { credentialKey, type LeaderClient } from '../leader-client.ts';
+import { forward } from './forward.ts';
+import { intercept, type AnyMethod, type Call } from './intercept.ts';
+import { redactions } from './redactions.ts';
+import { denied, ruleOf, type AnyRule } from './rule.ts';
+import { scopedReads } from './scoped-reads.ts';
+import { scopedTunnel } from './scoped-tunnel.ts';
+import { scopedWrites } from './scoped-writes.ts';
+
+export interface GuardOptions {
+  readonly store: Store;
+  readonly raft: Pick<RaftNode, 'status' | 'linearizableRead'>;
+  readonly leader: Pick<LeaderClient, 'isLeading' | 'to'>;
+}
+
+/** Applies the access options of each method. The services themselves answer as the leader does, and check no caller. */
+export function guardServices(services: Implementations, options: GuardOptions): Implementations {
+  return intercept(services, (call, own) => guard(call, own, options));
+}
+
+/** Without a rule, a method is denied to a credential that is limited to stacks. */
+export function scopeRuleOf(service: ServiceName, name: string): AnyRule<ScopedCredential> | undefined {
+  return (
+    ruleOf(scopedReads, service, name) ?? ruleOf(scopedWrites, service, name) ?? ruleOf(scopedTunnel, service, name)
+  );
+}
+
+async function guard(call: Call, own: AnyMethod, options: GuardOptions): Promise<unknown> {
+  const { store, raft, leader } = options;
+  const { service, name, method, input } = call;
+  const isDirect = call.context.credential !== undefined;
+  const context = isDirect ? call.context : withForwardedCredential(call.context, store.view());
+  const { credential } = context;
+  requireRole(context, method.role, store.view());
+  // A follower that lags behind must not accept a revoked credential.
+  if (isDirect) await catchUp(raft, context.signal);
+  const isAnsweredHere = !method.isForwarded || leader.isLeading;
+  if (!isDirect && method.isForwarded && isAnsweredHere && needsConfirmation(call, raft))
+    await raft.linearizableRead(context.signal);
+  if (credential !== undefined && !isCredentialValid(store.view(), credential, Date.now())) throw revoked(credential);
+  if (name === 'Change') requireUpgraded(store.view(), (input as ChangeRequest).changes);
+
+  const answer = (request: unknown): unknown => {
+    if (!isAnsweredHere) return forward({ ...call, input: request, context }, leader, store.view());
+    if (!isScoped(credential)) return own(request, context);
+    const rule = scopeRuleOf(service, name);
+    if (rule === undefined) throw denied(credential, `is limited to the stacks ${credential.scope.stacks.join(', ')}`);
+    return rule(request, { next: (checked) => own(checked, context), credential, context, store });
+  };
+  // The manager that accepts the connection redacts, because the leader may run a version that knows no roles.
+  const redact = isDirect && credential?.role !== 'admin' ? ruleOf(redactions, service, name) : undefined;
+  return redact && credential ? redact(input, { next: answer, credential, context, store }) : answer(input);
+}
+
+/** The header only ever takes rights away, so it needs no proof. */
+function withForwardedCredential(context: CallContext, view: View): CallContext {
+  const [fingerprint] = context.metadata.get(credentialKey);
+  if (fingerprint === undefined) return context;
+  const [stored] = view
+    .lookup('CREDENTIAL', 'fingerprint', String(fingerprint))
+    .toSorted((a, b) => b.version - a.version);
+  if (stored === undefined) throw new AppError('unauthenticated', 'the credential is revoked');
+  return { ...context, credential: stored.details };
+}
+
+function requireRole(context: CallContext, role: MethodRole, view: View): void {
+  const { credential, peer } = context;
+  requireOperator(context, view);
+  if (credential !== undefined && !hasRole(credential, role)) throw denied(credential, `is ${credential.role}`);
+  if (role === 'local' && peer !== 'local')
+    throw new AppError('forbidden', "only the agent on this manager's host may do this");
+}
+
+async function catchUp(raft: GuardOptions['raft'], signal: AbortSignal): Promise<void> {
+  await raft.linearizableRead(signal).catch((error: unknown) => {
+    throw new AppError('noLeader', 'the managers have no leader at the moment; try again', error);
+  });
+}
+
+/** A leader that is cut off must not answer from stale state. */
+function needsConfirmation({ name, input }: Call, raft: GuardOptions['raft']): boolean {
+  // `Sync` confirms the leadership for each of its requests.
+  if (name === 'Sync') return false;
+  const readTerm = name === 'Change' ? (input as ChangeRequest).readTerm : undefined;
+  if (readTerm === undefined) return true;
+  const { leading, term } = raft.status();
+  return !leading || term !== readTerm;
+}
+
+function revoked({ name }: ClientCredential): AppError {
+  return new AppError('unauthenticated', `credential ${name} is revoked or has expired`);
+}

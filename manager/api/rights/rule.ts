@@ -1,0 +1,38 @@
+import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
+import type { ScopedCredential } from '../../../proto/model/rights.ts';
+import { AppError, type CallContext, type Implementation, type ServiceName } from '../../../proto/rpc/index.ts';
+import type { Store } from '../../store/index.ts';
+
+export interface RuleCall<Input, Output, Credential = ScopedCredential> {
+  /** Carries the call out. */
+  readonly next: (input: Input) => Output;
+  readonly credential: Credential;
+  readonly context: CallContext;
+  readonly store: Store;
+}
+
+/** Runs in place of a method. It may refuse the call, and change its request or its response. */
+type Rule<Method, Credential> = Method extends (input: infer Input, context: CallContext) => infer Output
+  ? (input: Input, call: RuleCall<Input, Output, Credential>) => Output
+  : never;
+
+export type Rules<Credential = ScopedCredential> = {
+  readonly [Name in ServiceName]?: {
+    readonly [Method in keyof Implementation<Name>]?: Rule<Implementation<Name>[Method], Credential>;
+  };
+};
+
+export type AnyRule<Credential> = (input: unknown, call: RuleCall<unknown, unknown, Credential>) => unknown;
+
+export function ruleOf<Credential>(
+  rules: Rules<Credential>,
+  service: ServiceName,
+  method: string,
+): AnyRule<Credential> | undefined {
+  return Reflect.get(rules[service] ?? {}, method);
+}
+
+/** `reason` continues a sentence about the credential, such as `cannot use secret db`. */
+export function denied({ name }: ClientCredential, reason: string): AppError {
+  return new AppError('forbidden', `permission denied: credential ${name} ${reason}`);
+}

@@ -1,0 +1,4 @@
+import type { Rules } from './rule.ts';
+
+/** What a deployer can change. */
+export const scopedWrites: Rules = {};
