@@ -1,6 +1,9 @@
 import { Command, Option } from 'commander';
 import { nanosecondsPerMs, parseDuration } from '../../proto/base/duration.ts';
 import type { ClientCredential } from '../../proto/gen/tallship/v1/ClientCredential.ts';
+import type { CredentialScope } from '../../proto/gen/tallship/v1/CredentialScope.ts';
+import { isEqual } from '../../proto/model/index.ts';
+import { credentialRoles } from '../../proto/model/rights.ts';
 import { createClientCertificate } from '../../proto/rpc/certificates.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { encodeCredential } from '../client/credential.ts';
@@ -11,6 +14,8 @@ import { callOrRefuse } from '../legacy/managers.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
 import { forEachArgument } from './shared/for-each.ts';
 import { repeated } from './shared/repeated.ts';
+
+const noScopes = 'the managers are too old to limit a credential to stacks; upgrade all of them';
 
 export function credentialCommand(context: Context): Command {
   return new Command('credential')
@@ -24,10 +29,13 @@ interface CreateFlags {
   readonly role: string;
   readonly expires: string;
   readonly endpoint?: readonly string[];
+  readonly stack?: string[];
+  readonly domain?: string[];
+  readonly grant?: string[];
 }
 
 function createCommand(context: Context): Command {
-  const role = new Option('--role <role>', 'what the credential may do').choices(['admin', 'read-only']);
+  const role = new Option('--role <role>', 'what the credential may do').choices(credentialRoles);
   return new Command('create')
     .alias('issue')
     .description(
@@ -35,6 +43,11 @@ function createCommand(context: Context): Command {
     )
     .argument('<name>', 'identifies the holder in events')
     .addOption(role.makeOptionMandatory())
+    .addOption(repeated('--stack <pattern>', "limit it to these stacks, such as 'shop*'; required for a deployer"))
+    .addOption(repeated('--domain <pattern>', "domains that its stacks may serve, such as '*.example.org'"))
+    .addOption(
+      repeated('--grant <kind:name>', 'let its stacks use something that is not theirs, such as network:proxy'),
+    )
     .option('--expires <duration>', 'lifetime, such as 12h or 365d', '90d')
     .addOption(
       repeated('--endpoint <address>', "manager address for the holder (default: the managers' advertised addresses)"),
@@ -42,19 +55,35 @@ function createCommand(context: Context): Command {
     .action((name: string, flags: CreateFlags) => create(context, name, flags));
 }
 
-async function create(context: Context, name: string, { role, expires, endpoint }: CreateFlags): Promise<void> {
+async function create(context: Context, name: string, flags: CreateFlags): Promise<void> {
+  const { role, expires, endpoint } = flags;
   const lifetimeMs = parseLifetimeMs(expires);
+  const scope = scopeOf(flags);
   const control = await context.control();
   const addresses = endpoint ?? (await control.list('NODE')).flatMap(({ manager }) => manager?.address ?? []);
   const endpoints = addresses.map((address) =>
     formatEndpoint(parseEndpoint(address.replace(/^(tcp:\/\/)?/, 'tcp://'))),
   );
-  const { rootCertificate: root } = await control.get('CLUSTER', '');
+  const { rootCertificate: root, formatVersion = 0 } = await control.get('CLUSTER', '');
+  // An older manager would drop the scope, and create a credential for the whole cluster.
+  if (scope !== undefined && formatVersion < 4) throw new AppError('unsupported', noScopes);
   const { key, certificate } = await createClientCertificate(Date.now(), lifetimeMs);
-  const { expiresAtMs } = await callOrRefuse(control, 'createCredential', { name, role, lifetimeMs, certificate });
+  const request = { name, role, lifetimeMs, certificate, ...(scope && { scope }) };
+  const { expiresAtMs, scope: stored } = await callOrRefuse(control, 'createCredential', request);
+  if (!isEqual(stored, scope)) {
+    // Its key is never printed, so nobody can use the credential even if this fails.
+    await callOrRefuse(control, 'revokeCredential', { name });
+    throw new AppError('unsupported', noScopes);
+  }
   print(context.io, encodeCredential({ name, certificate, key, root, endpoints }));
   note(context.io, `Created ${role} credential ${name}, which expires at ${formatTime(expiresAtMs)}.`);
   note(context.io, 'Store it securely: it contains a private key and cannot be shown again.');
+}
+
+function scopeOf({ role, stack = [], domain = [], grant = [] }: CreateFlags): CredentialScope | undefined {
+  if (role !== 'deployer' && [...stack, ...domain, ...grant].length === 0) return undefined;
+  // Domain names are not case-sensitive.
+  return { stacks: stack, domains: domain.map((pattern) => pattern.toLowerCase()), grants: grant };
 }
 
 function parseLifetimeMs(text: string): number {
@@ -72,6 +101,9 @@ const listing: Listing<ClientCredential> = {
     { title: 'STATUS', value: ({ expiresAtMs }) => (Date.now() < expiresAtMs ? 'active' : 'expired') },
     { title: 'EXPIRES', value: ({ expiresAtMs }) => formatTime(expiresAtMs) },
     { title: 'CREATED BY', value: ({ createdBy }) => createdBy },
+    { title: 'STACKS', value: ({ scope }) => scope?.stacks.join(',') ?? '' },
+    { title: 'DOMAINS', value: ({ scope }) => scope?.domains.join(',') ?? '' },
+    { title: 'GRANTS', value: ({ scope }) => scope?.grants.join(',') ?? '' },
   ],
 };
 

@@ -38,7 +38,11 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'machine cloud-init': ['--url https://files.example.org/tallship.tar.gz --save-archive tallship.tar.gz'],
   doctor: ['-o json', 'admin@vm4'],
   'context create': ['production ssh://admin@vm1 ssh://admin@vm2', '--credential alice.credential production'],
-  'credential create': ['--role admin --expires 30d ci', '--role read-only --endpoint vm1.example.com dashboard'],
+  'credential create': [
+    "--role deployer --stack 'shop*' --domain '*.example.org' ci",
+    '--role admin --expires 30d alice',
+    '--role read-only --endpoint vm1.example.com dashboard',
+  ],
   'node ls': ['--filter role=manager', '--filter node.label=zone=a --quiet'],
   'node inspect': ['--pretty self', "--format '{{.Status.Addr}}' node2"],
   'node update': ['--availability drain node2', '--label-add zone=a node2'],

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { createCredential, listCredentials } from '../../../manager/ca/index.ts';
+import { attachCli, startCliCluster, type CliCluster } from './cli-cluster.ts';
+
+const create = 'credential create --endpoint vm1';
+
+async function start(t: TestContext, formatVersion: number): Promise<CliCluster> {
+  const cli = await startCliCluster(formatVersion);
+  t.after(() => cli.stop());
+  return cli;
+}
+
+test('`credential create` stores the scope, and `credential ls` shows it after the other columns', async (t) => {
+  const { tsctl } = await start(t, 4);
+  const scope = '--stack shop* --stack blog --domain *.Example.org --grant network:proxy --grant port:8080';
+  assert.match((await tsctl(`${create} --role deployer ${scope} ci`)).out, /^TSCRED-1-\S+\n$/);
+  await tsctl(`${create} --role read-only --stack shop viewer`);
+  await tsctl(`${create} --role admin alice`);
+  assert.match(
+    (await tsctl('credential ls')).out,
+    /^NAME +ROLE +STATUS +EXPIRES +CREATED BY +STACKS +DOMAINS +GRANTS\n/,
+  );
+  const { out } = await tsctl("credential ls --format '{{.Name}}|{{.Role}}|{{.Stacks}}|{{.Domains}}|{{.Grants}}'");
+  assert.deepEqual(out.trim().split('\n').toSorted(), [
+    'alice|admin|||',
+    'ci|deployer|shop*,blog|*.example.org|network:proxy,port:8080',
+    'viewer|read-only|shop||',
+  ]);
+});
+
+test('a scope needs stacks, and a role that can be limited', async (t) => {
+  const { tsctl, cluster } = await start(t, 4);
+  for (const [flags, message] of [
+    ['--role deployer', /name the stacks of this deployer credential with --stack/],
+    ['--role read-only --domain example.org', /with --stack/],
+    ['--role read-only --grant network:proxy', /with --stack/],
+    ['--role admin --stack shop', /an admin cannot be limited/],
+  ] as const) {
+    const { code, out, err } = await tsctl(`${create} ${flags} ci`);
+    assert.deepEqual([code, out], [2, ''], flags);
+    assert.match(err, message);
+  }
+  assert.deepEqual(listCredentials(cluster.store.view()), []);
+});
+
+for (const [formatVersion, calls] of [
+  [3, 0],
+  [4, 1],
+] as const) {
+  test(`a manager that drops the scope leaves no credential in a cluster of version ${formatVersion}`, async (t) => {
+    const { cluster } = await start(t, formatVersion);
+    let called = 0;
+    const older = await attachCli(cluster, {}, undefined, {
+      CreateCredential: (request) => {
+        called += 1;
+        delete request.scope;
+        return createCredential(cluster.store, request, 'root');
+      },
+    });
+    const { code, out, err } = await older.tsctl(`${create} --role read-only --stack shop viewer`);
+    await older.stop();
+    assert.deepEqual([code, out, called], [1, '', calls]);
+    assert.match(err, /too old to limit a credential to stacks/);
+    assert.deepEqual(listCredentials(cluster.store.view()), []);
+  });
+}
