@@ -5,16 +5,18 @@ import { isEqual } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stack.ts';
 import { clusterVersion, type Transaction } from '../store/index.ts';
 
-type Content = Pick<Stack, 'variables' | 'externalVolumes'> & { readonly inputs?: Stack['inputs'] | undefined };
+type Content = Pick<Stack, 'variables' | 'externalVolumes' | 'unfinishedClones'> & {
+  readonly inputs?: Stack['inputs'] | undefined;
+};
 
-const empty: Content = { variables: {}, externalVolumes: [], inputs: undefined };
+const empty: Content = { variables: {}, externalVolumes: [], unfinishedClones: [], inputs: undefined };
 
 /** Creates or changes the record, and removes it once it is empty. Older clusters keep none. */
 export function updateStack(tx: Transaction, id: string, change: (current: Content) => Partial<Content>): void {
   if (clusterVersion(tx.view) < 4) return;
   const stored = tx.get('STACK', id);
-  const { variables, externalVolumes, inputs } = stored ?? empty;
-  const current = { variables, externalVolumes, inputs };
+  const { variables, externalVolumes, unfinishedClones, inputs } = stored ?? empty;
+  const current = { variables, externalVolumes, unfinishedClones, inputs };
   const next = { ...current, ...change(current) };
   if (isEqual(next, current)) return;
   const { inputs: nextInputs, ...rest } = next;

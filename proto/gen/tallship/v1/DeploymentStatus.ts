@@ -45,7 +45,7 @@ export interface DeploymentStatusInput {
    */
   'waiting'?: (boolean);
   /**
-   * What a removal has done, such as `removed network shop_default`. Only grows.
+   * What a removal or a clone of data has done, such as `removed network shop_default`. Only grows.
    */
   'results'?: (string)[];
   'isRemoval'?: (boolean);
@@ -89,7 +89,7 @@ export interface DeploymentStatus {
    */
   'waiting': (boolean);
   /**
-   * What a removal has done, such as `removed network shop_default`. Only grows.
+   * What a removal or a clone of data has done, such as `removed network shop_default`. Only grows.
    */
   'results': (string)[];
   'isRemoval'?: (boolean);

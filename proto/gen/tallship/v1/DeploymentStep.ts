@@ -33,6 +33,10 @@ export interface DeploymentStepInput {
    * For STEP_DELETE_VOLUMES: the copies that the user has confirmed, as `NODE_ID/NAME`.
    */
   'copies'?: (string)[];
+  /**
+   * For STEP_CLONE_DATA. Without it, the step only discards the stack's unfinished clones.
+   */
+  'dataFrom'?: (string);
 }
 
 export interface DeploymentStep {
@@ -61,4 +65,8 @@ export interface DeploymentStep {
    * For STEP_DELETE_VOLUMES: the copies that the user has confirmed, as `NODE_ID/NAME`.
    */
   'copies': (string)[];
+  /**
+   * For STEP_CLONE_DATA. Without it, the step only discards the stack's unfinished clones.
+   */
+  'dataFrom'?: (string);
 }

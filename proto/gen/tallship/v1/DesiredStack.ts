@@ -44,6 +44,10 @@ export interface DesiredStackInput {
    * Set by clients that leave it to the leader to fit the specs to the running stack; see proto/model/adapt-stack.ts.
    */
   'inputs'?: (_tallship_v1_DeployInputsInput);
+  /**
+   * The stack whose data is cloned for each mount that has none yet, before any service is written.
+   */
+  'dataFrom'?: (string);
 }
 
 /**
@@ -82,4 +86,8 @@ export interface DesiredStack {
    * Set by clients that leave it to the leader to fit the specs to the running stack; see proto/model/adapt-stack.ts.
    */
   'inputs'?: (_tallship_v1_DeployInputs);
+  /**
+   * The stack whose data is cloned for each mount that has none yet, before any service is written.
+   */
+  'dataFrom'?: (string);
 }

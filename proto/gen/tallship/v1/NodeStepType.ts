@@ -39,6 +39,7 @@ export const NodeStepType = {
   NODE_STEP_CLEAR: 'NODE_STEP_CLEAR',
   NODE_STEP_SWAP: 'NODE_STEP_SWAP',
   NODE_STEP_REVERT: 'NODE_STEP_REVERT',
+  NODE_STEP_CLONE: 'NODE_STEP_CLONE',
 } as const;
 
 export type NodeStepTypeInput =
@@ -116,5 +117,7 @@ export type NodeStepTypeInput =
   | 35
   | 'NODE_STEP_REVERT'
   | 36
+  | 'NODE_STEP_CLONE'
+  | 37
 
 export type NodeStepType = typeof NodeStepType[keyof typeof NodeStepType]

@@ -44,6 +44,10 @@ export const StepAction = {
    * Deletes the stack's copies of the volumes in `ids`.
    */
   STEP_DELETE_VOLUMES: 'STEP_DELETE_VOLUMES',
+  /**
+   * Clones the data that the services of the later steps lack.
+   */
+  STEP_CLONE_DATA: 'STEP_CLONE_DATA',
 } as const;
 
 export type StepActionInput =
@@ -101,5 +105,10 @@ export type StepActionInput =
    */
   | 'STEP_DELETE_VOLUMES'
   | 34
+  /**
+   * Clones the data that the services of the later steps lack.
+   */
+  | 'STEP_CLONE_DATA'
+  | 35
 
 export type StepAction = typeof StepAction[keyof typeof StepAction]

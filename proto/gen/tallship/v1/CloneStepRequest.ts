@@ -1,0 +1,40 @@
+// @ts-nocheck
+// Original file: node-steps.proto
+
+import type { NodeStepTypeInput as _tallship_v1_NodeStepTypeInput, NodeStepType as _tallship_v1_NodeStepType } from '../../tallship/v1/NodeStepType.ts';
+import type { CloneItemInput as _tallship_v1_CloneItemInput, CloneItem as _tallship_v1_CloneItem } from '../../tallship/v1/CloneItem.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * `clone` or `discard`.
+ */
+export interface CloneStepRequestInput {
+  'type'?: (_tallship_v1_NodeStepTypeInput);
+  /**
+   * The stack that gets the clones.
+   */
+  'stack'?: (string);
+  'items'?: (_tallship_v1_CloneItemInput)[];
+  'freezeTimeoutMs'?: (number | string | Long);
+  /**
+   * For `discard`.
+   */
+  'sources'?: (string)[];
+}
+
+/**
+ * `clone` or `discard`.
+ */
+export interface CloneStepRequest {
+  'type': (_tallship_v1_NodeStepType);
+  /**
+   * The stack that gets the clones.
+   */
+  'stack': (string);
+  'items': (_tallship_v1_CloneItem)[];
+  'freezeTimeoutMs': (number);
+  /**
+   * For `discard`.
+   */
+  'sources': (string)[];
+}

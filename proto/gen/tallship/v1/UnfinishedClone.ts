@@ -1,0 +1,41 @@
+// @ts-nocheck
+// Original file: stacks.proto
+
+
+/**
+ * A clone that a node may have made, and that has no `Volume` yet. It is discarded unless its deployment completes it.
+ */
+export interface UnfinishedCloneInput {
+  /**
+   * The clone's name on the node.
+   */
+  'source'?: (string);
+  'nodeId'?: (string);
+  /**
+   * Of the deployment.
+   */
+  'requestId'?: (string);
+  /**
+   * As in DeploymentStep.
+   */
+  'epoch'?: (number);
+}
+
+/**
+ * A clone that a node may have made, and that has no `Volume` yet. It is discarded unless its deployment completes it.
+ */
+export interface UnfinishedClone {
+  /**
+   * The clone's name on the node.
+   */
+  'source': (string);
+  'nodeId': (string);
+  /**
+   * Of the deployment.
+   */
+  'requestId': (string);
+  /**
+   * As in DeploymentStep.
+   */
+  'epoch': (number);
+}
