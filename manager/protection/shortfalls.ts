@@ -5,12 +5,16 @@ import { dataCopiesOf, type DataCopy } from '../backups/index.ts';
 import type { View } from '../store/index.ts';
 import { isUp, shortfallsByVolume } from '../volumes/settings/index.ts';
 
+type SourceTest = (source: string) => boolean;
+
 /** `leavingId` is a node to count as down. */
-export function listShortfalls(view: View, leavingId?: string): ShortfallList {
+export function listShortfalls(view: View, leavingId?: string, isListed: SourceTest = () => true): ShortfallList {
   const byVolume = shortfallsByVolume(view, leavingId);
-  const ofVolumes = [...byVolume].flatMap(([name, own]) => own.map((text) => `volume ${name}: ${text}`));
+  const ofVolumes = [...byVolume]
+    .filter(([name]) => isListed(name))
+    .flatMap(([name, own]) => own.map((text) => `volume ${name}: ${text}`));
   if (!hasBackups(view)) return { shortfalls: ofVolumes, isRequested: byVolume.size > 0 };
-  const ofBackups = explainNoBackups(view, leavingId) ?? unreadableData(view, leavingId);
+  const ofBackups = explainNoBackups(view, leavingId) ?? unreadableData(view, leavingId, isListed);
   return { shortfalls: [ofVolumes, ofBackups].flat(), isRequested: true };
 }
 
@@ -44,7 +48,7 @@ export function explainUnreachable(copy: DataCopy, view: View, leavingId?: strin
   return `it cannot be backed up, because ${copy.hostname} ${node === undefined ? 'was removed' : 'is unavailable'}`;
 }
 
-function unreadableData(view: View, leavingId: string | undefined): string[] {
+function unreadableData(view: View, leavingId: string | undefined, isListed: SourceTest): string[] {
   const isLost = ({ nodeId }: { nodeId: string }): boolean => !isUp(view.get('NODE', nodeId), leavingId);
   // Listing the copies reads every service, which a healthy cluster is spared.
   const isHealthy =
@@ -52,6 +56,8 @@ function unreadableData(view: View, leavingId: string | undefined): string[] {
     !view.list('VOLUME').some(({ copies }) => copies.some((copy) => copy.state !== 'COPY_STALE' && isLost(copy)));
   return (isHealthy ? [] : dataCopiesOf(view)).flatMap((copy) => {
     const reason = explainUnreachable(copy, view, leavingId);
-    return reason === undefined ? [] : `${describeSource(copy.source, copy.users[0]?.anonymous)}: ${reason}`;
+    return reason === undefined || !isListed(copy.source)
+      ? []
+      : `${describeSource(copy.source, copy.users[0]?.anonymous)}: ${reason}`;
   });
 }

@@ -44,7 +44,8 @@ export async function readTraffic(context: Context, past?: TopologySnapshot): Pr
     ]);
     return totals.result(nodes, services);
   } catch (error) {
-    if (context.io.signal.aborted) throw error;
+    // A credential that is limited to stacks sees too little to judge the network.
+    if (context.io.signal.aborted || toAppError(error).code === 'forbidden') throw error;
     return totals.failure(toAppError(error).message);
   }
 }

@@ -58,9 +58,12 @@ export class ClusterSource implements Source, Tables {
     this.#logs = feeds((signal, id) => recentLogs(control, { serviceIds: [id], follow: true }, signal));
   }
 
-  /** Succeeds if a manager answers, even one without a quorum or without history. */
+  /** Succeeds if a manager answers, even one without a quorum or without history. Most pages need the whole cluster. */
   async connect(): Promise<void> {
-    await this.#managersCopy().catch(() => this.#control.list('NODE'));
+    await this.#managersCopy().catch((error: unknown) => {
+      if (toAppError(error).code === 'forbidden') throw error;
+      return this.#control.list('NODE');
+    });
   }
 
   async snapshot(query: Query): Promise<Snapshot> {

@@ -19,7 +19,7 @@ export function stackOfObject(view: Pick<View, 'get'>, object: OwnedObject): str
 }
 
 /**
- * The stacks that created a volume or a project's data directory: none if the cluster does not know the source, and several if its
+ * The stacks that created a volume or a project's data directory: none if no node has it, and several if its
  * copies differ. `undefined` stands for data that no stack created, which includes every other host path.
  */
 export function ownersOfVolume(view: View, source: string): (string | undefined)[] {
@@ -34,8 +34,10 @@ export function ownersOfVolume(view: View, source: string): (string | undefined)
   // A volume has no label if it is anonymous, lost, yet to be created, or was created by hand before the first deploy.
   const declarers = view.lookup('SERVICE', 'mounts', source).flatMap((service) => declaredOwners(service, source));
   if (declarers.length > 0) return [...new Set(declarers)];
+  // A record outlives the deletion of its volume.
+  if (entries.length === 0 && (record?.copies ?? []).every(({ state }) => state === 'COPY_STALE')) return [];
   const anonymous = record?.anonymous ?? entries.find((entry) => entry.anonymous)?.anonymous;
-  if (anonymous === undefined) return record === undefined && entries.length === 0 ? [] : [undefined];
+  if (anonymous === undefined) return [undefined];
   const user = view.byName('SERVICE', anonymous.service);
   return [record?.stack ?? (user && stackOfObject(view, user))];
 }

@@ -1,4 +1,96 @@
-import type { Rules } from './rule.ts';
+import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
+import type { OpenProblemInput } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import { hasStack, type ScopedCredential } from '../../../proto/model/rights.ts';
+import { ownerOf } from '../../../proto/model/routes.ts';
+import { maintenanceNotes } from '../../notifications/index.ts';
+import type { View } from '../../store/index.ts';
+import { conceal } from './conceal.ts';
+import { stackOfObject } from './ownership.ts';
+import { denied, type Rules } from './rule.ts';
+import { logReads } from './scoped-logs.ts';
+import { objectReads } from './scoped-objects.ts';
+import { volumeReads } from './scoped-volumes.ts';
+import { visibleIndex } from './visibility.ts';
 
-/** What a credential that is limited to stacks can see. */
-export const scopedReads: Rules = {};
+/** The other ingress settings describe the ACME account, or name other stacks' zones. */
+const publicSettings = new Set(['acmeDirectory', 'skipDnsCheck', 'constraints', 'trustedProxies', 'proxyProtocol']);
+
+/** These concern every stack, and stand in for the problems that they cause. */
+const nodeProblems = new Set(['node-down', 'manager-unreachable', 'disk-low', 'pool-low', 'link-down']);
+
+/**
+ * What a credential that is limited to stacks can see. The methods that describe the whole cluster have no rule on purpose: telemetry,
+ * metrics, backups, restores, operations, certificates, floating IPs, notification targets and `Rebalance`.
+ */
+export const scopedReads: Rules = {
+  Control: {
+    ...objectReads,
+    ...logReads,
+    ...volumeReads,
+    GetStackVariables: (request, { next, credential }) => next(requireStack(request, credential)),
+    async ListStackRevisions(request, { next, store, credential }) {
+      const { revisions = [] } = await next(requireStack(request, credential));
+      const view = store.view();
+      return {
+        revisions: revisions.map((one) => ({ ...one, error: conceal(view, credential.scope, one.error ?? '') })),
+      };
+    },
+    async *WatchDeployment(request, { next, store, credential }) {
+      for await (const status of next(requireStack(request, credential)))
+        yield conceal(store.view(), credential.scope, status);
+    },
+  },
+  Ingress: {
+    async GetIngress(request, { next, store, credential: { scope } }) {
+      const { settings = {}, routes = [], nodes = [] } = await next(request);
+      const view = store.view();
+      return {
+        settings: Object.fromEntries(Object.entries(settings).filter(([key]) => publicSettings.has(key))),
+        routes: routes
+          .filter(({ stack }) => hasStack(scope, stack))
+          .map((route) => ({ ...route, error: conceal(view, scope, route.error ?? '') })),
+        nodes: conceal(view, scope, nodes),
+      };
+    },
+  },
+  Notifications: {
+    async ListProblems(request, { next, store, credential }) {
+      const { scope } = credential;
+      const isForAll = request.stack === '';
+      const {
+        problems = [],
+        gap = '',
+        notes = [],
+      } = await next(isForAll ? request : requireStack(request, credential));
+      const view = store.view();
+      return conceal(view, scope, {
+        problems: problems.flatMap((problem) => narrowProblem(view, scope, problem) ?? []),
+        gap,
+        notes: isForAll ? notesOf(view, scope) : notes,
+      });
+    },
+  },
+};
+
+/** The refusal is the same whether or not the stack exists. */
+function requireStack<Request extends { readonly stack: string }>(
+  request: Request,
+  credential: ScopedCredential,
+): Request {
+  if (hasStack(credential.scope, request.stack)) return request;
+  throw denied(credential, `is limited to the stacks ${credential.scope.stacks.join(', ')}`);
+}
+
+/** One problem may concern several stacks, as a failing proxy does. */
+function narrowProblem(view: View, scope: CredentialScope, problem: OpenProblemInput): OpenProblemInput | undefined {
+  if (nodeProblems.has(problem.kind ?? '')) return problem;
+  const services = (problem.serviceIds ?? []).flatMap((id) => visibleIndex(view, scope).get('SERVICE', id) ?? []);
+  const stacks = [problem.stack, ...services.map((service) => stackOfObject(view, service))];
+  const stack = stacks.find((one) => hasStack(scope, one));
+  return stack === undefined ? undefined : { ...problem, stack, serviceIds: services.map(({ id }) => id) };
+}
+
+function notesOf(view: View, scope: CredentialScope): string[] {
+  const stacks = new Set(view.routedServices().map(({ spec }) => ownerOf(spec)));
+  return [...stacks].filter((stack) => hasStack(scope, stack)).flatMap((stack) => maintenanceNotes(view, stack));
+}

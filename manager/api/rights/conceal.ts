@@ -1,0 +1,49 @@
+/** Takes other stacks' names out of messages, which are written for admins: `subnet 10.0.0.0/24 overlaps network (hidden)`. */
+import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
+import { hasStack } from '../../../proto/model/rights.ts';
+import type { View } from '../../store/index.ts';
+import { ownersOfVolume } from './ownership.ts';
+import { isObjectVisible, isVolumeVisible } from './visibility.ts';
+
+const namedKinds = ['SERVICE', 'NETWORK', 'SECRET', 'CONFIG'] as const;
+
+/** A word, and the noun before it. In `tsctl service logs`, that noun is a command. */
+const words = /(?:(?<!tsctl )\b(stack|service|network|secret|config|volume) )?([\w*](?:[\w.-]*\w)?)/g;
+
+/** Conceals the names in a string, or in all strings of a response. */
+export function conceal<T>(view: View, scope: CredentialScope, value: T): T {
+  if (typeof value === 'string') {
+    return value.replaceAll(words, (match, noun: string | undefined, word: string) =>
+      isHidden(view, scope, noun, word) ? `${match.slice(0, -word.length)}(hidden)` : match,
+    ) as T;
+  }
+  if (Array.isArray(value)) return value.map((item: unknown) => conceal(view, scope, item)) as T;
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, conceal(view, scope, item)])) as T;
+}
+
+function isHidden(view: View, scope: CredentialScope, noun: string | undefined, word: string): boolean {
+  if (noun === 'stack') return !hasStack(scope, word) && isStack(view, word);
+  const routed = word.includes('.') ? view.routedServices(word) : [];
+  if (routed.length > 0) return !routed.some((service) => isObjectVisible(view, scope, 'SERVICE', service));
+  // A service may be called `port`, so a word without a noun counts only in the form `STACK_NAME`.
+  if (noun === undefined && !word.includes('_')) return false;
+  // A task's name starts with that of its service.
+  const [service = ''] = word.split('.', 1);
+  return isHiddenName(view, scope, word) || (service !== word && isHiddenName(view, scope, service));
+}
+
+function isStack(view: View, name: string): boolean {
+  return view.get('STACK', name) !== undefined || view.lookup('SERVICE', 'stack', name).length > 0;
+}
+
+/** Objects of several kinds may have the name. */
+function isHiddenName(view: View, scope: CredentialScope, name: string): boolean {
+  const visibilities = namedKinds.flatMap((kind) => {
+    const object = view.byName(kind, name);
+    return object === undefined ? [] : isObjectVisible(view, scope, kind, object);
+  });
+  if (view.get('VOLUME', name) !== undefined && ownersOfVolume(view, name).length > 0)
+    visibilities.push(isVolumeVisible(view, scope, name));
+  return visibilities.length > 0 && !visibilities.includes(true);
+}

@@ -1,0 +1,93 @@
+import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
+import type { ObjectInput } from '../../../proto/gen/tallship/v1/Object.ts';
+import type { WatchEventInput } from '../../../proto/gen/tallship/v1/WatchEvent.ts';
+import { fieldOfKind, unwrap, type KnownKind, type StoredObject } from '../../../proto/model/index.ts';
+import { find } from '../../../proto/rpc/find.ts';
+import type { View } from '../../store/index.ts';
+import { conceal } from './conceal.ts';
+import type { Rules } from './rule.ts';
+import { isObjectVisible, isVolumeVisible, visibleIndex } from './visibility.ts';
+
+export const objectReads: Rules['Control'] = {
+  async Get({ kind, reference }, { next, store, credential: { scope } }) {
+    const view = store.view();
+    // The method itself refuses an unknown kind.
+    const id = Object.hasOwn(fieldOfKind, kind) ? find(visibleIndex(view, scope), kind as KnownKind, reference).id : '';
+    return withConcealedMessages(view, scope, await next({ kind, reference: id }));
+  },
+  // Each page is filtered, whoever got its token.
+  async List(request, { next, store, credential: { scope } }) {
+    const page = await next(request);
+    const view = store.view();
+    return { ...page, objects: (page.objects ?? []).flatMap((object) => show(view, scope, object) ?? []) };
+  },
+  async *Watch(request, { next, store, credential: { scope } }) {
+    const filter = new WatchFilter(scope);
+    let isMuted = request.changesOnly === true;
+    // The filter must know the objects that exist already, to report those that leave the scope.
+    for await (const event of next({ ...request, changesOnly: false })) {
+      const events = filter.next(store.view(), event);
+      isMuted &&= event.action !== 'CAUGHT_UP';
+      if (!isMuted) yield* events;
+    }
+  },
+};
+
+/** An object that enters the scope appears to be created, and one that leaves it appears to be removed. */
+class WatchFilter {
+  readonly #scope: CredentialScope;
+  /** Each object as the client last saw it, by kind and ID. */
+  readonly #shown = new Map<string, ObjectInput>();
+
+  constructor(scope: CredentialScope) {
+    this.#scope = scope;
+  }
+
+  next(view: View, event: WatchEventInput): WatchEventInput[] {
+    const { action = 'CREATED', object, replication } = event;
+    if (replication)
+      return isVolumeVisible(view, this.#scope, replication.source ?? '') ? [conceal(view, this.#scope, event)] : [];
+    const found = object && unwrap(object as StoredObject);
+    if (!object || !found) return [event];
+    const key = `${found.kind} ${found.object.id}`;
+    const shown = show(view, this.#scope, object);
+    if (shown === undefined) {
+      if (!this.#shown.has(key)) return [];
+      const members = found.kind === 'SERVICE' && action !== 'REMOVED' ? this.#membersOf(found.object.id) : [];
+      return [...members, key].map((one) => ({ ...event, action: 'REMOVED', object: this.#forget(one) ?? {} }));
+    }
+    if (action === 'REMOVED') return this.#forget(key) ? [{ ...event, object: shown }] : [];
+    const isKnown = this.#shown.has(key);
+    this.#shown.set(key, shown);
+    return [{ ...event, action: isKnown ? action : 'CREATED', object: shown }];
+  }
+
+  #membersOf(serviceId: string): string[] {
+    return [...this.#shown].flatMap(([key, { task, endpoint }]) =>
+      (task ?? endpoint)?.serviceId === serviceId ? key : [],
+    );
+  }
+
+  #forget(key: string): ObjectInput | undefined {
+    const object = this.#shown.get(key);
+    this.#shown.delete(key);
+    return object;
+  }
+}
+
+/** Undefined for a hidden object. The methods return whole objects, although their type allows partial ones. */
+function show(view: View, scope: CredentialScope, object: ObjectInput): ObjectInput | undefined {
+  const found = unwrap(object as StoredObject);
+  return found && isObjectVisible(view, scope, found.kind, found.object)
+    ? withConcealedMessages(view, scope, object)
+    : undefined;
+}
+
+/** These say what an object waits for, which may belong to another stack. Specs stay as they are, because clients send them back. */
+function withConcealedMessages(view: View, scope: CredentialScope, object: ObjectInput): ObjectInput {
+  const { node, service, task, network } = object;
+  if (node) return { node: { ...node, status: conceal(view, scope, node.status ?? {}) } };
+  if (service) return { service: { ...service, update: conceal(view, scope, service.update ?? {}) } };
+  if (task) return { task: { ...task, status: conceal(view, scope, task.status ?? {}) } };
+  return network ? { network: { ...network, error: conceal(view, scope, network.error ?? '') } } : object;
+}

@@ -1,0 +1,48 @@
+import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
+import type { VolumeCopyInput } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { hasStack } from '../../../proto/model/rights.ts';
+import { listShortfalls } from '../../protection/index.ts';
+import type { View } from '../../store/index.ts';
+import { conceal } from './conceal.ts';
+import { ownersOfVolume } from './ownership.ts';
+import type { Rules } from './rule.ts';
+import { isObjectVisible, isVolumeVisible, visibleIndex, visibleServices } from './visibility.ts';
+
+export const volumeReads: Rules['Control'] = {
+  async ListVolumes(request, { next, store, credential: { scope } }) {
+    const view = store.view();
+    const serviceIds = request.serviceIds.filter((id) => visibleIndex(view, scope).get('SERVICE', id) !== undefined);
+    const { copies = [], anonymous = [] } = await next({ serviceIds });
+    const visible = copies.filter(({ source = '' }) => isVolumeVisible(view, scope, source));
+    return { copies: visible.map((copy) => withVisibleUsers(view, scope, copy)), anonymous };
+  },
+  async ListData(request, { next, store, credential: { scope } }) {
+    const view = store.view();
+    const own = visibleServices(view, scope).map(({ id }) => id);
+    const serviceIds = request.serviceIds.length === 0 ? own : request.serviceIds.filter((id) => own.includes(id));
+    // No IDs would mean all services.
+    return serviceIds.length === 0 ? {} : conceal(view, scope, await next({ serviceIds }));
+  },
+  // The response consists of sentences, so it cannot be filtered afterwards.
+  async ListShortfalls(_, { store, credential: { scope } }) {
+    const view = store.view();
+    const list = listShortfalls(view, undefined, (source) => isVolumeVisible(view, scope, source));
+    return conceal(view, scope, list);
+  },
+};
+
+function withVisibleUsers(view: View, scope: CredentialScope, copy: VolumeCopyInput): VolumeCopyInput {
+  const { source = '', services = [], images = {}, protection } = copy;
+  const isVisible = (name: string): boolean => {
+    const service = view.byName('SERVICE', name);
+    if (service !== undefined) return isObjectVisible(view, scope, 'SERVICE', service);
+    // Only the name remains of a removed service.
+    return ownersOfVolume(view, source).some((stack) => hasStack(scope, stack) && name.startsWith(`${stack}_`));
+  };
+  return {
+    ...copy,
+    services: services.filter(isVisible),
+    images: Object.fromEntries(Object.entries(images).filter(([name]) => isVisible(name))),
+    ...(protection && { protection: conceal(view, scope, protection) }),
+  };
+}

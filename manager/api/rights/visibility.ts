@@ -1,0 +1,49 @@
+/** What exists for a credential that is limited to stacks. */
+import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
+import type { KnownKind, ObjectOfKind, Service } from '../../../proto/model/index.ts';
+import { hasStack, isGranted } from '../../../proto/model/rights.ts';
+import type { ObjectIndex } from '../../../proto/rpc/find.ts';
+import type { View } from '../../store/index.ts';
+import { ownsVolume, stackOfObject } from './ownership.ts';
+
+/** The cluster, its nodes, the objects of the scope's stacks, and those that were granted. */
+export function isObjectVisible(
+  view: View,
+  scope: CredentialScope,
+  kind: KnownKind,
+  object: ObjectOfKind[KnownKind],
+): boolean {
+  if ('rootCertificate' in object || 'description' in object) return true;
+  if (hasStack(scope, stackOfObject(view, object))) return true;
+  if ('serviceId' in object || kind === 'SERVICE') return false;
+  const name = ('rotation' in object ? object.rotation?.name : undefined) ?? object.spec.name;
+  return isGranted(scope, kind.toLowerCase(), name);
+}
+
+/** Includes what a service of the scope mounts, because its spec names that anyway. */
+export function isVolumeVisible(view: View, scope: CredentialScope, source: string): boolean {
+  return (
+    isGranted(scope, 'volume', source) ||
+    view.lookup('SERVICE', 'mounts', source).some((service) => isObjectVisible(view, scope, 'SERVICE', service)) ||
+    ownsVolume(view, scope, source)
+  );
+}
+
+export function visibleServices(view: View, scope: CredentialScope): Service[] {
+  return view.list('SERVICE').filter((service) => isObjectVisible(view, scope, 'SERVICE', service));
+}
+
+/** With this index, `find` neither finds a hidden object nor calls a prefix ambiguous because of one. */
+export function visibleIndex(view: View, scope: CredentialScope): ObjectIndex {
+  const keep = <T extends ObjectOfKind[KnownKind]>(kind: KnownKind, objects: readonly (T | undefined)[]): T[] =>
+    objects.filter((object): object is T => object !== undefined && isObjectVisible(view, scope, kind, object));
+  return {
+    get: (kind, id) => keep(kind, [view.get(kind, id)])[0],
+    list: (kind) => keep(kind, view.list(kind)),
+    withIdPrefix: (kind, prefix) => keep(kind, view.withIdPrefix(kind, prefix)),
+    byName: (kind, name) => keep(kind, [view.byName(kind, name)])[0],
+    nodesWithHostname: (hostname) => view.nodesWithHostname(hostname),
+    tasksOfService: (id) => keep('TASK', view.tasksOfService(id)),
+    tasksOfNode: (id) => keep('TASK', view.tasksOfNode(id)),
+  };
+}
