@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { LifecycleRequest } from '../../proto/gen/tallship/v1/LifecycleRequest.ts';
@@ -24,7 +25,14 @@ import {
 } from '../deployments/index.ts';
 import { isScaledToZero } from '../orchestrator/index.ts';
 import type { RaftNode } from '../raft/index.ts';
-import { clusterVersion, type NewObject, type Store, type Transaction, type View } from '../store/index.ts';
+import {
+  clusterVersion,
+  previewTransaction,
+  type NewObject,
+  type Store,
+  type Transaction,
+  type View,
+} from '../store/index.ts';
 import { requireUpgraded } from './feature-gate.ts';
 import { refuse } from './object-change.ts';
 import { checkRollbackData } from './plan-deploy.ts';
@@ -274,6 +282,13 @@ function takeOver(
   }
   const unknown = { status: '', message: '', error: '', restored: 0, optionalServices: [] };
   return recordRevision(tx, { stack, action: 'untracked', keep, ...unknown }, '');
+}
+
+/** The history that a deployment would find now, and from which it would choose the revision to roll back to. Changes nothing. */
+export function historyAtSubmission(view: View, stack: string, keep: number): Revision[] {
+  const raft = { status: (): never => assert.fail('recording a revision needs no Raft status') };
+  const after = previewTransaction(view, (tx) => void takeOver(tx, raft, stack, { by: 'a deployment', keep }));
+  return after.lookup('REVISION', 'stack', stack);
 }
 
 function nextNumber(view: View, stack: string): number {

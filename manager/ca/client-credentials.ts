@@ -3,6 +3,7 @@ import type { ClientCredential } from '../../proto/gen/tallship/v1/ClientCredent
 import type { CreateCredentialRequest } from '../../proto/gen/tallship/v1/CreateCredentialRequest.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { credentialRoles } from '../../proto/model/rights.ts';
+import { problemsOfScope } from '../../proto/model/validate-scope.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { clusterVersion, type Store, type View } from '../store/index.ts';
 
@@ -85,6 +86,8 @@ function validate({ name, role, lifetimeMs, certificate, scope }: CreateCredenti
   if (role === 'admin' && scope !== undefined) throw new AppError('invalid', 'an admin cannot be limited to stacks');
   if ((role === 'deployer' || scope !== undefined) && !scope?.stacks.length)
     throw new AppError('invalid', `name the stacks of this ${role} credential with --stack`);
+  const problems = scope === undefined ? [] : problemsOfScope(scope);
+  if (problems.length > 0) throw new AppError('invalid', problems.join('\n'));
   if (lifetimeMs < 1000 || lifetimeMs > lifetimeDaysMax * 24 * 3600_000) {
     throw new AppError('invalid', `a credential's lifetime must be between 1s and ${lifetimeDaysMax}d`);
   }

@@ -16,6 +16,7 @@ export { unfinishedTasks } from './tasks.ts';
 export { markRolledBack } from './rollback.ts';
 export { trackVolumes } from './tracker.ts';
 export { announceServices } from './upcoming.ts';
+export { projectsDirectories } from './written-files.ts';
 export { markRestored } from './verify.ts';
 export {
   applyPromoteRequest,
