@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
 import { contentTunnelPrefix } from '../proto/model/content.ts';
+import { cloneProtocol } from '../proto/model/clone-steps.ts';
 import { deleteVolumeProtocol } from '../proto/model/delete-volume.ts';
 import { probeTunnelAddress } from '../proto/model/host-probe.ts';
 import { keepaliveTunnelPrefix } from '../proto/model/one-off.ts';
@@ -9,6 +10,7 @@ import { prefetchProtocol } from '../proto/model/prefetch.ts';
 import { replicationProtocol } from '../proto/model/replication-steps.ts';
 import { moveProtocol } from '../proto/model/volume-move.ts';
 import { AppError } from '../proto/rpc/index.ts';
+import { CloneSteps, type CloneStepsOptions } from './backup/index.ts';
 import type { Content } from './content/index.ts';
 import { HandOver, type HandOverOptions } from './hand-over.ts';
 import { probeHost } from './host-probe.ts';
@@ -28,6 +30,7 @@ export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
   Omit<WorkerOptions, 'directory' | 'networks' | 'storage' | 'leader' | 'serve' | 'report'> &
   Omit<NodeStorageOptions, 'tasks' | 'onChange'> &
   Omit<ReplicaStepsOptions, 'storage'> &
+  Omit<CloneStepsOptions, 'storage'> &
   Omit<MoveStepsOptions, 'storage'> & {
     /** The agent's own API, at which tunnels end. */
     readonly socket: string;
@@ -88,6 +91,8 @@ export class WorkerNode {
       report: (task) => this.session.report(task.id, task.status),
     });
     this.steps.handle(deleteVolumeProtocol, ({ name }) => options.volumes.remove(name));
+    const clones = new CloneSteps({ ...options, storage: this.storage });
+    this.steps.handle(cloneProtocol, (step, { signal }) => clones.run(step, signal));
     this.steps.handle(prefetchProtocol, async ({ containers }, { signal }) => {
       for (const container of containers) await this.worker.prefetch(container, signal);
     });

@@ -57,6 +57,28 @@ export function aliasesOf(volumes: VolumeStore, source: string): string[] {
   return [...new Set([source, ...paths, ...paths.map((path) => volumes.driver.resolve(path))])];
 }
 
+/** Everything that one container writes to is captured at one instant. */
+export function groupByWriters<Item>(
+  parts: Pick<CaptureParts, 'runtime' | 'volumes'>,
+  items: readonly Item[],
+  usageOf: (item: Item) => { readonly source: string; readonly services: readonly string[] },
+): Item[][] {
+  let groups: { items: Item[]; writers: string[] }[] = [];
+  for (const item of items) {
+    const { source, services } = usageOf(item);
+    const running = writersOf(parts.runtime, aliasesOf(parts.volumes, source));
+    // A service may be between two containers just now.
+    const writers = [...running.map(({ id }) => id), ...services.map((name) => `service ${name}`)];
+    const joined = groups.filter((group) => group.writers.some((id) => writers.includes(id)));
+    groups = groups.filter((group) => !joined.includes(group));
+    groups.push({
+      items: [...joined.flatMap((group) => group.items), item],
+      writers: [...joined.flatMap((group) => group.writers), ...writers],
+    });
+  }
+  return groups.map((group) => group.items);
+}
+
 export function capture<T>(parts: CaptureParts, options: CaptureOptions, read: Reader<T>): Promise<T> {
   return withStaging(parts.stateDirectory, parts.volumes.driver, async (staging) => {
     const session = new Capture(parts, options, staging);

@@ -8,13 +8,12 @@ import { describeSource, isBindSource, sourceOnNode } from '../../proto/model/in
 import { encryptBackup } from '../../proto/rpc/encrypted-backup.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Content } from '../content/index.ts';
-import { aliasesOf, capture, type CaptureParts } from './capture.ts';
+import { aliasesOf, capture, groupByWriters, type CaptureParts } from './capture.ts';
 import { dumpOf, type DumpRuntime } from './dump.ts';
 import { listSnapshots, saveStream, saveTree, type SnapshotName } from './repository.ts';
 import type { Restic } from './restic.ts';
 import { withStaging } from './staging.ts';
 import { exportRecords, type RecordFiles } from './sync-records.ts';
-import { writersOf } from './writers.ts';
 
 export interface SaveParts extends CaptureParts {
   readonly runtime: CaptureParts['runtime'] & DumpRuntime;
@@ -63,7 +62,12 @@ export async function saveItems(
     });
   }
   const parents = data.some(({ parentId }) => parentId) ? (await listSnapshots(job.restic)).map(({ id }) => id) : [];
-  for (const group of groupByWriters(parts, data)) await attempt(group, () => saveData(parts, job, group, parents));
+  const usage = (request: CaptureRequest) => ({
+    source: localSourceOf(parts, request),
+    services: request.item.services,
+  });
+  for (const group of groupByWriters(parts, data, usage))
+    await attempt(group, () => saveData(parts, job, group, parents));
   return items;
 }
 
@@ -91,23 +95,6 @@ function isDeleted(parts: SaveParts, request: CaptureRequest): boolean {
   return (
     kind === 'BACKUP_DATA' && services.length === 0 && !isBindSource(source) && parts.volumes.find(source) === undefined
   );
-}
-
-/** Everything that one container writes to is captured at one instant. */
-function groupByWriters(parts: SaveParts, requests: readonly CaptureRequest[]): CaptureRequest[][] {
-  let groups: { requests: CaptureRequest[]; writers: string[] }[] = [];
-  for (const request of requests) {
-    const running = writersOf(parts.runtime, aliasesOf(parts.volumes, localSourceOf(parts, request)));
-    // A service may be between two containers just now.
-    const writers = [...running.map(({ id }) => id), ...request.item.services.map((name) => `service ${name}`)];
-    const joined = groups.filter((group) => group.writers.some((id) => writers.includes(id)));
-    groups = groups.filter((group) => !joined.includes(group));
-    groups.push({
-      requests: [...joined.flatMap((group) => group.requests), request],
-      writers: [...joined.flatMap((group) => group.writers), ...writers],
-    });
-  }
-  return groups.map((group) => group.requests);
 }
 
 function nameOf({ clusterId, runId }: SaveJob, { name }: BackupItem): SnapshotName {

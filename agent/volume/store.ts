@@ -315,11 +315,11 @@ class LocalVolumes implements VolumeStore {
     return this.inspect(name);
   }
 
-  /** A device's data outlives the volume. A volume with a size limit shows its content only while it is mounted. */
+  /** A device's data outlives the volume, and so does the original of a clone. A volume with a size limit shows its content only while it is mounted. */
   #hasOwnData(name: string): boolean {
     this.#requireMounted(name);
     const { labels, options, path } = this.inspect(name);
-    if (isDisposable(labels) || options['device'] !== undefined) return false;
+    if (isDisposable(labels) || label.clonedFrom.key in labels || options['device'] !== undefined) return false;
     return limitOf(options) !== undefined || (this.driver.exists(path) && this.driver.contentOf(path) !== 'empty');
   }
 

@@ -20,6 +20,8 @@ const pauseMs = 50;
 const retryDelayMs = 500;
 /** A step that fails with one of these is refused. After any other error it is tried again until it times out. */
 const refusals: readonly ErrorCode[] = ['invalid', 'notFound', 'alreadyExists', 'failedPrecondition', 'unsupported'];
+/** These steps need the nodes, so each is a job of its own. */
+const jobActions: ReadonlySet<string> = new Set(['STEP_DELETE_VOLUMES', 'STEP_CLONE_DATA']);
 
 /** Carries out running deployments. Runs on the leader, for one term. */
 export function startDeployer(options: DeployerOptions): Running {
@@ -50,7 +52,7 @@ class Deployer {
     const running = store
       .view()
       .lookup('DEPLOYMENT', 'running')
-      .filter(({ steps }) => steps[0]?.action !== 'STEP_DELETE_VOLUMES');
+      .filter(({ steps }) => !jobActions.has(steps[0]?.action ?? ''));
     for (const id of this.#stable.keys()) if (!running.some((one) => one.id === id)) this.#stable.delete(id);
     if (running.length === 0) return undefined;
     const waitMs = this.#notBeforeMs - clock.now();

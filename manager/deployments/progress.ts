@@ -58,6 +58,11 @@ export function isOpen({ condition, state }: Assessment): boolean {
 
 /** A deployment as clients see it. It holds no spec, and so no credentials. */
 export function statusOf(view: View, deployment: Deployment): DeploymentStatus {
+  const { dataFrom } = { ...deployment.steps[0] };
+  if (dataFrom !== undefined) {
+    const shown = { name: dataFrom, summary: `${dataFrom}: cloning its data`, detail: '', warning: '' };
+    return { ...deployment.status, progress: [shown] };
+  }
   const assessments = assess(view, deployment);
   if (assessments.length === 0) return deployment.status;
   // A detached client stays until the services exist, and they cannot be created before their networks.

@@ -95,6 +95,7 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
     (one) => prunedIds.includes(one.id) && awaitsSuccessor(view, one, specs.services),
   );
   const steps = [
+    ...cloneSteps(view, stack, desired),
     ...networkSteps(view, plan.networks),
     ...(options.detach && isUpgraded ? detachedSteps(view, writes, handovers) : writes),
     ...prunedFirst,
@@ -263,6 +264,12 @@ function unusedData(view: View, stack: string, ids: readonly string[]): ChangeIn
     if (secret !== undefined && view.servicesWithPassword(name).length > 0) return [];
     return [{ action: 'DELETE', object: secret === undefined ? { config: { id } } : { secret: { id } } }];
   });
+}
+
+/** A deploy that clones nothing must not start on what an earlier one has left unfinished either. */
+function cloneSteps(view: View, stack: string, { dataFrom }: DesiredStack): DeploymentStepInput[] {
+  if (dataFrom) return [{ action: 'STEP_CLONE_DATA', dataFrom }];
+  return view.get('STACK', stack)?.unfinishedClones.length ? [{ action: 'STEP_CLONE_DATA' }] : [];
 }
 
 function networkSteps(view: View, plan: StackPlan['networks']): DeploymentStepInput[] {

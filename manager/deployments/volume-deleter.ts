@@ -1,4 +1,4 @@
-/** Carries out STEP_DELETE_VOLUMES, the only step that needs the nodes. */
+/** Carries out STEP_DELETE_VOLUMES. */
 import { sleep, type Running } from '../../proto/base/index.ts';
 import type { DeleteVolumeStepRequest } from '../../proto/gen/tallship/v1/DeleteVolumeStepRequest.ts';
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';

@@ -63,7 +63,8 @@ export interface VolumeDefinition {
 /** What is wrong with a volume's labels, apart from the services that mount it. */
 export function problemsOfVolumeLabels(labels: Labels, definition: VolumeDefinition = {}): string[] {
   const problems = errorsOf(checkLabels('volume', labels));
-  if (label.keptFrom.key in labels) problems.push(`label ${label.keptFrom.key} is reserved for Tallship`);
+  for (const { key } of [label.keptFrom, label.clonedFrom])
+    if (key in labels) problems.push(`label ${key} is reserved for Tallship`);
   if (problems.length > 0) return problems;
   const { copies, failover, intervalMs, maxAgeMs } = volumeOptionsOf(labels);
   const obstacle = copies > 1 ? obstacleToCopies(labels, definition) : undefined;

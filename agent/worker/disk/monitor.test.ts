@@ -12,7 +12,7 @@ test('a full pool is reported while it lasts, and does not keep tasks off the no
   const monitor = new DiskMonitor({
     stateDirectory: '/dev/null',
     disk: { minFree: '0', collectImages: false, unusedImageHours: 1 },
-    volumes: { pool, trash: { isEmpty: true } },
+    volumes: { pool, trash: { isEmpty: true }, list: () => [], isPooled: () => false },
     collector: { collect: () => assert.fail() },
     onChange: () => void (changes += 1),
     clock: new VirtualClock(),
@@ -26,11 +26,19 @@ test('a full pool is reported while it lasts, and does not keep tasks off the no
   assert.deepEqual([monitor.describe(), changes], [{}, 2]);
 });
 
-test('a full disk or pool names the deleted volumes that the node keeps', async (t) => {
+test('a full disk or pool names the deleted volumes and clones that the node keeps', async (t) => {
   const monitor = new DiskMonitor({
     stateDirectory: import.meta.dirname,
     disk: { minFree: '1000000g', collectImages: false, unusedImageHours: 1 },
-    volumes: { pool: { isFull: true }, trash: { isEmpty: false } },
+    volumes: {
+      pool: { isFull: true },
+      trash: { isEmpty: false },
+      list: () => [
+        { name: 'db', labels: {} },
+        { name: 'pr_db', labels: { 'tallship.cloned-from': 'db' } },
+      ],
+      isPooled: () => true,
+    },
     collector: { collect: () => assert.fail() },
     onChange: () => undefined,
     clock: new VirtualClock(),
@@ -40,6 +48,7 @@ test('a full disk or pool names the deleted volumes that the node keeps', async 
   await monitor.start();
   const { diskPressure = '', poolPressure = '' } = monitor.describe();
   for (const text of [diskPressure, poolPressure]) assert.match(text, /`tsctl volume ls --deleted`/);
+  assert.match(poolPressure, /clones of previews: pr_db$/);
 });
 
 test('the statistics have the fullest file system, without the blocks that are reserved for root', async (t) => {

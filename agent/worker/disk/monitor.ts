@@ -2,7 +2,8 @@ import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
-import type { DeletedVolumes, Pool } from '../../volume/index.ts';
+import { clonedLabel } from '../../../proto/model/clone-steps.ts';
+import type { DeletedVolumes, Pool, Volume } from '../../volume/index.ts';
 import type { DiskOptions, ImageCollector } from './collector.ts';
 import { fullestOf, margins, shortageOf, type DiskStats } from './space.ts';
 
@@ -11,6 +12,8 @@ export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
   readonly volumes?: {
     readonly pool: Pick<Pool, 'isFull'> | undefined;
     readonly trash: Pick<DeletedVolumes, 'isEmpty'>;
+    list(): readonly Pick<Volume, 'name' | 'labels'>[];
+    isPooled(name: string): boolean;
   };
   readonly collector: Pick<ImageCollector, 'collect'>;
   readonly onChange: () => void;
@@ -76,13 +79,20 @@ export class DiskMonitor {
       volumes?.trash.isEmpty === false ? ' (the node keeps deleted volumes: see `tsctl volume ls --deleted`)' : '';
     const pressure = shortage && shortage + kept;
     const poolPressure = this.#poolPressure;
-    this.#poolPressure = volumes?.pool?.isFull === true ? poolIsFull + kept : undefined;
+    this.#poolPressure = volumes?.pool?.isFull === true ? poolIsFull + kept + this.#pooledClones() : undefined;
     if (this.#poolPressure !== poolPressure) onChange();
     if (pressure === this.#pressure) return;
     this.#pressure = pressure;
     if (pressure === undefined) log.info({}, 'disk pressure has ended');
     else log.warn({ reason: pressure }, 'disk pressure: this node takes no new tasks');
     onChange();
+  }
+
+  /** A clone takes more of the pool with every write to it or to its original. */
+  #pooledClones(): string {
+    const { volumes } = this.#options;
+    const clones = volumes?.list().filter(({ name, labels }) => clonedLabel in labels && volumes.isPooled(name)) ?? [];
+    return clones.length === 0 ? '' : `; it holds the clones of previews: ${clones.map(({ name }) => name).join(', ')}`;
   }
 
   async #collect(signal: AbortSignal): Promise<void> {

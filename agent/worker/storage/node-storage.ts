@@ -3,6 +3,7 @@ import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
 import type { StorageInventory } from '../../../proto/gen/tallship/v1/StorageInventory.ts';
 import type { StorageRequest } from '../../../proto/gen/tallship/v1/StorageRequest.ts';
+import { isWithin } from '../../../proto/model/content.ts';
 import { accessLabel } from '../../../proto/model/data-access.ts';
 import { pickVolumeLabels } from '../../../proto/model/replication-options.ts';
 import { keptLabel } from '../../../proto/model/replication-steps.ts';
@@ -140,6 +141,14 @@ export class NodeStorage {
       if (this.#options.volumes.find(source)?.anonymous === true) this.#copies.update(source, { wasReceived: true });
     }
     this.#refresh(sources);
+    await this.#state.save();
+  }
+
+  /** Stops reporting a directory that was deleted on purpose, and those in it. */
+  async forget(directory: string): Promise<void> {
+    const paths = [...this.#state.paths.keys()].filter((path) => isWithin(path, directory));
+    for (const path of paths) for (const known of [this.#state.paths, this.#state.copies]) known.delete(path);
+    this.#refresh(paths);
     await this.#state.save();
   }
 

@@ -277,6 +277,7 @@ export const label = {
   oneOffService: service('tallship.one-off.service', 3, string('the service that such a job was made from'), {}),
   requestId: service('tallship.request-id', 3, string('the ID of the request that created such a job'), {}),
   keptFrom: volume('tallship.kept-from', 3, string('the volume whose earlier data this one keeps'), {}),
+  clonedFrom: volume('tallship.cloned-from', 4, string('the data that this volume of a preview was cloned from'), {}),
   extendsBridge: network('tallship.extends-bridge', 3, boolean, {}),
   inherited: network('tallship.inherited', 3, boolean, {}),
   containerName: on('container')('tallship.container-name', 2, string('the "container_name" of the service'), {}),

@@ -7,7 +7,9 @@ import type { Service, Task } from '../../../proto/model/index.ts';
 import { startAllocator } from '../../../manager/allocator/index.ts';
 import { stackWriter, startSweeper } from '../../../manager/api/index.ts';
 import { startAutoscaler } from '../../../manager/autoscaler/index.ts';
+import { cloneProtocol } from '../../../proto/model/clone-steps.ts';
 import { deleteVolumeProtocol } from '../../../proto/model/delete-volume.ts';
+import { startCloner } from '../../../manager/deployments/cloner.ts';
 import { startDeployer, startVolumeDeleter } from '../../../manager/deployments/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { StepRelay, dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
@@ -168,6 +170,7 @@ export class SimulatedCluster {
       startSweeper({ store, clock, log }),
       startDeployer({ store, clock, log, proxies, writer }),
       startVolumeDeleter({ store, clock, log, writer, steps: relay.steps(deleteVolumeProtocol) }),
+      startCloner({ store, clock, log, writer, steps: relay.steps(cloneProtocol) }),
       startAllocator({ store, clock, log, random: this.world.random, acknowledged }),
       startScheduler({ store, clock, log, createDataRules: trackVolumes }),
       startSettingsFollower({ store, clock, log }),

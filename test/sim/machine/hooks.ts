@@ -8,7 +8,7 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 const agentFiles =
   /^agent\/(host\/files|runtime\/watchdog|volume\/(staging|swap)|worker\/(fence|log-spool|task-store|move\/marker|replica\/replica|storage\/(state|file-writes)))\.ts$/;
 
-const backupFiles = /^agent\/backup\/(repository|restic|tree-copy|restore\/(place|steps))\.ts$/;
+const backupFiles = /^agent\/backup\/(clone|repository|restic|tree-copy|restore\/(place|steps))\.ts$/;
 
 /** Which import of which files leads to a module of `modules/`. */
 const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readonly to: string }[] = [
@@ -33,6 +33,7 @@ const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readon
   { from: backupFiles, name: /^node:fs\/promises$/, to: 'fs-promises' },
   { from: backupFiles, name: /^node:fs$/, to: 'fs' },
   { from: backupFiles, name: /\/host\/index\.ts$/, to: 'host' },
+  { from: /^agent\/backup\/tree-copy\.ts$/, name: /\/volume\/index\.ts$/, to: 'volume' },
   { from: /^agent\/(host\/files|backup\/staging)\.ts$/, name: /\/keyed-lock\.ts$/, to: 'keyed-lock' },
   { from: /^agent\/(session|worker|legacy)\//, name: /\/proto\/rpc\/index\.ts$/, to: 'rpc' },
 ];

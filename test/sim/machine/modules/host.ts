@@ -18,7 +18,7 @@ export async function run(program: string, args: readonly string[]): Promise<End
   const [from = '', to = ''] = args.slice(-2).map((path) => path.replace(/\/$/, ''));
   await process.perform(program, () => world.between(1, 40));
   if (program === 'sync') disk.sync(to);
-  else if (program === 'rsync') disk.writeTree(to, disk.readTree(from));
+  else if (program === 'rsync' || program === 'cp') disk.writeTree(to, disk.readTree(from));
   else if (program !== 'find') throw new Error(`the simulation has no program ${program}`);
   // Whether `find` sees a recent change only decides which way of reading is tried first.
   return { code: 0, stdout: program === 'find' && world.chance(0.7) ? 'changed' : '', stderr: '' };

@@ -1,0 +1,199 @@
+/** Clones volumes and directories for another stack on this node, while their containers keep running. */
+import { basename, dirname, join } from 'node:path';
+import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { clonedLabel, type CloneItem, type CloneStep } from '../../proto/model/clone-steps.ts';
+import { isWithin } from '../../proto/model/content.ts';
+import { describeSource, isBindSource, normalizeSource } from '../../proto/model/index.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Content } from '../content/index.ts';
+import { fsyncPath, runOrThrow } from '../host/index.ts';
+import { SpaceGuard } from '../volume/index.ts';
+import { anonymousLabel, writeVolume } from '../volume/volume-file.ts';
+import { minimumOf } from '../worker/disk/space.ts';
+import type { NodeStorage } from '../worker/index.ts';
+import { capture, groupByWriters, type CaptureParts } from './capture.ts';
+import type { RecordFiles } from './sync-records.ts';
+import { writersOf } from './writers.ts';
+
+export interface CloneStepsOptions extends CaptureParts {
+  readonly content: { readonly files: RecordFiles & Pick<Content['files'], 'projectsDirectory'> };
+  readonly storage: Pick<NodeStorage, 'receive' | 'forget'>;
+}
+
+/** Where a capture has an original's content. */
+interface Origin {
+  readonly path: string;
+  readonly isSnapshot: boolean;
+  /** It is the capture's own copy, and nothing else needs it. */
+  readonly isSpare: boolean;
+}
+
+const advice = 'set the label tallship.copies or tallship.backup.freeze-timeout on the original';
+
+/** It writes to, and deletes, only volumes that it has cloned for the stack, and paths among the stack's project files. */
+export class CloneSteps {
+  readonly #options: CloneStepsOptions;
+  readonly #lock = new KeyedLock();
+  readonly #running = new Map<string, AbortController>();
+
+  constructor(options: CloneStepsOptions) {
+    this.#options = options;
+  }
+
+  /** Cancels the stack's previous step, whose leader may have died without closing the tunnel. */
+  async run(step: CloneStep, signal: AbortSignal): Promise<void> {
+    const { stack } = step;
+    const sources = step.type === 'clone' ? step.items.map(({ source }) => source) : step.sources;
+    for (const path of sources.filter(isBindSource)) this.#requireOwn(stack, path);
+    const superseded = new AbortController();
+    this.#running.get(stack)?.abort();
+    this.#running.set(stack, superseded);
+    try {
+      await this.#lock.run(stack, async () => {
+        for (const source of sources) await this.#discard(stack, source);
+        if (step.type === 'clone') await this.#clone(step, AbortSignal.any([signal, superseded.signal]));
+      });
+    } finally {
+      if (this.#running.get(stack) === superseded) this.#running.delete(stack);
+    }
+  }
+
+  #requireOwn(stack: string, path: string): void {
+    const root = `${this.#options.content.files.projectsDirectory}/${stack}`;
+    if (stack === '' || normalizeSource(path) !== path || !isWithin(path, root))
+      throw new AppError('failedPrecondition', `${path} is not among the project files of stack ${stack}, in ${root}`);
+  }
+
+  async #discard(stack: string, source: string): Promise<void> {
+    const { volumes, runtime, storage } = this.#options;
+    if (!isBindSource(source)) {
+      const { labels = {} } = { ...volumes.find(source) };
+      if (clonedLabel in labels && labels[stackLabel] === stack) await volumes.remove(source);
+      return;
+    }
+    const [user] = writersOf(runtime, [source]).filter(({ mounts }) =>
+      mounts.some((mount) => isWithin(mount.source, source)),
+    );
+    if (user !== undefined)
+      throw new AppError('failedPrecondition', `${describeSource(source)} is in use by container ${user.name}`);
+    await volumes.driver.remove(source, this.#stagingOf(source));
+    await storage.forget(source);
+  }
+
+  /** Nothing gets its name before everything is staged, so most failures leave nothing to discard. */
+  async #clone(
+    { stack, items, freezeTimeoutMs }: Extract<CloneStep, { type: 'clone' }>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { volumes, storage } = this.#options;
+    const taken = items.find(({ source }) => !isBindSource(source) && volumes.find(source) !== undefined);
+    if (taken !== undefined) throw new AppError('failedPrecondition', `volume ${taken.source} already exists`);
+    try {
+      const usage = ({ original, services }: CloneItem) => ({ source: original, services });
+      for (const group of groupByWriters(this.#options, items, usage)) {
+        const sources = [...new Set(group.map(({ original }) => original))];
+        const options = { sources, freezeTimeoutMs, advice, mayRepeat: true, signal };
+        await capture(this.#options, options, async ({ paths, method }) => {
+          for (const item of group) {
+            const path = paths[sources.indexOf(item.original)] ?? '';
+            const isSnapshot = method !== 'unchanged' && volumes.pool?.inspect(dirname(path)) !== undefined;
+            const isSpare = method === 'freeze' && !isSnapshot && sources.length === group.length;
+            await this.#stage(stack, item, { path, isSnapshot, isSpare }, signal);
+          }
+        });
+      }
+      signal.throwIfAborted();
+      for (const item of items) await this.#install(item);
+    } finally {
+      for (const { source } of items) await this.#clearStaging(source);
+    }
+    await storage.receive({ id: '', sources: items.map(({ source }) => source), anonymous: {}, replaceable: [] });
+  }
+
+  async #stage(stack: string, item: CloneItem, from: Origin, signal: AbortSignal): Promise<void> {
+    const { path } = from;
+    const { volumes, clock } = this.#options;
+    const { driver, pool } = volumes;
+    const { original, source } = item;
+    const staging = this.#stagingOf(source);
+    await this.#clearStaging(source);
+    if (isBindSource(source)) {
+      driver.create(dirname(source), 0o755);
+      return this.#place(from, staging, signal);
+    }
+    if (driver.contentOf(path) === 'file')
+      throw new AppError('failedPrecondition', `${original} is a single file, so it cannot become volume ${source}`);
+    const isSnapshot = from.isSnapshot && pool !== undefined;
+    if (isSnapshot) {
+      // A snapshot takes no space at first, but the clone's first writes must not be the ones that fill the pool.
+      await pool.reserve(0);
+      await pool.create(staging, { from: dirname(path), isReadOnly: false });
+    } else {
+      driver.create(staging, 0o701);
+      await this.#place(from, join(staging, '_data'), signal);
+    }
+    const own = { [stackLabel]: stack, [clonedLabel]: original, ...(item.isAnonymous && { [anonymousLabel]: '' }) };
+    const createdAt = new Date(clock.now()).toISOString();
+    const labels = { ...item.labels, ...own };
+    await writeVolume(staging, { name: source, labels, options: {}, createdAt, usedByTask: true });
+    if (isSnapshot) await pool.sync();
+  }
+
+  async #place({ path, isSpare }: Origin, to: string, signal: AbortSignal): Promise<void> {
+    if (!isSpare || !this.#tryRename(path, to)) await this.#copy(path, to, signal);
+    await runOrThrow('sync', ['--file-system', to], { signal });
+  }
+
+  /** False if the paths are on different mounts. */
+  #tryRename(from: string, to: string): boolean {
+    try {
+      this.#options.volumes.driver.rename(from, to);
+      return true;
+    } catch (error) {
+      if (error instanceof Error && 'code' in error && error.code === 'EXDEV') return false;
+      throw error;
+    }
+  }
+
+  /** The copy must not bring the node under disk pressure. */
+  async #copy(from: string, to: string, signal: AbortSignal): Promise<void> {
+    const { volumes, clock, disk } = this.#options;
+    const { driver } = volumes;
+    const space = driver.spaceOf(to);
+    const guard = new SpaceGuard(driver, dirname(to), space && minimumOf(space, disk?.minFree));
+    guard.require(await driver.measure(from, { signal }));
+    await guard.watch({ signal }, clock, (guarded) =>
+      runOrThrow('cp', ['-aT', '--preserve=xattr', '--reflink=auto', from, to], { signal: guarded.signal }),
+    );
+  }
+
+  async #install({ original, source, projectPaths }: CloneItem): Promise<void> {
+    const { volumes, content } = this.#options;
+    const staging = this.#stagingOf(source);
+    if (!isBindSource(source)) {
+      return volumes.replace(source, staging, async () => {
+        if (volumes.find(source) === undefined) return undefined;
+        throw new AppError('failedPrecondition', `volume ${source} already exists`);
+      });
+    }
+    // The records tell the deploy's own project files from what the original's containers wrote.
+    const records = Object.entries(await content.files.exportRecords(projectPaths));
+    await content.files.importRecords(
+      Object.fromEntries(records.map(([path, record]) => [source + path.slice(original.length), record])),
+    );
+    volumes.driver.rename(staging, source);
+    await fsyncPath(dirname(source));
+  }
+
+  #stagingOf(source: string): string {
+    if (!isBindSource(source)) return this.#options.volumes.stagingOf(`clone ${source}`);
+    return join(dirname(source), `.tallship-clone-${basename(source)}`);
+  }
+
+  async #clearStaging(source: string): Promise<void> {
+    const { volumes } = this.#options;
+    const staging = this.#stagingOf(source);
+    await (isBindSource(source) ? volumes.driver.remove(staging) : volumes.discard(staging));
+  }
+}

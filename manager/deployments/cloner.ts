@@ -1,0 +1,244 @@
+/** Carries out STEP_CLONE_DATA, and discards the clones of deployments that ended without completing them. */
+import type { Running } from '../../proto/base/index.ts';
+import type { UnfinishedClone } from '../../proto/gen/tallship/v1/UnfinishedClone.ts';
+import { backupLabelsOf, defaultFreezeTimeoutMs } from '../../proto/model/backup-labels.ts';
+import type { CloneItem, CloneStep } from '../../proto/model/clone-steps.ts';
+import { isWithin } from '../../proto/model/content.ts';
+import { describeSource, isEqual, type Deployment } from '../../proto/model/index.ts';
+import type { Steps } from '../../proto/model/steps.ts';
+import { AppError, toAppError } from '../../proto/rpc/index.ts';
+import type { Transaction, View } from '../store/index.ts';
+import { retrySteps, runStep, startJobs, stepLimitsMs, untilStored, whenConnected, type Job } from '../store/jobs.ts';
+import { explainBlocked, holdOn } from '../volumes/hold.ts';
+import { localSource, reportsAll } from '../volumes/inventory.ts';
+import { newCopy, Volumes, withCopy } from '../volumes/volumes.ts';
+import { DeploymentUpdate } from './apply.ts';
+import { planClones, type Clone, type ClonePlan } from './clone-plan.ts';
+import type { DeployerOptions } from './loop.ts';
+import { deadlineOf, errorOf } from './plan.ts';
+import { updateStack } from './stack.ts';
+
+export interface ClonerOptions extends DeployerOptions {
+  readonly steps: Steps<CloneStep, unknown>;
+}
+
+interface Intent extends ClonePlan {
+  readonly error?: AppError;
+  /** Why an original cannot be read just now. */
+  readonly hold?: string | undefined;
+  /** Changes when an original is held, replaced or moved. The attempt then gives way, and another one begins. */
+  readonly key: string;
+}
+
+const inventoryTimeoutMs = 30_000;
+
+/** Runs on the leader, for one term. A new leader discards what is unfinished, and clones again. */
+export function startCloner(options: ClonerOptions): Running {
+  return startJobs({
+    ...options,
+    onError: (error) => options.log.warn({ err: error }, "cannot clone a stack's data; retrying"),
+    jobsOf: (view) => {
+      const cloning = view
+        .lookup('DEPLOYMENT', 'running')
+        .filter(({ steps }) => steps[0]?.action === 'STEP_CLONE_DATA');
+      const abandoned = view
+        .list('STACK')
+        .filter(({ id }) => !cloning.some(({ status }) => status.stack === id))
+        .flatMap(({ id, unfinishedClones }) => unfinishedClones.map(({ nodeId }) => ({ stack: id, nodeId })))
+        .filter(({ nodeId }) => view.get('NODE', nodeId)?.status.state !== 'DOWN');
+      return new Map([
+        ...cloning.map((deployment): [string, Job] => {
+          const intent = intentOf(view, deployment);
+          const job: Job = (signal) => new CloneJob(options, deployment.status.stack, signal).run(deployment, intent);
+          return [`${deployment.id} ${deployment.requestId} ${intent.key}`, job];
+        }),
+        ...abandoned.map(({ stack, nodeId }): [string, Job] => [
+          `discard ${stack} ${nodeId}`,
+          (signal) => new CloneJob(options, stack, signal).discardOn(nodeId),
+        ]),
+      ]);
+    },
+  });
+}
+
+function unfinishedOf(view: View, stack: string): readonly UnfinishedClone[] {
+  return view.get('STACK', stack)?.unfinishedClones ?? [];
+}
+
+function intentOf(view: View, { status: { stack }, requestId, steps }: Deployment): Intent {
+  const from = steps[0]?.dataFrom;
+  const written = steps.filter(({ action }) => action === 'STEP_APPLY' || action === 'STEP_CREATE_STOPPED');
+  const specs = [...new Map(written.flatMap(({ services }) => services).map((spec) => [spec.name, spec])).values()];
+  if (from === undefined) return { clones: [], warnings: [], key: '' };
+  try {
+    const plan = planClones(view, { stack, from, requestId, specs });
+    const hold = plan.clones
+      .map(({ original, node }) => holdOn(original, view)?.reason ?? explainBlocked(original, node.id, view))
+      .find(Boolean);
+    const copies = plan.clones.map(({ original, source, node }) => {
+      const { generation = 0 } = { ...view.get('VOLUME', original) };
+      return [original, source, node.id, generation];
+    });
+    return { ...plan, hold, key: JSON.stringify([hold, copies]) };
+  } catch (cause) {
+    const error = toAppError(cause);
+    return { clones: [], warnings: [], error, key: error.message };
+  }
+}
+
+class CloneJob {
+  readonly #options: ClonerOptions;
+  readonly #stack: string;
+  readonly #signal: AbortSignal;
+
+  constructor(options: ClonerOptions, stack: string, signal: AbortSignal) {
+    this.#options = options;
+    this.#stack = stack;
+    this.#signal = signal;
+  }
+
+  async run(deployment: Deployment, intent: Intent): Promise<void> {
+    const { clock, writer } = this.#options;
+    const { clones, hold, warnings } = intent;
+    if (hold !== undefined && clock.now() < deadlineOf(deployment, 0)) return;
+    const error = await this.#attempt(deployment, intent).catch(toAppError);
+    await this.#write(deployment, (tx) => {
+      for (const { original } of clones) tx.touch('VOLUME', original);
+      if (intentOf(tx.view, deployment).key !== intent.key) return;
+      const update = new DeploymentUpdate(tx, writer, deployment);
+      if (error !== undefined)
+        return update.apply({ type: 'deleted', results: [], warnings: [], error: errorOf(error.code, error.message) });
+      record(tx, clones);
+      updateStack(tx, this.#stack, () => ({ unfinishedClones: [] }));
+      update.apply({ type: 'deleted', results: clones.map(describe), warnings, error });
+    });
+  }
+
+  /** A restored cluster deletes nothing, because a clone may have been completed since. */
+  async discardOn(nodeId: string): Promise<void> {
+    const { store } = this.#options;
+    const view = store.view();
+    const node = view.get('NODE', nodeId);
+    const unfinished = unfinishedOf(view, this.#stack).filter((one) => one.nodeId === nodeId);
+    const sources = unfinished.filter(({ epoch }) => epoch === view.cluster()?.epoch).map(({ source }) => source);
+    if (node !== undefined && sources.length > 0) {
+      await this.#step(nodeId, { type: 'discard', stack: this.#stack, sources }, 'discard an unfinished clone');
+      // Otherwise the report of a discarded clone could pass for that of the next one.
+      await this.#untilReported((next) => !sources.some((source) => reportsAll(next, nodeId, [source])));
+    }
+    await store.update((tx) => {
+      this.#signal.throwIfAborted();
+      updateStack(tx, this.#stack, ({ unfinishedClones }) => ({
+        unfinishedClones: unfinishedClones.filter((one) => !unfinished.some((done) => isEqual(done, one))),
+      }));
+    });
+  }
+
+  async #attempt(deployment: Deployment, { clones, hold, error }: Intent): Promise<undefined> {
+    const { store } = this.#options;
+    if (error !== undefined) throw error;
+    if (hold !== undefined) throw new AppError('timeout', `cannot clone the data yet: ${hold}`);
+    for (const nodeId of new Set(unfinishedOf(store.view(), this.#stack).map((one) => one.nodeId)))
+      await this.discardOn(nodeId);
+    if (clones.length === 0) return undefined;
+    await this.#write(deployment, (tx) => this.#begin(tx, deployment, clones));
+    // Nothing may be made that is not noted.
+    if (unfinishedOf(store.view(), this.#stack)[0]?.requestId !== deployment.requestId)
+      throw new AppError('conflict', 'the deploy was superseded');
+    const byNode = [...Map.groupBy(clones, ({ node }) => node.id)];
+    await Promise.all(byNode.map(([nodeId, own]) => this.#cloneOn(nodeId, own)));
+    return undefined;
+  }
+
+  #begin(tx: Transaction, { requestId }: Deployment, clones: readonly Clone[]): void {
+    const taken = clones.find(({ node, source }) => reportsAll(tx.view, node.id, [source]));
+    if (taken !== undefined) {
+      const place = `${describeSource(taken.source)} already exists on ${taken.node.description.hostname}`;
+      throw new AppError('alreadyExists', `cannot clone ${describeSource(taken.original)}: ${place}; remove it first`);
+    }
+    const epoch = tx.view.cluster()?.epoch ?? 0;
+    const noteOf = ({ node, source }: Clone) => ({
+      source: localSource(node, source),
+      nodeId: node.id,
+      requestId,
+      epoch,
+    });
+    updateStack(tx, this.#stack, () => ({ unfinishedClones: clones.map(noteOf) }));
+  }
+
+  async #cloneOn(nodeId: string, clones: readonly Clone[]): Promise<void> {
+    const limitsMs = clones
+      .flatMap(({ users }) => users)
+      .map(({ spec }) => backupLabelsOf(spec.labels).freezeTimeoutMs ?? defaultFreezeTimeoutMs);
+    const items = clones.map(itemOf);
+    const step = { type: 'clone', stack: this.#stack, items, freezeTimeoutMs: Math.max(...limitsMs) } as const;
+    await this.#step(nodeId, step, 'clone the data');
+    // With an older inventory, a clone would count as missing.
+    const sources = items.map(({ source }) => source);
+    await this.#untilReported((view) => reportsAll(view, nodeId, sources));
+  }
+
+  async #step(nodeId: string, step: CloneStep, purpose: string): Promise<void> {
+    const { store, clock } = this.#options;
+    const run = (): Promise<unknown> => runStep(this.#options, [{ nodeId, step }], stepLimitsMs.data, this.#signal);
+    const whileUp = async (): Promise<unknown> => {
+      const node = store.view().get('NODE', nodeId);
+      if (node?.status.state !== 'DOWN') return run();
+      throw new AppError('failedPrecondition', `${node.description.hostname} is down`);
+    };
+    await retrySteps(() => whenConnected(whileUp, clock, this.#signal), clock, this.#signal).catch((cause: unknown) => {
+      const { code, message } = toAppError(cause);
+      throw new AppError(code, `cannot ${purpose}: ${message}`, cause);
+    });
+  }
+
+  async #untilReported(holds: (view: View) => boolean): Promise<void> {
+    if (!(await untilStored(holds, { ...this.#options, signal: this.#signal, timeoutMs: inventoryTimeoutMs })))
+      throw new AppError('timeout', `a node does not report the clones of stack ${this.#stack}`);
+  }
+
+  async #write({ id, version, status }: Deployment, change: (tx: Transaction) => void): Promise<void> {
+    await this.#options.store.update((tx) => {
+      this.#signal.throwIfAborted();
+      if (tx.get('DEPLOYMENT', id)?.version === version) change(tx);
+    }, status.actor);
+  }
+}
+
+function itemOf({ node, original, source, labels, anonymous, users }: Clone): CloneItem {
+  const mounts = users.flatMap(({ spec }) => spec.task.container.mounts).filter(({ project }) => project);
+  const inner = mounts.map((mount) => mount.source).filter((path) => isWithin(path, original));
+  return {
+    original: localSource(node, original),
+    source: localSource(node, source),
+    labels,
+    isAnonymous: anonymous !== undefined,
+    services: users.map(({ spec }) => spec.name),
+    projectPaths: inner.length === 0 ? [] : [...new Set([original, ...inner])],
+  };
+}
+
+/** The claims tie the new services to the clones, so that none can start without its data. */
+function record(tx: Transaction, clones: readonly Clone[]): void {
+  const volumes = new Volumes(tx.view);
+  for (const { node, source, isOwner, isGlobal, claims, anonymous, projectKey } of clones) {
+    const volume = volumes.get(source);
+    volumes.set({
+      ...withCopy(volume, { ...newCopy(tx.view, node, source), state: 'COPY_PRESENT', isGlobal }),
+      ...(anonymous && { anonymous }),
+      ...(isOwner && { ownerNodeId: node.id }),
+      claims: [
+        ...volume.claims.filter(({ nodeId }) => nodeId !== ''),
+        ...claims.map((claim) => ({ ...claim, nodeId: node.id })),
+      ],
+      projectKey,
+      wasReset: false,
+    });
+  }
+  for (const volume of volumes.changes()) volumes.write(tx, volume);
+}
+
+function describe({ original, source, anonymous, node }: Clone): string {
+  const what = anonymous ? describeSource(source, anonymous) : `${describeSource(original)} as ${source}`;
+  return `cloned ${what} on ${node.description.hostname}`;
+}

@@ -1,0 +1,175 @@
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { moveVolume } from '../../../manager/api/volumes.ts';
+import { planRemoval } from '../../../manager/deployments/index.ts';
+import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { DataCluster, specOf, type SpecOptions } from './data-cluster.ts';
+import { Stack } from './stack.ts';
+
+function database(stack: string, options: SpecOptions = {}, ...others: MountInput[]): ServiceSpec {
+  const labels = { [stackLabel]: stack };
+  const dataRoot = `/projects/${stack}/files`;
+  const mounts = [
+    { source: `${stack}_data`, target: '/data', volumeLabels: labels },
+    { source: dataRoot, target: '/files', project: { key: `${stack}/files`, dataRoot } },
+    { source: '', target: '/queue' },
+  ];
+  return specOf(`${stack}_db`, [...mounts, ...others], { labels, ...options });
+}
+
+const preview: DesiredStackInput = { services: [database('s')], dataFrom: 'shop' };
+const original = ['node2', '/data:a', '/files:a', '/queue:a'];
+
+/** The stack `shop` runs on node 2 and has the row `a` in each mount. The stack `s` is to get the clones. */
+class Scene {
+  readonly cluster: DataCluster;
+  readonly stack: Stack;
+
+  constructor(cluster: DataCluster) {
+    this.cluster = cluster;
+    this.stack = new Stack(cluster.sim);
+  }
+
+  static async start(t: TestContext, ...others: MountInput[]): Promise<Scene> {
+    const scene = new Scene(await DataCluster.start(t));
+    const { cluster } = scene;
+    for (const node of [1, 3]) await cluster.setAvailability(node, 'PAUSE');
+    await cluster.sim.create(database('shop', {}, ...others));
+    await cluster.settle();
+    for (const node of [1, 3]) await cluster.setAvailability(node, 'ACTIVE');
+    scene.write('shop_db', 'a');
+    await cluster.settle();
+    return scene;
+  }
+
+  #mountsOf(service: string) {
+    return this.cluster.sim.agents.flatMap((host, at) => {
+      const ids = host.running().flatMap(({ id, serviceName }) => (serviceName === service ? id : []));
+      const own = host.containers.list().filter(({ config }) => ids.includes(config.taskId ?? ''));
+      return own.flatMap(({ mounts }) =>
+        mounts.map(({ name, source, destination }) => ({ host, node: at + 1, source: name || source, destination })),
+      );
+    });
+  }
+
+  write(service: string, row: string): void {
+    for (const { host, source } of this.#mountsOf(service)) host.disk.rows.set(source, [row]);
+  }
+
+  seenBy(service: string): string[] {
+    const mounts = this.#mountsOf(service);
+    const rows = mounts.map(
+      ({ host, source, destination }) => `${destination}:${host.disk.rows.get(source)?.join() ?? ''}`,
+    );
+    return [...new Set(mounts.map(({ node }) => `node${node}`)), ...rows];
+  }
+
+  clonesOn(node: number): string[] {
+    const host = this.cluster.agent(node);
+    const names = host.disk.driver.list('/projects/s');
+    host.inAgent(({ volumes }) => {
+      for (const { name, labels } of volumes.list()) if (labels[stackLabel] === 's') names.push(name);
+    });
+    return names;
+  }
+
+  /** Returns once the node has a clone that the leader has not recorded yet. */
+  async interrupt(): Promise<number> {
+    const number = await this.stack.submit({ desired: preview });
+    for (let ticks = 0; !this.clonesOn(2).includes('s_data'); ticks += 1) {
+      assert.ok(ticks < 20_000, JSON.stringify(this.stack.status(number)));
+      await this.cluster.sim.clock.advance(1);
+    }
+    assert.equal(this.cluster.sim.store.view().get('VOLUME', 's_data'), undefined);
+    return number;
+  }
+
+  get unfinished(): number {
+    return this.cluster.sim.store.view().get('STACK', 's')?.unfinishedClones.length ?? 0;
+  }
+}
+
+describe("a deploy with another stack's data", { concurrency: true }, () => {
+  it('starts on clones of all of it, keeps them on the next deploy, and leaves the original alone', async (t) => {
+    const scene = await Scene.start(t);
+    const tasks = scene.cluster.agent(2).running();
+    const { results, warnings } = await scene.stack.mustDeploy(preview);
+    assert.deepEqual([scene.seenBy('s_db'), warnings], [original, []]);
+    assert.deepEqual(results, [
+      'cloned volume shop_data as s_data on node2',
+      'cloned directory /projects/shop/files as /projects/s/files on node2',
+      'cloned the anonymous volume at /queue of service s_db on node2',
+    ]);
+    scene.write('s_db', 'b');
+    const again = await scene.stack.mustDeploy({
+      ...preview,
+      services: [database('s', { container: { image: 'v2' } })],
+    });
+    assert.deepEqual([scene.seenBy('s_db'), again.results], [['node2', '/data:b', '/files:b', '/queue:b'], []]);
+    const confirmed = planRemoval(scene.cluster.sim.store.view(), 's', []);
+    await scene.stack.ended(await scene.stack.submit({ removal: { confirmed } }));
+    await scene.cluster.settle();
+    assert.deepEqual([scene.clonesOn(2), scene.seenBy('shop_db')], [['files'], original]);
+    assert.deepEqual(scene.cluster.agent(2).running(), tasks);
+  });
+
+  it('finds data of other names by its mount, and names what it does not clone', async (t) => {
+    const scene = await Scene.start(t, { source: 'legacy', target: '/legacy' }, { source: '/srv/x', target: '/x' });
+    const volumeLabels = { [stackLabel]: 's' };
+    const mounts = [
+      { source: 's__legacy', target: '/legacy', volumeLabels },
+      { source: 's_new', target: '/new', volumeLabels },
+    ];
+    const { warnings } = await scene.stack.mustDeploy({ ...preview, services: [database('s', {}, ...mounts)] });
+    assert.deepEqual(scene.seenBy('s_db'), [...original, '/legacy:a', '/new:']);
+    assert.deepEqual(warnings, [
+      'volume s_new starts empty, because stack shop has no such data on its nodes',
+      'directory /srv/x is not cloned, because stack s keeps no data at /x of service s_db',
+    ]);
+    const { error } = await scene.stack.deploy({ services: [{ ...database('s'), name: 's_other' }], dataFrom: 'shp' });
+    assert.match(error?.message ?? '', /stack shp: no such stack/);
+  });
+
+  it('clones again under a new leader', async (t) => {
+    const scene = await Scene.start(t);
+    const number = await scene.interrupt();
+    await scene.cluster.sim.abdicate();
+    scene.write('shop_db', 'b');
+    scene.cluster.sim.lead();
+    assert.equal((await scene.stack.ended(number)).error, undefined);
+    assert.deepEqual([scene.seenBy('s_db'), scene.unfinished], [scene.seenBy('shop_db'), 0]);
+  });
+
+  it('fails without a service if the node goes down, and cleans up when it is back', async (t) => {
+    const scene = await Scene.start(t);
+    const number = await scene.interrupt();
+    scene.cluster.agent(2).powerOff();
+    assert.match((await scene.stack.ended(number)).error?.message ?? '', /^cannot clone .*node2 is down/);
+    assert.match((await scene.stack.deploy({ services: [database('s')] })).error?.message ?? '', /node2 is down/);
+    await scene.cluster.power(2, 'on');
+    await scene.cluster.settle();
+    assert.deepEqual([scene.stack.services(), scene.clonesOn(2), scene.unfinished], [[], [], 0]);
+    await scene.stack.mustDeploy(preview);
+    assert.deepEqual(scene.seenBy('s_db'), original);
+  });
+
+  it('leaves no clone to a deploy without data that supersedes it', async (t) => {
+    const scene = await Scene.start(t);
+    await scene.interrupt();
+    await scene.stack.mustDeploy({ services: [database('s', { on: 2 })] });
+    assert.deepEqual([scene.seenBy('s_db'), scene.unfinished], [['node2', '/data:', '/files:', '/queue:'], 0]);
+  });
+
+  it('gives way to a move of the original, and clones on its new node', async (t) => {
+    const scene = await Scene.start(t);
+    const number = await scene.interrupt();
+    const request = { id: 'm', source: 'shop_data', node: 'node3', from: '', force: false, cancel: false };
+    await moveVolume(scene.cluster.sim.store, request);
+    assert.equal((await scene.stack.ended(number)).error, undefined);
+    const moved = ['node3', ...original.slice(1)];
+    assert.deepEqual([scene.seenBy('shop_db'), scene.seenBy('s_db'), scene.clonesOn(2)], [moved, moved, []]);
+  });
+});
