@@ -22,6 +22,7 @@ import { FloatingLeases } from './floating/index.ts';
 import { startMembers } from './members.ts';
 import { sendWebhook, startNotifier, type Detector, type NotifierOptions } from './notifications/index.ts';
 import { startOrchestrator } from './orchestrator/index.ts';
+import { startPreviewExpiry } from './previews/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { startRejoinCleanup } from './rejoin-cleanup.ts';
 import { startScheduler, tryPlacement } from './scheduler/index.ts';
@@ -129,6 +130,10 @@ export function startLeading({
     startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
     startDeployer({ ...common('deployer'), proxies: dispatcher.ingress, writer: stackWriter(raft) }),
     startVolumeDeleter({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(deleteVolumeProtocol) }),
+    startPreviewExpiry({
+      ...common('previews'),
+      submit: (request, actor) => submitDeployment(store, raft, request, actor),
+    }),
     startSweeper(common('sweeper')),
     startVersionCollector(common('sweeper')),
     startOneOffCollector(common('sweeper')),

@@ -109,6 +109,7 @@ describe('the recovery of a cluster', () => {
       MergeVolume: never,
       PlanRemoval: never,
       GetStackVariables: never,
+      ListPreviews: never,
       UpdateStackVariables: never,
       MoveVolume: never,
       UpdateVolume: never,

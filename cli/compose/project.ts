@@ -1,5 +1,6 @@
 import type { DataSpecInput } from '../../proto/gen/tallship/v1/DataSpec.ts';
 import type { NetworkSpecInput } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
+import type { PreviewSettings } from '../../proto/gen/tallship/v1/PreviewSettings.ts';
 import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { ImageBuild } from './image-build.ts';
 import type { Variables } from './interpolate.ts';
@@ -19,6 +20,8 @@ export interface Project {
   readonly configs: readonly DataSpecInput[];
   /** The volumes that services mount and that must exist already. */
   readonly externalVolumes: readonly string[];
+  /** Set if it is the isolated copy of another project. */
+  readonly preview?: PreviewSettings;
 }
 
 export interface CommandSecret {

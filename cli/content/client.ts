@@ -30,15 +30,18 @@ export class ContentClient {
   readonly #context: Context;
   readonly #added = new Set<string>();
 
-  private constructor(context: Context, host: ContentHost, nodes: readonly Node[], directory: string) {
+  private constructor(context: Context, host: ContentHost, nodes: readonly Node[], isOrigin: boolean) {
     this.#context = context;
     this.host = host;
     this.nodes = nodes;
-    this.originId = context.node === undefined && isSameDirectory(host, directory) ? host.nodeId : '';
+    this.originId = context.node === undefined && isOrigin ? host.nodeId : '';
   }
 
-  /** Outside the cluster, this points the context at a manager node. Undefined when the agent is too old to store content. */
-  static async open(context: Context, directory: string): Promise<ContentClient | undefined> {
+  /**
+   * Outside the cluster, this points the context at a manager node. Undefined when the agent is too old to store content.
+   * With `isCopied`, no task mounts the project's own directory.
+   */
+  static async open(context: Context, directory: string, isCopied = false): Promise<ContentClient | undefined> {
     const listing = (await context.control()).list('NODE');
     const describe = async (): Promise<ContentHost> =>
       (await context.engine()).json('GET', '/content/host', { query: { path: directory } });
@@ -47,7 +50,7 @@ export class ContentClient {
       if (!nodes.some(({ id }) => id === local?.nodeId)) context.node = managerOf(nodes);
     }
     const [nodes, host] = await Promise.all([listing, ifRouteExists(describe())]);
-    return host && new ContentClient(context, host, nodes, directory);
+    return host && new ContentClient(context, host, nodes, !isCopied && isSameDirectory(host, directory));
   }
 
   /** False during an upgrade, while the leader would drop the spec fields that refer to content. */

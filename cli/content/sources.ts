@@ -21,10 +21,12 @@ export interface Source {
   readonly uses: readonly SourceUse[];
 }
 
-/** Outer directories come first. Mounts of sockets, devices and templated paths become plain binds of the node's own path. */
+/** Outer directories come first. Data that has its place already is left out. Mounts of sockets, devices and templated paths become plain binds of the node's own path. */
 export function findSources(stack: string, directory: string, services: readonly ServiceSpec[]): Source[] {
   const all = services.flatMap((service) =>
-    service.task.container.mounts.filter(({ project }) => project !== undefined).map((mount) => ({ service, mount })),
+    service.task.container.mounts
+      .filter(({ project }) => project !== undefined && !project.dataRoot)
+      .map((mount) => ({ service, mount })),
   );
   const sources = [...Map.groupBy(all, ({ mount }) => resolve(mount.source))].flatMap(([path, uses]): Source[] => {
     const type = typeOf(path);

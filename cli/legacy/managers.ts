@@ -28,6 +28,7 @@ const refusals = {
   recordStackRevision: noStackHistory,
   getStackVariables: noVariables,
   updateStackVariables: noVariables,
+  listPreviews: 'the managers are too old for previews; upgrade all of them',
   listVolumes: noVolumeTracking,
   listData: "the managers are too old to list a service's data; upgrade all of them",
   planVolumes: noVolumeTracking,

@@ -193,6 +193,7 @@ export class FakeManager {
       RevokeCredential: unsupported,
       PlanRemoval: unsupported,
       GetStackVariables: async () => ({}),
+      ListPreviews: async () => ({}),
       UpdateStackVariables: unsupported,
       ListStackRevisions: unsupported,
       RecordStackRevision: unsupported,

@@ -1,5 +1,6 @@
 import type { KnownKind, ObjectOfKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
+import { isolationErrors } from '../previews/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { claimRoutes } from '../routes/index.ts';
 import type { Transaction } from '../store/index.ts';
@@ -40,6 +41,7 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
   const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : []));
   const specs = services.filter(({ removing }) => !removing).map(({ spec }) => spec);
   const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
+  refuse(isolationErrors(tx, services));
   refuse(claimRoutes(tx, services));
   refuse(policyErrors(tx, services));
   refuse(new DataPreview(tx.view, specs).errors(removed));

@@ -1,5 +1,6 @@
 import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { Kind } from '../../proto/gen/tallship/v1/Kind.ts';
 import { fieldOfKind, type KnownKind, type StoredObject } from '../../proto/model/index.ts';
 import { stoppedWarnings } from '../../proto/model/stack-changes.ts';
@@ -9,6 +10,7 @@ import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import { createCredential, createToken, listCredentials, revokeCredential } from '../ca/index.ts';
 import { planRemoval } from '../deployments/index.ts';
+import { listPreviews } from '../previews/index.ts';
 import { listData, listShortfalls } from '../protection/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { findDuplicateRoutes, findSideEffects } from '../routes/index.ts';
@@ -160,19 +162,23 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
 function stackAndVolumeMethods({ store, raft, openTunnel, latestReports }: ControlOptions) {
   // Two submissions for a new stack write no common object, so the store would not order them.
   const submissions = new KeyedLock();
+  // Nor would it keep two new previews from taking the last free place.
+  const previewCount = new KeyedLock();
   return {
     SubmitDeployment: (request, context) =>
       submissions.run(request.stack, async () => {
         const { stack, desired, requestId } = request;
         const isRetry = deploymentsOf(store.view(), stack).some((known) => known.requestId === requestId);
         if (desired !== undefined && !isRetry) await checkDeploy({ store, raft, openTunnel }, stack, desired);
-        return submitDeployment(store, raft, request, actorOf(context));
+        const submit = (): Promise<DeploymentStatus> => submitDeployment(store, raft, request, actorOf(context));
+        return desired?.preview ? previewCount.run('', submit) : submit();
       }),
     WatchDeployment: (request, { signal }) => watchDeployment({ store, raft, clock: systemClock }, request, signal),
     async PlanRemoval({ stack, externalVolumes }) {
       const plan = planRemoval(store.view(), stack, externalVolumes);
       return { ...plan, copies: withProtection(plan.copies, store.view(), Date.now()) };
     },
+    ListPreviews: async () => ({ previews: Object.fromEntries(listPreviews(store.view())) }),
     GetStackVariables: async ({ stack, redacted }) =>
       (redacted ? redactedVariables : stackVariables)(store.view(), stack),
     async UpdateStackVariables(request, context) {

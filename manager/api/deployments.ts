@@ -24,6 +24,7 @@ import {
   statusOf,
 } from '../deployments/index.ts';
 import { isScaledToZero } from '../orchestrator/index.ts';
+import { previewProblems, recordPreview } from '../previews/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import {
   clusterVersion,
@@ -152,12 +153,13 @@ function startDeploy(
   const { view } = tx;
   const { stack, desired, options } = request;
   const writer = stackWriter(raft);
+  refuse(previewProblems(view, stack, desired));
   const changes = deployChanges(view, stack, desired);
   requireUpgraded(view, changes.flat());
-  rehearse(
-    view,
-    changes.map((one) => (scratch) => void writer.change(scratch, one)),
-  );
+  rehearse(view, [
+    (scratch) => recordPreview(scratch, stack, desired),
+    ...changes.map((one) => (scratch: Transaction) => void writer.change(scratch, one)),
+  ]);
   const unverified = unverifiedServices(view, stack, tx.nowMs);
   const { plan, data, steps, optionalServices } = deploySteps(view, stack, desired, {
     detach: options.detach,
@@ -170,6 +172,7 @@ function startDeploy(
   );
   recordCrashLoops(tx, stack, updated);
   recordInputs(tx, stack, desired);
+  recordPreview(tx, stack, desired);
   writer.change(tx, data);
   const services = desired.services
     .flatMap(({ name }) => view.byName('SERVICE', name) ?? [])

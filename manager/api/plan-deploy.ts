@@ -7,10 +7,11 @@ import { manualScaleWarnings } from '../../proto/model/kept-scale.ts';
 import { AppError, toAppError } from '../../proto/rpc/index.ts';
 import { allocationProblems, capacityProblems } from '../allocator/index.ts';
 import { adaptedStack, deployChanges } from '../deployments/index.ts';
+import { previewProblems, recordPreview } from '../previews/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { falseProtections, findDuplicateRoutes, findSideEffects } from '../routes/index.ts';
 import { memberProblems } from '../scheduler/index.ts';
-import type { Store, View } from '../store/index.ts';
+import { previewTransaction, type Store, type View } from '../store/index.ts';
 import { DataPreview, followProjectData, leftBehind } from '../volumes/index.ts';
 import { planChanges } from './change.ts';
 import { requireUpgraded } from './feature-gate.ts';
@@ -35,7 +36,9 @@ export interface CheckOptions {
 
 /** Rehearses a whole deploy and changes nothing. Returns warnings, or throws one error that lists every problem. */
 export async function checkDeploy(options: CheckOptions, stack: string, written: DesiredStack): Promise<string[]> {
-  const before = options.store.view();
+  const view = options.store.view();
+  refuseAll(previewProblems(view, stack, written).map(invalid));
+  const before = written.preview ? previewTransaction(view, (tx) => recordPreview(tx, stack, written)) : view;
   const desired = adaptedStack(before, stack, written);
   const changes = deployChanges(before, stack, desired);
   const transactions = changes.map((list) => list.map(parseChange));

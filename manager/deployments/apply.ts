@@ -17,6 +17,7 @@ import { clusterVersion, type Transaction } from '../store/index.ts';
 import { retryPreparationFor } from '../volumes/index.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
 import { errorOf, type Decision } from './plan.ts';
+import { forgetPreview } from './preview-removal.ts';
 import { assess } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
 import { removeObjects } from './removal.ts';
@@ -320,6 +321,7 @@ export class DeploymentUpdate {
     const { recorded, status } = this.#deployment;
     if (recorded === 'healthy' && status.rollback === undefined)
       this.#writer.conclude(this.#tx, status.stack, status.revision, status.error?.message ?? '');
+    if (status.isRemoval && state === 'DEPLOYMENT_SUCCEEDED') forgetPreview(this.#tx, status);
     this.#set({ steps: [], services: [] });
     this.#setStatus({ state });
   }

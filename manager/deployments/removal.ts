@@ -13,6 +13,7 @@ import { stackOf } from '../../proto/model/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { entryOn, listCopies } from '../volumes/index.ts';
+import { withHosts } from './preview-removal.ts';
 import { updateStack } from './stack.ts';
 import { completeChange, completeStep, waitSteps } from './steps.ts';
 import { storedStack } from './stored-stack.ts';
@@ -101,15 +102,18 @@ export function describeKept({ source, hostname }: VolumeCopy, reason: string): 
 export function beginRemoval(
   tx: Transaction,
   stack: string,
-  { confirmed }: RemovalRequest,
+  request: RemovalRequest,
   isDetached: boolean,
 ): DeploymentStep[] {
   const { view } = tx;
   const services = servicesOf(view, stack);
+  const preview = view.get('STACK', stack)?.preview;
+  // All of a preview's data is its own, and goes with it.
+  const confirmed = preview ? planRemoval(view, stack, []) : request.confirmed;
   const { networks, secrets, configs } = storedStack(view, stack);
   const binds = services
     .flatMap(({ spec }) => spec.task.container.mounts)
-    .flatMap(({ type, readOnly, source }) => (type === 'BIND' && !readOnly ? source : []));
+    .flatMap(({ type, readOnly, source }) => (type === 'BIND' && !readOnly && !preview ? source : []));
   // The Stack remembers these, because a later removal with volumes finds no services to ask.
   const external = [
     ...new Set([
@@ -125,10 +129,16 @@ export function beginRemoval(
   const { volumes = [], copies = [], serviceIds = [] } = { ...confirmed };
   if (confirmed && services.some(({ id, spec }) => stackOf(spec) === stack && !serviceIds.includes(id)))
     throw new AppError('conflict', `stack ${stack} was deployed meanwhile, so nothing was removed`);
-  if ([services, networks, files, rotated, volumes].every(({ length }) => length === 0))
+  if (!preview && [services, networks, files, rotated, volumes].every(({ length }) => length === 0))
     throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);
   updateStack(tx, stack, ({ inputs }) => ({
     externalVolumes: external,
+    preview:
+      preview &&
+      withHosts(
+        { ...preview, isRemoving: true },
+        services.map(({ spec }) => spec),
+      ),
     inputs:
       !keepsData || !inputs || Object.keys(inputs.variables).length + inputs.envFiles.length === 0 ? undefined : inputs,
   }));
@@ -143,7 +153,10 @@ export function beginRemoval(
     { action: 'STEP_DELETE_VOLUMES', ids: volumes, copies: copies.map(keyOf), epoch: view.cluster()?.epoch ?? 0 },
     remove(rotated),
   ];
-  return [remove(services), ...(isDetached ? [] : rest.filter(({ ids }) => ids?.length !== 0))].map(completeStep);
+  // The nodes may have a preview's project files, which are no volume.
+  const isNeeded = ({ action, ids }: DeploymentStepInput): boolean =>
+    ids?.length !== 0 || (preview !== undefined && action === 'STEP_DELETE_VOLUMES');
+  return [remove(services), ...(isDetached && !preview ? [] : rest.filter(isNeeded))].map(completeStep);
 }
 
 /** Carries out STEP_REMOVE, and returns its results. Objects that are gone already are no error. */

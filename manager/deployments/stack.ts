@@ -7,21 +7,34 @@ import { clusterVersion, type Transaction } from '../store/index.ts';
 
 type Content = Pick<Stack, 'variables' | 'externalVolumes' | 'unfinishedClones'> & {
   readonly inputs?: Stack['inputs'] | undefined;
+  readonly preview?: Stack['preview'] | undefined;
 };
 
-const empty: Content = { variables: {}, externalVolumes: [], unfinishedClones: [], inputs: undefined };
+const empty: Content = {
+  variables: {},
+  externalVolumes: [],
+  unfinishedClones: [],
+  inputs: undefined,
+  preview: undefined,
+};
 
 /** Creates or changes the record, and removes it once it is empty. Older clusters keep none. */
 export function updateStack(tx: Transaction, id: string, change: (current: Content) => Partial<Content>): void {
   if (clusterVersion(tx.view) < 4) return;
   const stored = tx.get('STACK', id);
-  const { variables, externalVolumes, unfinishedClones, inputs } = stored ?? empty;
-  const current = { variables, externalVolumes, unfinishedClones, inputs };
+  const { variables, externalVolumes, unfinishedClones, inputs, preview } = stored ?? empty;
+  const current = { variables, externalVolumes, unfinishedClones, inputs, preview };
   const next = { ...current, ...change(current) };
   if (isEqual(next, current)) return;
-  const { inputs: nextInputs, ...rest } = next;
+  const { inputs: nextInputs, preview: nextPreview, ...rest } = next;
   if (isEqual(next, empty)) tx.remove('STACK', id);
-  else tx.put('STACK', { id, ...rest, ...(nextInputs && { inputs: nextInputs }) });
+  else
+    tx.put('STACK', {
+      id,
+      ...rest,
+      ...(nextInputs && { inputs: nextInputs }),
+      ...(nextPreview && { preview: nextPreview }),
+    });
 }
 
 /** The services that a deploy leaves as they are keep what earlier deploys read for them. */

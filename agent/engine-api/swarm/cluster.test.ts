@@ -34,6 +34,7 @@ async function clusterThatThrows(t: TestContext, errorOf: () => AppError): Promi
     MergeVolume: never,
     PlanRemoval: never,
     GetStackVariables: never,
+    ListPreviews: never,
     UpdateStackVariables: never,
     MoveVolume: never,
     UpdateVolume: never,

@@ -63,7 +63,7 @@ export async function prepareContent(
   });
   const sources = findSources(project.name, directory, services);
   const isNeeded = sources.length > 0 || buildOrder(project).length > 0;
-  const opened = isNeeded ? await ContentClient.open(context, directory) : undefined;
+  const opened = isNeeded ? await ContentClient.open(context, directory, project.preview !== undefined) : undefined;
   const client = opened?.isSupportedByLeader ? opened : undefined;
   const history = sources.length > 0 ? await loadHistory(control, await deployed) : { services: [], copies: [] };
   // Before the builds, so that a missing file is reported at once.

@@ -32,6 +32,7 @@ export function desiredStack(
     ),
     externalVolumes: [...project.externalVolumes],
     prune,
+    ...(project.preview && { preview: project.preview }),
     inactiveServices: [...inactiveServices],
     omittedServices: (project.omitted ?? []).map(({ spec }) => spec.name ?? ''),
   });

@@ -20,6 +20,7 @@ import { envCommand } from './env.ts';
 import { historyCommand } from './history.ts';
 import { lifecycleCommands } from './lifecycle.ts';
 import { logsCommand } from './logs.ts';
+import { describeExpiry, listPreviews } from './preview.ts';
 import { rollbackCommand } from './rollback.ts';
 import { withComposeFlags } from './read.ts';
 import { removeCommand } from './remove.ts';
@@ -32,6 +33,8 @@ import { withUnsupported } from '../shared/unsupported.ts';
 interface StackRow {
   readonly name: string;
   readonly services: number;
+  readonly previewOf?: string;
+  readonly expires?: string;
 }
 
 const stackListing: Listing<StackRow> = {
@@ -41,6 +44,11 @@ const stackListing: Listing<StackRow> = {
     { title: 'SERVICES', value: ({ services }) => String(services) },
   ],
 };
+
+const previewColumns: Listing<StackRow>['columns'] = [
+  { title: 'PREVIEW OF', value: ({ previewOf = '' }) => previewOf },
+  { title: 'EXPIRES', value: ({ expires = '' }) => expires },
+];
 
 export function stackCommand(context: Context): Command {
   const command = new Command('stack')
@@ -70,15 +78,25 @@ export function stackCommand(context: Context): Command {
 }
 
 function listCommand(context: Context): Command {
+  const listing = { ...stackListing };
   const load = async (): Promise<StackRow[]> => {
-    const services = await (await context.control()).list('SERVICE', { labels: [stackLabel] });
+    const control = await context.control();
+    const [services, previews] = await Promise.all([
+      control.list('SERVICE', { labels: [stackLabel] }),
+      listPreviews(context),
+    ]);
     const byStack = Map.groupBy(services, ({ spec }) => stackOf(spec) ?? '');
-    const rows = [...byStack].map(([name, members]) => ({ name, services: members.length }));
+    const rows = [...new Set([...byStack.keys(), ...previews.keys()])].map((name): StackRow => {
+      const preview = previews.get(name);
+      const row = { name, services: byStack.get(name)?.length ?? 0 };
+      return preview ? { ...row, previewOf: preview.settings.original, expires: describeExpiry(preview) } : row;
+    });
+    listing.columns = [...stackListing.columns, ...(previews.size > 0 ? previewColumns : [])];
     return rows.toSorted((a, b) => a.name.localeCompare(b.name));
   };
   const command = new Command('ls').alias('list').description('List stacks');
   return withShowFlags(command).action((flags: ShowFlags) =>
-    showList(context, { listing: stackListing, load, from: 'cluster' }, flags),
+    showList(context, { listing, load, from: 'cluster' }, flags),
   );
 }
 

@@ -39,13 +39,15 @@ import { desiredStack } from './desired.ts';
 import { prepareHost } from './host.ts';
 import { checkImplicitName, checkServiceName } from './implicit-name.ts';
 import { clusterVersionOf } from './legacy/version.ts';
+import { asPreview, previewRequestOf, type PreviewFlags } from './preview.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import type { Report, ValuesFlags } from './report.ts';
 import { withCommandSecrets, type SecretCommandFlags } from './secret-commands.ts';
 import { namedStack, pickService } from './select.ts';
 import { askVolumePlan, showVolumePlan, type VolumeAnswer } from './volume-plan.ts';
 
-export interface PlanFlags extends ComposeFlags, WaitFlags, ContentFlags, SecretCommandFlags, ValuesFlags {
+export interface PlanFlags
+  extends ComposeFlags, WaitFlags, ContentFlags, SecretCommandFlags, ValuesFlags, PreviewFlags {
   readonly prune?: boolean;
   readonly scale?: string[];
   readonly deps?: boolean;
@@ -78,8 +80,11 @@ export interface PreparedStack {
 export async function prepareStack(context: Context, flags: PlanFlags, report: Report): Promise<PreparedStack> {
   const { dryRun = false, prune = false } = flags;
   const named = namedStack(flags, report.stack ?? undefined);
-  const loaded = await readCompose(context, flags, { stack: named });
-  const project = await withCommandSecrets(context, selectedPart(loaded.project, flags), flags);
+  const preview = previewRequestOf(flags);
+  const read = await readCompose(context, flags, { stack: named, preview: preview?.name });
+  const original = { ...read, project: await withCommandSecrets(context, selectedPart(read.project, flags), flags) };
+  const loaded = preview ? await asPreview(context, original, preview) : original;
+  const { project } = loaded;
   const inactiveServices = [...loaded.inactiveServices, ...(project.omitted ?? []).map(({ spec }) => spec.name ?? '')];
   report.stack = project.name;
   // Before the connection, for which a remote command is still waiting.
@@ -87,15 +92,14 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const omitted = specsOf({ ...project, services: project.omitted ?? [] }).services;
   const all = [...written.services, ...omitted];
   const control = await context.control();
-  if (!named) await checkImplicitName(control, loaded);
-  else if (flags.service === undefined) await checkServiceName(context, loaded, flags);
+  if (!named) await checkImplicitName(control, read);
+  else if (flags.service === undefined) await checkServiceName(context, read, flags);
   for (const text of flags.scale ?? []) applyScale(project, written, text);
   const contentFlags = { ...flags, timeoutMs: waitOptionsOf(flags).timeoutMs };
   // Builds and uploads change the cluster and take long: they follow the checks, and the stack is read after them.
   const isReadOnly = !mayHaveContent(project, all);
   const deployed = control.list('SERVICE', inStack(project.name));
-  const addContent = (): Promise<readonly string[]> =>
-    prepareContent(context, { ...loaded, project }, all, contentFlags, deployed);
+  const addContent = (): Promise<readonly string[]> => prepareContent(context, loaded, all, contentFlags, deployed);
   const earlyLines = isReadOnly ? addContent() : undefined;
   const [shared, version, earlyStack] = await Promise.all([
     shareNetworks(context, project.name, written),
@@ -120,7 +124,10 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
       stored,
       flags.service?.map((name) => fullNameIn(project, name)),
     );
-  const request = desiredStack(project, shared, { prune, inactiveServices });
+  const request = {
+    ...desiredStack(project, shared, { prune, inactiveServices }),
+    ...(flags.dataFrom !== undefined && { dataFrom: flags.dataFrom }),
+  };
   const specs = await previewAdapted(context.io, control, request, current, omitted);
   // The leader does not know the fixed addresses of omitted services, which new networks must keep free.
   const desired = version < 4 ? specs : { ...request, networks: specs.networks, inputs: loaded.inputs };

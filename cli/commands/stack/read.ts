@@ -2,6 +2,7 @@ import { relative } from 'node:path/posix';
 import type { Command } from 'commander';
 import type { DeployInputs } from '../../../proto/gen/tallship/v1/DeployInputs.ts';
 import type { StackVariables } from '../../../proto/gen/tallship/v1/StackVariables.ts';
+import { previewStackOf } from '../../../proto/model/preview.ts';
 import { placeholderOf } from '../../../proto/model/stack-variables.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { interruptible } from '../../base/interruptible.ts';
@@ -43,6 +44,8 @@ export interface ReadProject extends LoadedCompose {
 
 interface ReadOptions {
   readonly stack?: string | undefined;
+  /** The name of a preview, whose own stored variables override the stack's. */
+  readonly preview?: string | undefined;
   /** The command also works without a cluster, and then uses only local variables. */
   readonly isLocal?: boolean;
   /** Nothing is printed, and secrets and configs may be missing. */
@@ -139,7 +142,7 @@ async function storedVariables(
   context: Context,
   request: FileRequest,
   { log, result }: Attempt,
-  { isLocal = false }: ReadOptions,
+  { isLocal = false, preview }: ReadOptions,
 ): Promise<StackVariables | undefined> {
   if (log.missed.size === 0 && log.optionalFiles.values().every(Boolean)) return undefined;
   const outliner = new LoadContext(request.readSource);
@@ -148,7 +151,12 @@ async function storedVariables(
     : outliner.run(() => outlineProject(request, outliner));
   if (!outline.ok) return undefined;
   try {
-    return await callIfSupported(await context.control(), 'getStackVariables', { stack: outline.stack });
+    const control = await context.control();
+    const stacks = preview === undefined ? [outline.stack] : [outline.stack, previewStackOf(outline.stack, preview)];
+    const [own, more] = await Promise.all(
+      stacks.map((stack) => callIfSupported(control, 'getStackVariables', { stack })),
+    );
+    return own && { ...own, variables: { ...own.variables, ...more?.variables } };
   } catch (error) {
     if (isLocal && !context.io.signal.aborted) return undefined;
     // The errors and warnings in the files are reported even without a cluster.

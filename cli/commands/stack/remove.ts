@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import { isOlderThan } from '../../../proto/model/format.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, note } from '../../base/io.ts';
@@ -8,6 +9,7 @@ import { anonymousVolumeDeleter, describeRemovedData } from '../shared/removed-d
 import { followDeployment, submit } from './follow.ts';
 import { removeFromClient } from './legacy/remove.ts';
 import { clusterVersionOf } from './legacy/version.ts';
+import { listPreviews } from './preview.ts';
 import { findRemoval, mayDelete, type Removal, type RemoveFlags } from './removal.ts';
 import { reporting } from './report.ts';
 import { resolveStack, stackArgument, withStackFlags } from './select.ts';
@@ -28,11 +30,13 @@ export function removeCommand(context: Context): Command {
     );
     await context.control();
     await forEachArgument(context.io, stacks, async (stack) => {
-      const [removal, isUpgraded] = await Promise.all([
+      const [removal, isUpgraded, previews] = await Promise.all([
         findRemoval(context, stack, flags),
         leaderRemoves(context, flags),
+        listPreviews(context),
       ]);
-      await (isUpgraded ? removeStack : removeFromClient)(context, removal, flags);
+      if (previews.has(stack)) await removePreview(context, stack, flags);
+      else await (isUpgraded ? removeStack : removeFromClient)(context, removal, flags);
     });
   });
 }
@@ -65,7 +69,17 @@ async function removeStack(context: Context, { stack, own, project }: Removal, f
     ));
   const status = await submit(context, { stack, removal: plan ? { confirmed: plan } : {}, options: { detach } });
   await deleteAnonymous?.();
-  await reporting(context, stack, {}, (report) =>
-    followDeployment(context, status, { quiet: !isTerminal(io.stderr) }, report),
+  await followRemoval(context, status);
+}
+
+/** The leader deletes a preview's data without being asked to. */
+async function removePreview(context: Context, stack: string, { detach = false }: RemoveFlags): Promise<void> {
+  const status = await submit(context, { stack, removal: {} });
+  if (!detach) await followRemoval(context, status);
+}
+
+function followRemoval(context: Context, status: DeploymentStatus): Promise<void> {
+  return reporting(context, status.stack, {}, (report) =>
+    followDeployment(context, status, { quiet: !isTerminal(context.io.stderr) }, report),
   );
 }

@@ -26,6 +26,7 @@ export interface Report {
   changes: readonly PlannedChange[];
   error: string | null;
   rollbackError: string | null;
+  preview?: { expiresAt?: string; user?: string; password?: string };
   urls?: readonly string[];
   blockedFlows?: readonly BlockedFlow[];
 }

@@ -35,7 +35,8 @@ import { runsDeployments } from './legacy/version.ts';
 import { createJob, OneOffJob } from './one-off-job.ts';
 import { oneOffSpec } from './one-off-spec.ts';
 import { runNote } from './project-copies.ts';
-import { readCompose, type ComposeFlags } from './read.ts';
+import { readStackOrPreview } from './preview.ts';
+import type { ComposeFlags } from './read.ts';
 import { reporting } from './report.ts';
 import { resolvePolicyOf } from './resolve-image.ts';
 import { runMountsOf, type RunMounts } from './run-mounts.ts';
@@ -101,7 +102,7 @@ async function run(context: Context, name: string, words: readonly string[], fla
   const entrypoint =
     flags.entrypoint === undefined ? undefined : take('--entrypoint', parseCommandLine(flags.entrypoint)).words;
   const ports = (flags.publish ?? []).flatMap((text) => take('--publish', parsePublish(text)));
-  const loaded = await readCompose(context, { ...flags, service: [name] });
+  const loaded = await readStackOrPreview(context, { ...flags, service: [name] });
   const { name: stack, services } = loaded.project;
   const fullName = pickService(stack, new Map(services.map(({ spec: { name: full = '' } }) => [full, full])), name);
   const control = await context.control();

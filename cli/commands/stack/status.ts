@@ -10,6 +10,7 @@ import { findPortProblems } from '../service/listeners.ts';
 import { dataListing, dataRowsOf } from './data-status.ts';
 import { latestDeployment } from './follow.ts';
 import { runsDeployments } from './legacy/version.ts';
+import { describeExpiry, listPreviews } from './preview.ts';
 import { listRevisions } from './revisions.ts';
 import { hasProjectFlags, selectServices, stackArgument, withStackFlags, type StackFlags } from './select.ts';
 import { domainKinds, missingServices, statusOf, withProblems, type ServiceStatus } from './service-status.ts';
@@ -54,12 +55,13 @@ export function statusCommand(context: Context): Command {
       const control = await context.control();
       const serviceIds = services.map(({ id }) => id);
       const notes: string[] = [];
-      const [tasks, inventory, nodes, revisions, problems] = await Promise.all([
+      const [tasks, inventory, nodes, revisions, problems, previews] = await Promise.all([
         control.list('TASK', { serviceIds }),
         callIfSupported(control, 'listData', { serviceIds }),
         control.list('NODE'),
         listRevisions(context, stack),
         problemsIfKnown(context, stack, (text) => notes.push(text)),
+        listPreviews(context),
       ]);
       const last = revisions?.at(-1);
       const isUnfinished = (last !== undefined && last.status !== 'healthy') || services.some(({ stopped }) => stopped);
@@ -94,6 +96,8 @@ export function statusCommand(context: Context): Command {
         context,
         problems.filter(({ kind }) => !kindsShown.has(kind)),
       );
+      const preview = previews.get(stack);
+      if (preview) note(io, `preview of ${preview.settings.original}; expires ${describeExpiry(preview)}`);
       for (const text of notes) note(io, `note: ${text}`);
       if (last?.status === 'failed')
         note(io, `revision ${last.revision} failed; see \`tsctl stack history${view.flag}\``);

@@ -1,6 +1,6 @@
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
 import type { OpenProblemInput } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
-import { hasStack, type ScopedCredential } from '../../../proto/model/rights.ts';
+import { hasStack, isGranted, type ScopedCredential } from '../../../proto/model/rights.ts';
 import { ownerOf } from '../../../proto/model/routes.ts';
 import { maintenanceNotes } from '../../notifications/index.ts';
 import type { View } from '../../store/index.ts';
@@ -27,7 +27,13 @@ export const scopedReads: Rules = {
     ...objectReads,
     ...logReads,
     ...volumeReads,
-    GetStackVariables: (request, { next, credential }) => next(requireStack(request, credential)),
+    // A preview gets the original's variables, such as the password of the database that it clones.
+    GetStackVariables: (request, { next, credential }) =>
+      next(isGranted(credential.scope, 'data', request.stack) ? request : requireStack(request, credential)),
+    async ListPreviews(request, { next, credential: { scope } }) {
+      const { previews = {} } = await next(request);
+      return { previews: Object.fromEntries(Object.entries(previews).filter(([stack]) => hasStack(scope, stack))) };
+    },
     async ListStackRevisions(request, { next, store, credential }) {
       const { revisions = [] } = await next(requireStack(request, credential));
       const view = store.view();

@@ -13,7 +13,7 @@ import {
 import { isWithin } from '../../../proto/model/content.ts';
 import { describeSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { Rehearsal } from './rehearsal.ts';
+import { StackCopy } from '../../../proto/model/stack-copy.ts';
 
 export interface Scope extends Pick<StartRestoreRequest, 'source' | 'stack' | 'name' | 'loadCommands'> {
   /** Whether the restore creates the services of these files, and the cluster has no data that they would start on. */
@@ -68,7 +68,7 @@ function isRequested(dump: BackupItem, scope: Scope): boolean {
 
 /** The dump's service, as `--load` names it. */
 function serviceOf({ services: [service = ''] }: BackupItem, scope: Scope): string {
-  return scope.stack !== '' && scope.name !== '' ? new Rehearsal(scope, []).nameOf(service) : service;
+  return scope.stack !== '' && scope.name !== '' ? new StackCopy(scope, []).nameOf(service) : service;
 }
 
 /** For files that the run lacks: names a dump that may have their data, but that the restore does not load. */

@@ -1,23 +1,14 @@
 /** Decides which services, networks, secrets and configs of a backup a restore has to create. */
 import type { DataSpec } from '../../../proto/gen/tallship/v1/DataSpec.ts';
-import type { NetworkSpec } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
-import type { ServiceDependency } from '../../../proto/gen/tallship/v1/ServiceDependency.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { passwordSecretsOf } from '../../../proto/model/domain-labels.ts';
 import { isJob, optionsOf, type Secret, type Service } from '../../../proto/model/index.ts';
+import type { Objects } from '../../../proto/model/stack-copy.ts';
 import { stackLabel, withNames } from '../../../proto/model/stack.ts';
 import type { View } from '../../store/index.ts';
 import type { SavedState } from './repository.ts';
 
-/** References inside specs are names. */
-export interface Objects {
-  readonly services: readonly ServiceSpec[];
-  readonly networks: readonly NetworkSpec[];
-  readonly secrets: readonly DataSpec[];
-  readonly configs: readonly DataSpec[];
-  readonly stoppedServices: readonly string[];
-  readonly dependencies: readonly ServiceDependency[];
-}
+export type { Objects };
 
 export function stackOf({ labels }: Pick<ServiceSpec, 'labels'>): string {
   return labels[stackLabel] ?? '';
@@ -27,11 +18,12 @@ export function hasStack(view: View, stack: string): boolean {
   return view.lookup('SERVICE', 'stack', stack).some(({ removing }) => !removing);
 }
 
-/** Of one stack, or all if `stack` is empty. */
+/** Of one stack, or all if `stack` is empty. A preview is left out, because it would return as a stack that never expires. */
 export function savedServices(state: SavedState, stack: string): Service[] {
+  const previews = new Set(state.list('stack').flatMap(({ id, preview }) => (preview ? id : [])));
   return state
     .list('service')
-    .filter((service) => !service.removing && !optionsOf(service).oneOff)
+    .filter((service) => !service.removing && !optionsOf(service).oneOff && !previews.has(stackOf(service.spec)))
     .filter(({ spec }) => stack === '' || stackOf(spec) === stack);
 }
 

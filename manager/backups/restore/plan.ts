@@ -24,7 +24,7 @@ import { adviseLoad, itemsIn, leftOut, type Scope } from './choose.ts';
 import { differencesOf, settingsToRestore } from './differences.ts';
 import { currentHolder, requireUsable, Successors } from './hosts.ts';
 import { hasStack, isSingleRun, objectsOf, savedServices, stackOf, withoutExisting, type Objects } from './objects.ts';
-import { asPlainCopy, Rehearsal } from './rehearsal.ts';
+import { asPlainCopy, StackCopy } from '../../../proto/model/stack-copy.ts';
 import { SavedState } from './repository.ts';
 import { placeOf, usedWith, type Place } from './slots.ts';
 import { isUp } from './state.ts';
@@ -64,7 +64,7 @@ class Planner {
   readonly #savedState: SavedState;
   readonly #volumes: Volumes;
   readonly #successors: Successors;
-  readonly #rehearsal: Rehearsal | undefined;
+  readonly #rehearsal: StackCopy | undefined;
   readonly #warnings: string[] = [];
   readonly #leftBehind: AnonymousMount[] = [];
 
@@ -76,7 +76,7 @@ class Planner {
     const [saved, inheritsLabels] = [state.list('node'), stack === '' && source === ''];
     this.#successors = new Successors({ volumes: this.#volumes, saved, chosen: node, inheritsLabels });
     const directories = itemsIn(run, input).flatMap(({ sources }) => sources.map((one) => one.source));
-    this.#rehearsal = stack !== '' && name !== '' ? new Rehearsal(input, directories.filter(isBindSource)) : undefined;
+    this.#rehearsal = stack !== '' && name !== '' ? new StackCopy(input, directories.filter(isBindSource)) : undefined;
   }
 
   plan(): RestorePlan {

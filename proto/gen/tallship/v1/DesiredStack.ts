@@ -7,6 +7,7 @@ import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship
 import type { StartGroupInput as _tallship_v1_StartGroupInput, StartGroup as _tallship_v1_StartGroup } from '../../tallship/v1/StartGroup.ts';
 import type { ServiceDependencyInput as _tallship_v1_ServiceDependencyInput, ServiceDependency as _tallship_v1_ServiceDependency } from '../../tallship/v1/ServiceDependency.ts';
 import type { DeployInputsInput as _tallship_v1_DeployInputsInput, DeployInputs as _tallship_v1_DeployInputs } from '../../tallship/v1/DeployInputs.ts';
+import type { PreviewSettingsInput as _tallship_v1_PreviewSettingsInput, PreviewSettings as _tallship_v1_PreviewSettings } from '../../tallship/v1/PreviewSettings.ts';
 
 /**
  * Everything that a stack should consist of. References inside specs are names.
@@ -48,6 +49,10 @@ export interface DesiredStackInput {
    * The stack whose data is cloned for each mount that has none yet, before any service is written.
    */
   'dataFrom'?: (string);
+  /**
+   * The specs must be isolated already; see manager/previews/.
+   */
+  'preview'?: (_tallship_v1_PreviewSettingsInput);
 }
 
 /**
@@ -90,4 +95,8 @@ export interface DesiredStack {
    * The stack whose data is cloned for each mount that has none yet, before any service is written.
    */
   'dataFrom'?: (string);
+  /**
+   * The specs must be isolated already; see manager/previews/.
+   */
+  'preview'?: (_tallship_v1_PreviewSettings);
 }

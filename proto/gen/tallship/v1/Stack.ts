@@ -2,6 +2,7 @@
 // Original file: stacks.proto
 
 import type { DeployInputsInput as _tallship_v1_DeployInputsInput, DeployInputs as _tallship_v1_DeployInputs } from '../../tallship/v1/DeployInputs.ts';
+import type { PreviewInput as _tallship_v1_PreviewInput, Preview as _tallship_v1_Preview } from '../../tallship/v1/Preview.ts';
 import type { UnfinishedCloneInput as _tallship_v1_UnfinishedCloneInput, UnfinishedClone as _tallship_v1_UnfinishedClone } from '../../tallship/v1/UnfinishedClone.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -26,6 +27,7 @@ export interface StackInput {
    * The volumes and writable bind sources that the stack used without owning them when it was removed. A volume's labels may still name the stack.
    */
   'externalVolumes'?: (string)[];
+  'preview'?: (_tallship_v1_PreviewInput);
   'unfinishedClones'?: (_tallship_v1_UnfinishedCloneInput)[];
 }
 
@@ -50,5 +52,6 @@ export interface Stack {
    * The volumes and writable bind sources that the stack used without owning them when it was removed. A volume's labels may still name the stack.
    */
   'externalVolumes': (string)[];
+  'preview'?: (_tallship_v1_Preview);
   'unfinishedClones': (_tallship_v1_UnfinishedClone)[];
 }

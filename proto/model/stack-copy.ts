@@ -1,22 +1,49 @@
-/** Turns a stack into a copy under another name that can reach none of the original's data, ports or networks. */
+/**
+ * Turns a stack into a copy under another name that can reach none of the original's data, ports or networks.
+ * `backup restore --as` deploys it as it is, and preview-specs.ts makes a preview of it.
+ */
 import { hash } from 'node:crypto';
-import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
-import type { NetworkSpec } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
-import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import type { BackupSource } from '../../../proto/model/backups.ts';
-import { isWithin, managedPathOf } from '../../../proto/model/content.ts';
-import { isDockerSocket } from '../../../proto/model/docker-socket.ts';
-import { withoutAutoscaleLabel } from '../../../proto/model/autoscale.ts';
-import { domainLabel, withoutDomainLabels } from '../../../proto/model/domain-labels.ts';
-import { isBindSource, isHostPath, normalizeSource, optionsOf } from '../../../proto/model/index.ts';
-import { pickLabels } from '../../../proto/model/labels/check.ts';
-import { command } from '../../../proto/model/recovery-advice.ts';
-import { withoutSettings, type Labels } from '../../../proto/model/replication-options.ts';
-import { stackLabel } from '../../../proto/model/stack.ts';
-import { stackOf, type Objects } from './objects.ts';
+import type { DataSpec } from '../gen/tallship/v1/DataSpec.ts';
+import type { Mount } from '../gen/tallship/v1/Mount.ts';
+import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
+import type { ServiceDependency } from '../gen/tallship/v1/ServiceDependency.ts';
+import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+import type { BackupSource } from './backups.ts';
+import { isWithin, managedPathOf } from './content.ts';
+import { isDockerSocket } from './docker-socket.ts';
+import { withoutAutoscaleLabel } from './autoscale.ts';
+import { domainLabel, withoutDomainLabels } from './domain-labels.ts';
+import { isBindSource, isHostPath, normalizeSource, optionsOf } from './index.ts';
+import { pickLabels } from './labels/check.ts';
+import { command } from './recovery-advice.ts';
+import { withoutSettings, type Labels } from './replication-options.ts';
+import { stackLabel, stackOf } from './stack.ts';
+
+/** References inside specs are names. */
+export interface Objects {
+  readonly services: readonly ServiceSpec[];
+  readonly networks: readonly NetworkSpec[];
+  readonly secrets: readonly DataSpec[];
+  readonly configs: readonly DataSpec[];
+  readonly stoppedServices: readonly string[];
+  readonly dependencies: readonly ServiceDependency[];
+}
+
+export interface CopyOptions {
+  readonly stack: string;
+  /** Of the copy. */
+  readonly name: string;
+  /** Replaces the default of `StackCopy.nameOf`. */
+  readonly nameOf?: (name: string) => string;
+  /**
+   * Gives the copy's mount for a host path in the written directory `root`. By default, `root` gets a sibling.
+   * With this option, the caller also places the project's files.
+   */
+  readonly placeDirectory?: (mount: Mount, root: string) => Mount;
+}
 
 /** A reverse proxy would send the original's requests to the copy. */
-const routingLabel = /^(traefik\.|caddy(_\d+)?(\.|$))/;
+export const routingLabel: RegExp = /^(traefik\.|caddy(_\d+)?(\.|$))/;
 
 /** Replication and driver options belong to the original. So does a device or directory that the options name. */
 export function asPlainCopy(data: BackupSource, source: string): BackupSource {
@@ -24,22 +51,25 @@ export function asPlainCopy(data: BackupSource, source: string): BackupSource {
   return { ...data, source, options: {}, isAnonymous: false, labels: pickLabels(withoutSettings(data.labels), isKept) };
 }
 
-export class Rehearsal {
+export class StackCopy {
   /** What the copy lacks. */
   readonly warnings: string[] = [];
   readonly #stack: string;
   readonly #name: string;
+  readonly #options: CopyOptions;
   #directories: readonly string[];
 
-  /** `directories` are the host paths that the backup has. */
-  constructor({ stack, name }: { readonly stack: string; readonly name: string }, directories: readonly string[]) {
-    this.#stack = stack;
-    this.#name = name;
+  /** `directories` are host paths that hold the original's data, besides those that its specs write to. */
+  constructor(options: CopyOptions, directories: readonly string[]) {
+    this.#stack = options.stack;
+    this.#name = options.name;
+    this.#options = options;
     this.#directories = directories;
   }
 
   /** `shop_db` becomes `trial_db`, and any other `db` becomes `trial-db`. */
   nameOf(name: string): string {
+    if (this.#options.nameOf !== undefined) return this.#options.nameOf(name);
     const prefix = `${this.#stack}_`;
     return name.startsWith(prefix) ? `${this.#name}_${name.slice(prefix.length)}` : `${this.#name}-${name}`;
   }
@@ -57,7 +87,9 @@ export class Rehearsal {
 
   objectsOf(objects: Objects): Objects {
     const mounts = objects.services.flatMap(({ task }) => task.container.mounts);
-    const written = mounts.filter(isWrittenBind).map(({ source, project }) => project?.dataRoot || source);
+    const written = mounts
+      .filter((mount) => isWrittenBind(mount) && !this.#isLeftToCaller(mount))
+      .map(({ source, project }) => project?.dataRoot || source);
     this.#directories = [...this.#directories, ...written.filter(isData).map(normalizeSource)];
     const isOwn = (spec: { readonly labels: Labels }): boolean => stackOf(spec) === this.#stack;
     const [secrets, configs] = [objects.secrets, objects.configs].map(
@@ -85,11 +117,20 @@ export class Rehearsal {
     };
   }
 
-  /** The outermost directory gets a sibling, so that nothing is written inside the original's. */
-  #pathOf(path: string): string {
+  #isLeftToCaller({ project }: Mount): boolean {
+    return project !== undefined && this.#options.placeDirectory !== undefined;
+  }
+
+  #rootOf(path: string): string {
     const [root = path] = this.#directories
       .filter((one) => isWithin(path, one))
       .toSorted((a, b) => a.length - b.length);
+    return root;
+  }
+
+  /** The outermost directory gets a sibling, so that nothing is written inside the original's. */
+  #pathOf(path: string): string {
+    const root = this.#rootOf(path);
     return `${root}-${this.#name}${path.slice(root.length)}`;
   }
 
@@ -163,19 +204,19 @@ export class Rehearsal {
       const volumeOptions = mount.volumeOptions['type'] === 'tmpfs' ? mount.volumeOptions : {};
       return [{ ...mount, source: template && this.nameOf(template), volumeDriver: '', volumeOptions, volumeLabels }];
     }
-    if (mount.type !== 'BIND') return [mount];
+    if (mount.type !== 'BIND' || this.#isLeftToCaller(mount)) return [mount];
     const path = normalizeSource(template);
-    // A read-only mount does not keep a container from using a socket.
-    const hasSockets =
-      /\.sock(et)?$|^(\/var)?\/run(\/|$)/.test(path) && !this.#directories.some((one) => isWithin(path, one));
-    if (isDockerSocket(path) || (mount.readOnly ? hasSockets : !isData(path))) {
+    const isWritten = this.#directories.some((one) => isWithin(path, one));
+    if (isDockerSocket(path) || (mount.readOnly ? isSocketPath(path) && !isWritten : !isData(path))) {
       lacks(`the host's ${path}`);
       return [];
     }
     const { project } = mount;
     if (project === undefined) {
-      const isCopied = !mount.readOnly || this.#directories.some((one) => isWithin(path, one));
-      return [isCopied ? { ...mount, source: this.#pathOf(path), createHostPath: true } : mount];
+      const isCopied = !mount.readOnly || isWritten;
+      if (!isCopied) return [mount];
+      const placed = this.#options.placeDirectory?.({ ...mount, source: path }, this.#rootOf(path));
+      return [placed ?? { ...mount, source: this.#pathOf(path), createHostPath: true }];
     }
     // Without a node, the files come from the cluster's content, and never from the project's own directory.
     const own = { ...project, key: this.keyOf(project.key), nodeId: '', replaces: [] };
@@ -186,6 +227,11 @@ export class Rehearsal {
     const createHostPath = mount.createHostPath || project.digest === '';
     return [{ ...mount, source, createHostPath, project: { ...own, dataRoot: this.#pathOf(root) } }];
   }
+}
+
+/** A read-only mount does not keep a container from using a socket. */
+export function isSocketPath(path: string): boolean {
+  return /\.sock(et)?$|^(\/var)?\/run(\/|$)/.test(path);
 }
 
 function isData(path: string): boolean {

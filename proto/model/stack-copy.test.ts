@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
-import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { stackLabel } from '../../../proto/model/stack.ts';
-import { decode, encode } from '../../../proto/rpc/index.ts';
-import type { Objects } from './objects.ts';
-import { Rehearsal } from './rehearsal.ts';
+import type { MountInput } from '../gen/tallship/v1/Mount.ts';
+import type { ServiceSpecInput } from '../gen/tallship/v1/ServiceSpec.ts';
+import { stackLabel } from './stack.ts';
+import { decode, encode } from '../rpc/index.ts';
+import { StackCopy, type Objects } from './stack-copy.ts';
 
 const labels = { [stackLabel]: 'shop' };
 
@@ -20,7 +19,7 @@ function rehearse(spec: ServiceSpecInput, directories: string[] = []): Objects &
     'DesiredStack',
     encode('DesiredStack', { services: [{ name: 'shop_db', labels, ...spec }], networks, secrets }),
   );
-  const rehearsal = new Rehearsal({ stack: 'shop', name: 'trial' }, directories);
+  const rehearsal = new StackCopy({ stack: 'shop', name: 'trial' }, directories);
   return { ...rehearsal.objectsOf({ ...stack, stoppedServices: [] }), warnings: rehearsal.warnings };
 }
 

@@ -1,0 +1,24 @@
+import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import { hasStack, isGranted, type ScopedCredential } from '../../../proto/model/rights.ts';
+import { previewProblems } from '../../previews/index.ts';
+import type { View } from '../../store/index.ts';
+import { refuse } from '../object-change.ts';
+import { denied } from './rule.ts';
+
+/** Comes before the rights on the specs, so that a refusal never suggests a grant which a preview could not use. */
+export function requirePreviewRights(
+  view: View,
+  credential: ScopedCredential,
+  stack: string,
+  desired: DesiredStack,
+): void {
+  const { scope } = credential;
+  const { dataFrom } = desired;
+  // The problems would tell what a stack outside the scope has.
+  if (hasStack(scope, stack)) refuse(previewProblems(view, stack, desired));
+  if (dataFrom !== undefined && !hasStack(scope, dataFrom) && !isGranted(scope, 'data', dataFrom))
+    throw denied(
+      credential,
+      `cannot clone the data of stack ${dataFrom}; an admin can allow it with --grant data:${dataFrom}`,
+    );
+}

@@ -1,0 +1,88 @@
+/** Decides whether a deploy may create or change a preview, and records it. */
+import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
+import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
+import type { PreviewSettings } from '../../proto/gen/tallship/v1/PreviewSettings.ts';
+import { isWithin } from '../../proto/model/content.ts';
+import { isOlderThan } from '../../proto/model/format.ts';
+import { previewStackOf, problemOfPreviewName } from '../../proto/model/preview.ts';
+import { entryOf, updateStack, withHosts } from '../deployments/index.ts';
+import { clusterVersion, type Transaction, type View } from '../store/index.ts';
+import { listCopies } from '../volumes/index.ts';
+import { isolationProblems } from './isolation.ts';
+
+const previewsMaxDefault = 10;
+const ttlMsMax = 365 * 24 * 3600_000;
+
+/** Each with the name of its stack. */
+export function listPreviews(view: View): [string, Preview][] {
+  return view.list('STACK').flatMap(({ id, preview }) => (preview ? [[id, preview]] : []));
+}
+
+/** Pure. Empty for an ordinary deploy of an ordinary stack. */
+export function previewProblems(view: View, stack: string, desired: DesiredStack): string[] {
+  const { preview: settings } = desired;
+  const stored = view.get('STACK', stack)?.preview;
+  if (settings === undefined) {
+    if (stored === undefined)
+      return desired.dataFrom === undefined ? [] : ['only a preview can start with cloned data'];
+    const { original, name } = stored.settings;
+    return [`stack ${stack} is a preview; deploy it with \`tsctl stack deploy ${original} --preview ${name}\``];
+  }
+  const problem =
+    problemOfSettings(stack, settings) ??
+    (stored ? problemOfUpdate(stack, stored, settings) : problemOfNew(view, stack));
+  if (problem !== undefined) return [problem];
+  const networkOf = (reference: string): NetworkSpec | undefined =>
+    (view.get('NETWORK', reference) ?? view.byName('NETWORK', reference))?.spec ??
+    desired.networks.find(({ name }) => name === reference);
+  // The services that the deploy leaves as they are must meet its settings too.
+  const remaining = view
+    .lookup('SERVICE', 'stack', stack)
+    .filter(({ spec, removing }) => !removing && !desired.services.some(({ name }) => name === spec.name))
+    .flatMap(({ spec }) => (desired.prune && !desired.inactiveServices.includes(spec.name) ? [] : spec));
+  return [...desired.services, ...remaining].flatMap((spec) => isolationProblems(spec, { view, settings, networkOf }));
+}
+
+/** Also renews the time to live. */
+export function recordPreview(tx: Transaction, stack: string, { preview: settings, services }: DesiredStack): void {
+  if (settings === undefined) return;
+  updateStack(tx, stack, ({ preview }) => {
+    const next = { settings, expiresAtMs: tx.nowMs + settings.ttlMs, isRemoving: false, hosts: preview?.hosts ?? [] };
+    return { preview: withHosts(next, services) };
+  });
+}
+
+function problemOfSettings(stack: string, { original, name, ttlMs }: PreviewSettings): string | undefined {
+  if (ttlMs <= 0 || ttlMs > ttlMsMax) return "a preview's time to live must be more than 0, and at most 365 days";
+  // The name is also that of the directory which the nodes delete.
+  if (!/^\w[\w.-]*$/.test(original) || stack !== previewStackOf(original, name))
+    return `stack ${stack} cannot be the preview ${name} of ${original}`;
+  return problemOfPreviewName(name);
+}
+
+function problemOfUpdate(stack: string, stored: Preview, { original }: PreviewSettings): string | undefined {
+  if (stored.settings.original !== original) return `stack ${stack} is a preview of another stack`;
+  if (!stored.isRemoving) return undefined;
+  return `the preview ${stack} is being removed; \`tsctl stack rm ${stack}\` waits for that, or says what prevents it`;
+}
+
+function problemOfNew(view: View, stack: string): string | undefined {
+  if (clusterVersion(view) < 4 || view.list('NODE').some((node) => isOlderThan(node, 4)))
+    return 'previews need every node to be upgraded';
+  if (
+    (['SERVICE', 'NETWORK', 'SECRET', 'CONFIG'] as const).some((kind) => view.lookup(kind, 'stack', stack).length > 0)
+  )
+    return `stack ${stack} exists and is not a preview; choose another name`;
+  // The removal could not tell this data from the preview's own.
+  const data = listCopies(view).find(
+    (copy) =>
+      isWithin(copy.projectKey, stack) ||
+      (entryOf(view, copy)?.stack ?? view.get('VOLUME', copy.source)?.stack) === stack,
+  );
+  if (data !== undefined)
+    return `an earlier stack ${stack} has left ${data.source} on ${data.hostname}; choose another name, or delete that data`;
+  const { previewsMax = previewsMaxDefault } = { ...view.cluster()?.spec };
+  if (listPreviews(view).filter(([, { isRemoving }]) => !isRemoving).length < previewsMax) return undefined;
+  return `the cluster allows ${previewsMax} previews; remove one, or raise the limit with \`tsctl cluster update --max-previews\``;
+}

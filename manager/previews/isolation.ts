@@ -1,0 +1,128 @@
+/** Pure. What keeps a preview away from the original, and from the world. */
+import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
+import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
+import type { PreviewSettings } from '../../proto/gen/tallship/v1/PreviewSettings.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isWithin, managedPathOf } from '../../proto/model/content.ts';
+import { isDockerSocket } from '../../proto/model/docker-socket.ts';
+import { formatRoute } from '../../proto/model/domain-name.ts';
+import { normalizeSource, optionsOf, type Service } from '../../proto/model/index.ts';
+import { label, readLabel, stackOfLabels } from '../../proto/model/labels/table.ts';
+import { isPrivileged } from '../../proto/model/preview-specs.ts';
+import { isPreviewHost, previewStackOf } from '../../proto/model/preview.ts';
+import { isSocketPath, routingLabel } from '../../proto/model/stack-copy.ts';
+import { stackOf } from '../../proto/model/stack.ts';
+import type { Transaction, View } from '../store/index.ts';
+import { entryOn } from '../volumes/index.ts';
+
+export interface IsolationContext {
+  readonly view: View;
+  readonly settings: PreviewSettings;
+  /** By the reference in the spec. */
+  readonly networkOf: (reference: string) => NetworkSpec | undefined;
+}
+
+/** `written` are services as the transaction leaves them. */
+export function isolationErrors(tx: Transaction, written: readonly Service[]): string[] {
+  const { view } = tx;
+  return written.flatMap(({ id, spec, removing }) => {
+    if (removing) return [];
+    const stack = stackOfLabels(spec.labels) ?? '';
+    const before = stackOfLabels(view.get('SERVICE', id)?.spec.labels ?? spec.labels) ?? '';
+    if (before !== stack && tx.get('STACK', before)?.preview)
+      return `service ${spec.name} cannot leave the preview ${before}`;
+    const preview = tx.get('STACK', stack)?.preview;
+    if (preview === undefined) return [];
+    if (preview.isRemoving) return `the preview ${stack} is being removed`;
+    const networkOf = (reference: string): NetworkSpec | undefined => tx.get('NETWORK', reference)?.spec;
+    return isolationProblems(spec, { view, settings: preview.settings, networkOf });
+  });
+}
+
+export function isolationProblems(spec: ServiceSpec, context: IsolationContext): string[] {
+  const stack = previewStackOf(context.settings.original, context.settings.name);
+  const forbidden = [
+    ...hostAccess(spec, stack, context.view),
+    ...spec.task.container.mounts.flatMap((mount) => forbiddenMount(mount, stack, context.view) ?? []),
+    ...forbiddenNetworks(spec, stack, context),
+    ...forbiddenOptions(spec, context.settings),
+  ];
+  return forbidden.map((what) => `service ${spec.name} is part of a preview, which cannot have ${what}`);
+}
+
+function hostAccess(spec: ServiceSpec, stack: string, view: View): string[] {
+  const { devices, networkMode, pidMode, ipcMode, volumesFrom } = spec.task.container;
+  const modes = [networkMode, pidMode, ipcMode];
+  const joined = [
+    ...modes.flatMap((mode) => /^service:(.*)/.exec(mode)?.[1] ?? []),
+    ...volumesFrom.map((entry) => entry.replace(/:r[ow]$/, '')),
+  ];
+  const isOwn = (name: string): boolean => {
+    const other = view.byName('SERVICE', name);
+    return other ? stackOf(other.spec) === stack : name.startsWith(`${stack}_`);
+  };
+  return [
+    ...(spec.ports.length > 0 ? ['published ports'] : []),
+    ...(devices.length > 0 || isPrivileged(spec) ? ['devices or privileged containers'] : []),
+    ...(modes.includes('host') ? ["the host's namespaces"] : []),
+    ...joined.flatMap((name) => (isOwn(name) ? [] : `access to service ${name}`)),
+  ];
+}
+
+function forbiddenMount(mount: Mount, stack: string, view: View): string | undefined {
+  if (mount.type === 'BIND') return isAllowedBind(mount, stack) ? undefined : `the host's ${mount.source}`;
+  if (mount.type !== 'VOLUME') return undefined;
+  const { source, volumeDriver, volumeOptions, volumeLabels: labels } = mount;
+  const hasOptions = Object.keys(volumeOptions).length > 0 && volumeOptions['type'] !== 'tmpfs';
+  if (hasOptions || /bind/.test(volumeOptions['o'] ?? '') || !['', 'local'].includes(volumeDriver))
+    return `driver options for volume ${source}`;
+  if (readLabel(labels, label.copies) > 1) return `the label ${label.copies.key}`;
+  if (source === '') return undefined;
+  const entries = view.list('NODE').flatMap((node) => entryOn(view, node, source) ?? []);
+  const isOwn = source.startsWith(`${stack}_`) && stackOf({ labels }) === stack;
+  const isForeign = entries.some((entry) => entry.stack !== stack && entry.state !== 'STORAGE_ABSENT');
+  return isOwn && !isForeign ? undefined : `volume ${source}, which is not its own`;
+}
+
+function isAllowedBind({ source, readOnly, project }: Mount, stack: string): boolean {
+  const path = normalizeSource(source);
+  if (project === undefined) return readOnly && !isDockerSocket(path) && !isSocketPath(path);
+  // Only the nodes know their state directory, in which the files that were sent for this stack are kept.
+  const suffix = managedPathOf('/projects', project.key);
+  const isManaged = path.endsWith(suffix);
+  const own = managedPathOf(`${path.slice(0, -suffix.length)}/projects`, stack);
+  const hasOwnRoot = project.dataRoot === '' || isWithin(normalizeSource(project.dataRoot), own);
+  return isManaged && hasOwnRoot && isWithin(project.key, stack) && project.nodeId === '';
+}
+
+function forbiddenNetworks({ task }: ServiceSpec, stack: string, { settings, networkOf }: IsolationContext): string[] {
+  const outbound = 'outbound traffic without --allow-outbound';
+  // Such a container is on its node's default bridge.
+  if (task.networks.length === 0 && task.container.networkMode === '') return ['a service without a network'];
+  return task.networks.flatMap(({ network }) => {
+    const spec = networkOf(network);
+    if (spec?.driver === 'none') return [];
+    if (spec === undefined || stackOf(spec) !== stack || !['', 'overlay'].includes(spec.driver))
+      return `network ${spec?.name ?? network}, which is not an overlay of its own`;
+    return spec.internal || settings.allowsOutbound ? [] : `${outbound}, as on network ${spec.name}`;
+  });
+}
+
+function forbiddenOptions(spec: ServiceSpec, { name, isPublic }: PreviewSettings): string[] {
+  const { schedule, autoscale, oneOff, domain } = optionsOf(spec);
+  const keys = Object.keys({ ...spec.labels, ...spec.task.container.labels });
+  const routes = (domain?.routes ?? []).flatMap((route) => {
+    if (!isPreviewHost(route.host, name)) return `the domain ${route.host}, whose first label does not end in ${name}`;
+    const isOpen = !isPublic && route.passwordSecret === undefined && route.redirectTo === undefined;
+    return isOpen ? `the route ${formatRoute(route)} without a password, except with --no-password` : [];
+  });
+  return [
+    ...(schedule ? ['a schedule'] : []),
+    ...(autoscale ? ['autoscaling'] : []),
+    ...(!oneOff && readLabel(spec.labels, label.serviceBackup)
+      ? [`backups; keep ${label.serviceBackup.key}=false`]
+      : []),
+    ...(keys.some((key) => routingLabel.test(key)) ? ['labels for Traefik or Caddy'] : []),
+    ...routes,
+  ];
+}

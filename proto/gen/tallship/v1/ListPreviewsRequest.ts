@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: previews.proto
+
+
+export interface ListPreviewsRequestInput {
+}
+
+export interface ListPreviewsRequest {
+}

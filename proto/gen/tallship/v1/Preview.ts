@@ -1,0 +1,37 @@
+// @ts-nocheck
+// Original file: previews.proto
+
+import type { PreviewSettingsInput as _tallship_v1_PreviewSettingsInput, PreviewSettings as _tallship_v1_PreviewSettings } from '../../tallship/v1/PreviewSettings.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * Stored in the Stack.
+ */
+export interface PreviewInput {
+  'settings'?: (_tallship_v1_PreviewSettingsInput);
+  'expiresAtMs'?: (number | string | Long);
+  /**
+   * It has expired or was removed. The record stays until all of its data is deleted.
+   */
+  'isRemoving'?: (boolean);
+  /**
+   * Every domain that it has had. Their certificates are removed with it.
+   */
+  'hosts'?: (string)[];
+}
+
+/**
+ * Stored in the Stack.
+ */
+export interface Preview {
+  'settings': (_tallship_v1_PreviewSettings);
+  'expiresAtMs': (number);
+  /**
+   * It has expired or was removed. The record stays until all of its data is deleted.
+   */
+  'isRemoving': (boolean);
+  /**
+   * Every domain that it has had. Their certificates are removed with it.
+   */
+  'hosts': (string)[];
+}
