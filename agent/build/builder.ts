@@ -9,6 +9,8 @@ import { readRemoteFile } from './context.ts';
 import { scratchDirectory } from './session.ts';
 import type { Builder, BuilderOptions } from './types.ts';
 
+const resultsMax = 1000;
+
 /** Opens the build cache, and deletes what interrupted builds left. */
 export async function openBuilder(options: BuilderOptions): Promise<Builder> {
   mkdirSync(options.root, { recursive: true, mode: 0o700 });
@@ -20,9 +22,16 @@ export async function openBuilder(options: BuilderOptions): Promise<Builder> {
   await cache.open();
   await cache.pruneUploads(unusedMsOf({}));
   const builderContext = { ...options, cache, locks: new KeyedLock(), usedMounts: new Set<string>() };
+  const results: { readonly owner: string; readonly id: string }[] = [];
   return {
     cache,
-    buildImage: (request) => cache.during(() => buildImage(builderContext, request)),
+    buildImage: async (request) => {
+      const id = await cache.during(() => buildImage(builderContext, request));
+      if (request.scope !== undefined) results.push({ owner: request.scope.owner, id });
+      if (results.length > resultsMax) results.shift();
+      return id;
+    },
+    hasBuilt: (owner, id) => results.some((result) => result.owner === owner && result.id === id),
     readRemoteFile: async (url, path, signal) => {
       const scratch = scratchDirectory({ scratch: join(options.root, 'tmp') });
       try {

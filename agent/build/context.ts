@@ -10,7 +10,7 @@ import type { IdMap } from '../host/index.ts';
 import type { Image } from '../image/index.ts';
 import { joinDirectory } from './dockerfile/config.ts';
 import { checkDockerfileSize, Source } from './dockerfile/source.ts';
-import { scratchDirectory } from './session.ts';
+import { requireFetchAllowed, scratchDirectory } from './session.ts';
 import type { Session } from './session.ts';
 import { cloneRepository, isRepository } from './steps/git.ts';
 import { downloadFile, isAddress } from './steps/remote.ts';
@@ -25,6 +25,7 @@ export async function openContext(
 ): Promise<BuildContext> {
   const name = request.dockerfile ?? 'Dockerfile';
   const keepGitDirectory = /^(?:1|t|true)$/i.test(request.buildArgs?.['BUILDKIT_CONTEXT_KEEP_GIT_DIR'] ?? '');
+  if (isRemote(request.context)) requireFetchAllowed(request, request.context);
   const found = await findDirectory(images, request.context, workspace, keepGitDirectory);
   const beside = request.dockerfileDirectory === undefined ? found : openRemote(request.dockerfileDirectory, workspace);
   // Docker also accepts a lowercase name.
@@ -60,6 +61,7 @@ export async function copyContext(
 /** Converts an additional context to an image, for use in COPY, mounts and FROM. */
 export async function contextImage(session: Session, context: string | RemoteDirectory): Promise<Image> {
   const { images } = session;
+  if (isRemote(context)) requireFetchAllowed(session.request, context);
   const found = await findDirectory(images, context, session);
   const ignore = isRemote(context) ? [] : await readIgnore(found, found.directory, []);
   const id = `${session.id}-${randomBytes(6).toString('hex')}`;
@@ -93,7 +95,7 @@ export async function readRemoteFile(
 }
 
 /** As in BuildKit, .dockerignore does not filter a repository or a downloaded archive. */
-function isRemote(context: BuildRequest['context']): boolean {
+function isRemote(context: BuildRequest['context']): context is string {
   return typeof context === 'string' && isAddress(context);
 }
 

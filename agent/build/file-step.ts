@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { IdMap } from '../host/index.ts';
 import type { Session } from './session.ts';
-import { keyOf, scratchDirectory } from './session.ts';
+import { cacheOwnerOf, keyOf, scratchDirectory } from './session.ts';
 import { ownerIn } from './owner.ts';
 import { historyComment } from './state.ts';
 import type { StageState } from './state.ts';
@@ -27,7 +27,7 @@ export interface FileStep {
 /** Runs a step that changes files, or takes its result from the cache. Two builds that need the same step run it once. */
 export async function runFileStep(session: Session, state: StageState, step: FileStep): Promise<StageState> {
   // SOURCE_DATE_EPOCH changes file timestamps, so it is part of the key.
-  const key = keyOf(state.key, state.directories, step.inputs, session.epochMs ?? 'now');
+  const key = keyOf(state.key, state.directories, step.inputs, session.epochMs ?? 'now', ...cacheOwnerOf(session));
   return await session.locks.run(`step ${key}`, async () => {
     session.signal.throwIfAborted();
     const cached = state.isFresh ? undefined : session.cache.find(key);

@@ -91,6 +91,17 @@ export function buildArgOf({ buildArgs = {} }: BuildRequest, name: string): stri
   return Object.hasOwn(buildArgs, name) ? buildArgs[name] : undefined;
 }
 
+/** The part of a cache key that separates the builds of different scopes. */
+export function cacheOwnerOf({ request: { scope } }: Session): object[] {
+  return scope === undefined ? [] : [{ owner: scope.owner }];
+}
+
+/** The agent fetches a source in the host's network, and with the host's Git credentials and SSH keys. */
+export function requireFetchAllowed({ scope }: BuildRequest, address: string): void {
+  if (scope !== undefined)
+    throw scope.denied(`make the node fetch ${address}: put the files in the build context, or download them with RUN`);
+}
+
 export function keyOf(...parts: readonly unknown[]): string {
   return hash('sha256', JSON.stringify(parts));
 }

@@ -1,3 +1,4 @@
+import { repositoryOf } from '../../proto/model/image-rights.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { hostPlatform } from '../host/index.ts';
 import type { Image, Platform } from '../image/index.ts';
@@ -111,7 +112,7 @@ export class StageBuilder {
     const context = this.#session.namedContexts.get(requested);
     const isDirectory = context !== undefined && (typeof context !== 'string' || isAddress(context));
     if (isDirectory) return await contextImage(this.#session, context);
-    const name = context ?? requested;
+    const name = await this.#permittedName(context ?? requested);
     const local = images.resolve(name);
     const fits =
       local !== undefined &&
@@ -126,6 +127,21 @@ export class StageBuilder {
       ...(auth === undefined ? {} : { auth }),
       onProgress: (progress) => report({ kind: 'pull', step, ...progress }),
     });
+  }
+
+  /** An image outside the build's scope is what its registry serves. By digest, a pull moves no tag of another stack. */
+  async #permittedName(name: string): Promise<string> {
+    const { images, request, signal } = this.#session;
+    const { scope } = request;
+    if (scope === undefined || scope.mayUseImage(name)) return name;
+    const auth = await request.registryAuth?.(name, signal);
+    const { digest } = await images.describeRemote(name, { signal, ...(auth && { auth }) }).catch((error: unknown) => {
+      const { message } = toAppError(error);
+      throw scope.denied(
+        `use the node's image ${name} without --grant image:${name}, and no registry has it: ${message}`,
+      );
+    });
+    return `${repositoryOf(name)}@${digest}`;
   }
 }
 

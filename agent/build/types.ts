@@ -44,6 +44,7 @@ export type StepRunner = (request: StepRequest) => Promise<number>;
 export type BuildImages = Pick<
   ImageStore,
   | 'pull'
+  | 'describeRemote'
   | 'resolve'
   | 'list'
   | 'squash'
@@ -90,7 +91,17 @@ export interface FileSyncRequest {
   readonly signal: AbortSignal;
 }
 
+/** Confines the build of a credential that is limited to stacks. */
+export interface BuildScope {
+  /** Only builds with the same owner share cached steps and cache mounts. */
+  readonly owner: string;
+  /** Whether the build may use this node's image of that name or ID. Any other image must come from its registry. */
+  readonly mayUseImage: (reference: string) => boolean;
+  readonly denied: (action: string) => Error;
+}
+
 export interface BuildRequest {
+  readonly scope?: BuildScope | undefined;
   /**
    * A local or client directory; a plain or compressed tar archive; or the URL of a Git repository (`…git#ref:directory`),
    * an archive or a Dockerfile.
@@ -207,6 +218,8 @@ export interface Builder {
   /** The text of a file in a Git or archive context, or without `path` of the URL itself; undefined if there is no such file. */
   readRemoteFile(url: string, path: string | undefined, signal: AbortSignal): Promise<string | undefined>;
   isBuilding(): boolean;
+  /** Whether the image is the result of a recent build with that `BuildScope.owner`. */
+  hasBuilt(owner: string, imageId: string): boolean;
   cacheEntries(): readonly BuildCacheEntry[];
   pruneCache(
     options?: CachePruneOptions,

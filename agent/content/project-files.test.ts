@@ -56,6 +56,19 @@ describe('project files on a node (needs root)', () => {
   });
   afterEach(() => rmSync(root, { recursive: true }));
 
+  it("mounts no path that a symlink leads out of its stack's writable copies", async () => {
+    const data = join(files.projectsDirectory, 'shop/site');
+    source = data;
+    await sync({ v1: '/', current: '->v1', host: `->${root}`, other: '->../..', new: `->${root}/new` });
+    for (const name of ['host', 'host/content', 'other']) {
+      source = join(data, name);
+      await assert.rejects(resolve({}, { dataRoot: data, digest: '' }), /leads out of the project's files/, name);
+    }
+    assert.throws(() => files.requireConfined(join(data, 'new/directory')), /leads out of the project's files/);
+    source = join(data, 'current');
+    assert.equal(await resolve({}, { dataRoot: data, digest: '' }), source);
+  });
+
   it('unpacks read-only content with modes, owners and symlinks, hidden from other users', async () => {
     const path = await resolve({ bin: '/', 'bin/run': 'text', link: '->bin/run' }, {}, true);
     for (const name of ['', 'bin', 'bin/run']) {

@@ -140,6 +140,30 @@ export class ProjectFiles {
 
   /** The path to bind for a mount. */
   async resolve(mount: Mount, context: ResolveContext): Promise<string> {
+    const path = await this.#deliver(mount, context);
+    if (mount.project !== undefined) this.requireConfined(path);
+    return path;
+  }
+
+  /** Throws if a symlink leads a path out of its stack's writable copies. Uploads and containers can both create one. */
+  requireConfined(path: string): void {
+    if (!isWithin(path, this.projectsDirectory)) return;
+    const [stack = '', ...names] = relative(this.projectsDirectory, path).split('/');
+    const root = join(this.projectsDirectory, stack);
+    let current = root;
+    for (const name of names) {
+      current = join(current, name);
+      const stats = lstatSync(current, { throwIfNoEntry: false });
+      if (stats === undefined) return;
+      if (
+        stats.isSymbolicLink() &&
+        !(existsSync(current) && isWithin(realpathSync.native(current), realpathSync(root)))
+      )
+        throw new AppError('forbidden', `${current} is a symbolic link that leads out of the project's files`);
+    }
+  }
+
+  async #deliver(mount: Mount, context: ResolveContext): Promise<string> {
     const { project, source } = mount;
     if (project === undefined || project.key === '') return source;
     if (project.digest === '') {

@@ -17,6 +17,7 @@ import type { Exchange } from './exchange.ts';
 import { emitTags } from './images/request.ts';
 import { progressLine, streamProgress } from './progress.ts';
 import { bindRoutes, type Routes } from './routes.ts';
+import { anyScope, buildScopeOf, ownBuild } from './scope-rules.ts';
 
 /** The classic and the BuildKit endpoints of `docker build`, which share one builder. */
 export function buildRoutes(context: ApiContext): Routes {
@@ -25,10 +26,13 @@ export function buildRoutes(context: ApiContext): Routes {
   const build = (exchange: Exchange): Promise<void> =>
     exchange.text('version') === '2' ? buildKit.build(exchange) : buildClassic(context, extras, exchange);
   const routes = bindRoutes(context, {
-    'POST /build': (_, exchange) =>
-      exchange.flag('forcluster') ? forCluster(async () => build(exchange)) : build(exchange),
+    'POST /build deployer': [
+      ownBuild,
+      (_, exchange) => (exchange.flag('forcluster') ? forCluster(async () => build(exchange)) : build(exchange)),
+    ],
     'POST /build/prune': prune,
-    'POST /build/ssh/{ticket}': (_, exchange) => extras.forwardSshAgent(exchange),
+    // The ticket is a secret of the build's client, and leads to that client's own SSH agent.
+    'POST /build/ssh/{ticket} deployer': [anyScope, (_, exchange) => extras.forwardSshAgent(exchange)],
   });
   return [...routes, ...buildKit.routes];
 }
@@ -48,6 +52,7 @@ async function buildClassic(context: ApiContext, extras: BuildExtras, exchange: 
       context: remote === '' ? exchange.body : remoteContext(remote),
       ...(await extras.read(exchange, write)),
       tags,
+      scope: exchange.scope && buildScopeOf(context, exchange.scope),
       squash: exchange.flag('squash'),
       stepSettings: { ...request.stepSettings, limits: limitsOf(exchange) },
       registryAuth: async (reference) => auths(registryOf(reference)),

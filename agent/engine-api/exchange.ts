@@ -4,6 +4,7 @@ import type { Readable, Writable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type { ZodType } from 'zod';
 import { AppError } from '../../proto/rpc/error.ts';
+import { scopeOf, type RequestScope } from '../../proto/rpc/request-scope.ts';
 import { parseFilters } from './filters.ts';
 import type { Filters } from './filters.ts';
 import { inShape } from './known-case.ts';
@@ -30,6 +31,8 @@ export class Exchange {
   readonly query: URLSearchParams;
   readonly headers: IncomingMessage['headers'];
   readonly body: Readable;
+  /** Set for a credential that is limited to stacks. */
+  readonly scope: RequestScope | undefined;
   readonly #operation: string;
   readonly #signal: () => AbortSignal;
   readonly #responder: Responder;
@@ -50,6 +53,7 @@ export class Exchange {
     responder: Responder,
   ) {
     this.headers = request.headers;
+    this.scope = scopeOf(request.headers);
     this.body = guarded(request.body);
     this.#signal = request.signal;
     this.#operation = target.operation;

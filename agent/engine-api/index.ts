@@ -5,5 +5,6 @@ export type { TlsIdentity } from './listen.ts';
 export type { HostDescription } from './context.ts';
 export type { Exchange } from './exchange.ts';
 export type { Route } from './router.ts';
+export { anyScope, ownContainer, requireImage } from './scope-rules.ts';
 export type { Handler } from './server.ts';
 export { flag, integer, nil, text, texts } from './schema.ts';

@@ -1,3 +1,6 @@
+import type { RequestScope } from '../../proto/rpc/request-scope.ts';
+import type { Exchange } from './exchange.ts';
+
 /** One endpoint: `GET /containers/{id}/json`. `{name...}` takes slashes too, as in image names. */
 export interface Route<Handler> {
   readonly method: string;
@@ -6,7 +9,9 @@ export interface Route<Handler> {
    * Who may call it; `admin` by default. A `read-only` route reveals no files, tokens or keys. GET alone is not enough: `/swarm` has the
    * join tokens, `archive` returns files, `attach/ws` accepts input, and `top` runs ps on the host with the client's arguments.
    */
-  readonly role?: 'admin' | 'read-only';
+  readonly role?: 'admin' | 'deployer' | 'read-only';
+  /** Throws unless a credential that is limited to stacks may make this request. Without a rule, it may not. */
+  readonly scopeRule?: (exchange: Exchange, scope: RequestScope) => void;
   readonly handler: Handler;
 }
 

@@ -4,13 +4,15 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import type { Duplex } from 'node:stream';
 import { createWebSocketStream, WebSocketServer } from 'ws';
+import { hasRole } from '../../proto/model/rights.ts';
 import { AppError, errorCodes, reasonHeader, toAppError } from '../../proto/rpc/error.ts';
 import { deniedToReadOnly, isReadOnly } from '../../proto/rpc/read-only.ts';
+import { deniedToScope, scopeHeader } from '../../proto/rpc/request-scope.ts';
 import { withActor } from './actor.ts';
 import { Exchange, httpResponder } from './exchange.ts';
 import type { Responder } from './exchange.ts';
 import type { TlsIdentity } from './listen.ts';
-import type { Router } from './router.ts';
+import type { Route, Router } from './router.ts';
 import { apiVersion, splitVersion } from './version.ts';
 
 export type Handler = (exchange: Exchange) => void | Promise<void>;
@@ -21,6 +23,12 @@ export interface ServerLog {
 
 /** Clients end their input and still read, as `docker run -i` does: Node's plain servers allow that by themselves. */
 const mutualTls = { requestCert: true, rejectUnauthorized: true, allowHalfOpen: true };
+
+/** Docker's limit. A scope lists tasks and images, and may exceed Node's. */
+const limits = { maxHeaderSize: 1 << 20 };
+
+/** The leader adds a scope only to the first request of a tunnel, so a later one would have none. */
+const scopedConnections = new WeakSet<Duplex>();
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -41,7 +49,10 @@ export function makeServer(router: Router<Handler>, log: ServerLog, version: str
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
     void serve(router, log, plainCall(request, response));
   };
-  const server = tls === undefined ? createServer(onRequest) : createTlsServer({ ...tls, ...mutualTls }, onRequest);
+  const server =
+    tls === undefined
+      ? createServer(limits, onRequest)
+      : createTlsServer({ ...limits, ...tls, ...mutualTls }, onRequest);
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     void serve(router, log, upgradedCall(request, socket, head, headers));
   });
@@ -64,18 +75,29 @@ interface Call {
 async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promise<void> {
   const { request, responder } = call;
   try {
+    if (scopedConnections.has(request.socket))
+      throw new AppError('forbidden', 'permission denied: this credential can send only one request per connection');
+    if (scopeHeader in request.headers) scopedConnections.add(request.socket);
     const url = new URL(request.url ?? '/', 'http://engine');
     const { version, path } = splitVersion(url.pathname);
     const match = router.match(request.method ?? 'GET', path);
     if (match === undefined) throw new AppError('unknownRoute', 'page not found');
-    if (isReadOnly(request.headers) && match?.role !== 'read-only') throw deniedToReadOnly(`${request.method} ${path}`);
     const operation = `${match.method} ${match.pattern}`;
     const target = { operation, version, query: url.searchParams, parameters: match.parameters };
     const exchange = new Exchange(call, target, responder);
+    authorize(match, exchange, `${request.method} ${path}`);
     await withActor(request.headers, () => match.handler(exchange));
   } catch (error) {
     fail(toAppError(error), call, log);
   }
+}
+
+function authorize({ role = 'admin', scopeRule }: Route<Handler>, exchange: Exchange, action: string): void {
+  const { headers, scope } = exchange;
+  if (isReadOnly(headers) && role !== 'read-only') throw deniedToReadOnly(action);
+  if (scope === undefined) return;
+  if (scopeRule === undefined || !hasRole(scope.credential, role)) throw deniedToScope(scope, action);
+  scopeRule(exchange, scope);
 }
 
 function fail(error: AppError, { request, responder, signal }: Call, log: ServerLog): void {

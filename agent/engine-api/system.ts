@@ -18,18 +18,19 @@ import { genericResources } from './mapping/service.ts';
 import { builtInDrivers, pluginRoutes } from './plugins.ts';
 import { bindRoutes, type Routes } from './routes.ts';
 import { text } from './schema.ts';
+import { anyScope } from './scope-rules.ts';
 import { showVolume } from './volumes.ts';
 import { apiVersion, atLeast, minimumApiVersion } from './version.ts';
 
 export function systemRoutes(context: ApiContext): Routes {
   const routes = bindRoutes(context, {
-    'GET /_ping read-only': (_, exchange) => ping(exchange),
+    'GET /_ping read-only': [anyScope, (_, exchange) => ping(exchange)],
     'HEAD /_ping': (_, exchange) => ping(exchange),
-    'GET /version read-only': (_, exchange) => exchange.send(200, showVersion(context)),
+    'GET /version read-only': [anyScope, (_, exchange) => exchange.send(200, showVersion(context))],
     'GET /info read-only': (_, exchange) => exchange.send(200, showInfo(context, exchange.version)),
     'GET /system/df read-only': diskUsage,
     'POST /auth': login,
-    'GET /distribution/{name...}/json read-only': describeRemote,
+    'GET /distribution/{name...}/json read-only': [anyScope, describeRemote],
   });
   return [...routes, ...pluginRoutes];
 }

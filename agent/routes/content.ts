@@ -6,10 +6,11 @@ import { attributesOf } from '../../proto/rpc/tree-attributes.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { isReadOnly } from '../../proto/rpc/read-only.ts';
 import { parseManifest, requireTree, type Content } from '../content/index.ts';
-import type { Exchange } from '../engine-api/index.ts';
+import { anyScope, requireImage, type Exchange, type OwnApi } from '../engine-api/index.ts';
 import { readBootId } from '../host/index.ts';
 import type { Membership } from '../membership/index.ts';
-import { route, type AgentRoute } from './route.ts';
+import { isGrantedPath, noLeavingNode, ownDigest, ownKey, requirePaths } from './content-rules.ts';
+import { route, scoped, type AgentRoute, type ScopeRule } from './route.ts';
 
 export interface ContentParts {
   readonly content: Content;
@@ -18,40 +19,80 @@ export interface ContentParts {
 }
 
 /** The endpoints through which `stack deploy` hands built images and project files to the cluster. Docker has none of them. */
-export function contentRoutes(parts: ContentParts): AgentRoute[] {
+export function contentRoutes(parts: ContentParts, context: OwnApi['context']): AgentRoute[] {
   const { content } = parts;
+  const ownImage: ScopeRule = (exchange, scope) => requireImage(context, exchange.text('image'), scope);
+  const ownPaths: ScopeRule = (exchange, scope) => requirePaths(content.files, exchange, scope);
   return [
-    jsonRoute('read-only', 'GET', 'host', (exchange) => describeHost(parts, exchange)),
-    jsonRoute('read-only', 'GET', 'attributes', async (exchange) =>
-      attributesOf(requireTree(content.store.manifest(exchange.text('digest'))).entries),
+    scoped(
+      anyScope,
+      jsonRoute('read-only', 'GET', 'host', (exchange) => describeHost(parts, exchange)),
     ),
-    jsonRoute('admin', 'POST', 'images', (exchange) => content.addImage(exchange.text('image'))),
-    jsonRoute('admin', 'POST', 'missing', async ({ body }) => {
-      await using ingest = content.store.ingest(await new ByteReader(body).read(manifestBytesMax));
-      return ingest.missing().map(({ digest }) => digest);
-    }),
-    jsonRoute('admin', 'POST', 'upload', (exchange) => upload(content, exchange)),
-    jsonRoute('admin', 'POST', 'origin', (exchange) =>
-      content.files.recordOrigin(exchange.text('key'), exchange.text('digest')),
+    scoped(
+      ownDigest,
+      jsonRoute('read-only', 'GET', 'attributes', async (exchange) =>
+        attributesOf(requireTree(content.store.manifest(exchange.text('digest'))).entries),
+      ),
     ),
-    jsonRoute('admin', 'POST', 'replicate', async (exchange) => {
-      const { digests } = await exchange.json(z.object({ digests: z.array(z.string()) }));
-      return content.replicate(digests, exchange.text('leaving'));
-    }),
-    jsonRoute('admin', 'POST', 'preview', async (exchange) => {
-      const tree = await readTree(exchange);
-      const path = exchange.text('path');
-      const root = exchange.text('root');
-      return content.files.preview(path, tree.entries, { ...tree, root: isWithin(path, root) ? root : path });
-    }),
-    jsonRoute('admin', 'POST', 'leftovers', async (exchange) => {
-      const { entries } = await readTree(exchange);
-      return content.files.leftovers(exchange.text('path'), entries, exchange.text('root'));
-    }),
-    jsonRoute('admin', 'POST', 'compare', async (exchange) =>
-      content.files.compare(exchange.text('digest'), (await readTree(exchange)).entries),
+    scoped(
+      ownImage,
+      jsonRoute('deployer', 'POST', 'images', (exchange) => content.addImage(exchange.text('image'))),
+    ),
+    scoped(
+      anyScope,
+      jsonRoute('deployer', 'POST', 'missing', (exchange) => listMissing(content, exchange)),
+    ),
+    scoped(
+      anyScope,
+      jsonRoute('deployer', 'POST', 'upload', (exchange) => upload(content, exchange)),
+    ),
+    scoped(
+      ownKey,
+      jsonRoute('deployer', 'POST', 'origin', (exchange) =>
+        content.files.recordOrigin(exchange.text('key'), exchange.text('digest')),
+      ),
+    ),
+    scoped(
+      noLeavingNode,
+      jsonRoute('deployer', 'POST', 'replicate', (exchange) => replicate(content, exchange)),
+    ),
+    scoped(
+      ownPaths,
+      jsonRoute('deployer', 'POST', 'preview', (exchange) => preview(content, exchange)),
+    ),
+    scoped(
+      ownPaths,
+      jsonRoute('deployer', 'POST', 'leftovers', (exchange) => listLeftovers(content, exchange)),
+    ),
+    scoped(
+      ownDigest,
+      jsonRoute('deployer', 'POST', 'compare', async (exchange) =>
+        content.files.compare(exchange.text('digest'), (await readTree(exchange)).entries),
+      ),
     ),
   ];
+}
+
+async function listMissing({ store }: Content, { body }: Exchange): Promise<string[]> {
+  await using ingest = store.ingest(await new ByteReader(body).read(manifestBytesMax));
+  return ingest.missing().map(({ digest }) => digest);
+}
+
+async function replicate(content: Content, exchange: Exchange): Promise<unknown> {
+  const { digests } = await exchange.json(z.object({ digests: z.array(z.string()) }));
+  return content.replicate(digests, exchange.text('leaving'));
+}
+
+async function preview({ files }: Content, exchange: Exchange): Promise<unknown> {
+  const tree = await readTree(exchange);
+  const path = exchange.text('path');
+  const root = exchange.text('root');
+  return files.preview(path, tree.entries, { ...tree, root: isWithin(path, root) ? root : path });
+}
+
+async function listLeftovers({ files }: Content, exchange: Exchange): Promise<unknown> {
+  const { entries } = await readTree(exchange);
+  return files.leftovers(exchange.text('path'), entries, exchange.text('root'));
 }
 
 async function readTree({ body }: Exchange): Promise<TreeManifest> {
@@ -71,8 +112,10 @@ async function describeHost(
   { content, membership, hasDefaultRegistry }: ContentParts,
   exchange: Exchange,
 ): Promise<ContentHost> {
-  // A read-only client must not learn which files exist on the host.
-  const path = isReadOnly(exchange.headers) ? '' : exchange.text('path');
+  const { headers, scope } = exchange;
+  // Only a client that may mount a path learns whether it exists on the host.
+  const mayMount = scope === undefined ? !isReadOnly(headers) : isGrantedPath(scope, exchange.text('path'));
+  const path = mayMount ? exchange.text('path') : '';
   return {
     nodeId: membership.member?.nodeId ?? '',
     // Released clients compare it with the file's content.

@@ -13,10 +13,10 @@ type Parts = BackupParts & ContentParts & MembershipParts & { readonly network: 
 export function clusterRoutes(parts: Parts): (own: OwnApi) => Route<Handler>[] {
   return (own) => [
     ...membershipRoutes(parts),
-    ...contentRoutes(parts),
+    ...contentRoutes(parts, own.context),
     controlRoute(clusterOptions(parts)),
     ...backupRoutes(parts),
-    ...networkRoutes(parts.network, parts.clock),
+    ...networkRoutes(parts.network, parts.clock, own.context),
     ...openSwarmApi(clusterOptions(parts), own, parts.encryption),
   ];
 }

@@ -4,10 +4,10 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { HostAudit, TcpMeasurement } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { lookUp, testUpstream } from '../dns/index.ts';
-import type { Exchange } from '../engine-api/index.ts';
+import { ownContainer, type Exchange, type OwnApi } from '../engine-api/index.ts';
 import type { TcpTest } from '../network/diagnostics/tcp-test.ts';
 import { listenersIn, probe, type HostNetwork } from '../network/index.ts';
-import { route, type AgentRoute } from './route.ts';
+import { route, scoped, type AgentRoute } from './route.ts';
 
 /** The routes behind `tsctl network topology`, `trace` and `check`, which combine the responses of all hosts. */
 
@@ -41,7 +41,7 @@ const tracersRequest = z.object({ nodeId: z.string(), encrypted: z.boolean(), to
 /** `name` is what the upstream DNS servers are asked for. Without it, they are not tested. */
 const auditRequest = z.object({ container: z.string().default(''), name: z.string().max(254).optional() });
 
-export function networkRoutes(network: HostNetwork, clock: Clock): AgentRoute[] {
+export function networkRoutes(network: HostNetwork, clock: Clock, context: OwnApi['context']): AgentRoute[] {
   return [
     route('read-only', 'GET', '/tallship/network', async (exchange) => exchange.send(200, await network.observe())),
     route('admin', 'POST', '/tallship/network/watch', (exchange) => watch(network, exchange)),
@@ -70,8 +70,11 @@ export function networkRoutes(network: HostNetwork, clock: Clock): AgentRoute[] 
         await lookUp(namespaceOf(network, exchange.text('container')), exchange.parameter('name'), clock),
       ),
     ),
-    route('admin', 'GET', '/tallship/network/listeners/{id}', (exchange) =>
-      exchange.send(200, listenersIn(namespaceOf(network, exchange.parameter('id')))),
+    scoped(
+      (exchange, scope) => ownContainer(context, exchange, scope),
+      route('deployer', 'GET', '/tallship/network/listeners/{id}', (exchange) =>
+        exchange.send(200, listenersIn(namespaceOf(network, exchange.parameter('id')))),
+      ),
     ),
   ];
 }

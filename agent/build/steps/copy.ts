@@ -8,7 +8,7 @@ import type { WordRules } from '../dockerfile/words.ts';
 import { runFileStep } from '../file-step.ts';
 import type { StepRoot } from '../file-step.ts';
 import { ownerIn } from '../owner.ts';
-import { recordInput, scratchDirectory } from '../session.ts';
+import { recordInput, requireFetchAllowed, scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
 import { wordRules } from '../state.ts';
 import type { StageState } from '../state.ts';
@@ -153,6 +153,7 @@ async function localOrigin(
 }
 
 async function remoteOrigin(session: Session, address: string, flags: CopyFlags): Promise<Origin> {
+  requireFetchAllowed(session.request, address);
   if (isRepository(address)) {
     const root = await cloneRepository(session, address, flags);
     return { root, paths: ['.'], ignore: flags.exclude, unpack: false };

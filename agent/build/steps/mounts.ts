@@ -8,7 +8,7 @@ import { copyContext } from '../context.ts';
 import { joinDirectory } from '../dockerfile/config.ts';
 import type { Stage } from '../dockerfile/stages.ts';
 import { expandWord } from '../dockerfile/words.ts';
-import { keyOf, recordInput, scratchDirectory } from '../session.ts';
+import { cacheOwnerOf, keyOf, recordInput, scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
 import { wordRules } from '../state.ts';
 import type { StageState } from '../state.ts';
@@ -136,7 +136,7 @@ async function cacheMount(context: MountContext, options: MountOptions, text: st
   const access = setsAccess(options)
     ? [numberOf(options, 'uid'), numberOf(options, 'gid'), modeOf(options, 0o755)]
     : [];
-  const directory = join(session.cacheMounts, keyOf(id, ...seed, ...access).slice(0, 32));
+  const directory = join(session.cacheMounts, keyOf(id, ...seed, ...access, ...cacheOwnerOf(session)).slice(0, 32));
   const open = async (idMap: IdMap | undefined): Promise<OpenMount> => {
     // File owners differ in a user namespace, so such steps get a separate cache.
     const first = idMap === undefined ? directory : `${directory}-mapped`;

@@ -120,6 +120,10 @@ function readFlags(
         ['network', 'security'].includes(name) ? `invalid value "${value}" for flag ${name}` : `unknown flag: ${name}`,
       );
   }
+  const { scope } = session.request;
+  if (scope !== undefined && privileged) throw scope.denied('build with RUN --security=insecure');
+  if (scope !== undefined && !['default', 'none'].includes(network))
+    throw scope.denied(`build in the network ${network}: remove \`build.network\` or RUN --network`);
   return { network, privileged, mountTexts };
 }
 

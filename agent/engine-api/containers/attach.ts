@@ -8,15 +8,16 @@ import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
 import { bindRoutes, type Routes } from '../routes.ts';
+import { confinedContainer, ownContainer } from '../scope-rules.ts';
 import { GatheredOutput, contentTypeOf, frame, frameHead, join, writeAll, type StreamSelection } from '../streams.ts';
 import { parseTimestamp } from '../times.ts';
 import { atLeast } from '../version.ts';
 
 export function attachRoutes(context: ApiContext): Routes {
   return bindRoutes(context, {
-    'POST /containers/{id}/attach': attach,
+    'POST /containers/{id}/attach deployer': [confinedContainer, attach],
     'GET /containers/{id}/attach/ws': attachWebSocket,
-    'GET /containers/{id}/logs read-only': logs,
+    'GET /containers/{id}/logs read-only': [ownContainer, logs],
   });
 }
 

@@ -1,11 +1,13 @@
 import * as z from 'zod';
 import { toAppError } from '../../../proto/rpc/error.ts';
+import { deniedToScope } from '../../../proto/rpc/request-scope.ts';
 import type { ProcessStreams } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
 import { bindRoutes, type Routes } from '../routes.ts';
 import { command, flag, nil, text, texts } from '../schema.ts';
+import { confinedContainer, ownExec } from '../scope-rules.ts';
 import { frame, join } from '../streams.ts';
 import { streamType } from './attach.ts';
 
@@ -29,13 +31,16 @@ const startBody = z.object({ Detach: flag, Tty: flag, ConsoleSize: consoleSize }
 
 export function execRoutes(context: ApiContext): Routes {
   return bindRoutes(context, {
-    'POST /containers/{id}/exec': create,
-    'POST /exec/{id}/start': start,
-    'POST /exec/{id}/resize': async ({ runtime }, exchange) => {
-      await runtime.resizeExec(exchange.parameter('id'), sizeOf(exchange));
-      exchange.send(200);
-    },
-    'GET /exec/{id}/json': inspect,
+    'POST /containers/{id}/exec deployer': [confinedContainer, create],
+    'POST /exec/{id}/start deployer': [ownExec, start],
+    'POST /exec/{id}/resize deployer': [
+      ownExec,
+      async ({ runtime }, exchange) => {
+        await runtime.resizeExec(exchange.parameter('id'), sizeOf(exchange));
+        exchange.send(200);
+      },
+    ],
+    'GET /exec/{id}/json deployer': [ownExec, inspect],
   });
 }
 
@@ -46,6 +51,8 @@ export function sizeOf(exchange: Exchange): { readonly rows: number; readonly co
 
 async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   const body = await exchange.json(createBody);
+  if (exchange.scope !== undefined && body.Privileged === true)
+    throw deniedToScope(exchange.scope, 'run a command with --privileged');
   const exec = context.runtime.createExec(
     exchange.parameter('id'),
     defined({

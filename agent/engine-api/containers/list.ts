@@ -3,6 +3,7 @@ import { layerOf, type Container } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
+import { taskOf } from '../scope-rules.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parseExposedPorts, parsePort } from './ports.ts';
 import type { Port } from './ports.ts';
@@ -34,7 +35,10 @@ export async function listContainers(context: ApiContext, exchange: Exchange): P
   const filters = exchange.filters(containerFilters);
   const limit = exchange.number('limit') ?? 0;
   const wantsAll = exchange.flag('all') || limit > 0 || filters.has('status') || filters.has('exited');
-  const sorted = selectContainers(context, filters).filter((container) => wantsAll || isRunning(container));
+  const { scope } = exchange;
+  const sorted = selectContainers(context, filters)
+    .filter((container) => wantsAll || isRunning(container))
+    .filter((container) => scope === undefined || taskOf(scope, container) !== undefined);
   const chosen = limit > 0 ? sorted.slice(0, limit) : sorted;
   const sizes = exchange.flag('size') ? await layerSizes(context) : undefined;
   return chosen.map((container) => showSummary(context, container, sizes));

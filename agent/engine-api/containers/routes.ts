@@ -23,6 +23,7 @@ import { withLinkedContainers } from './linked-containers.ts';
 import { restartPolicy } from '../mapping/host-config.ts';
 import { key } from '../mapping/mapping.ts';
 import { word } from '../mapping/values.ts';
+import { anyScope, ownContainer } from '../scope-rules.ts';
 import { isRunning } from './show.ts';
 import { streamStats } from './stats.ts';
 
@@ -36,16 +37,20 @@ export function containerRoutes(context: ApiContext): Routes {
       exchange.send(status);
     };
   const routes = bindRoutes(context, {
-    'GET /containers/json read-only': async (_, exchange) =>
-      exchange.send(200, await listContainers(context, exchange)),
+    'GET /containers/json read-only': [
+      anyScope,
+      async (_, exchange) => exchange.send(200, await listContainers(context, exchange)),
+    ],
     'POST /containers/create': create,
     ...pruneRoutes('containers', pruneStopped),
-    'GET /containers/{id}/json read-only': async (_, exchange) =>
-      exchange.send(200, await inspectContainer(context, exchange)),
+    'GET /containers/{id}/json read-only': [
+      ownContainer,
+      async (_, exchange) => exchange.send(200, await inspectContainer(context, exchange)),
+    ],
     'GET /containers/{id}/top': top,
     'GET /containers/{id}/changes': changes,
-    'GET /containers/{id}/stats read-only': streamStats,
-    'POST /containers/{id}/wait': wait,
+    'GET /containers/{id}/stats read-only': [ownContainer, streamStats],
+    'POST /containers/{id}/wait deployer': [ownContainer, wait],
     'POST /containers/{id}/update': update,
     'POST /containers/{id}/start': async (_, exchange) => {
       const id = exchange.parameter('id');
@@ -53,28 +58,40 @@ export function containerRoutes(context: ApiContext): Routes {
       await runtime.start(id);
       exchange.send(running ? 304 : 204);
     },
-    'POST /containers/{id}/stop': async (_, exchange) => {
-      const id = exchange.parameter('id');
-      const running = isRunning(runtime.get(id));
-      await runtime.stop(id, stopOptions(exchange));
-      exchange.send(running ? 204 : 304);
-    },
+    'POST /containers/{id}/stop deployer': [
+      ownContainer,
+      async (_, exchange) => {
+        const id = exchange.parameter('id');
+        const running = isRunning(runtime.get(id));
+        await runtime.stop(id, stopOptions(exchange));
+        exchange.send(running ? 204 : 304);
+      },
+    ],
     // Not in Docker's API. The manager stops a task, so `tsctl compose stop -t` announces its timeout beforehand.
-    'POST /containers/{id}/stop-timeout': act(204, async (id, exchange) => {
-      const { timeoutMs } = stopOptions(exchange);
-      if (timeoutMs === undefined) throw new AppError('invalid', 'the parameter t is required');
-      runtime.overrideStopTimeout(id, timeoutMs, (exchange.number('valid') ?? 0) * 1000);
-    }),
+    'POST /containers/{id}/stop-timeout deployer': [
+      ownContainer,
+      act(204, async (id, exchange) => {
+        const { timeoutMs } = stopOptions(exchange);
+        if (timeoutMs === undefined) throw new AppError('invalid', 'the parameter t is required');
+        runtime.overrideStopTimeout(id, timeoutMs, (exchange.number('valid') ?? 0) * 1000);
+      }),
+    ],
     'POST /containers/{id}/restart': act(204, (id, exchange) => runtime.restart(id, stopOptions(exchange))),
-    'POST /containers/{id}/kill': act(204, (id, exchange) => runtime.kill(id, exchange.text('signal') || 'SIGKILL')),
+    'POST /containers/{id}/kill deployer': [
+      ownContainer,
+      act(204, (id, exchange) => runtime.kill(id, exchange.text('signal') || 'SIGKILL')),
+    ],
     'POST /containers/{id}/pause': act(204, (id) => runtime.pause(id)),
     'POST /containers/{id}/unpause': act(204, (id) => runtime.unpause(id)),
     'POST /containers/{id}/rename': act(204, (id, exchange) => runtime.rename(id, exchange.text('name'))),
-    'POST /containers/{id}/resize': act(200, async (id, exchange) => {
-      const size = sizeOf(exchange);
-      await runtime.resize(id, size);
-      events.emitContainer(runtime.get(id), 'resize', { height: String(size.rows), width: String(size.columns) });
-    }),
+    'POST /containers/{id}/resize deployer': [
+      ownContainer,
+      act(200, async (id, exchange) => {
+        const size = sizeOf(exchange);
+        await runtime.resize(id, size);
+        events.emitContainer(runtime.get(id), 'resize', { height: String(size.rows), width: String(size.columns) });
+      }),
+    ],
     // A link is named `container/alias`.
     'DELETE /containers/{id...}': act(204, async (id, exchange) => {
       if (exchange.flag('link'))

@@ -3,6 +3,7 @@ import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { pruneRoutes } from '../prune.ts';
 import { bindRoutes, type Routes } from '../routes.ts';
+import { ownImageName, visibleImage } from '../scope-rules.ts';
 import { importImage, load, save } from './archives.ts';
 import { commit } from './commit.ts';
 import { listImages } from './list.ts';
@@ -20,10 +21,10 @@ export function imageRoutes(context: ApiContext): Routes {
     ...pruneRoutes('images', pruneUnused),
     'GET /images/search': search,
     'GET /images/get': (_, exchange) => save(context, exchange, exchange.query.getAll('names').map(familiarName)),
-    'GET /images/{name...}/json read-only': inspect,
+    'GET /images/{name...}/json read-only': [visibleImage, inspect],
     'GET /images/{name...}/history': history,
     'GET /images/{name...}/get': (_, exchange) => save(context, exchange, [nameOf(exchange)]),
-    'POST /images/{name...}/push': push,
+    'POST /images/{name...}/push deployer': [ownImageName, push],
     'POST /images/{name...}/tag': tag,
     'DELETE /images/{name...}': remove,
     'POST /commit': commit,

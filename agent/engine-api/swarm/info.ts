@@ -1,6 +1,7 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ApiContext } from '../context.ts';
 import { bindRoutes, type Routes } from '../routes.ts';
+import { anyScope } from '../scope-rules.ts';
 import { ping, showInfo } from '../system.ts';
 import type { Cluster } from './cluster.ts';
 import { showCluster } from './swarm-spec.ts';
@@ -9,7 +10,7 @@ import { describeRoot } from './trust.ts';
 /** `/info` and `/_ping`, with this host's cluster state. */
 export function infoRoutes(cluster: Cluster, context: ApiContext): Routes {
   return bindRoutes(cluster, {
-    'GET /_ping read-only': (_, exchange) => ping(exchange, stateOf(cluster)),
+    'GET /_ping read-only': [anyScope, (_, exchange) => ping(exchange, stateOf(cluster))],
     'HEAD /_ping': (_, exchange) => ping(exchange, stateOf(cluster)),
     // Unlike `/info`, this needs no leader, and workers answer it too.
     'GET /tallship/cluster': ({ member }, exchange) => exchange.send(200, { ID: member?.clusterId ?? '' }),

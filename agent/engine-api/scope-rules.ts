@@ -1,0 +1,113 @@
+/** The rules that routes apply to a credential that is limited to stacks. What is out of scope looks as if it did not exist. */
+import { isImageGranted, ownsImage } from '../../proto/model/image-rights.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { deniedToScope, type RequestScope } from '../../proto/rpc/request-scope.ts';
+import type { BuildScope } from '../build/types.ts';
+import type { Container } from '../runtime/index.ts';
+import type { ApiContext } from './context.ts';
+import type { Exchange } from './exchange.ts';
+import { nameOf } from './images/request.ts';
+
+type ImageContext = Pick<ApiContext, 'images' | 'builder'>;
+type RuntimeContext = Pick<ApiContext, 'runtime'>;
+
+/** The parameters of `POST /build` that reach nothing outside the build. The builder checks `networkmode` and `remote`. */
+const buildParameters: ReadonlySet<string> = new Set([
+  'buildargs',
+  'dockerfile',
+  'extrahosts',
+  'extras',
+  'forcluster',
+  'inputs',
+  'labels',
+  'networkmode',
+  'nocache',
+  'platform',
+  'pull',
+  'q',
+  'remote',
+  'shmsize',
+  'squash',
+  't',
+  'target',
+  'ulimits',
+]);
+
+/** For a route that reveals nothing of any stack, or whose handler applies `exchange.scope` itself. */
+export function anyScope(): void {}
+
+export function taskOf({ tasks }: RequestScope, container?: Container): RequestScope['tasks'][number] | undefined {
+  return tasks.find(({ id }) => id === container?.config.taskId);
+}
+
+export function ownContainer({ runtime }: RuntimeContext, exchange: Exchange, scope: RequestScope): void {
+  const id = exchange.parameter('id');
+  if (taskOf(scope, runtime.find(id)) === undefined) throw new AppError('notFound', `No such container: ${id}`);
+}
+
+/** A command in a container has all of that container's access to the host. */
+export function confinedContainer(context: RuntimeContext, exchange: Exchange, scope: RequestScope): void {
+  ownContainer(context, exchange, scope);
+  requireConfined(scope, context.runtime.find(exchange.parameter('id')));
+}
+
+export function ownExec({ runtime }: RuntimeContext, exchange: Exchange, scope: RequestScope): void {
+  const id = exchange.parameter('id');
+  const { containerId, config } = runtime.getExec(id);
+  const container = runtime.find(containerId);
+  if (taskOf(scope, container) === undefined || config.privileged === true)
+    throw new AppError('notFound', `No such exec instance: ${id}`);
+  requireConfined(scope, container);
+}
+
+function requireConfined(scope: RequestScope, container: Container | undefined): void {
+  const refusal = taskOf(scope, container)?.refusal;
+  if (refusal !== undefined) throw deniedToScope(scope, `run commands in this task: ${refusal}`);
+}
+
+export function visibleImage(context: ImageContext, exchange: Exchange, scope: RequestScope): void {
+  requireImage(context, nameOf(exchange), scope);
+}
+
+export function requireImage(context: ImageContext, reference: string, scope: RequestScope): void {
+  if (!mayUseImage(context, reference, scope)) throw new AppError('notFound', `No such image: ${reference}`);
+}
+
+export function ownImageName(_: unknown, exchange: Exchange, scope: RequestScope): void {
+  requireOwnName(nameOf(exchange), scope);
+}
+
+export function ownBuild(_: unknown, { query }: Exchange, scope: RequestScope): void {
+  const unknown = query.keys().find((name) => !buildParameters.has(name));
+  if (unknown !== undefined) throw deniedToScope(scope, `build with the parameter ${unknown}`);
+  for (const tag of query.getAll('t')) requireOwnName(tag, scope);
+}
+
+export function buildScopeOf(context: ImageContext, scope: RequestScope): BuildScope {
+  return {
+    owner: ownerOf(scope),
+    mayUseImage: (reference) => mayUseImage(context, reference, scope),
+    denied: (action) => deniedToScope(scope, action),
+  };
+}
+
+function requireOwnName(reference: string, scope: RequestScope): void {
+  if (ownsImage(scope.credential.scope, reference, scope.foreignImages)) return;
+  const advice = 'in `image` and `build.tags`, use a name like STACK-SERVICE that no other stack uses';
+  throw deniedToScope(scope, `write the image ${reference}: ${advice}`);
+}
+
+/** An ID stands for the image's names. A build context that was sent as an image has none. */
+function mayUseImage({ images, builder }: ImageContext, reference: string, request: RequestScope): boolean {
+  const { scope } = request.credential;
+  const isUsable = (name: string): boolean =>
+    ownsImage(scope, name, request.foreignImages) || isImageGranted(scope, name);
+  if (!reference.startsWith('sha256:')) return isUsable(reference);
+  const { repoTags = [], repoDigests = [] } = images.resolve(reference) ?? {};
+  return builder.hasBuilt(ownerOf(request), reference) || [...repoTags, ...repoDigests].some(isUsable);
+}
+
+/** Credentials for the same stacks share a build cache, so that it outlasts their rotation. */
+function ownerOf({ credential }: RequestScope): string {
+  return credential.scope.stacks.toSorted().join();
+}

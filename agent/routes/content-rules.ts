@@ -1,0 +1,43 @@
+/** What a credential that is limited to stacks may do with project files. */
+import { relative, resolve } from 'node:path';
+import { isWithin } from '../../proto/model/content.ts';
+import { hasRole, hasStack } from '../../proto/model/rights.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { deniedToScope, type RequestScope } from '../../proto/rpc/request-scope.ts';
+import type { Content } from '../content/index.ts';
+import type { Exchange } from '../engine-api/index.ts';
+
+export function ownDigest(exchange: Exchange, { hasDigest }: RequestScope): void {
+  if (!hasDigest) throw new AppError('notFound', `content ${exchange.text('digest')} not found`);
+}
+
+export function ownKey(exchange: Exchange, scope: RequestScope): void {
+  const key = exchange.text('key');
+  if (!isOwnKey(scope, key)) throw deniedToScope(scope, `change the project files ${key}`);
+}
+
+export function noLeavingNode(exchange: Exchange, scope: RequestScope): void {
+  if (exchange.query.has('leaving')) throw deniedToScope(scope, 'move content off a node');
+}
+
+/** The query's `path` and `root` must be project data of the scope, or granted. */
+export function requirePaths(files: Content['files'], exchange: Exchange, scope: RequestScope): void {
+  const { projectsDirectory } = files;
+  for (const path of [exchange.text('path'), exchange.text('root') || exchange.text('path')]) {
+    const isManaged = resolve(path) === path && isWithin(path, projectsDirectory);
+    if (!(isManaged && isOwnKey(scope, relative(projectsDirectory, path))) && !isGrantedPath(scope, path))
+      throw deniedToScope(scope, `read ${path} without --grant bind:${path}`);
+    files.requireConfined(path);
+  }
+}
+
+export function isGrantedPath({ credential }: RequestScope, path: string): boolean {
+  const grant = `bind:${path}`;
+  const covers = (one: string): boolean => one === 'bind:/' || isWithin(grant, one);
+  return hasRole(credential, 'deployer') && resolve(path) === path && credential.scope.grants.some(covers);
+}
+
+/** See `ProjectSource.key`. */
+function isOwnKey({ credential }: RequestScope, key: string): boolean {
+  return hasStack(credential.scope, key.split('/', 1)[0]);
+}
