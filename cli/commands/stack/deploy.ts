@@ -18,6 +18,7 @@ import { followDeployment, submit } from './follow.ts';
 import { deployFromClient } from './legacy/deploy.ts';
 import { runsDeployments } from './legacy/version.ts';
 import { addedServicesOf, prepareStack, withServiceFlags, type PlanFlags, type PreparedStack } from './prepare.ts';
+import { reportPreview, withPreviewFlags } from './preview.ts';
 import { withComposeFlags } from './read.ts';
 import { reporting, type Report } from './report.ts';
 import { withResolveFlags } from './resolve-image.ts';
@@ -41,7 +42,7 @@ export function deployCommand(context: Context): Command {
     .option('--dry-run', 'print the plan without changing anything')
     .option('--rollback-on-failure', 'if the deploy fails, restore the last healthy revision of the stack');
   return withResolveFlags(
-    withAuthFlag(withRevisionFlags(withComposeFlags(withFileFlags(withServiceFlags(command))))),
+    withAuthFlag(withRevisionFlags(withComposeFlags(withFileFlags(withServiceFlags(withPreviewFlags(command)))))),
   ).action((stack: string | undefined, flags: DeployFlags) =>
     reporting(context, stack, flags, (report) => (flags.dryRun ? diffStack : deploy)(context, flags, report)),
   );
@@ -67,6 +68,7 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
     desired,
     options: { ...deploymentOptionsOf({ ...flags, message }), rerunsExited: flags.rerunsExited === true },
   });
+  await reportPreview(context, prepared.desired, status, flags, report);
   try {
     await followDeployment(context, status, flags, report);
   } finally {

@@ -6,11 +6,13 @@ import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { Service, Task } from '../../../proto/model/index.ts';
 import { startAllocator } from '../../../manager/allocator/index.ts';
 import { stackWriter, startSweeper } from '../../../manager/api/index.ts';
+import { submitDeployment } from '../../../manager/api/deployments.ts';
 import { startAutoscaler } from '../../../manager/autoscaler/index.ts';
 import { cloneProtocol } from '../../../proto/model/clone-steps.ts';
 import { deleteVolumeProtocol } from '../../../proto/model/delete-volume.ts';
 import { startCloner } from '../../../manager/deployments/cloner.ts';
 import { startDeployer, startVolumeDeleter } from '../../../manager/deployments/index.ts';
+import { startPreviewExpiry } from '../../../manager/previews/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { StepRelay, dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
 import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
@@ -155,7 +157,8 @@ export class SimulatedCluster {
       pair: (call, peer, signal) => delayed(call, signal, () => atOnce.pair(call, peer, signal)),
     };
     const replication = { steps: this.replicas.steps, prefetchSteps: this.replicas.prefetchSteps };
-    const writer = stackWriter({ status: () => ({}) as RaftStatus });
+    const raft = { status: () => ({}) as RaftStatus };
+    const writer = stackWriter(raft);
     const relay = new StepRelay({
       openTunnel: (nodeId, address) => dispatcher.openTunnel(nodeId, address),
       findNode: (nodeId) => this.store.view().get('NODE', nodeId),
@@ -168,6 +171,7 @@ export class SimulatedCluster {
       startOrchestrator({ store, clock, log, proxies, stats: this.stats }),
       startAutoscaler({ store, clock, log, stats: this.stats }),
       startSweeper({ store, clock, log }),
+      startPreviewExpiry({ store, clock, log, submit: (request, actor) => submitDeployment(store, raft, request, actor) }),
       startDeployer({ store, clock, log, proxies, writer }),
       startVolumeDeleter({ store, clock, log, writer, steps: relay.steps(deleteVolumeProtocol) }),
       startCloner({ store, clock, log, writer, steps: relay.steps(cloneProtocol) }),
