@@ -1,7 +1,9 @@
 /** Pure. The faults that fail a release: those that every proxy reports. What only some of them see may be a fault of their hosts. */
+import type { TaskFault } from '../../proto/gen/tallship/v1/TaskFault.ts';
 import { formatRoute } from '../../proto/model/domain-name.ts';
 import { optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import type { IngressNodeState } from '../../proto/model/ingress-nodes.ts';
+import { failedRequestsMin } from '../../proto/model/requests.ts';
 import { activeRoutes, releaseOf } from '../../proto/model/routes.ts';
 import { isServing } from '../../proto/model/task-status.ts';
 import type { View } from '../store/index.ts';
@@ -30,11 +32,13 @@ export function awaitsVerdict(tasks: readonly Task[], proxies: readonly IngressN
   return tasks.some(({ id }) => newIds.has(id));
 }
 
-/** Only the proxies that have visitors see a flaw, so one report is enough. */
+/** One proxy's report is enough. Visitors are spread over tasks and proxies, so the requests that were dropped are added up. */
 function flawOf(task: Task, route: string, proxies: readonly IngressNodeState[]): string | undefined {
-  return proxies
-    .flatMap(({ status }) => status.tasks?.flaws ?? [])
-    .find(({ taskId, routes }) => taskId === task.id && routes.includes(route))?.reason;
+  const ofRoute = (list: 'flaws' | 'drops'): TaskFault[] =>
+    proxies.flatMap(({ status }) => status.tasks?.[list] ?? []).filter(({ routes }) => routes.includes(route));
+  const drops = ofRoute('drops');
+  const isDropping = drops.reduce((sum, { failedRequests }) => sum + failedRequests, 0) >= failedRequestsMin;
+  return [...ofRoute('flaws'), ...(isDropping ? drops : [])].find(({ taskId }) => taskId === task.id)?.reason;
 }
 
 export interface RouteCheck {
@@ -46,7 +50,7 @@ export interface RouteCheck {
   readonly isDoubtful: boolean;
   /** Set if it is down for all proxies. */
   readonly cause: string | undefined;
-  /** Set if one of its tasks serves visitors, but fails the probe or drops requests. */
+  /** Set if one of its tasks fails the probe or drops requests. */
   readonly flaw: string | undefined;
   readonly isUnreachable: boolean;
 }

@@ -144,14 +144,16 @@ function judgeVersions(view: View, service: Service): RouteFault | undefined {
   return { health: old.length === proxies.length ? 'down' : 'degraded', error };
 }
 
+type Report = TaskFault & { readonly nodeId: string; readonly task: Task };
+
 /** What the proxies report of the route's tasks that are ready. A report outlasts its task for a moment. */
 function reportsOf(
   view: View,
   { id }: Service,
   route: DomainRoute,
   statuses: ProxyStatuses,
-  list: 'faults' | 'suspects' | 'flaws',
-): (TaskFault & { nodeId: string; task: Task })[] {
+  list: 'faults' | 'suspects' | 'flaws' | 'drops',
+): Report[] {
   return [...statuses].flatMap(([nodeId, { tasks }]) =>
     (tasks?.[list] ?? []).flatMap((fault) => {
       const task = view.get('TASK', fault.taskId);
@@ -161,6 +163,15 @@ function reportsOf(
   );
 }
 
+/** A probe that fails for all tasks while visitors are served shows nothing, because the route's own path may never have worked. */
+function evidentFlaws(view: View, service: Service, route: DomainRoute, statuses: ProxyStatuses): Report[] {
+  const drops = reportsOf(view, service, route, statuses, 'drops');
+  if (drops.reduce((sum, { failedRequests }) => sum + failedRequests, 0) >= failedRequestsMin) return drops;
+  const flaws = reportsOf(view, service, route, statuses, 'flaws');
+  const flawed = new Set(flaws.map(({ task }) => task.id));
+  return view.tasksOfService(service.id).some((task) => isServing(task) && !flawed.has(task.id)) ? flaws : [];
+}
+
 /** Visitors may be few, and spread over all tasks and proxies or use only one. So their failed requests are added up. */
 function judgeRequests(
   view: View,
@@ -168,28 +179,24 @@ function judgeRequests(
   route: DomainRoute,
   statuses: ProxyStatuses,
 ): RouteFault | undefined {
-  const ready = view.tasksOfService(service.id).filter(isServing).length;
-  const flaws = reportsOf(view, service, route, statuses, 'flaws');
-  // If all tasks have a flaw, the route's own path may never have worked.
-  const isUneven = new Set(flaws.map(({ task }) => task.id)).size < ready;
   const confirmed = reportsOf(view, service, route, statuses, 'faults');
-  const faults = confirmed.length === 0 && isUneven ? flaws : confirmed;
-  const reports = [...faults, ...reportsOf(view, service, route, statuses, 'suspects')];
-  const failed = reports
-    .filter((one) => !flaws.includes(one))
-    .reduce((sum, { failedRequests }) => sum + failedRequests, 0);
+  const reports = [...confirmed, ...reportsOf(view, service, route, statuses, 'suspects')];
+  const failed = reports.reduce((sum, { failedRequests }) => sum + failedRequests, 0);
   const isServed = statuses.values().some(({ tasks }) => tasks?.servedRoutes.includes(formatRoute(route)));
-  const [first] = reports;
-  if (first !== undefined && first.failedRequests > 0 && failed >= failedRequestsMin && !isServed)
-    return { health: 'down', error: first.reason, nodeIds: [...statuses.keys()] };
-  if (first === undefined || faults.length === 0) return undefined;
+  const [worst] = reports;
+  if (worst !== undefined && worst.failedRequests > 0 && failed >= failedRequestsMin && !isServed)
+    return { health: 'down', error: worst.reason, nodeIds: [...statuses.keys()] };
+  const faults = confirmed.length > 0 ? confirmed : evidentFlaws(view, service, route, statuses);
+  const [first] = faults;
+  if (first === undefined) return undefined;
+  const ready = view.tasksOfService(service.id).filter(isServing).length;
   const nameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
   const nodeIds = [...new Set(faults.map(({ nodeId }) => nodeId))];
   const failing = new Set(faults.map(({ task }) => task.id)).size;
   // A proxy without visitors sees no request fail, so only a connection that fails says something about the proxy's own node.
   const isLocal = first.isUnreachable && nodeIds.length < proxiesOf(view).length;
   // One client that repeats a failing request can outnumber all who are served.
-  const isPartial = isServed && first.failedRequests > 0;
+  const isPartial = confirmed.length === 0 || (isServed && first.failedRequests > 0);
   const which =
     failing < ready ? `${failing} of ${ready} tasks fail, such as that on ${nameOf(first.task.nodeId)}: ` : '';
   const where = isLocal ? ` (seen from ${nodeIds.map(nameOf).join(', ')})` : '';

@@ -128,9 +128,19 @@ test('visitors who are served make a failed probe a flaw, which ends with its ca
   assert.deepEqual([await after(12), health.flaw], [undefined, undefined]);
 });
 
-test('a task that keeps dropping one kind of request fails, but a rare drop is no fault', async (t) => {
+test('dropped requests count while they are no rare exception', async (t) => {
   const { health, after } = await start(t);
   assert.deepEqual([await after(1, 30, 3, { dropped: 3 }), health.isNew], [undefined, true]);
-  assert.deepEqual([await after(1, 30, 3, { dropped: 3 }), health.flaw?.kind], ['closed', 'closed']);
-  assert.deepEqual([await after(50, 100, 2, { dropped: 2 }), health.flaw], [undefined, undefined]);
+  assert.deepEqual([await after(1, 30, 3, { dropped: 3 }), health.visitors.droppedRequests], [undefined, 5]);
+  assert.deepEqual([await after(50, 100, 2, { dropped: 2 }), health.visitors.droppedRequests], [undefined, 0]);
+});
+
+test('a task that gets other visitors keeps its fault, and is in doubt again if it drops their requests', async (t) => {
+  const broken = await start(t, 'stalled');
+  broken.health.renew();
+  assert.equal(broken.health.failure?.kind, 'stalled');
+  const { health, after } = await start(t);
+  await after(10);
+  health.renew();
+  assert.deepEqual([await after(1, 3, 1, { dropped: 1 }), health.isNew], [undefined, true]);
 });

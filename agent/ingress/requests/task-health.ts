@@ -21,7 +21,6 @@ export const failingRequests: Failure = {
   kind: 'errors',
   reason: 'most requests end with a 5xx status or without a response',
 };
-const droppedRequests: Failure = { kind: 'closed', reason: 'some requests get no response from the task' };
 
 /**
  * Whether one task serves one backend of this node's proxy. The task is probed when it is added, when the counters suggest a fault,
@@ -33,7 +32,7 @@ export class TaskHealth {
   hasBaseline = false;
   readonly #options: TaskHealthOptions;
   readonly #stop = new AbortController();
-  readonly #addedAtMs: number;
+  #addedAtMs: number;
   #isUnprobed = true;
   #isInDoubt = false;
   #probed: Failure | undefined;
@@ -56,14 +55,12 @@ export class TaskHealth {
 
   get failure(): Failure | undefined {
     if (this.#probed !== undefined && !this.#isOverruled) return this.#probed;
-    if (this.visitors.isFailing) return failingRequests;
-    return this.visitors.isDropping ? droppedRequests : undefined;
+    return this.visitors.isFailing ? failingRequests : undefined;
   }
 
-  /** What fails while visitors are served. No client can cause it by repeating a bad request. */
+  /** The probe's failure, whatever visitors get. A connection that fails may be the fault of this node, so it is left out. */
   get flaw(): Failure | undefined {
-    if (!this.#isOverruled && !this.visitors.isServing) return undefined;
-    return this.#probed ?? (this.visitors.isDropping ? droppedRequests : undefined);
+    return this.#probed?.kind === 'unreachable' ? undefined : this.#probed;
   }
 
   observe(traffic: Traffic): void {
@@ -78,6 +75,13 @@ export class TaskHealth {
       else if (isSuspect) this.#isOverruled = false;
     });
     if (isSuspect && (wasOverruled || this.#cancelProbe === undefined)) void this.#probe();
+  }
+
+  /** Other visitors reach the task from now on. It is new again, but keeps its verdict until there is another. */
+  renew(): void {
+    this.#addedAtMs = this.#options.clock.now();
+    this.#isUnprobed = this.#probed === undefined;
+    void this.#probe();
   }
 
   stop(): void {
@@ -112,7 +116,14 @@ export class TaskHealth {
 
   #change(apply: () => void): void {
     const { visitors } = this;
-    const state = (): unknown[] => [this.failure, this.flaw, this.isNew, visitors.failedRequests, visitors.isServing];
+    const state = (): unknown[] => [
+      this.failure,
+      this.flaw,
+      this.isNew,
+      visitors.failedRequests,
+      visitors.droppedRequests,
+      visitors.isServing,
+    ];
     const before = state();
     apply();
     if (state().some((value, at) => value !== before[at])) this.#options.onChange();

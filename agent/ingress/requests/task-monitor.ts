@@ -3,7 +3,6 @@ import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig
 import type { TaskFault } from '../../../proto/gen/tallship/v1/TaskFault.ts';
 import type { TaskFindings } from '../../../proto/gen/tallship/v1/TaskFindings.ts';
 import { formatRoute } from '../../../proto/model/domain-name.ts';
-import { isEqual } from '../../../proto/model/index.ts';
 import { attemptsBetween, type Reading } from './counters.ts';
 import { failingRequests, TaskHealth } from './task-health.ts';
 import { probeTask, type Failure, type ProbeTarget } from './task-probe.ts';
@@ -18,9 +17,13 @@ export interface TaskMonitorOptions {
 interface Watched {
   readonly taskId: string;
   readonly routes: string[];
-  readonly target: ProbeTarget;
+  readonly target: ProbeTarget & { isInMaintenance: boolean };
+  /** Changes when other visitors begin to reach the task, as after maintenance or a rename. */
+  readonly role: string;
   readonly health: TaskHealth;
 }
+
+const dropping: Failure = { kind: 'closed', reason: 'some requests get no response from the task' };
 
 /** Keeps a `TaskHealth` for each server of this node's proxy. */
 export class TaskMonitor {
@@ -34,22 +37,32 @@ export class TaskMonitor {
 
   update({ services, servers }: Pick<IngressConfig, 'services' | 'servers'>): void {
     const backends = new Map(services.map((service) => [service.id, service]));
-    const before = this.#watched;
+    const before = new Map(this.#watched.values().map((one) => [identityOf(one.taskId, one.target), one]));
+    const unused = new Set(this.#watched.values().map(({ health }) => health));
     this.#watched = new Map();
     for (const { id: taskId, serviceId, address, port } of servers) {
-      const { routes = [], stripPrefix, protocol = 'TASK_PROTOCOL_HTTP', rules } = backends.get(serviceId) ?? {};
+      const {
+        routes = [],
+        stripPrefix,
+        protocol = 'TASK_PROTOCOL_HTTP',
+        rules,
+        standby,
+      } = backends.get(serviceId) ?? {};
       const [route] = routes;
       if (route === undefined) continue;
       const path = `${stripPrefix ? route.path.slice((route.prefix ?? route.path).length) : route.path}/`;
       const host = route.host.replace('*', 'www');
       const isInMaintenance = rules?.maintenancePage !== undefined;
       const target = { namespace: this.#options.namespacePath, address, port, protocol, host, path, isInMaintenance };
-      const key = `${serviceId}/${taskId}`;
-      const known = before.get(key);
-      const health = known !== undefined && isEqual(known.target, target) ? known.health : this.#watch(target);
-      this.#watched.set(key, { taskId, routes: routes.map(formatRoute), target, health });
+      const role = `${serviceId} ${isInMaintenance} ${standby !== undefined}`;
+      const found = before.get(identityOf(taskId, target));
+      const known = found !== undefined && unused.delete(found.health) ? found : undefined;
+      if (known !== undefined) known.target.isInMaintenance = isInMaintenance;
+      if (known !== undefined && known.role !== role) known.health.renew();
+      const probed = known ?? { target, health: this.#watch(target) };
+      this.#watched.set(`${serviceId}/${taskId}`, { ...probed, taskId, role, routes: routes.map(formatRoute) });
     }
-    for (const [key, { health }] of before) if (this.#watched.get(key)?.health !== health) health.stop();
+    for (const health of unused) health.stop();
   }
 
   /** A task's requests count only from the first reading after it was added. */
@@ -82,8 +95,11 @@ export class TaskMonitor {
       .map((one) => faultOf(one, failingRequests));
     const served = new Set(all.flatMap(({ routes, health }) => (health.visitors.isServing ? routes : [])));
     const flaws = all.flatMap((one) => (one.health.flaw ? faultOf(one, one.health.flaw) : []));
+    const drops = all
+      .filter(({ health }) => health.visitors.droppedRequests > 0)
+      .map((one) => ({ ...faultOf(one, dropping), failedRequests: one.health.visitors.droppedRequests }));
     const newTaskIds = all.flatMap(({ taskId, health }) => (health.isNew ? taskId : []));
-    return { faults, suspects, flaws, servedRoutes: [...served], newTaskIds };
+    return { faults, suspects, flaws, drops, servedRoutes: [...served], newTaskIds };
   }
 
   #watch(target: ProbeTarget): TaskHealth {
@@ -98,6 +114,11 @@ export class TaskMonitor {
       probe: (options) => probeTask(target, { ...options, clock }).catch(ignore),
     });
   }
+}
+
+/** A task keeps its verdict for as long as the probe asks it the same question. */
+function identityOf(taskId: string, { address, port, protocol, host, path }: ProbeTarget): string {
+  return [taskId, address, port, protocol, host, path].join(' ');
 }
 
 function faultOf({ taskId, routes, health }: Watched, failure: Failure): TaskFault {

@@ -22,6 +22,7 @@ const dropShareMin = 0.05;
 const hangMs = 9000;
 
 const noErrors = { count: 0, readings: 0, lastAtMs: 0 };
+const noDrops = { count: 0, lastAtMs: 0 };
 const noneWaiting = { count: 0, firstAtMs: 0, lastAtMs: 0 };
 
 export function isWorking({ requests, errors }: Traffic): boolean {
@@ -31,7 +32,7 @@ export function isWorking({ requests, errors }: Traffic): boolean {
 /** What visitors have recently got from one task through one backend, as of the last reading. */
 export class VisitorRecord {
   #errors = noErrors;
-  #drops = noErrors;
+  #drops = noDrops;
   #waiting = noneWaiting;
   #successes = { readings: 0, isRecent: false, lastAtMs: 0 };
 
@@ -51,9 +52,9 @@ export class VisitorRecord {
     return isRecent && (readings >= 2 || this.failedRequests < failedRequestsMin);
   }
 
-  /** It keeps leaving requests without a response. Unlike a 5xx status, that is never the answer to a bad request. */
-  get isDropping(): boolean {
-    return this.#drops.count >= failedRequestsMin && this.#drops.readings >= 2;
+  /** The recent requests without a response, up to `failedRequestsMin`. Unlike a 5xx status, that is never the answer to a bad request. */
+  get droppedRequests(): number {
+    return Math.min(failedRequestsMin, this.#drops.count);
   }
 
   /** It has dropped a request, or each of its requests has failed or still waits. */
@@ -87,10 +88,9 @@ export class VisitorRecord {
   }
 
   #addDrops({ requests, dropped }: Traffic, nowMs: number): void {
-    const { count, readings, lastAtMs } = this.#drops;
-    if (dropped > 0 && dropped >= dropShareMin * requests)
-      this.#drops = { count: count + dropped, readings: readings + 1, lastAtMs: nowMs };
-    else if (nowMs - lastAtMs >= dropsKeptMs) this.#drops = noErrors;
+    const { count, lastAtMs } = this.#drops;
+    if (dropped > 0 && dropped >= dropShareMin * requests) this.#drops = { count: count + dropped, lastAtMs: nowMs };
+    else if (nowMs - lastAtMs >= dropsKeptMs) this.#drops = noDrops;
   }
 
   #addWaiting({ started, requests }: Traffic, nowMs: number): void {

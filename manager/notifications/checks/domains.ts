@@ -34,8 +34,10 @@ const slowStart = { listDelayMs: 20_000, delayMs: 180_000 };
 const routedIds = (view: View): string[] => view.routedServices().map(({ id }) => id);
 
 function isUnwell({ error, refused, tasks }: ProxyStatus): boolean {
-  const { faults = [], suspects = [], flaws = [] } = tasks ?? {};
-  return error !== '' || Object.keys(refused).length + faults.length + suspects.length + flaws.length > 0;
+  const { faults = [], suspects = [], flaws = [], drops = [] } = tasks ?? {};
+  return (
+    error !== '' || Object.keys(refused).length + faults.length + suspects.length + flaws.length + drops.length > 0
+  );
 }
 
 /** The last status of each proxy, by node ID. */

@@ -63,7 +63,15 @@ async function start(t: TestContext, first = site('v1')) {
     });
     const connected = nowMs >= proxies.silentUntilMs;
     return cluster.agents.map(({ nodeId }, at) => {
-      const findings = { faults, suspects: [], servedRoutes: [], flaws: [], newTaskIds: [], ...proxies.visitors(at) };
+      const findings = {
+        faults,
+        suspects: [],
+        servedRoutes: [],
+        flaws: [],
+        drops: [],
+        newTaskIds: [],
+        ...proxies.visitors(at),
+      };
       const tasks = connected && at < proxies.reporting && { tasks: findings };
       return {
         nodeId,
@@ -197,6 +205,23 @@ test('a renamed service that fails only its visitors is rolled back after it has
   const { error, rollback } = await stack.deploy(sites(['app', 'v2', 'shop.test']), { rollbackOnFailure: true });
   assert.equal(error?.message, `app: shop.test fails in part: ${errors}`);
   assert.deepEqual([rollback?.error, images()], [undefined, ['v1']]);
+});
+
+test('dropped requests are added up over tasks and proxies, and degrade the route', async (t) => {
+  for (const failedRequests of [1, 2]) {
+    const { stack, cluster, proxies } = await start(t);
+    const drop = { routes: ['shop.test'], reason: 'dropped', isUnreachable: false, failedRequests };
+    proxies.visitors = (at) => {
+      const tasks = stack.services().flatMap(({ id }) => cluster.tasks(id));
+      const broken = tasks.filter(({ spec }) => at < 2 && spec.container.image === 'v2');
+      return { drops: broken.map(({ id }) => ({ ...drop, taskId: id })) };
+    };
+    const { error } = await stack.deploy(site('v2', {}, { replicas: 2 }));
+    const [route] = ingressOverview(cluster.store.view(), cluster.proxies?.() ?? [], cluster.clock.now()).routes ?? [];
+    const expected =
+      failedRequests === 1 ? ['healthy', undefined] : ['degraded', 'web: shop.test fails in part: dropped'];
+    assert.deepEqual([route?.health, error?.message], expected);
+  }
 });
 
 test('a probe that has not ended marks its route, and not the proxy', async (t) => {

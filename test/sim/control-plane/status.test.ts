@@ -24,7 +24,7 @@ function site(image: string, more: ServiceSpecInput = {}): ServiceSpecInput {
 }
 
 /** A healthy cluster that serves `shop.test`. */
-const noFindings = { faults: [], suspects: [], servedRoutes: [], flaws: [], newTaskIds: [] };
+const noFindings = { faults: [], suspects: [], servedRoutes: [], flaws: [], drops: [], newTaskIds: [] };
 
 async function start(t: TestContext) {
   const stack = await Stack.start(t);

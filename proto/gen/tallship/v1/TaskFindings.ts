@@ -17,13 +17,17 @@ export interface TaskFindingsInput {
    */
   'servedRoutes'?: (string)[];
   /**
-   * Tasks that serve visitors, but fail the probe or drop some requests. A release must not add such a flaw.
+   * Tasks that can be reached but fail the probe, even if they serve visitors. A release must not add such a flaw.
    */
   'flaws'?: (_tallship_v1_TaskFaultInput)[];
   /**
    * Tasks that have just been added, and have no verdict yet.
    */
   'newTaskIds'?: (string)[];
+  /**
+   * Tasks that have just left requests without a response. The leader adds these up too; enough of them are a flaw.
+   */
+  'drops'?: (_tallship_v1_TaskFaultInput)[];
 }
 
 /**
@@ -40,11 +44,15 @@ export interface TaskFindings {
    */
   'servedRoutes': (string)[];
   /**
-   * Tasks that serve visitors, but fail the probe or drop some requests. A release must not add such a flaw.
+   * Tasks that can be reached but fail the probe, even if they serve visitors. A release must not add such a flaw.
    */
   'flaws': (_tallship_v1_TaskFault)[];
   /**
    * Tasks that have just been added, and have no verdict yet.
    */
   'newTaskIds': (string)[];
+  /**
+   * Tasks that have just left requests without a response. The leader adds these up too; enough of them are a flaw.
+   */
+  'drops': (_tallship_v1_TaskFault)[];
 }
