@@ -1,5 +1,6 @@
 import { createLog, createRandom, systemClock, type Running } from '../proto/base/index.ts';
 import { backupProtocol } from '../proto/model/backup-steps.ts';
+import { cloneProtocol } from '../proto/model/clone-steps.ts';
 import { deleteVolumeProtocol } from '../proto/model/delete-volume.ts';
 import { dnsHookProtocol } from '../proto/model/hooks.ts';
 import { prefetchProtocol } from '../proto/model/prefetch.ts';
@@ -16,7 +17,7 @@ import { isRestoring, RestoreRequests, startRestorer } from './backups/restore/i
 import type { Bus } from './bus/index.ts';
 import { startRootRotation } from './ca/index.ts';
 import { startIssuer } from './certificates/index.ts';
-import { startDeployer, startVolumeDeleter } from './deployments/index.ts';
+import { startCloner, startDeployer, startVolumeDeleter } from './deployments/index.ts';
 import { startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
 import { FloatingLeases } from './floating/index.ts';
 import { startMembers } from './members.ts';
@@ -130,6 +131,7 @@ export function startLeading({
     startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
     startDeployer({ ...common('deployer'), proxies: dispatcher.ingress, writer: stackWriter(raft) }),
     startVolumeDeleter({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(deleteVolumeProtocol) }),
+    startCloner({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(cloneProtocol) }),
     startPreviewExpiry({
       ...common('previews'),
       submit: (request, actor) => submitDeployment(store, raft, request, actor),

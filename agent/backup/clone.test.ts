@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { systemClock } from '../../proto/base/index.ts';
@@ -107,7 +107,8 @@ describe('a clone', { skip }, () => {
     assert.deepEqual([readFileSync(join(own, 'row'), 'utf8'), imported], ['one', { [own]: `of ${original}` }]);
     await node.create('pr_own', { 'com.docker.stack.namespace': 'pr' });
     await assert.rejects(clone({ [original]: 'pr_own' }), /volume pr_own already exists/);
-    for (const path of [original, `${projectsDirectory}/pr/../shop/data`])
+    symlinkSync('../shop', `${projectsDirectory}/pr/link`);
+    for (const path of [original, `${projectsDirectory}/pr/link/data`, `${projectsDirectory}/pr/../shop/data`])
       await assert.rejects(discard(path), /not among the project files of stack pr/);
     await discard(own, 'pr_own');
     assert.deepEqual([existsSync(own), existsSync(original), node.volumes.list().length], [false, true, 1]);

@@ -59,9 +59,12 @@ export class CloneSteps {
     }
   }
 
+  /** A symbolic link among the project files must not lead to those of another stack. */
   #requireOwn(stack: string, path: string): void {
-    const root = `${this.#options.content.files.projectsDirectory}/${stack}`;
-    if (stack === '' || normalizeSource(path) !== path || !isWithin(path, root))
+    const { content, volumes } = this.#options;
+    const root = join(volumes.driver.resolve(content.files.projectsDirectory), stack);
+    const real = join(volumes.driver.resolve(dirname(path)), basename(path));
+    if (basename(root) !== stack || normalizeSource(path) !== path || !isWithin(real, root))
       throw new AppError('failedPrecondition', `${path} is not among the project files of stack ${stack}, in ${root}`);
   }
 

@@ -69,7 +69,7 @@ export class DeploymentUpdate {
         this.#setStatus({ progress: [...decision.progress] });
         for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
         return decision.blamesUnchanged ? this.#halt(decision.error) : this.#fail(decision.error);
-      case 'deleted':
+      case 'report':
         this.#report(decision.results);
         this.#warn(decision.warnings);
         return decision.error === undefined ? this.#next() : this.#fail(decision.error);

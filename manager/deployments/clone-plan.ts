@@ -6,6 +6,7 @@ import { isWithin } from '../../proto/model/content.ts';
 import { versionOf } from '../../proto/model/format.ts';
 import { describeSource, isBindSource, isGlobal, mountsOf, normalizeSource } from '../../proto/model/index.ts';
 import type { Copy, DataMount, Node, Service } from '../../proto/model/index.ts';
+import { nameInPreview } from '../../proto/model/preview.ts';
 import { dataLocationOf } from '../../proto/model/project-data.ts';
 import { backupLabel, withoutSettings, type Labels } from '../../proto/model/replication-options.ts';
 import { stackOf } from '../../proto/model/stack.ts';
@@ -116,7 +117,7 @@ class Planner {
 
   #renamed(name: string): string {
     const { stack, from } = this.#request;
-    return name.startsWith(`${from}_`) ? stack + name.slice(from.length) : '';
+    return nameInPreview(from, stack, name);
   }
 
   /** The stack's own volumes and project directories that have no data yet. Anything else is shared, and stays as it is. */
@@ -165,7 +166,7 @@ class Planner {
       key === '' ? this.#renamed(one.source) === source : one.projectKey === from + key.slice(stack.length);
     const isInPlace = (one: Original): boolean =>
       one.counterpart === service && one.slot === slot && one.target === normalizeSource(mount.target);
-    const foreign = named.filter((one) => this.#renamed(one.source) === '' && one.projectKey === '');
+    const foreign = named.filter((one) => !one.source.startsWith(`${from}_`) && one.projectKey === '');
     return named.find(isNamesake) ?? foreign.find(isInPlace);
   }
 

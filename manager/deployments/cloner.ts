@@ -1,9 +1,11 @@
-/** Carries out STEP_CLONE_DATA, and discards the clones of deployments that ended without completing them. */
+/** Carries out STEP_CLONE_DATA and STEP_DELETE_FILES, and discards the clones of deployments that ended without completing them. */
 import type { Running } from '../../proto/base/index.ts';
+import type { StepAction } from '../../proto/gen/tallship/v1/StepAction.ts';
 import type { UnfinishedClone } from '../../proto/gen/tallship/v1/UnfinishedClone.ts';
 import { backupLabelsOf, defaultFreezeTimeoutMs } from '../../proto/model/backup-labels.ts';
 import type { CloneItem, CloneStep } from '../../proto/model/clone-steps.ts';
-import { isWithin } from '../../proto/model/content.ts';
+import { isWithin, managedPathOf } from '../../proto/model/content.ts';
+import { versionOf } from '../../proto/model/format.ts';
 import { describeSource, isEqual, type Deployment } from '../../proto/model/index.ts';
 import type { Steps } from '../../proto/model/steps.ts';
 import { AppError, toAppError } from '../../proto/rpc/index.ts';
@@ -11,7 +13,8 @@ import type { Transaction, View } from '../store/index.ts';
 import { retrySteps, runStep, startJobs, stepLimitsMs, untilStored, whenConnected, type Job } from '../store/jobs.ts';
 import { explainBlocked, holdOn } from '../volumes/hold.ts';
 import { localSource, reportsAll } from '../volumes/inventory.ts';
-import { newCopy, Volumes, withCopy } from '../volumes/volumes.ts';
+import { copyOn, newCopy, Volumes, withCopy } from '../volumes/volumes.ts';
+import { projectsDirectories } from '../volumes/written-files.ts';
 import { DeploymentUpdate } from './apply.ts';
 import { planClones, type Clone, type ClonePlan } from './clone-plan.ts';
 import type { DeployerOptions } from './loop.ts';
@@ -38,9 +41,9 @@ export function startCloner(options: ClonerOptions): Running {
     ...options,
     onError: (error) => options.log.warn({ err: error }, "cannot clone a stack's data; retrying"),
     jobsOf: (view) => {
-      const cloning = view
-        .lookup('DEPLOYMENT', 'running')
-        .filter(({ steps }) => steps[0]?.action === 'STEP_CLONE_DATA');
+      const at = (action: StepAction): Deployment[] =>
+        view.lookup('DEPLOYMENT', 'running').filter(({ steps }) => steps[0]?.action === action);
+      const cloning = at('STEP_CLONE_DATA');
       const abandoned = view
         .list('STACK')
         .filter(({ id }) => !cloning.some(({ status }) => status.stack === id))
@@ -52,6 +55,10 @@ export function startCloner(options: ClonerOptions): Running {
           const job: Job = (signal) => new CloneJob(options, deployment.status.stack, signal).run(deployment, intent);
           return [`${deployment.id} ${deployment.requestId} ${intent.key}`, job];
         }),
+        ...at('STEP_DELETE_FILES').map((deployment): [string, Job] => [
+          `${deployment.id} ${deployment.requestId}`,
+          (signal) => new CloneJob(options, deployment.status.stack, signal).deleteFiles(deployment),
+        ]),
         ...abandoned.map(({ stack, nodeId }): [string, Job] => [
           `discard ${stack} ${nodeId}`,
           (signal) => new CloneJob(options, stack, signal).discardOn(nodeId),
@@ -107,10 +114,10 @@ class CloneJob {
       if (intentOf(tx.view, deployment).key !== intent.key) return;
       const update = new DeploymentUpdate(tx, writer, deployment);
       if (error !== undefined)
-        return update.apply({ type: 'deleted', results: [], warnings: [], error: errorOf(error.code, error.message) });
+        return update.apply({ type: 'report', results: [], warnings: [], error: errorOf(error.code, error.message) });
       record(tx, clones);
       updateStack(tx, this.#stack, () => ({ unfinishedClones: [] }));
-      update.apply({ type: 'deleted', results: clones.map(describe), warnings, error });
+      update.apply({ type: 'report', results: clones.map(describe), warnings, error });
     });
   }
 
@@ -134,12 +141,53 @@ class CloneJob {
     });
   }
 
+  /** A node that is down fails the removal only if it has data. One that is up may also have project files that no record lists. */
+  async deleteFiles(deployment: Deployment): Promise<void> {
+    const { store, writer } = this.#options;
+    const view = store.view();
+    const roots = projectsDirectories(view).map((directory) => managedPathOf(directory, this.#stack));
+    const isOwn = (path: string): boolean => roots.some((root) => isWithin(path, root));
+    const recorded = view.list('VOLUME').filter(({ id }) => isOwn(id));
+    const deleteAll = async (): Promise<undefined> => {
+      if (view.cluster()?.epoch !== deployment.steps[0]?.epoch)
+        throw new AppError('conflict', 'the cluster was restored during the removal, so its files are kept');
+      const user = view
+        .list('SERVICE')
+        .find(({ spec }) => spec.task.container.mounts.some(({ source }) => isOwn(source)));
+      if (user !== undefined)
+        throw new AppError('conflict', `service ${user.spec.name} uses the files of stack ${this.#stack}`);
+      await this.#discardUnfinished();
+      for (const node of view.list('NODE')) {
+        const hasData = recorded.some((volume) => copyOn(volume, node.id) !== undefined);
+        const directory = node.description.storage?.projectsDirectory;
+        if (!directory || (!hasData && (node.status.state !== 'READY' || versionOf(node) < 4))) continue;
+        const sources = [managedPathOf(directory, this.#stack)];
+        await this.#step(node.id, { type: 'discard', stack: this.#stack, sources }, 'delete the project files');
+      }
+      return undefined;
+    };
+    const failure = await deleteAll().catch(toAppError);
+    await this.#write(deployment, (tx) => {
+      const deleted = failure ? [] : recorded;
+      for (const { id } of deleted) if (tx.get('VOLUME', id) !== undefined) tx.remove('VOLUME', id);
+      const results = deleted.flatMap(({ id, copies }) =>
+        copies.map(({ hostname }) => `removed directory ${id} on ${hostname}`),
+      );
+      const error = failure && errorOf(failure.code, failure.message);
+      new DeploymentUpdate(tx, writer, deployment).apply({ type: 'report', results, warnings: [], error });
+    });
+  }
+
+  async #discardUnfinished(): Promise<void> {
+    const unfinished = unfinishedOf(this.#options.store.view(), this.#stack);
+    for (const nodeId of new Set(unfinished.map((one) => one.nodeId))) await this.discardOn(nodeId);
+  }
+
   async #attempt(deployment: Deployment, { clones, hold, error }: Intent): Promise<undefined> {
     const { store } = this.#options;
     if (error !== undefined) throw error;
     if (hold !== undefined) throw new AppError('timeout', `cannot clone the data yet: ${hold}`);
-    for (const nodeId of new Set(unfinishedOf(store.view(), this.#stack).map((one) => one.nodeId)))
-      await this.discardOn(nodeId);
+    await this.#discardUnfinished();
     if (clones.length === 0) return undefined;
     await this.#write(deployment, (tx) => this.#begin(tx, deployment, clones));
     // Nothing may be made that is not noted.

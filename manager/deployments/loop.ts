@@ -21,7 +21,7 @@ const retryDelayMs = 500;
 /** A step that fails with one of these is refused. After any other error it is tried again until it times out. */
 const refusals: readonly ErrorCode[] = ['invalid', 'notFound', 'alreadyExists', 'failedPrecondition', 'unsupported'];
 /** These steps need the nodes, so each is a job of its own. */
-const jobActions: ReadonlySet<string> = new Set(['STEP_DELETE_VOLUMES', 'STEP_CLONE_DATA']);
+const jobActions: ReadonlySet<string> = new Set(['STEP_DELETE_VOLUMES', 'STEP_DELETE_FILES', 'STEP_CLONE_DATA']);
 
 /** Carries out running deployments. Runs on the leader, for one term. */
 export function startDeployer(options: DeployerOptions): Running {

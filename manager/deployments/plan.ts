@@ -60,7 +60,7 @@ export type Decision =
       readonly brokenIds?: readonly string[];
     }
   | {
-      readonly type: 'deleted';
+      readonly type: 'report';
       readonly results: readonly string[];
       readonly warnings: readonly string[];
       readonly error: DeploymentError | undefined;

@@ -39,11 +39,16 @@ export function planRemoval(view: View, stack: string, declaredExternal: readonl
   const services = servicesOf(view, stack);
   const mounted = mountedVolumes(services, stack);
   const external = [...declaredExternal, ...mounted.external, ...(view.get('STACK', stack)?.externalVolumes ?? [])];
+  const isPreview = view.get('STACK', stack)?.preview !== undefined;
   const own = listCopies(view).filter((copy) => {
     const { source, anonymousTarget } = copy;
     const isClaimed = services.some(({ spec }) => copy.services.includes(spec.name));
-    if (anonymousTarget) return isClaimed || view.get('VOLUME', source)?.stack === stack;
-    const creator = entryOf(view, copy)?.stack;
+    const entry = entryOf(view, copy);
+    const creator = entry?.stack;
+    if (anonymousTarget) return isClaimed || [creator, view.get('VOLUME', source)?.stack].includes(stack);
+    // A preview mounts only its own volumes, and its services are gone when its removal is repeated.
+    if (isPreview && entry === undefined && !isBindSource(source))
+      return copy.services.some((name) => name.startsWith(`${stack}_`));
     // A volume that was created by hand before the first deploy has no label, and neither has one that is lost.
     return !isBindSource(source) && (creator === undefined ? mounted.own.includes(source) : creator === stack);
   });
@@ -146,17 +151,17 @@ export function beginRemoval(
     action: 'STEP_REMOVE',
     ids: objects.map(({ id }) => id),
   });
+  const epoch = view.cluster()?.epoch ?? 0;
   const rest: DeploymentStepInput[] = [
     ...waitSteps(services.map(({ id, spec }) => ({ id, name: spec.name, until: 'UNTIL_REMOVED' }))),
     remove(networks),
     remove(files),
-    { action: 'STEP_DELETE_VOLUMES', ids: volumes, copies: copies.map(keyOf), epoch: view.cluster()?.epoch ?? 0 },
+    { action: 'STEP_DELETE_VOLUMES', ids: volumes, copies: copies.map(keyOf), epoch },
+    ...(preview ? [{ action: 'STEP_DELETE_FILES', epoch } as const] : []),
     remove(rotated),
   ];
-  // The nodes may have a preview's project files, which are no volume.
-  const isNeeded = ({ action, ids }: DeploymentStepInput): boolean =>
-    ids?.length !== 0 || (preview !== undefined && action === 'STEP_DELETE_VOLUMES');
-  return [remove(services), ...(isDetached && !preview ? [] : rest.filter(isNeeded))].map(completeStep);
+  const later = isDetached && !preview ? [] : rest.filter(({ ids }) => ids?.length !== 0);
+  return [remove(services), ...later].map(completeStep);
 }
 
 /** Carries out STEP_REMOVE, and returns its results. Objects that are gone already are no error. */

@@ -246,6 +246,7 @@ function changeInputsOf(view: View, stack: string, { action, services, networks,
     case 'STEP_START':
     case 'STEP_REMOVE':
     case 'STEP_DELETE_VOLUMES':
+    case 'STEP_DELETE_FILES':
     case 'STEP_CLONE_DATA':
       return [];
   }

@@ -73,7 +73,7 @@ async function deleteVolumes(
   const error = last && errorOf(last.code, errors.map(({ message }) => message).join('\n'));
   await store.update((tx) => {
     if (tx.get('DEPLOYMENT', id)?.version === deployment.version)
-      new DeploymentUpdate(tx, writer, deployment).apply({ type: 'deleted', results, warnings, error });
+      new DeploymentUpdate(tx, writer, deployment).apply({ type: 'report', results, warnings, error });
   }, status.actor);
 }
 

@@ -80,7 +80,9 @@ function forbiddenMount(mount: Mount, stack: string, view: View): string | undef
   if (source === '') return undefined;
   const entries = view.list('NODE').flatMap((node) => entryOn(view, node, source) ?? []);
   const isOwn = source.startsWith(`${stack}_`) && stackOf({ labels }) === stack;
-  const isForeign = entries.some((entry) => entry.stack !== stack && entry.state !== 'STORAGE_ABSENT');
+  const isForeign = entries.some(
+    (entry) => entry.stack !== stack && !['STORAGE_ABSENT', 'STORAGE_REMOVED'].includes(entry.state),
+  );
   return isOwn && !isForeign ? undefined : `volume ${source}, which is not its own`;
 }
 

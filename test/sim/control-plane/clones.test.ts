@@ -1,36 +1,58 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { moveVolume } from '../../../manager/api/volumes.ts';
-import { planRemoval } from '../../../manager/deployments/index.ts';
+import { statusOf } from '../../../manager/deployments/index.ts';
+import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { DataCluster, specOf, type SpecOptions } from './data-cluster.ts';
 import { Stack } from './stack.ts';
 
+function labelsOf(stack: string): Record<string, string> {
+  return { [stackLabel]: stack, 'tallship.backup': 'false' };
+}
+
 function database(stack: string, options: SpecOptions = {}, ...others: MountInput[]): ServiceSpec {
-  const labels = { [stackLabel]: stack };
+  const labels = labelsOf(stack);
   const dataRoot = `/projects/${stack}/files`;
   const mounts = [
     { source: `${stack}_data`, target: '/data', volumeLabels: labels },
     { source: dataRoot, target: '/files', project: { key: `${stack}/files`, dataRoot } },
     { source: '', target: '/queue' },
   ];
-  return specOf(`${stack}_db`, [...mounts, ...others], { labels, ...options });
+  return specOf(`${stack}_db`, [...mounts, ...others], {
+    labels,
+    ...options,
+    container: { networkMode: 'none', ...options.container },
+  });
 }
 
-const preview: DesiredStackInput = { services: [database('s')], dataFrom: 'shop' };
+const preview: DesiredStackInput = { services: [database('shop-pr')], dataFrom: 'shop' };
 const original = ['node2', '/data:a', '/files:a', '/queue:a'];
 
-/** The stack `shop` runs on node 2 and has the row `a` in each mount. The stack `s` is to get the clones. */
+class PreviewStack extends Stack {
+  override submit({ desired, ...request }: SubmitDeploymentRequestInput): Promise<number> {
+    const preview = { original: 'shop', name: 'pr', ttlMs: 3_600_000, allowsOutbound: true, isPublic: true };
+    return super.submit({ ...request, stack: 'shop-pr', ...(desired && { desired: { ...desired, preview } }) });
+  }
+
+  override status(number: number): DeploymentStatus {
+    const view = this.cluster.store.view();
+    return statusOf(view, view.get('DEPLOYMENT', `shop-pr/${number}`) ?? assert.fail());
+  }
+}
+
+/** The stack `shop` runs on node 2 and has the row `a` in each mount. The stack `shop-pr` is to get the clones. */
 class Scene {
   readonly cluster: DataCluster;
   readonly stack: Stack;
 
   constructor(cluster: DataCluster) {
     this.cluster = cluster;
-    this.stack = new Stack(cluster.sim);
+    this.stack = new PreviewStack(cluster.sim);
   }
 
   static async start(t: TestContext, ...others: MountInput[]): Promise<Scene> {
@@ -69,9 +91,10 @@ class Scene {
 
   clonesOn(node: number): string[] {
     const host = this.cluster.agent(node);
-    const names = host.disk.driver.list('/projects/s');
+    const names = host.disk.driver.list('/projects/shop-pr');
     host.inAgent(({ volumes }) => {
-      for (const { name, labels } of volumes.list()) if (labels[stackLabel] === 's') names.push(name);
+      if (!volumes.trash.isEmpty) names.push('deleted volumes');
+      for (const { name, labels } of volumes.list()) if (labels[stackLabel] === 'shop-pr') names.push(name);
     });
     return names;
   }
@@ -79,57 +102,60 @@ class Scene {
   /** Returns once the node has a clone that the leader has not recorded yet. */
   async interrupt(): Promise<number> {
     const number = await this.stack.submit({ desired: preview });
-    for (let ticks = 0; !this.clonesOn(2).includes('s_data'); ticks += 1) {
+    for (let ticks = 0; !this.clonesOn(2).includes('shop-pr_data'); ticks += 1) {
       assert.ok(ticks < 20_000, JSON.stringify(this.stack.status(number)));
       await this.cluster.sim.clock.advance(1);
     }
-    assert.equal(this.cluster.sim.store.view().get('VOLUME', 's_data'), undefined);
+    assert.equal(this.cluster.sim.store.view().get('VOLUME', 'shop-pr_data'), undefined);
     return number;
   }
 
   get unfinished(): number {
-    return this.cluster.sim.store.view().get('STACK', 's')?.unfinishedClones.length ?? 0;
+    return this.cluster.sim.store.view().get('STACK', 'shop-pr')?.unfinishedClones.length ?? 0;
   }
 }
 
 describe("a deploy with another stack's data", { concurrency: true }, () => {
   it('starts on clones of all of it, keeps them on the next deploy, and leaves the original alone', async (t) => {
     const scene = await Scene.start(t);
-    const tasks = scene.cluster.agent(2).running();
+    const [tasks, copies] = [scene.cluster.agent(2).running(), scene.cluster.copies()];
     const { results, warnings } = await scene.stack.mustDeploy(preview);
-    assert.deepEqual([scene.seenBy('s_db'), warnings], [original, []]);
+    assert.deepEqual([scene.seenBy('shop-pr_db'), warnings], [original, []]);
     assert.deepEqual(results, [
-      'cloned volume shop_data as s_data on node2',
-      'cloned directory /projects/shop/files as /projects/s/files on node2',
-      'cloned the anonymous volume at /queue of service s_db on node2',
+      'cloned volume shop_data as shop-pr_data on node2',
+      'cloned directory /projects/shop/files as /projects/shop-pr/files on node2',
+      'cloned the anonymous volume at /queue of service shop-pr_db on node2',
     ]);
-    scene.write('s_db', 'b');
+    scene.write('shop-pr_db', 'b');
     const again = await scene.stack.mustDeploy({
       ...preview,
-      services: [database('s', { container: { image: 'v2' } })],
+      services: [database('shop-pr', { container: { image: 'v2' } })],
     });
-    assert.deepEqual([scene.seenBy('s_db'), again.results], [['node2', '/data:b', '/files:b', '/queue:b'], []]);
-    const confirmed = planRemoval(scene.cluster.sim.store.view(), 's', []);
-    await scene.stack.ended(await scene.stack.submit({ removal: { confirmed } }));
+    assert.deepEqual([scene.seenBy('shop-pr_db'), again.results], [['node2', '/data:b', '/files:b', '/queue:b'], []]);
+    const removal = await scene.stack.ended(await scene.stack.submit({ removal: {} }));
     await scene.cluster.settle();
-    assert.deepEqual([scene.clonesOn(2), scene.seenBy('shop_db')], [['files'], original]);
+    assert.deepEqual([removal.error, scene.clonesOn(2), scene.seenBy('shop_db')], [undefined, [], original]);
+    assert.deepEqual(scene.cluster.copies(), copies);
     assert.deepEqual(scene.cluster.agent(2).running(), tasks);
   });
 
   it('finds data of other names by its mount, and names what it does not clone', async (t) => {
     const scene = await Scene.start(t, { source: 'legacy', target: '/legacy' }, { source: '/srv/x', target: '/x' });
-    const volumeLabels = { [stackLabel]: 's' };
+    const volumeLabels = labelsOf('shop-pr');
     const mounts = [
-      { source: 's__legacy', target: '/legacy', volumeLabels },
-      { source: 's_new', target: '/new', volumeLabels },
+      { source: 'shop-pr__legacy', target: '/legacy', volumeLabels },
+      { source: 'shop-pr_new', target: '/new', volumeLabels },
     ];
-    const { warnings } = await scene.stack.mustDeploy({ ...preview, services: [database('s', {}, ...mounts)] });
-    assert.deepEqual(scene.seenBy('s_db'), [...original, '/legacy:a', '/new:']);
+    const { warnings } = await scene.stack.mustDeploy({ ...preview, services: [database('shop-pr', {}, ...mounts)] });
+    assert.deepEqual(scene.seenBy('shop-pr_db'), [...original, '/legacy:a', '/new:']);
     assert.deepEqual(warnings, [
-      'volume s_new starts empty, because stack shop has no such data on its nodes',
-      'directory /srv/x is not cloned, because stack s keeps no data at /x of service s_db',
+      'volume shop-pr_new starts empty, because stack shop has no such data on its nodes',
+      'directory /srv/x is not cloned, because stack shop-pr keeps no data at /x of service shop-pr_db',
     ]);
-    const { error } = await scene.stack.deploy({ services: [{ ...database('s'), name: 's_other' }], dataFrom: 'shp' });
+    const { error } = await scene.stack.deploy({
+      services: [{ ...database('shop-pr'), name: 'shop-pr_other' }],
+      dataFrom: 'shp',
+    });
     assert.match(error?.message ?? '', /stack shp: no such stack/);
   });
 
@@ -140,7 +166,7 @@ describe("a deploy with another stack's data", { concurrency: true }, () => {
     scene.write('shop_db', 'b');
     scene.cluster.sim.lead();
     assert.equal((await scene.stack.ended(number)).error, undefined);
-    assert.deepEqual([scene.seenBy('s_db'), scene.unfinished], [scene.seenBy('shop_db'), 0]);
+    assert.deepEqual([scene.seenBy('shop-pr_db'), scene.unfinished], [scene.seenBy('shop_db'), 0]);
   });
 
   it('fails without a service if the node goes down, and cleans up when it is back', async (t) => {
@@ -148,19 +174,52 @@ describe("a deploy with another stack's data", { concurrency: true }, () => {
     const number = await scene.interrupt();
     scene.cluster.agent(2).powerOff();
     assert.match((await scene.stack.ended(number)).error?.message ?? '', /^cannot clone .*node2 is down/);
-    assert.match((await scene.stack.deploy({ services: [database('s')] })).error?.message ?? '', /node2 is down/);
+    assert.match((await scene.stack.deploy({ services: [database('shop-pr')] })).error?.message ?? '', /node2 is down/);
     await scene.cluster.power(2, 'on');
     await scene.cluster.settle();
-    assert.deepEqual([scene.stack.services(), scene.clonesOn(2), scene.unfinished], [[], [], 0]);
+    assert.deepEqual(
+      [scene.cluster.sim.store.view().lookup('SERVICE', 'stack', 'shop-pr'), scene.clonesOn(2), scene.unfinished],
+      [[], [], 0],
+    );
     await scene.stack.mustDeploy(preview);
-    assert.deepEqual(scene.seenBy('s_db'), original);
+    assert.deepEqual(scene.seenBy('shop-pr_db'), original);
   });
 
   it('leaves no clone to a deploy without data that supersedes it', async (t) => {
     const scene = await Scene.start(t);
     await scene.interrupt();
-    await scene.stack.mustDeploy({ services: [database('s', { on: 2 })] });
-    assert.deepEqual([scene.seenBy('s_db'), scene.unfinished], [['node2', '/data:', '/files:', '/queue:'], 0]);
+    await scene.stack.mustDeploy({ services: [database('shop-pr', { on: 2 })] });
+    assert.deepEqual([scene.seenBy('shop-pr_db'), scene.unfinished], [['node2', '/data:', '/files:', '/queue:'], 0]);
+  });
+
+  it("outlasts no preview's removal, which fails while the node is down", async (t) => {
+    const scene = await Scene.start(t);
+    await scene.interrupt();
+    scene.cluster.agent(2).powerOff();
+    const remove = async () => (await scene.stack.ended(await scene.stack.submit({ removal: {} }))).error?.message;
+    assert.match((await remove()) ?? '', /node2/);
+    await scene.cluster.power(2, 'on');
+    assert.deepEqual([await remove(), scene.clonesOn(2), scene.unfinished], [undefined, [], 0]);
+  });
+
+  it('gives each replica the clone of its own copy', async (t) => {
+    const cluster = await DataCluster.start(t);
+    const scene = new Scene(cluster);
+    const replicas = (stack: string): ServiceSpec => {
+      const labels = labelsOf(stack);
+      const mount = { source: `${stack}_{{.Task.Slot}}`, target: '/data', volumeLabels: labels };
+      return specOf(`${stack}_db`, [mount], { labels, replicas: 2, container: { networkMode: 'none' } });
+    };
+    await cluster.sim.create(replicas('shop'));
+    await cluster.settle();
+    for (const [at, node] of cluster.nodesOf('shop_db').entries())
+      cluster.agent(node).disk.rows.set(`shop_${at + 1}`, [`of ${at}`]);
+    await cluster.settle();
+    await scene.stack.mustDeploy({ services: [replicas('shop-pr')], dataFrom: 'shop' });
+    const rows = cluster
+      .nodesOf('shop-pr_db')
+      .map((node, at) => cluster.agent(node).disk.rows.get(`shop-pr_${at + 1}`));
+    assert.deepEqual(rows, [['of 0'], ['of 1']]);
   });
 
   it('gives way to a move of the original, and clones on its new node', async (t) => {
@@ -170,6 +229,6 @@ describe("a deploy with another stack's data", { concurrency: true }, () => {
     await moveVolume(scene.cluster.sim.store, request);
     assert.equal((await scene.stack.ended(number)).error, undefined);
     const moved = ['node3', ...original.slice(1)];
-    assert.deepEqual([scene.seenBy('shop_db'), scene.seenBy('s_db'), scene.clonesOn(2)], [moved, moved, []]);
+    assert.deepEqual([scene.seenBy('shop_db'), scene.seenBy('shop-pr_db'), scene.clonesOn(2)], [moved, moved, []]);
   });
 });

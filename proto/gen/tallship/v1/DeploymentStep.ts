@@ -26,7 +26,7 @@ export interface DeploymentStepInput {
   'status'?: (string);
   'taskIds'?: (string)[];
   /**
-   * For STEP_DELETE_VOLUMES: the cluster's epoch at the request. A restored cluster deletes nothing, because the volumes may be new.
+   * For STEP_DELETE_VOLUMES and STEP_DELETE_FILES: the cluster's epoch at the request. A restored cluster deletes nothing, because the volumes may be new.
    */
   'epoch'?: (number);
   /**
@@ -58,7 +58,7 @@ export interface DeploymentStep {
   'status': (string);
   'taskIds': (string)[];
   /**
-   * For STEP_DELETE_VOLUMES: the cluster's epoch at the request. A restored cluster deletes nothing, because the volumes may be new.
+   * For STEP_DELETE_VOLUMES and STEP_DELETE_FILES: the cluster's epoch at the request. A restored cluster deletes nothing, because the volumes may be new.
    */
   'epoch'?: (number);
   /**

@@ -48,6 +48,10 @@ export const StepAction = {
    * Clones the data that the services of the later steps lack.
    */
   STEP_CLONE_DATA: 'STEP_CLONE_DATA',
+  /**
+   * Deletes a preview's project directories and unfinished clones on every node.
+   */
+  STEP_DELETE_FILES: 'STEP_DELETE_FILES',
 } as const;
 
 export type StepActionInput =
@@ -110,5 +114,10 @@ export type StepActionInput =
    */
   | 'STEP_CLONE_DATA'
   | 35
+  /**
+   * Deletes a preview's project directories and unfinished clones on every node.
+   */
+  | 'STEP_DELETE_FILES'
+  | 36
 
 export type StepAction = typeof StepAction[keyof typeof StepAction]
