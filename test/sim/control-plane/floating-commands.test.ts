@@ -42,13 +42,16 @@ async function start(t: TestContext, manager: 'current' | 'read-only' | 'old' = 
   };
   const Control = createControl({ store, raft, openTunnel: unused, readLogs: unused, readMetrics: unused });
   const socket = join(directory, 'manager.sock');
-  const all = manager === 'old' ? { Control } : { Control, FloatingIps };
-  const services = manager === 'read-only' ? await asHolder(all, store, { role: 'read-only' }) : all;
-  const server = await serve({ address: `unix:${socket}`, services, onError: assert.ifError });
   // tsctl waits in real time, so the cluster's clock runs beside it.
   void (async () => {
     while (!t.signal.aborted) await Promise.all([world.clock.advance(200), sleep(10)]);
   })();
+  if (manager === 'read-only') {
+    const reader = await asHolder({ FloatingIps: full }, store, { role: 'read-only' });
+    FloatingIps.ListFloatingIps = reader.FloatingIps.ListFloatingIps;
+  }
+  const services = manager === 'old' ? { Control } : { Control, FloatingIps };
+  const server = await serve({ address: `unix:${socket}`, services, onError: assert.ifError });
   t.after(() => server.stop(100).then(() => rm(directory, { recursive: true })));
   const env = { HOME: directory, TALLSHIP_MANAGER_SOCKET: socket, TALLSHIP_AGENT_SOCKET: join(directory, 'none') };
   const tsctl: Setup['tsctl'] = (line, signal = t.signal) => runTsctl(line, { env, cwd: directory, signal });
