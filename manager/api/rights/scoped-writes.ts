@@ -1,4 +1,166 @@
-import type { Rules } from './rule.ts';
+import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
+import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { RemovalPlan } from '../../../proto/gen/tallship/v1/RemovalPlan.ts';
+import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { formatRoute } from '../../../proto/model/domain-name.ts';
+import { fieldOfKind } from '../../../proto/model/index.ts';
+import { chooseRevision, lastWorking } from '../../../proto/model/revisions.ts';
+import { hasDomain, hasStack, type ScopedCredential } from '../../../proto/model/rights.ts';
+import { isStackName } from '../../../proto/model/validate-scope.ts';
+import { find } from '../../../proto/rpc/find.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import { planRemoval } from '../../deployments/index.ts';
+import type { View } from '../../store/index.ts';
+import { deploymentsOf, historyAtSubmission } from '../deployments.ts';
+import { parseChange } from '../object-change.ts';
+import { listRevisions } from '../stack-history.ts';
+import { conceal } from './conceal.ts';
+import { owns } from './name-refusals.ts';
+import { requirePreviewRights } from './previews.ts';
+import { describeRefusal, type Refusal } from './refusal.ts';
+import { changeRefusals, deployedServiceRefusals, deployRefusals, revisionRefusals } from './request-refusals.ts';
+import { denied, type RuleCall, type Rules } from './rule.ts';
+import { visibleIndex } from './visibility.ts';
 
-/** What a deployer can change. */
-export const scopedWrites: Rules = {};
+/** What a deployer can change, and which plans a credential that is limited to stacks can ask for. */
+export const scopedWrites: Rules = {
+  Control: {
+    async Change(request, call) {
+      const { credential } = call;
+      const view = call.store.view();
+      const changes = request.changes.map((change) => withOwnTarget(view, credential, change));
+      refuseAll(
+        credential,
+        changes.flatMap((change) => changeRefusals(view, credential.scope, change)),
+      );
+      const response = await concealingErrors(call, { ...request, changes });
+      return { ...response, warnings: conceal(view, credential.scope, response.warnings ?? []) };
+    },
+    async SubmitDeployment(request, call) {
+      const { credential } = call;
+      const view = call.store.view();
+      requireStack(credential, request.stack);
+      // A repeated request changes nothing.
+      const isRetry = deploymentsOf(view, request.stack).some(({ requestId }) => requestId === request.requestId);
+      const status = await concealingErrors(call, isRetry ? request : checkSubmission(view, credential, request));
+      return conceal(view, credential.scope, status);
+    },
+    async PlanDeployment(request, call) {
+      const view = call.store.view();
+      requireStack(call.credential, request.stack);
+      checkDesired(view, call.credential, request.stack, request.desired);
+      return conceal(view, call.credential.scope, await concealingErrors(call, request));
+    },
+    async PlanVolumes(request, call) {
+      const { credential } = call;
+      const view = call.store.view();
+      if (!request.dryRun) requireStack(credential, request.stack);
+      refuseAll(credential, deployedServiceRefusals(view, credential.scope, request.services));
+      return conceal(view, credential.scope, await concealingErrors(call, request));
+    },
+    async PlanRemoval(request, { next, credential, store }) {
+      requireStack(credential, request.stack);
+      const plan = await next(request);
+      return { ...plan, kept: conceal(store.view(), credential.scope, plan.kept ?? []) };
+    },
+    UpdateStackVariables(request, { next, credential }) {
+      requireStack(credential, request.stack);
+      return next(request);
+    },
+  },
+  Ingress: {
+    SetMaintenance(request, call) {
+      const { scope } = call.credential;
+      const view = call.store.view();
+      for (const domain of request.domains) {
+        const services = view.routedServices(domain.host);
+        // A page outlasts its route.
+        if (services.length === 0 ? hasDomain(scope, domain.host) : services.every((one) => owns({ view, scope }, one)))
+          continue;
+        throw new AppError('notFound', `no service has the domain ${formatRoute(domain)}; see \`tsctl ingress ls\``);
+      }
+      return concealingErrors(call, request);
+    },
+  },
+};
+
+function requireStack(credential: ScopedCredential, stack: string): void {
+  if (!hasStack(credential.scope, stack))
+    throw denied(credential, `is limited to the stacks ${credential.scope.stacks.join(', ')}`);
+  if (!isStackName(stack)) throw denied(credential, 'needs a stack name of letters, digits, _, . and -');
+}
+
+/** A read-only credential only plans, so it is refused only what would show it data outside its scope. */
+function refuseAll(credential: ScopedCredential, refusals: readonly Refusal[]): void {
+  const relevant = refusals.filter(
+    ({ grant = '' }) => credential.role !== 'read-only' || !/^(key|port|domain|image):/.test(grant),
+  );
+  const lines = [...new Set(relevant.map(describeRefusal))];
+  if (lines.length > 0) throw denied(credential, `cannot make this change:\n${lines.join('\n')}`);
+}
+
+async function concealingErrors<Input, Output>(
+  call: RuleCall<Input, Output>,
+  request: Input,
+): Promise<Awaited<Output>> {
+  try {
+    return await call.next(request);
+  } catch (error) {
+    if (!(error instanceof AppError)) throw error;
+    const message = conceal(call.store.view(), call.credential.scope, error.message);
+    throw new AppError(error.reason ?? error.code, message, error);
+  }
+}
+
+/** Names the object by its ID, so that the leader changes the one that was checked. */
+function withOwnTarget(view: View, credential: ScopedCredential, change: Change): Change {
+  const { kind, action, object } = parseChange(change);
+  if (kind !== 'SERVICE' && kind !== 'NETWORK' && kind !== 'SECRET' && kind !== 'CONFIG')
+    throw denied(credential, `cannot change a ${kind.toLowerCase()}`);
+  if (action === 'CREATE') return change;
+  const { scope } = credential;
+  const stored = find(visibleIndex(view, scope), kind, object.id);
+  if (!owns({ view, scope }, stored))
+    throw denied(credential, `can use ${kind.toLowerCase()} ${stored.spec.name}, but cannot change it`);
+  // A spec that is allowed only because it is unchanged must not undo a concurrent change.
+  const version = object.version || (kind === 'SERVICE' ? stored.version : 0);
+  return { ...change, object: { [fieldOfKind[kind]]: { ...object, id: stored.id, version } } };
+}
+
+function checkDesired(view: View, credential: ScopedCredential, stack: string, desired: DesiredStack): void {
+  requirePreviewRights(view, credential, stack, desired);
+  refuseAll(credential, deployRefusals(view, credential.scope, stack, desired));
+}
+
+/** Returns the request with nothing left for the leader to choose. */
+function checkSubmission(
+  view: View,
+  credential: ScopedCredential,
+  request: SubmitDeploymentRequest,
+): SubmitDeploymentRequest {
+  const { stack, desired, rollbackTo, removal, options } = request;
+  if (desired !== undefined) checkDesired(view, credential, stack, desired);
+  if (removal?.confirmed !== undefined) checkRemoval(view, credential, stack, removal.confirmed);
+  if (rollbackTo === undefined && !options.rollbackOnFailure) return request;
+  const history = historyAtSubmission(view, stack, rollbackTo ?? 0);
+  const { revisions } = listRevisions(view, stack, history);
+  const choice =
+    rollbackTo === undefined ? { target: lastWorking(revisions) } : chooseRevision(stack, revisions, rollbackTo);
+  if ('code' in choice) throw new AppError(choice.code, choice.message);
+  const target = history.find(({ summary }) => summary.revision === choice.target?.revision);
+  if (target === undefined) return request;
+  refuseAll(credential, revisionRefusals(view, credential.scope, target));
+  return rollbackTo === undefined ? request : { ...request, rollbackTo: target.summary.revision };
+}
+
+/** The leader deletes a confirmed copy even if no label names the stack. */
+function checkRemoval(view: View, credential: ScopedCredential, stack: string, confirmed: RemovalPlan): void {
+  const plan = planRemoval(view, stack, []);
+  const foreign = [...confirmed.volumes, ...confirmed.copies.map(({ source }) => source)].filter(
+    (source) => !plan.volumes.includes(source),
+  );
+  refuseAll(
+    credential,
+    foreign.map((source) => ({ problem: `volumes: volume ${source} is not part of the stack` })),
+  );
+}

@@ -1,0 +1,48 @@
+/** The images that a deployer may run: its own, and those of registries, but none that another stack has built. */
+import { imageContentOf } from '../../../proto/model/content.ts';
+import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
+import { imageNameOf, isImageGranted, ownsImage, repositoryOf } from '../../../proto/model/image-rights.ts';
+import { familiarName } from '../../../proto/model/registry.ts';
+import { foreignImages } from './foreign-images.ts';
+import { owns } from './name-refusals.ts';
+import type { Author, Refusal } from './refusal.ts';
+
+/** `content` is the digest of an image that the cluster stores. */
+export function imageRefusals(author: Author, image: string, key: string, content?: string): Refusal[] {
+  if (isImageGranted(author.scope, image) && content === undefined) return [];
+  const services = Object.groupBy(author.view.list('SERVICE'), (one) => (owns(author, one) ? 'own' : 'foreign'));
+  const [own = [], foreign = []] = [services.own, services.foreign].map((some) =>
+    some?.map(({ spec }) => spec.task.container),
+  );
+  if (own.some((one) => one.image === image && imageContentOf(one) === content)) return [];
+  const isAllowed =
+    content === undefined ? isUsable(author, image, foreign) : isStorable(author, image, content, foreign);
+  const problem = `${key}: image ${image} is not part of the stack`;
+  return isAllowed ? [] : [{ problem, grant: `image:${repositoryOf(image)}` }];
+}
+
+/** A node uses an image that it has without asking the registry. */
+function isUsable({ view, scope }: Author, image: string, foreign: readonly ContainerSpec[]): boolean {
+  if (/^(sha256:)?[\da-f]+$/.test(image)) return false;
+  const others = foreignImages(view, scope);
+  if (ownsImage(scope, image, others)) return true;
+  const repository = familiarName(repositoryOf(image));
+  if (foreign.some((one) => imageContentOf(one) && familiarName(repositoryOf(one.image)) === repository)) return false;
+  const name = imageNameOf(image);
+  const isOfStack = others.stacks.some((stack) =>
+    ['-', '_'].some((mark) => name.startsWith(stack.toLowerCase() + mark)),
+  );
+  return !isOfStack || (repository !== name && !others.names.includes(name));
+}
+
+/** Nodes give the content the image's name, so a public name would replace that image for every stack. */
+function isStorable(
+  { view, scope }: Author,
+  image: string,
+  content: string,
+  foreign: readonly ContainerSpec[],
+): boolean {
+  const users = foreign.filter((one) => imageContentOf(one) === content);
+  if (users.length > 0) return users.some((one) => isImageGranted(scope, one.image));
+  return ownsImage(scope, image, foreignImages(view, scope));
+}

@@ -1,0 +1,102 @@
+/** The labels that a deployer may set. One of Tallship's that is not listed here is denied. */
+import { domainOptionsOf, passwordSecretsOf } from '../../../proto/model/domain-labels.ts';
+import { allLabels, label, type Label } from '../../../proto/model/labels/table.ts';
+import type { Labels } from '../../../proto/model/labels/types.ts';
+import { hasDomain, hasStack } from '../../../proto/model/rights.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { isAvailable, referenceRefusals } from './name-refusals.ts';
+import { unlessGranted, type Author, type Refusal } from './refusal.ts';
+
+/** Backup commands run in the service's own containers, and policy rules only restrict the service itself. */
+const serviceLabels = [
+  label.behavior,
+  label.schedule,
+  label.host,
+  label.outagePolicy,
+  label.reloadSignal,
+  label.keepScale,
+  label.autoscale,
+  label.memberOf,
+  label.oneOff,
+  label.oneOffService,
+  label.requestId,
+  label.domain,
+  label.port,
+  label.protocol,
+  label.redirect,
+  label.visitors,
+  label.password,
+  label.headers,
+  label.https,
+  label.sticky,
+  label.stripPrefix,
+  label.accessLog,
+  label.canary,
+  label.canaryDuration,
+  label.allowFrom,
+  label.allowTo,
+  label.policyMode,
+  label.disposableMounts,
+  label.mountAccess,
+  label.serviceBackup,
+  label.backupExclude,
+  label.freezeTimeout,
+  label.dump,
+  label.restore,
+  label.dumpTimeout,
+];
+
+/** By the Compose key of the labels. */
+const allowed = {
+  'deploy.labels': serviceLabels,
+  labels: [...serviceLabels, label.containerName],
+  'volumes.labels': [
+    label.copies,
+    label.interval,
+    label.failover,
+    label.maxAge,
+    label.backup,
+    label.disposable,
+    label.access,
+  ],
+  'networks.labels': [label.attachable, label.inherited],
+  'secrets.labels': [],
+  'configs.labels': [],
+} satisfies Record<string, readonly Label[]>;
+
+/** The values of these are stacks. */
+const stackLabels = [stackLabel, label.oneOff.key, 'com.docker.compose.project'];
+
+export function labelRefusals({ scope }: Author, place: keyof typeof allowed, labels: Labels): Refusal[] {
+  const permitted: readonly Label[] = allowed[place];
+  return Object.entries(labels).flatMap(([key, value]) => {
+    if (stackLabels.includes(key) && !hasStack(scope, value))
+      return { problem: `${place}: ${key} names a stack outside the credential's` };
+    // Traefik would route any domain by them.
+    if (/^traefik\./i.test(key) && `${key}=${value}` !== 'traefik.enable=false')
+      return unlessGranted(scope, 'key', 'labels.traefik', `${place}: Traefik's labels are not allowed`);
+    const isReserved = allLabels.some((one) => one.key === key) || /^com\.docker\.(swarm|volume)\./.test(key);
+    return isReserved && !permitted.some((one) => one.key === key)
+      ? { problem: `${place}: ${key} is not allowed` }
+      : [];
+  });
+}
+
+/** Also checks the domains, secrets and services that the labels name. */
+export function serviceLabelRefusals(author: Author, labels: Labels): Refusal[] {
+  const domains = (domainOptionsOf(labels)?.routes ?? [])
+    .filter(({ host }) => !hasDomain(author.scope, host))
+    .map(({ host, redirectTo }) => ({
+      problem: `${(redirectTo === undefined ? label.domain : label.redirect).key}: domain ${host} is not allowed`,
+      grant: `domain:${host}`,
+    }));
+  // Network policies treat the job as this service.
+  const original = labels[label.oneOffService.key];
+  const isImpostor = original !== undefined && !isAvailable(author, 'SERVICE', original);
+  return [
+    ...labelRefusals(author, 'deploy.labels', labels),
+    ...domains,
+    ...passwordSecretsOf(labels).flatMap((name) => referenceRefusals(author, 'SECRET', name, label.password.key)),
+    ...(isImpostor ? [{ problem: `${label.oneOffService.key}: service ${original} is not part of the stack` }] : []),
+  ];
+}

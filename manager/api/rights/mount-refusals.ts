@@ -1,0 +1,118 @@
+/** The volumes, host paths and project files that a deployer may mount. */
+import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { definesHostVolume } from '../../../proto/model/allowed-fields.ts';
+import { isWithin, managedPathOf } from '../../../proto/model/content.ts';
+import { normalizeSource } from '../../../proto/model/index.ts';
+import { expandText } from '../../../proto/model/placeholders.ts';
+import { hasStack, isGranted } from '../../../proto/model/rights.ts';
+import { stackOf } from '../../../proto/model/stack.ts';
+import { isStackName } from '../../../proto/model/validate-scope.ts';
+import { projectsDirectories } from '../../volumes/index.ts';
+import { imageRefusals } from './image-refusals.ts';
+import { labelRefusals } from './label-refusals.ts';
+import { isAvailable, isOwnName } from './name-refusals.ts';
+import { ownersOfVolume } from './ownership.ts';
+import { unlessGranted, type Author, type Refusal } from './refusal.ts';
+
+export function mountRefusals(author: Author, service: Pick<ServiceSpec, 'name' | 'labels'>, mount: Mount): Refusal[] {
+  const source = expandSource(mount.source, service);
+  if (mount.type !== 'BIND' && mount.project !== undefined)
+    return [{ problem: `volumes: only a bind can have project files, and ${mount.target} is none` }];
+  switch (mount.type) {
+    case 'TMPFS':
+      return [];
+    case 'IMAGE':
+      return source === mount.source
+        ? imageRefusals(author, source, 'volumes')
+        : [{ problem: `volumes: the image at ${mount.target} cannot be a template` }];
+    case 'BIND':
+      return bindRefusals(author, { ...mount, source });
+    case 'VOLUME':
+      return [
+        ...labelRefusals(author, 'volumes.labels', mount.volumeLabels),
+        ...(mount.source === '' ? [] : volumeRefusals(author, { ...mount, source })),
+      ];
+  }
+}
+
+/** `*` stands for what differs between tasks. None of those values has a slash. */
+function expandSource(source: string, { name, labels }: Pick<ServiceSpec, 'name' | 'labels'>): string {
+  return expandText(source, {
+    Service: { ID: '*', Name: name, Labels: labels },
+    Node: { ID: '*', Hostname: '*', Platform: { OS: 'linux', Architecture: '*' } },
+    Task: { ID: '*', Name: `${name}.*`, Slot: '*' },
+  });
+}
+
+function bindRefusals(author: Author, { source, project }: Mount): Refusal[] {
+  if (project === undefined) return pathRefusals(author, source);
+  const { key, dataRoot, nodeId } = project;
+  const [stack = ''] = key.split('/', 1);
+  // The agent derives a path from the key, and then expands the templates in it.
+  if (!isStackName(stack) || !hasStack(author.scope, stack) || key.includes('{{'))
+    return [{ problem: `volumes: the project files ${key} are not part of the stack` }];
+  const directories = projectsDirectories(author.view).map((directory) => managedPathOf(directory, stack));
+  const isManaged = (path: string): boolean =>
+    nodeId === '' && !path.includes('{{') && directories.some((one) => isWithin(normalizeSource(path), one));
+  return [source, dataRoot].flatMap((path) => (path === '' || isManaged(path) ? [] : pathRefusals(author, path)));
+}
+
+function pathRefusals({ scope }: Author, written: string): Refusal[] {
+  const path = normalizeSource(written);
+  const granted = scope.grants.flatMap((grant) => /^bind:(.+)/s.exec(grant)?.[1] ?? []);
+  if (granted.some((one) => one === '/' || (isWithin(path, one) && !path.includes('{{')))) return [];
+  const fixed = path.replace(/\/[^/]*\*.*/s, '') || '/';
+  return [{ problem: `volumes: ${path} is a path of the host`, grant: `bind:${fixed}` }];
+}
+
+function volumeRefusals(author: Author, { source, volumeLabels }: Mount): Refusal[] {
+  const { view, scope, stack } = author;
+  const isDeclared = stackOf({ labels: volumeLabels }) !== undefined;
+  const problem = `volumes: volume ${source} is not part of the stack`;
+  if (source.includes('*')) return isDeclared && ownsMatches(author, source) ? [] : [{ problem }];
+  const owners = ownersOfVolume(view, source);
+  if (owners.length === 0) {
+    if (!isOwnName(author, source)) return unlessGranted(scope, 'volume', source, problem);
+    // Without the label, it would belong to no stack once it exists.
+    const unlabelled = `volumes: volume ${source} is external, or lacks the label of stack ${stack}`;
+    return isDeclared ? [] : unlessGranted(scope, 'volume', source, unlabelled);
+  }
+  if (owners.every((owner) => hasStack(scope, owner))) return hostVolumeRefusals(author, source);
+  // Labels would claim the volume, or change its replication and backups.
+  if (isGranted(scope, 'volume', source) && (isDeclared || Object.keys(volumeLabels).some(isTallships)))
+    return [{ problem: `${problem}; declare it as external, without labels` }];
+  return unlessGranted(scope, 'volume', source, problem);
+}
+
+function isTallships(key: string): boolean {
+  return key.startsWith('tallship.');
+}
+
+/** A volume keeps the options that it was created with, whoever mounts it later. */
+function hostVolumeRefusals({ view, scope }: Author, source: string): Refusal[] {
+  const mounts = view.lookup('SERVICE', 'mounts', source).flatMap(({ spec }) => spec.task.container.mounts);
+  if (isGranted(scope, 'key', 'volumes.driver_opts')) return [];
+  if (!mounts.some((mount) => mount.source === source && definesHostVolume(mount))) return [];
+  return unlessGranted(scope, 'volume', source, `volumes: volume ${source} has driver options that reach the host`);
+}
+
+/** Whether every volume that a template can name is the stack's. */
+function ownsMatches(author: Author, pattern: string): boolean {
+  const { view, scope } = author;
+  const [prefix = ''] = pattern.split('*', 1);
+  const suffix = pattern.slice(pattern.lastIndexOf('*') + 1);
+  // A volume that a task has yet to create has only its claim.
+  const isOwn = (owner: string | undefined, users: readonly string[]): boolean =>
+    owner === undefined ? users.some((user) => isAvailable(author, 'SERVICE', user)) : hasStack(scope, owner);
+  return (
+    isOwnName(author, prefix) &&
+    view
+      .withIdPrefix('VOLUME', prefix)
+      .filter(({ id }) => id.endsWith(suffix))
+      .every(({ id, claims }) => {
+        const users = claims.map(({ service }) => service);
+        return ownersOfVolume(view, id).every((owner) => isOwn(owner, users));
+      })
+  );
+}

@@ -1,0 +1,67 @@
+/** Which names a stack may take, and which objects it may refer to. */
+import type { ObjectOfKind } from '../../../proto/model/index.ts';
+import { hasStack, isGranted } from '../../../proto/model/rights.ts';
+import { find, type NamedKind, type ObjectIndex } from '../../../proto/rpc/find.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { View } from '../../store/index.ts';
+import { stackOfObject } from './ownership.ts';
+import { unlessGranted, type Author, type Refusal } from './refusal.ts';
+import { isObjectVisible } from './visibility.ts';
+
+/** `shop_admin_db` is a name of stack `shop`, unless a stack `shop_admin` exists outside the scope. */
+export function isOwnName({ view, scope, stack }: Author, name: string): boolean {
+  if (!name.startsWith(`${stack}_`)) return false;
+  const longer = [...name.matchAll(/_/g)].flatMap(({ index }) => (index > stack.length ? name.slice(0, index) : []));
+  return longer.every((other) => hasStack(scope, other) || !stackExists(view, other));
+}
+
+function stackExists(view: View, stack: string): boolean {
+  const kinds = ['SERVICE', 'NETWORK', 'SECRET', 'CONFIG'] as const;
+  return view.get('STACK', stack) !== undefined || kinds.some((kind) => view.lookup(kind, 'stack', stack).length > 0);
+}
+
+export function owns({ view, scope }: Pick<Author, 'view' | 'scope'>, object: ObjectOfKind[NamedKind]): boolean {
+  return hasStack(scope, stackOfObject(view, object));
+}
+
+/** Undefined for a reference that is unknown or ambiguous. */
+export function lookUp<K extends NamedKind>(
+  index: ObjectIndex,
+  kind: K,
+  reference: string,
+): ObjectOfKind[K] | undefined {
+  try {
+    return find(index, kind, reference);
+  } catch (error) {
+    if (error instanceof AppError) return undefined;
+    throw error;
+  }
+}
+
+/** Whether the name is that of one of the scope's objects, or is free for the stack to take. */
+export function isAvailable(author: Author, kind: NamedKind, name: string): boolean {
+  const existing = author.view.byName(kind, name);
+  return existing === undefined ? isOwnName(author, name) : owns(author, existing);
+}
+
+export function nameRefusals(author: Author, kind: NamedKind, name: string): Refusal[] {
+  if (isAvailable(author, kind, name)) return [];
+  const problem = `name: it must start with ${author.stack}_, and must not belong to another stack`;
+  return kind === 'SERVICE' ? [{ problem }] : unlessGranted(author.scope, kind.toLowerCase(), name, problem);
+}
+
+/** The reference is resolved as the leader will resolve it. A missing object and a hidden one get the same refusal. */
+export function referenceRefusals(author: Author, kind: NamedKind, reference: string, key: string): Refusal[] {
+  // Validation reports it.
+  if (reference === '') return [];
+  const { view, scope } = author;
+  const found = lookUp(view, kind, reference);
+  const noun = kind.toLowerCase();
+  const isUsable =
+    found === undefined
+      ? isOwnName(author, reference) || isGranted(scope, noun, reference)
+      : isObjectVisible(view, scope, kind, found);
+  return isUsable
+    ? []
+    : [{ problem: `${key}: ${noun} ${reference} is not part of the stack`, grant: `${noun}:${reference}` }];
+}

@@ -1,0 +1,36 @@
+import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
+import { deniedKeys, grantableKeys, type SpecKind } from '../../../proto/model/allowed-fields.ts';
+import { isGranted } from '../../../proto/model/rights.ts';
+import type { View } from '../../store/index.ts';
+
+/** Who writes a spec, and for which stack. */
+export interface Author {
+  readonly view: View;
+  readonly scope: CredentialScope;
+  readonly stack: string;
+}
+
+/** Something in a spec that lies outside the scope. */
+export interface Refusal {
+  /** Starts with the Compose key. */
+  readonly problem: string;
+  /** What would allow it: `KIND:NAME` of a grant, or `domain:HOST`. */
+  readonly grant?: string;
+}
+
+export function describeRefusal({ problem, grant }: Refusal): string {
+  if (grant === undefined) return problem;
+  const option = grant.startsWith('domain:') ? `--${grant.replace(':', ' ')}` : `--grant ${grant}`;
+  return `${problem}; an admin can allow it with ${option}`;
+}
+
+export function unlessGranted(scope: CredentialScope, kind: string, name: string, problem: string): Refusal[] {
+  return isGranted(scope, kind, name) ? [] : [{ problem, grant: `${kind}:${name}` }];
+}
+
+export function fieldRefusals(scope: CredentialScope, kind: SpecKind, spec: object): Refusal[] {
+  return deniedKeys(kind, spec).flatMap((key) => {
+    const problem = `${key}: this setting is not allowed`;
+    return grantableKeys().includes(key) ? unlessGranted(scope, 'key', key, problem) : { problem };
+  });
+}

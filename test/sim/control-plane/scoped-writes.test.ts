@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { formatVersion } from '../../../proto/model/format.ts';
+import { attachCli } from './cli-cluster.ts';
+import { SimulatedCluster } from './cluster.ts';
+
+const deployer = { name: 'ci', role: 'deployer', scope: { stacks: ['shop*'], grants: ['network:proxy'] } };
+
+function project(web: object = {}): object {
+  const base = { image: 'web', volumes: ['data:/data'], configs: ['page'], networks: ['default', 'proxy'] };
+  return {
+    services: { web: { ...base, ...web }, worker: { image: 'web' } },
+    volumes: { data: {} },
+    networks: { proxy: { external: true } },
+    configs: { page: { content: 'hello' } },
+  };
+}
+
+test('a deployer runs a stack from its first deploy to its removal, and is told what it cannot do', async (t) => {
+  const cluster = await SimulatedCluster.start({ seed: 1, nodes: 2 });
+  await cluster.store.update((tx) => {
+    tx.patch('CLUSTER', 'c', { formatVersion });
+    tx.create('NETWORK', { spec: { name: 'proxy', driver: 'overlay' } });
+  });
+  const cli = await attachCli(cluster, {}, undefined, {}, deployer);
+  t.after(() => cli.stop().then(() => cluster.stop()));
+  const run = async (line: string, file?: object): Promise<void> => {
+    const { code, err } = await cli.tsctl(line, file);
+    assert.equal(code, 0, `${line}: ${err}`);
+    assert.doesNotMatch(err, /permission denied|\(hidden\)/, line);
+  };
+  const web = () => cluster.store.view().byName('SERVICE', 'shop_web');
+
+  await run('stack deploy --no-resolve-image -c - shop', project());
+  await run('stack env set -p shop MODE=test');
+  await run('stack deploy --no-resolve-image --rollback-on-failure -c - shop', project({ environment: ['A=1'] }));
+  await run('stack rollback shop');
+  assert.deepEqual(web()?.spec.task.container.env, []);
+  await run('service scale shop_worker=2');
+  await run('service update --env-add B=2 shop_web');
+  await run('service rollback shop_web');
+  for (const verb of ['stop', 'start', 'restart']) await run(`stack ${verb} shop`);
+
+  const { specVersion } = web() ?? assert.fail();
+  for (const command of ['deploy', 'diff']) {
+    const file = project({ cap_add: ['NET_ADMIN'], volumes: ['data:/data', '/etc:/host'], ports: ['8080:80'] });
+    const { code, err } = await cli.tsctl(`stack ${command} --no-resolve-image -c - shop`, file);
+    assert.notEqual(code, 0);
+    for (const refusal of [
+      /cap_add: .*--grant key:cap_add/,
+      /volumes: .*--grant bind:\/etc/,
+      /ports: .*--grant port:8080/,
+    ])
+      assert.match(err, refusal);
+  }
+  assert.equal(web()?.specVersion, specVersion);
+
+  await run('stack rm shop');
+  assert.equal(web(), undefined);
+});
