@@ -128,6 +128,14 @@ export class Context {
     return new Engine(dialer, this.io.signal, this.#actor ?? actorOf(this.io, this.target));
   }
 
+  /** Whether `engine` is the agent of a manager's host, reached without passing through a manager. */
+  async bypassesManager(engine: Engine): Promise<boolean> {
+    if (engine.isTunnel) return false;
+    if (!this.isRemote) return hasManager(settingsOf(this.io));
+    const link = await this.#hostLink();
+    return link.hasManager && typeof link.agent === 'function';
+  }
+
   /** The Engine API of a manager, which serves the cluster's objects in Docker's form. */
   async managerEngine(): Promise<Engine> {
     if (this.node === undefined && !this.isRemote && settingsOf(this.io).manager === undefined) return this.engine();

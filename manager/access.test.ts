@@ -28,6 +28,9 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   // These take a join token or proof of a node's key in the request instead.
   'CertificateAuthority.GetRoot': [...outsiders, ...nodes, 'local', 'operator'],
   'CertificateAuthority.Issue': [...outsiders, ...nodes, 'local', 'operator'],
+  'Audit.ListAudit': admins,
+  'Audit.ReportAction': admins,
+  'Audit.AppendAudit': ['local', 'manager', 'operator'],
   'Control.Get': readers,
   'Control.List': readers,
   'Control.Watch': readers,
@@ -35,6 +38,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Control.Metrics': readers,
   'Control.ListVolumes': readers,
   'Control.ListData': readers,
+  'Control.ListPreviews': readers,
   'Control.ListShortfalls': readers,
   'Control.Tunnel': readers,
   'Control.PlanDeployment': readers,

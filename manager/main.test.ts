@@ -95,15 +95,26 @@ describe('manager processes', () => {
     }
   };
 
+  const untilAudited = async ({ config }: TestManager, ...actions: string[]): Promise<void> => {
+    const audit = connect('Audit', { address: `unix:${config.socket}` });
+    for (;;) {
+      const { entries } = await withRetries(() => audit.listAudit({}));
+      if (actions.every((action) => entries.some((entry) => entry.action === action))) return audit.close();
+      await sleep(pauseMs);
+    }
+  };
+
   it('join by token, outlive their leader, leave when they are demoted, recover alone, and are restored elsewhere', async () => {
     const second = await join3('m2');
     const third = await join3('m3');
     const nodes = await until(third, (found) => found.filter((node) => node.manager?.voter === true).length === 3);
     const leader = all.find(({ config }) => config.nodeId === nodes.find((node) => node.manager?.leader)?.id);
     assert.ok(leader);
-    await leader.end('SIGKILL');
     const [one, other] = [first, second, third].filter((manager) => manager !== leader);
     assert.ok(one !== undefined && other !== undefined);
+    await withRetries(() => one.control.rotateToken({ role: 'WORKER' }));
+    await untilAudited(leader, 'rotate token');
+    await leader.end('SIGKILL');
     // Either of them answers, whoever leads now.
     await withRetries(() =>
       one.control.change({
@@ -112,6 +123,8 @@ describe('manager processes', () => {
     );
     const { config } = await withRetries(() => other.control.get({ kind: 'CONFIG', reference: 'c' }));
     assert.equal(config?.spec.data.toString(), 'x');
+
+    await untilAudited(other, 'rotate token', 'create config');
 
     await leader.start({ mode: 'restart' });
     const isBack = (node: Node): boolean =>

@@ -8,7 +8,7 @@ import { AppError, identityOf, serve, TlsListener, type Implementations, type Rp
 import { hasRetiredRoot } from '../proto/rpc/trust.ts';
 import { startAnnouncing } from './announce.ts';
 import type { AdmitClient } from '../proto/rpc/server.ts';
-import { admitClients, LeaderClient } from './api/index.ts';
+import { admitClients, AuditLog, LeaderClient } from './api/index.ts';
 import { Bus, type BusOptions } from './bus/index.ts';
 import { readCredentials, type ManagerConfig } from './config.ts';
 import { startLeading } from './leading.ts';
@@ -49,6 +49,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
   });
   const bus = new Bus(busOptions(config, clusterId, store));
   const leader = new LeaderClient(raft, () => credentials);
+  const audit = new AuditLog({ store, raft, leader, clock: systemClock, log: createLog({ component: 'audit' }) });
   let term: ReturnType<typeof startLeading> | undefined;
   const terms = followTerms({
     raft,
@@ -76,6 +77,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     metrics,
     bus,
     leader,
+    audit,
     dispatcher: () => (raft.status().leading ? term?.dispatcher : undefined),
     floating: () => (raft.status().leading ? term?.floating : undefined),
     backups: () => (raft.status().leading ? term?.backups : undefined),
@@ -96,10 +98,12 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     async stop() {
       const ended = terms.stop();
       // Without a quorum, components block on writes that fail only when Raft stops.
-      await Promise.race([ended, sleep(termEndMs)]);
+      await Promise.race([Promise.all([ended, audit.flush()]), sleep(termEndMs)]);
       // The servers must stay up during the leadership transfer.
       await raft.stop();
       await ended;
+      // Calls that ended during the transfer go to the new leader.
+      await Promise.race([audit.stop(), sleep(termEndMs, undefined, { ref: false })]);
       leader.close();
       await Promise.all([...servers.map((server) => server.stop()), bus.stop(), announcing.stop()]);
     },

@@ -8,6 +8,7 @@ import {
   guardServices,
   notificationsService,
   telemetryService,
+  type AuditLog,
   type LeaderClient,
 } from './api/index.ts';
 import { backupsService, type BackupsServiceOptions } from './api/backups.ts';
@@ -40,6 +41,7 @@ export interface ServicesOptions {
   readonly metrics: Registry;
   readonly bus: Bus;
   readonly leader: LeaderClient;
+  readonly audit: AuditLog;
   readonly dispatcher: () => Dispatcher | undefined;
   readonly floating: FloatingServicesOptions['floating'];
   readonly backups: BackupsServiceOptions['backups'];
@@ -55,6 +57,7 @@ export function createServices({
   metrics,
   bus,
   leader,
+  audit,
   dispatcher,
   floating,
   backups,
@@ -82,6 +85,7 @@ export function createServices({
   const { FloatingIps, FloatingLeases } = floatingServices({ store, floating });
   const forUsers: Implementations = {
     Control: control,
+    Audit: audit.service,
     Telemetry: telemetryService(store, bus),
     Notifications: notificationsService(store, detector),
     Certificates: certificatesService(store),
@@ -110,7 +114,7 @@ export function createServices({
     FloatingLeases,
     ...nodeServices({ store, raft, bus }),
   };
-  return { forUsers: guardServices(forUsers, { store, raft, leader }), forNodes };
+  return { forUsers: guardServices(forUsers, { store, raft, leader, audit }), forNodes };
 }
 
 /**

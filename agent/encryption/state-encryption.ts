@@ -3,6 +3,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Reconciler, SerialQueue, type Clock, type Log } from '../../proto/base/index.ts';
 import { lockedFileName } from '../../proto/model/autolock.ts';
+import { actorHeader } from '../../proto/rpc/actor.ts';
 import { decryptFile } from '../../proto/rpc/encrypted-backup.ts';
 import { AppError, type Client } from '../../proto/rpc/index.ts';
 import type { Membership } from '../membership/index.ts';
@@ -95,9 +96,9 @@ export class StateEncryption {
     });
   }
 
-  /** The cluster's unlock key; empty without autolock. */
-  async unlockKey(): Promise<string> {
-    return (await this.#manager.getKeySettings({}, callOptions)).unlockKey;
+  /** The cluster's unlock key; empty without autolock. The audit log records that `actor` has read it. */
+  async unlockKey(actor: string): Promise<string> {
+    return (await this.#manager.getKeySettings({}, { ...callOptions, metadata: actorHeader(actor) })).unlockKey;
   }
 
   async rotate({ unlockKey }: { readonly unlockKey: boolean }): Promise<void> {

@@ -26,6 +26,8 @@ export interface Dialer {
   dial(): Duplex | Promise<Duplex>;
   /** Repeats a request for as long as it is refused before it reaches the host. */
   readonly retry?: <T>(send: () => Promise<T>, method: string) => Promise<T>;
+  /** The stream passes through a manager. */
+  readonly isTunnel?: boolean;
   /** Names the other end in errors. */
   readonly name: string;
 }
@@ -42,6 +44,10 @@ export class Engine {
     this.#actor = actor;
     this.#dialer = dialer;
     this.#signal = signal;
+  }
+
+  get isTunnel(): boolean {
+    return this.#dialer.isTunnel === true;
   }
 
   /**

@@ -9,7 +9,7 @@ type Api = Pick<Client<'Control'>, 'listShortfalls'>;
 type Send = (request: object, options?: object) => Promise<{ warnings?: string[] }>;
 
 /** Any other unary method, except a plan, may lower a volume's protection. */
-const readingMethods = /^(Get|List|Metrics)/;
+const readingMethods = /^(Get|List|Metrics|Report)/;
 
 /** Long enough for an election, which a demotion may cause. */
 const checkMsMax = 5000;

@@ -25,6 +25,7 @@ export function tunnelDialer(control: Control, node: string, isBulk = false): Di
     (await new Engine(dialer, control.signal).stream('GET', '/_ping')).resume();
   return {
     ...dialer,
+    isTunnel: true,
     retry: async (send, method) => {
       if (method === 'GET') return retryIf((error) => isRefusal(error) || isUnexplained(error), send);
       // An older manager's error does not tell whether the request arrived, so only a ping can be repeated safely.

@@ -46,6 +46,7 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     'Manage client credentials for people and pipelines',
     async () => (await import('./credential.ts')).credentialCommand,
   ),
+  audit: inCluster('Show who did what', async () => (await import('./audit.ts')).auditCommand),
   node: inCluster('Manage cluster nodes', async () => (await import('./node.ts')).nodeCommand),
   stack: inCluster('Deploy and manage Compose stacks', async () => (await import('./stack/index.ts')).stackCommand),
   compose: inCluster(

@@ -43,6 +43,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     '--role admin --expires 30d alice',
     '--role read-only --endpoint vm1.example.com dashboard',
   ],
+  audit: ['--since 24h --filter stack=shop', '--filter actor=credential:ci --filter outcome=refused'],
   'node ls': ['--filter role=manager', '--filter node.label=zone=a --quiet'],
   'node inspect': ['--pretty self', "--format '{{.Status.Addr}}' node2"],
   'node update': ['--availability drain node2', '--label-add zone=a node2'],

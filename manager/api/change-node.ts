@@ -109,6 +109,7 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Obj
   if (meshSubnet !== cluster.spec.meshSubnet) refuse(meshSubnetConflicts(tx.view, meshSubnet));
   const spec = { ...object.spec, ...updateEncryption(tx, cluster.spec, object.spec), dataPathPort, meshSubnet };
   if (cluster.spec.autolock !== undefined) spec.autolock ??= cluster.spec.autolock;
+  if (cluster.spec.auditRetentionMs !== undefined) spec.auditRetentionMs ??= cluster.spec.auditRetentionMs;
   setAutolock(tx, spec.autolock === true);
   const { forceRotate = 0 } = cluster.spec;
   // Clients that do not know the counter send none.

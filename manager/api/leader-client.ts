@@ -18,6 +18,11 @@ const forwardedKey = 'ts-forwarded';
 /** The fingerprint of the client credential with which a forwarded call was made. */
 export const credentialKey = 'ts-credential';
 
+/** Whether a follower has passed this call on. A client could set the header too. */
+export function isForwardedCall({ peer, metadata }: CallContext): boolean {
+  return typeof peer === 'object' && peer.role === 'manager' && metadata.get(forwardedKey).length > 0;
+}
+
 interface Connection {
   readonly address: string;
   readonly credentials: Credentials;

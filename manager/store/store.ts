@@ -167,6 +167,8 @@ export class Store {
       const { view, events } = applyActions(this.#view, actions);
       this.#view = view;
       if (pending !== undefined) pending.outcome = { version: view.version };
+      // No component acts on the audit log, which is written in transactions of its own.
+      if (events[0]?.kind === 'AUDIT_ENTRY') return;
       const attributed = actor === '' ? events : events.map((event) => ({ ...event, actor }));
       for (const watcher of this.#watchers) watcher.push(attributed);
       // A user who waits gets the response first. The watchers still wake before any timer or I/O.

@@ -13,6 +13,9 @@ import type * as AppendLogsResponse_ from './tallship/v1/AppendLogsResponse.ts';
 import type * as Assignments_ from './tallship/v1/Assignments.ts';
 import type * as AttachmentRequests_ from './tallship/v1/AttachmentRequests.ts';
 import type * as AttachmentResults_ from './tallship/v1/AttachmentResults.ts';
+import type * as AuditEntries_ from './tallship/v1/AuditEntries.ts';
+import type * as AuditEntry_ from './tallship/v1/AuditEntry.ts';
+import type * as AuditResponse_ from './tallship/v1/AuditResponse.ts';
 import type * as AutoscalePolicy_ from './tallship/v1/AutoscalePolicy.ts';
 import type * as AutoscaleStatus_ from './tallship/v1/AutoscaleStatus.ts';
 import type * as AwaitedRoutes_ from './tallship/v1/AwaitedRoutes.ts';
@@ -160,6 +163,7 @@ import type * as LeaseRequest_ from './tallship/v1/LeaseRequest.ts';
 import type * as LeaveAnswer_ from './tallship/v1/LeaveAnswer.ts';
 import type * as LeaveRequest_ from './tallship/v1/LeaveRequest.ts';
 import type * as LifecycleRequest_ from './tallship/v1/LifecycleRequest.ts';
+import type * as ListAuditRequest_ from './tallship/v1/ListAuditRequest.ts';
 import type * as ListCertificatesRequest_ from './tallship/v1/ListCertificatesRequest.ts';
 import type * as ListCertificatesResponse_ from './tallship/v1/ListCertificatesResponse.ts';
 import type * as ListCredentialsRequest_ from './tallship/v1/ListCredentialsRequest.ts';
@@ -291,6 +295,7 @@ import type * as ReplicationEvent_ from './tallship/v1/ReplicationEvent.ts';
 import type * as ReplicationStatus_ from './tallship/v1/ReplicationStatus.ts';
 import type * as ReplicationStepRequest_ from './tallship/v1/ReplicationStepRequest.ts';
 import type * as ReplicationStepResponse_ from './tallship/v1/ReplicationStepResponse.ts';
+import type * as ReportActionRequest_ from './tallship/v1/ReportActionRequest.ts';
 import type * as ReportBatch_ from './tallship/v1/ReportBatch.ts';
 import type * as RepositoryKeys_ from './tallship/v1/RepositoryKeys.ts';
 import type * as RequestCounts_ from './tallship/v1/RequestCounts.ts';
@@ -439,6 +444,9 @@ export interface MessageTypes {
   Assignments: { input: Assignments_.AssignmentsInput; output: Assignments_.Assignments };
   AttachmentRequests: { input: AttachmentRequests_.AttachmentRequestsInput; output: AttachmentRequests_.AttachmentRequests };
   AttachmentResults: { input: AttachmentResults_.AttachmentResultsInput; output: AttachmentResults_.AttachmentResults };
+  AuditEntries: { input: AuditEntries_.AuditEntriesInput; output: AuditEntries_.AuditEntries };
+  AuditEntry: { input: AuditEntry_.AuditEntryInput; output: AuditEntry_.AuditEntry };
+  AuditResponse: { input: AuditResponse_.AuditResponseInput; output: AuditResponse_.AuditResponse };
   AutoscalePolicy: { input: AutoscalePolicy_.AutoscalePolicyInput; output: AutoscalePolicy_.AutoscalePolicy };
   AutoscaleStatus: { input: AutoscaleStatus_.AutoscaleStatusInput; output: AutoscaleStatus_.AutoscaleStatus };
   AwaitedRoutes: { input: AwaitedRoutes_.AwaitedRoutesInput; output: AwaitedRoutes_.AwaitedRoutes };
@@ -586,6 +594,7 @@ export interface MessageTypes {
   LeaveAnswer: { input: LeaveAnswer_.LeaveAnswerInput; output: LeaveAnswer_.LeaveAnswer };
   LeaveRequest: { input: LeaveRequest_.LeaveRequestInput; output: LeaveRequest_.LeaveRequest };
   LifecycleRequest: { input: LifecycleRequest_.LifecycleRequestInput; output: LifecycleRequest_.LifecycleRequest };
+  ListAuditRequest: { input: ListAuditRequest_.ListAuditRequestInput; output: ListAuditRequest_.ListAuditRequest };
   ListCertificatesRequest: { input: ListCertificatesRequest_.ListCertificatesRequestInput; output: ListCertificatesRequest_.ListCertificatesRequest };
   ListCertificatesResponse: { input: ListCertificatesResponse_.ListCertificatesResponseInput; output: ListCertificatesResponse_.ListCertificatesResponse };
   ListCredentialsRequest: { input: ListCredentialsRequest_.ListCredentialsRequestInput; output: ListCredentialsRequest_.ListCredentialsRequest };
@@ -717,6 +726,7 @@ export interface MessageTypes {
   ReplicationStatus: { input: ReplicationStatus_.ReplicationStatusInput; output: ReplicationStatus_.ReplicationStatus };
   ReplicationStepRequest: { input: ReplicationStepRequest_.ReplicationStepRequestInput; output: ReplicationStepRequest_.ReplicationStepRequest };
   ReplicationStepResponse: { input: ReplicationStepResponse_.ReplicationStepResponseInput; output: ReplicationStepResponse_.ReplicationStepResponse };
+  ReportActionRequest: { input: ReportActionRequest_.ReportActionRequestInput; output: ReportActionRequest_.ReportActionRequest };
   ReportBatch: { input: ReportBatch_.ReportBatchInput; output: ReportBatch_.ReportBatch };
   RepositoryKeys: { input: RepositoryKeys_.RepositoryKeysInput; output: RepositoryKeys_.RepositoryKeys };
   RequestCounts: { input: RequestCounts_.RequestCountsInput; output: RequestCounts_.RequestCounts };
@@ -851,6 +861,11 @@ export interface MessageTypes {
 }
 
 export interface ServiceTypes {
+  Audit: {
+    ListAudit: { kind: 'unary'; request: 'ListAuditRequest'; response: 'AuditEntries' };
+    ReportAction: { kind: 'unary'; request: 'ReportActionRequest'; response: 'AuditResponse' };
+    AppendAudit: { kind: 'unary'; request: 'AuditEntries'; response: 'AuditResponse' };
+  };
   Backups: {
     ConfigureBackups: { kind: 'unary'; request: 'ConfigureBackupsRequest'; response: 'ConfigureBackupsResponse' };
     GetBackups: { kind: 'unary'; request: 'GetBackupsRequest'; response: 'BackupOverview' };

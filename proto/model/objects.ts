@@ -53,6 +53,7 @@ export const fieldOfStoredKind = {
   CERTIFICATE: 'certificate',
   ISSUANCE: 'issuance',
   ACME_ACCOUNT: 'acmeAccount',
+  AUDIT_ENTRY: 'auditEntry',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

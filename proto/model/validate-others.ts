@@ -2,6 +2,7 @@ import type { ClusterSpec } from '../gen/tallship/v1/ClusterSpec.ts';
 import type { DataSpec } from '../gen/tallship/v1/DataSpec.ts';
 import type { NodeSpec } from '../gen/tallship/v1/NodeSpec.ts';
 import { bitsOf, parseCidr } from './cidr.ts';
+import { problemsOfAuditRetention } from './audit.ts';
 import { problemsOfOutageTimings } from './outage.ts';
 import { subnetsOverlap } from './validate-network.ts';
 import { problemsOfLabels, problemsOfName } from './validate-name.ts';
@@ -32,7 +33,7 @@ export function problemsOfNode(spec: NodeSpec): string[] {
 }
 
 export function problemsOfCluster(spec: ClusterSpec): string[] {
-  const problems = problemsOfOutageTimings(spec);
+  const problems = [...problemsOfOutageTimings(spec), ...problemsOfAuditRetention(spec)];
   const { heartbeatPeriodMs: period, certificateLifetimeMs: lifetime, addressPools } = spec;
   if (period !== undefined && (period < heartbeatMs.min || period > heartbeatMs.max)) {
     problems.push(`the heartbeat period of ${period} ms is not between ${heartbeatMs.min} and ${heartbeatMs.max}`);

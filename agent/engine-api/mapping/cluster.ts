@@ -57,6 +57,7 @@ export const clusterSpec = fields<ClusterSpec>({
   evictionDelayMs: key('Dispatcher.EvictionDelay', delay),
   massEvictionIntervalMs: key('Dispatcher.MassEvictionInterval', delay),
   fenceLeaseMs: key('Dispatcher.FenceLease', delay),
+  auditRetentionMs: key('Audit.Retention', delay),
   // Docker has these two next to the spec, and only at creation.
   addressPools: 'unmapped',
   dataPathPort: 'unmapped',

@@ -46,6 +46,11 @@ const refusals = {
     "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. Please run this command on a manager node or promote the current node to a manager.",
 } as const;
 
+/** The name under which the managers know the caller of the current request. */
+export function clusterActor(): string {
+  return currentActor() || `docker-api@${hostname()}`;
+}
+
 /** The cluster as this host's own manager shows it. Every method throws Docker's 503 on a host that has none. */
 export class Cluster {
   readonly clock: Clock;
@@ -73,7 +78,7 @@ export class Cluster {
       address: `unix:${this.#options.managerSocket}`,
       // The agent starts its manager, so both have the same version.
       isDirect: true,
-      actor: () => currentActor() || `docker-api@${hostname()}`,
+      actor: clusterActor,
     });
     return this.#client;
   }

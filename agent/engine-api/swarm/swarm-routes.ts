@@ -4,7 +4,7 @@ import type { StateEncryption } from '../../encryption/index.ts';
 import type { Exchange } from '../exchange.ts';
 import { bindRoutes, type Routes } from '../routes.ts';
 import { object, text } from '../schema.ts';
-import type { Cluster } from './cluster.ts';
+import { clusterActor, type Cluster } from './cluster.ts';
 import { versionOf } from './request.ts';
 import { showCluster, toClusterSpec } from './swarm-spec.ts';
 import { describeRoot } from './trust.ts';
@@ -25,7 +25,7 @@ export function swarmRoutes(cluster: Cluster, encryption: StateEncryption): Rout
     'POST /swarm/update': (_, exchange) => update(cluster, encryption, exchange),
     'GET /swarm/unlockkey': async (_, exchange) => {
       await cluster.ready();
-      exchange.send(200, { UnlockKey: await encryption.unlockKey() });
+      exchange.send(200, { UnlockKey: await encryption.unlockKey(clusterActor()) });
     },
     'POST /swarm/unlock': async ({ member, lockReason }, exchange) => {
       if (member === undefined && lockReason === undefined)

@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { Argument, Command, Option } from 'commander';
+import { reportAction } from '../../client/report-action.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
 import { recoverCommand, restoreCommand, snapshotCommand } from './backup.ts';
@@ -194,6 +195,8 @@ function tokenCommand(context: Context): Command {
 async function tokenOf(context: Context, role: Role): Promise<string> {
   const [cluster] = await (await context.control()).list('CLUSTER');
   const token = (role === 'worker' ? cluster?.workerToken : cluster?.managerToken) ?? '';
+  // Every read of the cluster returns the tokens, so a manager cannot tell this one apart.
+  await reportAction(context, { action: `get ${role} token` });
   if (token !== '' || context.target.credential === undefined) return token;
   throw new AppError('forbidden', 'permission denied: a read-only credential cannot read join tokens');
 }

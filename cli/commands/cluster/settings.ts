@@ -10,7 +10,7 @@ import { withUnsupported } from '../shared/unsupported.ts';
 
 /** The sections of Docker's swarm spec that flags can set. */
 type SwarmSpec = DataPathSpec &
-  Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft', Record<string, number>>> & {
+  Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft' | 'Audit', Record<string, number>>> & {
     MeshSubnet?: string;
     EncryptionConfig?: { AutoLockManagers: boolean };
   };
@@ -65,6 +65,7 @@ const settings: readonly Flag<SwarmSpec>[] = [
     'FenceLease',
   ),
   setting('--cert-expiry <duration>', 'lifetime of node certificates', 'CAConfig', 'NodeCertExpiry'),
+  setting('--audit-retention <duration>', 'time to keep audit entries (default: 90d)', 'Audit', 'Retention'),
   setting('--snapshot-interval <count>', 'log entries between Raft snapshots', 'Raft', 'SnapshotInterval'),
   setting('--max-snapshots <count>', 'old Raft snapshots to keep', 'Raft', 'KeepOldSnapshots', 0),
   {

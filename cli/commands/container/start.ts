@@ -2,8 +2,10 @@ import { Command } from 'commander';
 import type { ContainerInspectInfo } from 'dockerode';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { attachConsole } from '../../client/console.ts';
+import type { Engine } from '../../client/engine.ts';
+import { reportAction } from '../../client/report-action.ts';
 import type { Context } from '../../context.ts';
-import { isTerminal, print } from '../../base/io.ts';
+import { isTerminal, print, type Io } from '../../base/io.ts';
 import { repeated } from '../shared/repeated.ts';
 import { onContainerNode } from '../shared/task-container.ts';
 import { attachContainer, forwardSignals } from './run.ts';
@@ -128,6 +130,18 @@ export async function execIn(context: Context, container: string, words: string[
     ...(await one.json<{ Id: string }>('POST', `/containers/${container}/exec`, request)),
     engine: one,
   }));
+  // The report loads gRPC, so the program does not wait for it.
+  const isUnrecorded = await context.bypassesManager(engine);
+  const reported = isUnrecorded ? reportAction(context, { action: 'exec', container }) : undefined;
+  try {
+    return await startExec(io, engine, id, { ...flags, tty, interactive });
+  } finally {
+    await reported;
+  }
+}
+
+async function startExec(io: Io, engine: Engine, id: string, flags: ExecFlags): Promise<number> {
+  const { tty = false, interactive = false } = flags;
   const body = { Detach: flags.detach ?? false, Tty: tty };
   if (flags.detach) {
     await engine.json('POST', `/exec/${id}/start`, { body });

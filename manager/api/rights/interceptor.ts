@@ -7,6 +7,8 @@ import { isCredentialValid } from '../../ca/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import type { Store, View } from '../../store/index.ts';
 import { requireOperator } from '../access.ts';
+import { auditCall } from '../audit/audit-call.ts';
+import type { AuditLog } from '../audit/audit-log.ts';
 import { requireUpgraded } from '../feature-gate.ts';
 import { credentialKey, type LeaderClient } from '../leader-client.ts';
 import { forward } from './forward.ts';
@@ -21,11 +23,16 @@ export interface GuardOptions {
   readonly store: Store;
   readonly raft: Pick<RaftNode, 'status' | 'linearizableRead'>;
   readonly leader: Pick<LeaderClient, 'isLeading' | 'to'>;
+  readonly audit?: Pick<AuditLog, 'record'>;
 }
 
 /** Applies the access options of each method. The services themselves answer as the leader does, and check no caller. */
 export function guardServices(services: Implementations, options: GuardOptions): Implementations {
-  return intercept(services, (call, own) => guard(call, own, options));
+  const { audit, store } = options;
+  return intercept(services, (call, own) => {
+    const run = (input: unknown): Promise<unknown> => guard({ ...call, input }, own, options);
+    return audit === undefined ? run(call.input) : auditCall(call, run, audit, store);
+  });
 }
 
 /** Without a rule, a method is denied to a credential that is limited to stacks. */

@@ -12,7 +12,7 @@ export interface RequestLine {
   readonly path: string;
 }
 
-const headBytesMax = 64 * 1024;
+export const headBytesMax = 64 * 1024;
 const empty = { data: Buffer.alloc(0), end: false, error: '' };
 
 /** Undefined unless the text starts with a complete request line. */

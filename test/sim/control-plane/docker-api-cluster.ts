@@ -14,13 +14,13 @@ import { nodeRoutes } from '../../../agent/engine-api/swarm/node-routes.ts';
 import { serviceRoutes } from '../../../agent/engine-api/swarm/service-routes.ts';
 import { taskRoutes } from '../../../agent/engine-api/swarm/task-routes.ts';
 import type { NetworkInfo } from '../../../agent/network/index.ts';
-import { createControl, guardServices, LeaderClient } from '../../../manager/api/index.ts';
+import { AuditLog, createControl, guardServices, LeaderClient } from '../../../manager/api/index.ts';
 import type { Leadership, RaftStatus } from '../../../manager/raft/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { issueFor } from '../../../manager/testing/test-manager.ts';
 import { systemClock, type Clock } from '../../../proto/base/index.ts';
 import { createRoot } from '../../../proto/rpc/certificates.ts';
-import { AppError, serve, TlsListener, type Implementation } from '../../../proto/rpc/index.ts';
+import { AppError, serve, TlsListener, type Implementation, type Implementations } from '../../../proto/rpc/index.ts';
 
 export interface DockerApi {
   readonly cluster: Cluster;
@@ -41,12 +41,15 @@ export class TwoManagers {
   hostNetworks: NetworkInfo[] = [];
   /** The transport of each watch that `m2` has served. */
   readonly forwardedWatches: string[] = [];
+  /** Each manager's services, behind its interceptor. */
+  readonly services: Implementations[] = [];
+  /** The local socket of `m1`. */
+  socket = '';
   readonly #t: TestContext;
   readonly #addresses: string[] = [];
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   #leaderId = 1;
   #term = 1;
-  #socket = '';
 
   private constructor(t: TestContext) {
     this.#t = t;
@@ -56,7 +59,7 @@ export class TwoManagers {
     const managers = new TwoManagers(t);
     const directory = await mkdtemp(`${tmpdir()}/tallship-api-`);
     t.after(() => rm(directory, { recursive: true, force: true }));
-    managers.#socket = `${directory}/manager.sock`;
+    managers.socket = `${directory}/manager.sock`;
     const root = await createRoot('c', Date.now());
     await managers.store.update((tx) => {
       tx.create('CLUSTER', { id: 'c', rootCertificate: root.certificate, formatVersion: 3 });
@@ -83,7 +86,7 @@ export class TwoManagers {
       advertiseAddress: '10.0.0.1',
       managers: [],
     } as const;
-    const cluster = new Cluster({ member: () => member, managerSocket: this.#socket, clock });
+    const cluster = new Cluster({ member: () => member, managerSocket: this.socket, clock });
     const host = { networks: { listNetworks: () => this.hostNetworks } } as unknown as ApiContext;
     const routes = [
       ...[nodeRoutes, serviceRoutes, taskRoutes].flatMap((routesOf) => routesOf(cluster)),
@@ -134,14 +137,16 @@ export class TwoManagers {
       return own.Watch(request, context);
     };
     const leader = new LeaderClient(raft, () => credentials);
-    const shared = {
-      services: guardServices({ Control: { ...own, Sync, Watch } }, { store: this.store, raft, leader }),
-      onError: () => undefined,
-    };
+    const { store } = this;
+    const audit = new AuditLog({ store, raft, leader, clock: systemClock, log: { warn: () => undefined } });
+    const unguarded = { Control: { ...own, Sync, Watch }, Audit: audit.service };
+    const shared = { services: guardServices(unguarded, { store, raft, leader, audit }), onError: () => undefined };
+    this.services.push(shared.services);
     const remote = await serve({ ...shared, address: '127.0.0.1:0', listener: new TlsListener(credentials) });
-    const local = raftId === 1 ? await serve({ ...shared, address: `unix:${this.#socket}` }) : undefined;
+    const local = raftId === 1 ? await serve({ ...shared, address: `unix:${this.socket}` }) : undefined;
     this.#addresses[raftId] = `127.0.0.1:${remote.port}`;
     this.#t.after(async () => {
+      await audit.stop();
       leader.close();
       await Promise.all([remote.stop(0), local?.stop(0)]);
     });

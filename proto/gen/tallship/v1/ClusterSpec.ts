@@ -70,6 +70,10 @@ export interface ClusterSpecInput {
    * Changing this number rotates the root CA.
    */
   'forceRotate'?: (number | string | Long);
+  /**
+   * 90 days when absent. An update without this field keeps the setting.
+   */
+  'auditRetentionMs'?: (number | string | Long);
 }
 
 export interface ClusterSpec {
@@ -138,4 +142,8 @@ export interface ClusterSpec {
    * Changing this number rotates the root CA.
    */
   'forceRotate'?: (number);
+  /**
+   * 90 days when absent. An update without this field keeps the setting.
+   */
+  'auditRetentionMs'?: (number);
 }

@@ -31,6 +31,7 @@ import type { IssuanceInput as _tallship_v1_IssuanceInput, Issuance as _tallship
 import type { AcmeAccountInput as _tallship_v1_AcmeAccountInput, AcmeAccount as _tallship_v1_AcmeAccount } from '../../tallship/v1/AcmeAccount.ts';
 import type { FloatingIpInput as _tallship_v1_FloatingIpInput, FloatingIp as _tallship_v1_FloatingIp } from '../../tallship/v1/FloatingIp.ts';
 import type { StackInput as _tallship_v1_StackInput, Stack as _tallship_v1_Stack } from '../../tallship/v1/Stack.ts';
+import type { AuditEntryInput as _tallship_v1_AuditEntryInput, AuditEntry as _tallship_v1_AuditEntry } from '../../tallship/v1/AuditEntry.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -69,6 +70,7 @@ export interface ObjectInput {
   'acmeAccount'?: (_tallship_v1_AcmeAccountInput);
   'floatingIp'?: (_tallship_v1_FloatingIpInput);
   'stack'?: (_tallship_v1_StackInput);
+  'auditEntry'?: (_tallship_v1_AuditEntryInput);
 }
 
 /**
@@ -108,4 +110,5 @@ export interface Object {
   'acmeAccount'?: (_tallship_v1_AcmeAccount);
   'floatingIp'?: (_tallship_v1_FloatingIp);
   'stack'?: (_tallship_v1_Stack);
+  'auditEntry'?: (_tallship_v1_AuditEntry);
 }

@@ -1,0 +1,77 @@
+import { actorKey } from '../../../proto/rpc/actor.ts';
+import type { Store, View } from '../../store/index.ts';
+import { actorOf } from '../access.ts';
+import { isForwardedCall } from '../leader-client.ts';
+import { operationRecords } from '../operation-records.ts';
+import type { Call } from '../rights/intercept.ts';
+import type { Frames } from '../rights/tunnel-request.ts';
+import type { AuditLog } from './audit-log.ts';
+import { auditTunnel } from './audit-tunnel.ts';
+import { outcomeOfError, succeeded, type Outcome } from './outcome.ts';
+import { subjectsOf } from './subjects.ts';
+
+type Run = (input: unknown) => Promise<unknown>;
+
+/** Methods that only read, and those that programs call by themselves. Every other method is recorded. */
+const routineMethods = /^(Get|List|Watch|Read|Plan)([A-Z]|$)|^(Logs|Metrics|Sync|UseDataKey|AppendAudit)$/;
+
+/** A client polls these by repeating the request with the same ID. */
+const polledMethods = new Set(['MoveVolume', 'Promote', 'RunBackup', 'StartRestore']);
+
+/** Runs a call, and records it if it is a change, reads a key, or is refused. */
+export function auditCall(call: Call, run: Run, audit: Pick<AuditLog, 'record'>, store: Store): Promise<unknown> {
+  const { name, method, input, context } = call;
+  // The follower records it.
+  if (isForwardedCall(context)) return run(input);
+  if (name === 'Tunnel') return auditTunnel(input as Frames, run, { audit, store, actor: actorOf(context) });
+  const isAction = isRecorded(call, store.view());
+  if (!isAction && context.peer === 'local') return run(input);
+  // A long stream must not keep an old view in memory.
+  const before = isAction ? store.view() : undefined;
+  const settle = (outcome: Outcome | undefined): void => {
+    if (outcome === undefined || (!isAction && outcome.outcome !== 'refused')) return;
+    const actor = actorOf(context);
+    const view = before ?? store.view();
+    audit.record(() => subjectsOf(name, input as object, view).map((subject) => ({ actor, ...subject, ...outcome })));
+  };
+  const isStream = method.responseStream && !method.requestStream;
+  return run(input).then(
+    (response) => {
+      if (isStream) return settleAtStart(response as AsyncIterable<unknown>, settle);
+      settle(succeeded);
+      return response;
+    },
+    (error: unknown) => {
+      settle(outcomeOfError(error));
+      throw error;
+    },
+  );
+}
+
+function isRecorded({ name, input, context }: Call, view: View): boolean {
+  if (name === 'GetRecoveryKey') return true;
+  // The agent also polls this, and names an actor only when a user asks for the unlock key.
+  if (name === 'GetKeySettings') return context.metadata.get(actorKey).length > 0;
+  const request = input as { readonly id?: string; readonly dryRun?: boolean; readonly cancel?: boolean };
+  if (routineMethods.test(name) || request.dryRun === true) return false;
+  if (!polledMethods.has(name) || request.cancel === true) return true;
+  return !operationRecords(view).some(({ id }) => id === request.id);
+}
+
+/** A stream counts from its first message, even if the client reads no further. */
+async function* settleAtStart(
+  stream: AsyncIterable<unknown>,
+  settle: (outcome: Outcome | undefined) => void,
+): AsyncGenerator {
+  let hasStarted = false;
+  try {
+    for await (const message of stream) {
+      if (!hasStarted) settle(succeeded);
+      hasStarted = true;
+      yield message;
+    }
+  } catch (error) {
+    if (!hasStarted) settle(outcomeOfError(error));
+    throw error;
+  }
+}

@@ -1,0 +1,150 @@
+/** Records what a tunnel is used for. It reads request lines and status lines, never a query, a header or a body. */
+import type { TunnelFrame, TunnelFrameInput } from '../../../proto/gen/tallship/v1/TunnelFrame.ts';
+import type { TunnelTarget } from '../../../proto/gen/tallship/v1/TunnelTarget.ts';
+import { keepaliveTunnelPrefix } from '../../../proto/model/one-off.ts';
+import { find } from '../../../proto/rpc/find.ts';
+import type { Store, View } from '../../store/index.ts';
+import { headBytesMax, parseRequestLine, type Frames, type RequestLine } from '../rights/tunnel-request.ts';
+import type { AuditLog } from './audit-log.ts';
+import { outcomeOfError, outcomeOfStatus, succeeded, type Outcome } from './outcome.ts';
+import { containerSubject, taskSubject, type Subject } from './subjects.ts';
+
+interface TunnelOptions {
+  readonly audit: Pick<AuditLog, 'record'>;
+  readonly store: Store;
+  readonly actor: string;
+}
+
+/** GET requests that return files or keys, or accept input. */
+const revealingPaths = /\/(attach\/ws|archive|export|get|unlockkey)$/;
+/** Other requests that change nothing, or that continue an action which has its own entry. */
+const routinePaths =
+  /^\/(exec\/|build\/ssh|tallship\/network\/|content\/(compare|missing|origin|preview)$|containers\/[^/]+\/(resize|wait)$|auth$)/;
+/** What follows these is a program's input. */
+const hijackingPaths = /^\/exec\/[^/]+\/start$|\/attach(\/ws)?$/;
+
+export async function auditTunnel(
+  client: Frames,
+  run: (stream: Frames) => Promise<unknown>,
+  options: TunnelOptions,
+): Promise<void> {
+  const observer = new TunnelObserver(options);
+  try {
+    await run({
+      write(frame) {
+        observer.fromNode(frame);
+        return client.write(frame);
+      },
+      async *[Symbol.asyncIterator]() {
+        for await (const frame of client) {
+          observer.fromClient(frame);
+          yield frame;
+        }
+      },
+    });
+    observer.end({ outcome: 'unknown', reason: 'no response' });
+  } catch (error) {
+    observer.end(outcomeOfError(error));
+    throw error;
+  }
+}
+
+class TunnelObserver {
+  readonly #options: TunnelOptions;
+  #target: TunnelTarget | undefined;
+  #request: RequestLine | undefined;
+  #line = '';
+  #state: 'idle' | 'waiting' | 'raw' = 'idle';
+
+  constructor(options: TunnelOptions) {
+    this.#options = options;
+  }
+
+  fromClient({ target, data }: TunnelFrame): void {
+    if (this.#target === undefined) {
+      this.#target = target;
+      if (target?.address) this.#state = 'waiting';
+      return;
+    }
+    if (this.#state !== 'idle') return;
+    // A line may span frames, and a connection may carry one request after another.
+    this.#line += textOf(data, headBytesMax);
+    const mayContinue = /^([A-Z]*|[A-Z]+ [^\n]*)$/.test(this.#line) && this.#line.length < headBytesMax;
+    if (mayContinue) return;
+    const request = parseRequestLine(this.#line);
+    this.#line = '';
+    if (request === undefined) return;
+    this.#request = request;
+    this.#state = 'waiting';
+  }
+
+  fromNode({ data, error }: TunnelFrameInput): void {
+    if (this.#state !== 'waiting') return;
+    if (error) return this.#settle({ outcome: 'failed', reason: 'unavailable' }, 'raw');
+    if (!(data instanceof Uint8Array) || data.length === 0) return;
+    if (this.#request === undefined) return this.#settle(succeeded, 'raw');
+    const status = Number(/^HTTP\/1\.\d (\d{3})/.exec(textOf(data, 12))?.[1]);
+    if (Number.isNaN(status)) return;
+    const isRaw = status === 101 || (status === 200 && hijackingPaths.test(this.#request.path));
+    this.#settle(outcomeOfStatus(status), isRaw ? 'raw' : 'idle');
+  }
+
+  end(outcome: Outcome | undefined): void {
+    if (outcome !== undefined && (this.#state === 'waiting' || outcome.outcome === 'refused'))
+      this.#settle(outcome, 'raw');
+  }
+
+  #settle(outcome: Outcome, next: 'idle' | 'raw'): void {
+    this.#state = next;
+    const { audit, store, actor } = this.#options;
+    const target = this.#target ?? { node: '', address: '' };
+    const request = this.#request;
+    const isAction = request === undefined ? !target.address.startsWith(keepaliveTunnelPrefix) : isRecorded(request);
+    if (!isAction && outcome.outcome !== 'refused') return;
+    const view = store.view();
+    const subjectOf = (): Subject => (request ? requestSubject(request, target, view) : addressSubject(target, view));
+    // Port forwarding opens a tunnel for each connection.
+    audit.record(() => [{ actor, ...subjectOf(), ...outcome }], { isRepetitive: request === undefined });
+  }
+}
+
+function textOf(data: Uint8Array, bytesMax: number): string {
+  return Buffer.from(data.subarray(0, bytesMax)).toString('latin1');
+}
+
+function isRecorded({ method, path }: RequestLine): boolean {
+  return method === 'GET' ? revealingPaths.test(path) : method !== 'HEAD' && !routinePaths.test(path);
+}
+
+function requestSubject({ method, path }: RequestLine, { node }: TunnelTarget, view: View): Subject {
+  const { id, hostname } = describeNode(node, view);
+  const [, container, verb] = /^\/containers\/([^/]+)\/(.+)$/.exec(path) ?? [];
+  // The last segment is a secret ticket.
+  const shownPath = path.startsWith('/build/ssh/') ? '/build/ssh' : path;
+  if (container === undefined || verb === undefined)
+    return { action: `${method} ${shownPath}`, stack: '', object: `node ${hostname}` };
+  const copy = method === 'GET' ? 'copy from' : 'copy to';
+  const subject = containerSubject(verb === 'archive' ? copy : verb, container, view, id);
+  return { ...subject, object: `${subject.object} on ${hostname}` };
+}
+
+function addressSubject({ node, address }: TunnelTarget, view: View): Subject {
+  const [kind = '', taskId = '', port = ''] = address.split(':');
+  if (kind !== 'task') {
+    const object = node && `node ${describeNode(node, view).hostname}`;
+    return { action: `tunnel ${kind}`.trim(), stack: '', object };
+  }
+  const action = 'port-forward';
+  const task = view.get('TASK', taskId);
+  const subject = task === undefined ? { action, stack: '', object: taskId } : taskSubject(action, task, view);
+  return { ...subject, object: `${subject.object}:${port}` };
+}
+
+function describeNode(reference: string, view: View): { id: string; hostname: string } {
+  try {
+    const { id, description } = find(view, 'NODE', reference);
+    return { id, hostname: description.hostname };
+  } catch {
+    return { id: reference, hostname: reference };
+  }
+}

@@ -1,0 +1,104 @@
+/** What a request does, and to what. Only the fields that are named here reach the log, so a new field cannot leak a secret. */
+import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
+import type { ChangeRequest } from '../../../proto/gen/tallship/v1/ChangeRequest.ts';
+import type { ReportActionRequest } from '../../../proto/gen/tallship/v1/ReportActionRequest.ts';
+import type { SetMaintenanceRequest } from '../../../proto/gen/tallship/v1/SetMaintenanceRequest.ts';
+import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { unwrap, type Task } from '../../../proto/model/index.ts';
+import { nameOf } from '../../../proto/rpc/find.ts';
+import type { View } from '../../store/index.ts';
+import { ownersOfVolume, stackOfObject } from '../rights/ownership.ts';
+import type { AuditRecord } from './audit-log.ts';
+
+export type Subject = Pick<AuditRecord, 'action' | 'stack' | 'object'>;
+
+const namingFields = ['name', 'source', 'domain', 'address', 'reference', 'role', 'node'];
+
+/** `view` is the state before the call, which still has the objects that the call removes. */
+export function subjectsOf(method: string, request: object, view: View): Subject[] {
+  switch (method) {
+    case 'Change':
+      return changeSubjects(request as ChangeRequest, view);
+    case 'SubmitDeployment':
+      return [deploymentSubject(request as SubmitDeploymentRequest)];
+    case 'SetMaintenance':
+      return [maintenanceSubject(request as SetMaintenanceRequest, view)];
+    case 'ReportAction': {
+      const { action, container } = request as ReportActionRequest;
+      return [containerSubject(action, container, view)];
+    }
+    default:
+      return [generalSubject(method, request, view)];
+  }
+}
+
+/** A task's container has the name of its task. */
+export function containerSubject(action: string, container: string, view: View, nodeId?: string): Subject {
+  if (container === '') return { action, stack: '', object: '' };
+  const tasks = nodeId === undefined ? view.list('TASK') : view.tasksOfNode(nodeId);
+  const task =
+    tasks.find((one) => nameOf('TASK', one) === container) ??
+    tasks.find(({ status }) => status.containerId.startsWith(container));
+  return task === undefined ? { action, stack: '', object: container } : taskSubject(action, task, view);
+}
+
+export function taskSubject(action: string, task: Task, view: View): Subject {
+  return { action, stack: stackOfObject(view, task) ?? '', object: nameOf('TASK', task) };
+}
+
+function generalSubject(method: string, request: object, view: View): Subject {
+  const field = (name: string): string => {
+    const value: unknown = Reflect.get(request, name);
+    return typeof value === 'string' ? value : '';
+  };
+  const words = method.replaceAll(/\B[A-Z]/g, ' $&').toLowerCase();
+  const volume = method === 'UpdateVolume' ? field('name') : field('source');
+  return {
+    action: Reflect.get(request, 'cancel') === true ? `cancel ${words}` : words,
+    stack: field('stack') || (volume && ownersOfVolume(view, volume)[0]) || '',
+    object: namingFields.flatMap((name) => field(name) || []).join(' ') || field('id'),
+  };
+}
+
+/** One subject for each action, kind and stack. */
+function changeSubjects({ changes }: ChangeRequest, view: View): Subject[] {
+  const subjects = changes.map((change) => changeSubject(change, view));
+  const groups = Map.groupBy(subjects, ({ action, stack }) => `${action}/${stack}`);
+  return [...groups.values()].flatMap((group) =>
+    group.slice(0, 1).map((first) => ({ ...first, object: group.map(({ object }) => object).join(', ') })),
+  );
+}
+
+function changeSubject(change: Change, view: View): Subject {
+  const verb = change.action === 'DELETE' ? 'remove' : String(change.action).toLowerCase();
+  const given = unwrap(change.object);
+  if (given === undefined) return { action: verb, stack: '', object: '' };
+  const { kind } = given;
+  const object = (change.action === 'CREATE' ? undefined : view.get(kind, given.object.id)) ?? given.object;
+  const isOwned = kind !== 'CLUSTER' && kind !== 'NODE';
+  return {
+    action: `${verb} ${kind.toLowerCase()}`,
+    stack: (isOwned && stackOfObject(view, object as Parameters<typeof stackOfObject>[1])) || '',
+    object: nameOf(kind, object) || object.id,
+  };
+}
+
+function deploymentSubject({ stack, desired, rollbackTo, lifecycle, removal }: SubmitDeploymentRequest): Subject {
+  if (lifecycle !== undefined) {
+    const verb = String(lifecycle.action).replace('LIFECYCLE_', '').toLowerCase();
+    return { action: `${verb} stack`, stack, object: lifecycle.services.join(', ') };
+  }
+  if (removal !== undefined)
+    return { action: removal.confirmed ? 'remove stack and volumes' : 'remove stack', stack, object: '' };
+  const object = desired?.dataFrom ? `data from ${desired.dataFrom}` : '';
+  return { action: rollbackTo === undefined ? 'deploy stack' : 'rollback stack', stack, object };
+}
+
+function maintenanceSubject({ domains, page }: SetMaintenanceRequest, view: View): Subject {
+  const [service] = view.routedServices(domains[0]?.host ?? '');
+  return {
+    action: page === undefined ? 'end maintenance' : 'start maintenance',
+    stack: (service && stackOfObject(view, service)) ?? '',
+    object: domains.map(({ host, path }) => host + path).join(', '),
+  };
+}

@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: audit.proto
+
+
+export interface AuditResponseInput {
+}
+
+export interface AuditResponse {
+}
