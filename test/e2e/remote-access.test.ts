@@ -140,6 +140,35 @@ END
     await fails(`${admin} credential revoke viewer; ${viewer} node ls`, /revoked/);
   });
 
+  test('a deployer builds, sends project files and runs commands, but only in its own stack', async () => {
+    const app = {
+      build: { context: '.', additional_contexts: { extra: './data' } },
+      init: true,
+      volumes: ['./app.conf:/app.conf:ro', './data:/data'],
+      deploy: { update_config: { monitor: '100ms' }, placement: { constraints: ['node.hostname == h4'] } },
+    };
+    const deployer = 'TALLSHIP_CREDENTIAL_FILE=~/deployer tsctl';
+    await succeeds(`
+      tsctl credential create --role deployer --stack own deployer >~/deployer
+      mkdir -p own/data; cd own
+      echo '${JSON.stringify({ services: { app } })}' >compose.yaml
+      printf 'FROM ${cluster.image}\nCOPY --from=extra seed /built\n' >Dockerfile`);
+    for (const version of ['1', '2']) {
+      const script = `cd own; printf ${version} | tee app.conf >data/seed; ${deployer} stack deploy own 2>&1`;
+      assert.doesNotMatch(await succeeds(script), /warning|denied/);
+    }
+    const print = 'cat /built /app.conf /data/seed -';
+    assert.equal(await succeeds(`cd own; echo input | ${deployer} stack exec app ${print}`), '222input\n');
+    assert.match(await succeeds(`cd own; echo input | ${deployer} stack run app ${print}`), /222input\n$/);
+    const names = await succeeds(`${deployer} --node h4 stats --no-stream --format '{{.Name}}'`);
+    assert.match(names, /^(own_app\S+\n)+$/);
+    await succeeds(`${deployer} --node h4 logs ${names.split('\n')[0]}`);
+    await fails(`${deployer} task exec --privileged own_app true`, /cannot run a command with --privileged/);
+    await fails(`${deployer} task exec far_app true`, /not found/);
+    await fails(`${deployer} --node h4 run ${cluster.image} true`, /permission denied/);
+    await fails(`cd own; echo FROM far-app >Dockerfile; ${deployer} stack deploy own`, /--grant image:far-app/);
+  });
+
   test('cluster commands fail over to the next manager or a learned one, and host commands do not', async () => {
     await succeeds(`
       tsctl context create over-ssh ssh://alice@h1; tsctl -c over-ssh service ls

@@ -1,4 +1,105 @@
-import type { Rules } from './rule.ts';
+import { contentOf } from '../../../proto/model/content.ts';
+import { versionOf } from '../../../proto/model/format.ts';
+import type { Node, Service, Task } from '../../../proto/model/index.ts';
+import { keepaliveTunnelPrefix } from '../../../proto/model/one-off.ts';
+import { hasRole, hasStack, type ScopedCredential } from '../../../proto/model/rights.ts';
+import { actorHeader } from '../../../proto/rpc/actor.ts';
+import { find } from '../../../proto/rpc/find.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import { encodeScope, scopeHeader, type RequestScope } from '../../../proto/rpc/request-scope.ts';
+import type { View } from '../../store/index.ts';
+import { foreignImages } from './foreign-images.ts';
+import { stackOfObject } from './ownership.ts';
+import { describeRefusal } from './refusal.ts';
+import { denied, type Rules } from './rule.ts';
+import { taskRefusals } from './spec-refusals.ts';
+import { requireRequestLine, TunnelRequest, type Frames, type RequestLine } from './tunnel-request.ts';
 
 /** What a credential that is limited to stacks can ask of a node. */
-export const scopedTunnel: Rules = {};
+export const scopedTunnel: Rules = {
+  Control: {
+    Tunnel: async (stream, { next, credential, store }) => next(await limitTunnel(stream, credential, store.view())),
+  },
+};
+
+/** The client's headers that reach the agent. Without `Expect` and `Host`, only the agent's routes can answer a request. */
+const keptHeader =
+  /^(?:connection|upgrade|content-type|content-length|transfer-encoding|x-registry-auth|x-registry-config): [ -~]*$/i;
+
+/**
+ * Limits a tunnel to a port of one of the scope's tasks, or to one HTTP request that carries the scope. The agent applies the route's
+ * rule to it, and serves no other request on that connection.
+ */
+export async function limitTunnel(client: Frames, credential: ScopedCredential, view: View): Promise<Frames> {
+  const request = new TunnelRequest(client);
+  const { node: reference, address } = await request.readTarget();
+  const node = find(view, 'NODE', reference);
+  requireScopes(node);
+  const target = { node: node.id, address };
+  const tasks = view.tasksOfNode(node.id).filter((task) => isOwn(view, credential, task));
+  if (address !== '') requireTaskAddress(view, credential, tasks, address);
+  if (address.startsWith('task:')) return request.rebuild(target, '', 'keep');
+  const head = await request.readHead();
+  const scope = scopeFor(view, credential, tasks, requireRequestLine(head));
+  return request.rebuild(target, scopedRequest(head, scope), 'keep');
+}
+
+function requireTaskAddress(view: View, credential: ScopedCredential, tasks: readonly Task[], address: string): void {
+  const taskId = address.startsWith(keepaliveTunnelPrefix)
+    ? address.slice(keepaliveTunnelPrefix.length)
+    : /^task:(\w+):\d+$/.exec(address)?.[1];
+  if (taskId === undefined || !hasRole(credential, 'deployer'))
+    throw denied(credential, `cannot open a tunnel to ${address}`);
+  const task = tasks.find(({ id }) => id === taskId);
+  if (task === undefined) throw new AppError('notFound', `task ${taskId} not found`);
+  const refusal = refusalOf(view, credential, task);
+  if (refusal !== undefined) throw denied(credential, `cannot connect to this task: ${refusal}`);
+}
+
+function scopeFor(view: View, credential: ScopedCredential, tasks: readonly Task[], line: RequestLine): RequestScope {
+  const digest = line.url.searchParams.get('digest');
+  const hasContent = (service: Service): boolean =>
+    contentOf(service.spec.task.container).some((one) => one === digest) && isOwn(view, credential, service);
+  // Checking specs is slow, and neither a read nor an upload starts a command.
+  const mayRunCommand = line.method !== 'GET' && !/^\/content\/\w+$/.test(line.path);
+  return {
+    credential,
+    tasks: tasks.map((task) => ({
+      id: task.id,
+      refusal: mayRunCommand ? refusalOf(view, credential, task) : undefined,
+    })),
+    foreignImages: foreignImages(view, credential.scope),
+    hasDigest: digest !== null && view.list('SERVICE').some(hasContent),
+  };
+}
+
+/** An older agent would ignore the scope, and serve its whole API. */
+function requireScopes(node: Node): void {
+  if (versionOf(node) >= 4) return;
+  const problem = `node ${node.description.hostname} does not support credentials that are limited to stacks`;
+  throw new AppError('failedPrecondition', `${problem}; upgrade it`);
+}
+
+function isOwn(view: View, { scope }: ScopedCredential, object: Service | Task): boolean {
+  return hasStack(scope, stackOfObject(view, object));
+}
+
+/** The task's own spec counts, because an update of its service may not have reached it. */
+function refusalOf(view: View, { scope }: ScopedCredential, task: Task): string | undefined {
+  const { labels } = view.get('SERVICE', task.serviceId)?.spec ?? task;
+  const [refusal] = taskRefusals(view, scope, { name: task.serviceName, labels, task: task.spec });
+  return refusal && describeRefusal(refusal);
+}
+
+/** Builds a new request from the parts that were checked, so that the agent cannot parse it differently. */
+function scopedRequest(head: string, scope: RequestScope): string {
+  const { method, url } = requireRequestLine(head);
+  const actor = actorHeader(`credential:${scope.credential.name}`);
+  const added = Object.entries({ host: 'tallship', ...actor, [scopeHeader]: encodeScope(scope) });
+  return [
+    `${method} ${url.pathname}${url.search} HTTP/1.1`,
+    ...added.map(([name, value]) => `${name}: ${value}`),
+    ...head.split('\r\n').filter((line) => keptHeader.test(line)),
+    '\r\n',
+  ].join('\r\n');
+}
