@@ -41,9 +41,17 @@ function dataChangeRefusals(
   { kind, action, object }: ObjectChange<DataKind>,
   stored: Data | undefined,
 ): Refusal[] {
-  if (stored === undefined || action === 'UPDATE')
-    return about(kind, object.spec, dataRefusals(view, scope, kind, object.spec));
-  // A rotation changes the tasks of every service that uses any version.
+  if (stored !== undefined && action !== 'UPDATE') return replacementRefusals(view, scope, kind, stored);
+  const refusals = about(kind, object.spec, dataRefusals(view, scope, kind, object.spec));
+  // One request can remove an object and create another of the same name.
+  const namesake = action === 'CREATE' && refusals.length === 0 ? view.byName(kind, object.spec.name) : undefined;
+  return namesake !== undefined && owns({ view, scope }, namesake)
+    ? replacementRefusals(view, scope, kind, namesake)
+    : refusals;
+}
+
+/** New content changes the tasks of every service that uses any version. */
+function replacementRefusals(view: View, scope: CredentialScope, kind: DataKind, stored: Data): Refusal[] {
   const versions = view.list(kind).filter((one) => baseName(one) === baseName(stored));
   const users = [
     ...versions.flatMap(({ id }) => view.servicesUsing(id)),

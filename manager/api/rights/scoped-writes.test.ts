@@ -170,6 +170,12 @@ test('a service with access to the host can be scaled and kept, but not changed,
   await assertRefused(() => ci.change(create(sidecar)), /pid: service shop_web has privileged/);
   const secret = { id: 'shop_key', spec: { data: Buffer.from('new') } };
   await assertRefused(() => ci.change({ action: 'ROTATE', object: { secret } }), /privileged/);
+  const replacement: ChangeInput[] = [
+    { action: 'DELETE', object: { secret } },
+    { action: 'CREATE', object: { secret: { spec: { ...secret.spec, name: 'shop_key', labels: shop } } } },
+    update(service(container)),
+  ];
+  await assertRefused(() => ci.change(...replacement), /privileged/);
 });
 
 test('no rollback brings back the access that an admin took away', async () => {
