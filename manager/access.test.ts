@@ -8,22 +8,30 @@ import { Readable } from 'node:stream';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectBus } from 'nats';
+import type { CredentialScopeInput } from '../proto/gen/tallship/v1/CredentialScope.ts';
+import type { SubmitDeploymentRequestInput } from '../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { formatCapabilities, formatVersion } from '../proto/model/format.ts';
+import { stackLabel } from '../proto/model/stack.ts';
 import { actorHeader } from '../proto/rpc/actor.ts';
 import * as certificates from '../proto/rpc/certificates.ts';
-import { AppError, connect } from '../proto/rpc/index.ts';
+import { AppError, connect, NotLeaderError } from '../proto/rpc/index.ts';
 import type { Client, ConnectOptions, Credentials, ServiceName } from '../proto/rpc/index.ts';
 import { serviceDefinition } from '../proto/rpc/protocol.ts';
+import { scopeRuleOf } from './api/rights/interceptor.ts';
 import { issueFor, withRetries, pauseMs, TestManager } from './testing/test-manager.ts';
 
 /** `foreign` is a manager of another cluster; `demoted` is a worker that still has its manager certificate. */
 const outsiders = ['anonymous', 'foreign', 'revoked'] as const;
 const admins = ['local', 'manager', 'operator', 'admin'] as const;
+/** `deployer` and `stack-reader`, which is read-only, are limited to the stacks `shop*`. */
+const deployers = [...admins, 'deployer'] as const;
 const readers = [...admins, 'read-only'] as const;
+const stackReaders = [...readers, 'deployer', 'stack-reader'] as const;
 const nodes = ['manager', 'demoted', 'worker'] as const;
-const roles = [...new Set([...outsiders, ...readers, ...nodes])];
+const roles = [...new Set([...outsiders, ...stackReaders, ...nodes])];
 type Role = (typeof roles)[number];
 
-/** Who may call each RPC with an empty request. Every other role must be denied. */
+/** Who may call each RPC, on any manager. Every other role must be denied. A change of this table needs a review. */
 const access: Readonly<Record<string, readonly Role[]>> = {
   // These take a join token or proof of a node's key in the request instead.
   'CertificateAuthority.GetRoot': [...outsiders, ...nodes, 'local', 'operator'],
@@ -31,36 +39,36 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Audit.ListAudit': admins,
   'Audit.ReportAction': admins,
   'Audit.AppendAudit': ['local', 'manager', 'operator'],
-  'Control.Get': readers,
-  'Control.List': readers,
-  'Control.Watch': readers,
-  'Control.Logs': readers,
+  'Control.Get': stackReaders,
+  'Control.List': stackReaders,
+  'Control.Watch': stackReaders,
+  'Control.Logs': stackReaders,
   'Control.Metrics': readers,
-  'Control.ListVolumes': readers,
-  'Control.ListData': readers,
-  'Control.ListPreviews': readers,
-  'Control.ListShortfalls': readers,
-  'Control.Tunnel': readers,
-  'Control.PlanDeployment': readers,
-  'Control.ListStackRevisions': readers,
-  'Control.GetStackVariables': readers,
+  'Control.ListVolumes': stackReaders,
+  'Control.ListData': stackReaders,
+  'Control.ListPreviews': stackReaders,
+  'Control.ListShortfalls': stackReaders,
+  'Control.Tunnel': stackReaders,
+  'Control.PlanDeployment': stackReaders,
+  'Control.ListStackRevisions': stackReaders,
+  'Control.GetStackVariables': stackReaders,
   'Control.RecordStackRevision': admins,
   'Control.RestoreStackRevision': admins,
-  'Control.SubmitDeployment': admins,
-  'Control.WatchDeployment': readers,
+  'Control.SubmitDeployment': deployers,
+  'Control.WatchDeployment': stackReaders,
   'Control.Sync': admins,
-  'Control.Change': admins,
+  'Control.Change': deployers,
   'Control.RotateToken': admins,
   'Control.Rebalance': admins,
   'Control.Snapshot': admins,
-  'Control.PlanVolumes': admins,
+  'Control.PlanVolumes': deployers,
   'Control.ForgetVolume': admins,
   'Control.AdoptVolume': admins,
   'Control.MergeVolume': admins,
   'Control.MoveVolume': admins,
   'Control.UpdateVolume': admins,
-  'Control.PlanRemoval': admins,
-  'Control.UpdateStackVariables': admins,
+  'Control.PlanRemoval': deployers,
+  'Control.UpdateStackVariables': deployers,
   'Control.CreateCredential': admins,
   'Control.ListCredentials': admins,
   'Control.RevokeCredential': admins,
@@ -86,9 +94,9 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Operations.ListOperations': readers,
   'Operations.GetOperation': readers,
   'Operations.CancelOperation': admins,
-  'Ingress.GetIngress': readers,
+  'Ingress.GetIngress': stackReaders,
   'Ingress.ConfigureIngress': admins,
-  'Ingress.SetMaintenance': admins,
+  'Ingress.SetMaintenance': deployers,
   'FloatingIps.AddFloatingIp': admins,
   'FloatingIps.MoveFloatingIp': admins,
   'FloatingIps.RemoveFloatingIp': admins,
@@ -105,7 +113,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Certificates.RemoveCertificate': admins,
   'Certificates.RenewCertificate': admins,
   'Notifications.GetNotifications': readers,
-  'Notifications.ListProblems': readers,
+  'Notifications.ListProblems': stackReaders,
   'Notifications.SetTarget': admins,
   'Notifications.TestTarget': admins,
   'Notifications.RemoveTarget': admins,
@@ -126,28 +134,66 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Dispatcher.Leave': nodes,
 };
 
+/** What the scoped callers ask for, so that only a missing right can deny it. The others send empty requests, which change nothing. */
+const scopedRequests: Readonly<Record<string, object>> = {
+  'Control.Get': { kind: 'SERVICE', reference: 'shop_web' },
+  'Control.List': { kind: 'SERVICE' },
+  'Control.Watch': { kinds: ['SERVICE'] },
+};
+
 const hourMs = 3600_000;
-const callers = new Map<Role, ConnectOptions>();
+const callers = new Map<Role, Omit<ConnectOptions, 'address'>>();
 const clients: { close(): void }[] = [];
 let directory: string;
 let root: certificates.KeyAndCertificate;
 let manager: TestManager;
+let follower: TestManager;
 
-async function createCredential(name: string, role: string, lifetimeMs = hourMs): Promise<Credentials> {
+async function createCredential(
+  name: string,
+  role: string,
+  lifetimeMs = hourMs,
+  scope?: CredentialScopeInput,
+): Promise<Credentials> {
   const { key, certificate } = await certificates.createClientCertificate(Date.now(), hourMs);
-  await manager.control.createCredential({ name, role, lifetimeMs, certificate });
+  await manager.control.createCredential({ name, role, lifetimeMs, certificate, ...(scope && { scope }) });
   return { key, certificate, root: root.certificate };
 }
 
-function open<Name extends ServiceName>(service: Name, caller: Role | Credentials): Client<Name> {
+function open<Name extends ServiceName>(service: Name, caller: Role | Credentials, { config } = manager): Client<Name> {
   const options = typeof caller === 'string' ? callers.get(caller) : { credentials: caller };
-  const client = connect(service, { address: manager.config.advertiseAddress, actor: () => 'claimed', ...options });
+  const address = caller === 'local' ? `unix:${config.socket}` : config.advertiseAddress;
+  const client = connect(service, { address, actor: () => 'claimed', ...options });
   clients.push(client);
   return client;
 }
 
 function credentialsOf(role: Role): Credentials {
   return callers.get(role)?.credentials ?? assert.fail(`${role} has no certificate`);
+}
+
+/** Does what the leader's agent would, because scopes need the current format. */
+async function raiseFormatVersion(): Promise<void> {
+  const session = open('Dispatcher', 'manager').session();
+  await session.write({ hello: { description: { hostname: 'm1', capabilities: formatCapabilities } } });
+  while ((await manager.control.get({ kind: 'CLUSTER' })).cluster?.formatVersion !== formatVersion)
+    await sleep(pauseMs);
+  session.end();
+}
+
+async function joinManager(token: string): Promise<TestManager> {
+  const { key, signingRequest } = await certificates.createSigningRequest();
+  const { certificate, nodeId } = await open('CertificateAuthority', 'anonymous').issue({
+    formatVersion,
+    signingRequest,
+    token,
+  });
+  return TestManager.prepare(join(directory, 'follower'), nodeId, { key, certificate, root: root.certificate });
+}
+
+function deployOf(stack: string): SubmitDeploymentRequestInput {
+  const web = { name: `${stack}_web`, labels: { [stackLabel]: stack }, task: { container: { image: 'web' } } };
+  return { stack, requestId: stack, desired: { services: [web] } };
 }
 
 before(async () => {
@@ -158,11 +204,9 @@ before(async () => {
   const init = { clusterId: 'c', rootKey: root.key, rootCertificate: root.certificate, spec: { name: 'test' } };
   await manager.start({ mode: 'init', init });
   const { cluster } = await withRetries(() => manager.control.get({ kind: 'CLUSTER' }));
-  const address = manager.config.advertiseAddress;
   const add = (role: Role, pair: certificates.KeyAndCertificate): unknown =>
-    callers.set(role, { address, credentials: { ...pair, root: root.certificate } });
-  callers.set('local', { address: `unix:${manager.config.socket}` });
-  callers.set('anonymous', { address, root: root.certificate });
+    callers.set(role, { credentials: { ...pair, root: root.certificate } });
+  callers.set('anonymous', { root: root.certificate });
   const { key, signingRequest } = await certificates.createSigningRequest();
   const token = cluster?.workerToken ?? '';
   const { certificate, nodeId } = await open('CertificateAuthority', 'anonymous').issue({ signingRequest, token });
@@ -176,11 +220,18 @@ before(async () => {
   add('read-only', await createCredential('viewer', 'read-only'));
   add('revoked', await createCredential('former', 'admin'));
   await manager.control.revokeCredential({ name: 'former' });
+  await raiseFormatVersion();
+  add('deployer', await createCredential('pipeline', 'deployer', hourMs, { stacks: ['shop*'] }));
+  add('stack-reader', await createCredential('tester', 'read-only', hourMs, { stacks: ['shop*'] }));
+  for (const stack of ['hidden', 'shop']) await manager.control.submitDeployment(deployOf(stack));
+  follower = await joinManager(cluster?.managerToken ?? '');
+  await follower.start({ mode: 'join', join: [manager.config.advertiseAddress] });
+  await withRetries(() => follower.control.get({ kind: 'CLUSTER' }));
 });
 
 after(async () => {
   for (const client of clients) client.close();
-  await manager.dispose();
+  await Promise.all([manager.dispose(), follower.dispose()]);
   await rm(directory, { recursive: true, force: true });
 });
 
@@ -275,6 +326,30 @@ describe('a client credential', () => {
   });
 });
 
+describe('a follower', () => {
+  it("has the leader store a credential's name with its deployment", async () => {
+    const { node } = await follower.control.get({ kind: 'NODE', reference: follower.config.nodeId });
+    assert.equal(node?.manager?.leader, false);
+    await open('Control', 'deployer', follower).submitDeployment(deployOf('shop-2'));
+    const [status] = await Readable.from(manager.control.watchDeployment({ stack: 'shop-2' }))
+      .take(1)
+      .toArray();
+    assert.equal(status.actor, 'credential:pipeline');
+  });
+
+  it('has the leader limit a credential to its stacks', async () => {
+    await assert.rejects(open('Control', 'deployer', follower).submitDeployment(deployOf('blog')), {
+      code: 'forbidden',
+    });
+    for (const role of ['deployer', 'stack-reader'] as const) {
+      const control = open('Control', role, follower);
+      assert.ok(await control.get({ kind: 'SERVICE', reference: 'shop_web' }));
+      await assert.rejects(control.get({ kind: 'SERVICE', reference: 'hidden_web' }), { code: 'notFound' });
+    }
+    assert.ok(await open('Control', 'read-only', follower).get({ kind: 'SERVICE', reference: 'hidden_web' }));
+  });
+});
+
 type Call = Partial<AsyncIterable<unknown>> & {
   end?(): void;
   write?(message: object): Promise<void>;
@@ -283,23 +358,33 @@ type Call = Partial<AsyncIterable<unknown>> & {
 
 const connections = new Map<string, object>();
 
-/** Whether a call gets past access control. It may well fail afterwards, because its request is empty. */
-async function isAdmitted(rpc: string, role: Role): Promise<boolean> {
+/** Whether a call gets past access control. It may well fail afterwards, because its request is incomplete. */
+async function isAdmitted(rpc: string, role: Role, target: TestManager): Promise<boolean> {
   const [service, name] = rpc.split('.') as [ServiceName, string];
-  const client = connections.get(service + role) ?? open(service, role);
-  connections.set(service + role, client);
+  const key = `${service} ${role} ${target.config.nodeId}`;
+  const client = connections.get(key) ?? open(service, role, target);
+  connections.set(key, client);
+  const isScoped = role === 'deployer' || role === 'stack-reader';
+  const request = isScoped ? (scopedRequests[rpc] ?? { stack: 'shop' }) : {};
   const method: (...args: object[]) => Call = Reflect.get(client, name.charAt(0).toLowerCase() + name.slice(1));
+  const { requestStream: isStreaming, isForwarded } = serviceDefinition(service)[name] ?? assert.fail(rpc);
   const done = new AbortController();
   const options = { signal: done.signal };
   try {
-    const isStreaming = serviceDefinition(service)[name]?.requestStream;
-    const call = isStreaming ? method(options) : method({}, options);
+    const call = isStreaming ? method(options) : method(request, options);
     call.write?.({}).catch(() => undefined);
     if (isStreaming) call.end?.();
-    await Promise.resolve(call[Symbol.asyncIterator]?.().next() ?? call.answer ?? call);
+    const answer = await Promise.resolve(call[Symbol.asyncIterator]?.().next() ?? call.answer ?? call);
+    if (isScoped) assert.doesNotMatch(JSON.stringify(answer), /hidden/);
     return true;
   } catch (error) {
     assert.ok(error instanceof AppError, String(error));
+    // A follower sends agents to the leader. A forwarded call gets this answer only during an election.
+    if (error instanceof NotLeaderError) {
+      await sleep(pauseMs);
+      const other = target === follower ? manager : follower;
+      return await isAdmitted(rpc, role, isForwarded ? target : other);
+    }
     // The dispatcher admits a node, and then limits it to what its tasks need.
     if (error.message.startsWith('no task on this node')) return true;
     return !['forbidden', 'unauthenticated', 'unsupported'].includes(error.code);
@@ -308,21 +393,37 @@ async function isAdmitted(rpc: string, role: Role): Promise<boolean> {
   }
 }
 
+const methods = globSync(join(import.meta.dirname, '../proto/tallship/**/*.proto'))
+  .flatMap((file) => (readFileSync(file, 'utf8').match(/(?<=^service )\w+/gm) ?? []) as ServiceName[])
+  // This throws for a method that declares no role.
+  .flatMap((service) =>
+    Object.entries(serviceDefinition(service)).map(([name, { role }]) => ({ service, name, role })),
+  );
+
 describe('access to RPCs', () => {
   it('has a row in the table for every RPC of every service', () => {
-    const files = globSync(join(import.meta.dirname, '../proto/tallship/**/*.proto'));
-    const services = files.flatMap((file) => [...readFileSync(file, 'utf8').matchAll(/^service (\w+)/gm)]);
-    const rpcs = services.flatMap(([, name]) =>
-      Object.keys(serviceDefinition(name as ServiceName)).map((method) => `${name}.${method}`),
+    assert.deepEqual(
+      Object.keys(access).toSorted(),
+      methods.map(({ service, name }) => `${service}.${name}`).toSorted(),
     );
-    assert.deepEqual(Object.keys(access).toSorted(), rpcs.toSorted());
+  });
+
+  it('has a scoped rule for every method of a deployer, and for no other', () => {
+    for (const { service, name, role } of methods) {
+      const rpc = `${service}.${name}`;
+      const hasRule = scopeRuleOf(service, name) !== undefined;
+      assert.equal(hasRule, access[rpc]?.includes('deployer'), rpc);
+      assert.ok(hasRule || role !== 'deployer', `${rpc} has no rule`);
+    }
   });
 
   for (const [rpc, allowed] of Object.entries(access)) {
-    it(`${rpc} admits only ${allowed.join(', ')}`, async () => {
-      const admitted: Role[] = [];
-      for (const role of roles) if (await isAdmitted(rpc, role)) admitted.push(role);
-      assert.deepEqual(admitted.toSorted(), allowed.toSorted());
+    it(`${rpc} admits only ${allowed.join(', ')}`, { timeout: 120_000 }, async () => {
+      for (const [name, target] of Object.entries({ follower, leader: manager })) {
+        const verdicts = await Promise.all(roles.map((role) => isAdmitted(rpc, role, target)));
+        const admitted = roles.filter((_, index) => verdicts[index]);
+        assert.deepEqual({ [name]: admitted.toSorted() }, { [name]: allowed.toSorted() });
+      }
     });
   }
 });
