@@ -53,6 +53,7 @@ export class CloneSteps {
       await this.#lock.run(stack, async () => {
         for (const source of sources) await this.#discard(stack, source);
         if (step.type === 'clone') await this.#clone(step, AbortSignal.any([signal, superseded.signal]));
+        else for (const id of step.serviceIds ?? []) await this.#options.volumes.trash.waive(id);
       });
     } finally {
       if (this.#running.get(stack) === superseded) this.#running.delete(stack);

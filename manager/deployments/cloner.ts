@@ -148,6 +148,7 @@ class CloneJob {
     const roots = projectsDirectories(view).map((directory) => managedPathOf(directory, this.#stack));
     const isOwn = (path: string): boolean => roots.some((root) => isWithin(path, root));
     const recorded = view.list('VOLUME').filter(({ id }) => isOwn(id));
+    const serviceIds = view.get('STACK', this.#stack)?.preview?.removedServiceIds ?? [];
     const deleteAll = async (): Promise<undefined> => {
       if (view.cluster()?.epoch !== deployment.steps[0]?.epoch)
         throw new AppError('conflict', 'the cluster was restored during the removal, so its files are kept');
@@ -162,7 +163,11 @@ class CloneJob {
         const directory = node.description.storage?.projectsDirectory;
         if (!directory || (!hasData && (node.status.state !== 'READY' || versionOf(node) < 4))) continue;
         const sources = [managedPathOf(directory, this.#stack)];
-        await this.#step(node.id, { type: 'discard', stack: this.#stack, sources }, 'delete the project files');
+        await this.#step(
+          node.id,
+          { type: 'discard', stack: this.#stack, sources, serviceIds },
+          'delete the project files',
+        );
       }
       return undefined;
     };

@@ -3,13 +3,19 @@ import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentSta
 import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { certificateId } from '../../proto/model/certificates.ts';
-import { optionsOf } from '../../proto/model/index.ts';
+import { optionsOf, type Service } from '../../proto/model/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { updateStack } from './stack.ts';
 
 export function withHosts(preview: Preview, specs: readonly ServiceSpec[]): Preview {
   const hosts = specs.flatMap((spec) => optionsOf(spec).domain?.routes.map(({ host }) => host) ?? []);
   return { ...preview, hosts: [...new Set([...preview.hosts, ...hosts])] };
+}
+
+export function markRemoving(preview: Preview, services: readonly Service[]): Preview {
+  const removedServiceIds = [...new Set([...preview.removedServiceIds, ...services.map(({ id }) => id)])];
+  const specs = services.map(({ spec }) => spec);
+  return withHosts({ ...preview, isRemoving: true, removedServiceIds }, specs);
 }
 
 /** Removes what remains once a preview's objects and data are gone. Its last deployment stays for the client that follows it. */

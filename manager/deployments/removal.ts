@@ -13,7 +13,7 @@ import { stackOf } from '../../proto/model/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { entryOn, listCopies } from '../volumes/index.ts';
-import { withHosts } from './preview-removal.ts';
+import { markRemoving } from './preview-removal.ts';
 import { updateStack } from './stack.ts';
 import { completeChange, completeStep, waitSteps } from './steps.ts';
 import { storedStack } from './stored-stack.ts';
@@ -138,12 +138,7 @@ export function beginRemoval(
     throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);
   updateStack(tx, stack, ({ inputs }) => ({
     externalVolumes: external,
-    preview:
-      preview &&
-      withHosts(
-        { ...preview, isRemoving: true },
-        services.map(({ spec }) => spec),
-      ),
+    preview: preview && markRemoving(preview, services),
     inputs:
       !keepsData || !inputs || Object.keys(inputs.variables).length + inputs.envFiles.length === 0 ? undefined : inputs,
   }));

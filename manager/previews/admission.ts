@@ -48,7 +48,13 @@ export function previewProblems(view: View, stack: string, desired: DesiredStack
 export function recordPreview(tx: Transaction, stack: string, { preview: settings, services }: DesiredStack): void {
   if (settings === undefined) return;
   updateStack(tx, stack, ({ preview }) => {
-    const next = { settings, expiresAtMs: tx.nowMs + settings.ttlMs, isRemoving: false, hosts: preview?.hosts ?? [] };
+    const next = {
+      settings,
+      expiresAtMs: tx.nowMs + settings.ttlMs,
+      isRemoving: false,
+      hosts: preview?.hosts ?? [],
+      removedServiceIds: [],
+    };
     return { preview: withHosts(next, services) };
   });
 }

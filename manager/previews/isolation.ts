@@ -14,6 +14,7 @@ import { isSocketPath, routingLabel } from '../../proto/model/stack-copy.ts';
 import { stackOf } from '../../proto/model/stack.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { entryOn } from '../volumes/index.ts';
+import { projectsDirectories } from '../volumes/written-files.ts';
 
 export interface IsolationContext {
   readonly view: View;
@@ -70,7 +71,7 @@ function hostAccess(spec: ServiceSpec, stack: string, view: View): string[] {
 }
 
 function forbiddenMount(mount: Mount, stack: string, view: View): string | undefined {
-  if (mount.type === 'BIND') return isAllowedBind(mount, stack) ? undefined : `the host's ${mount.source}`;
+  if (mount.type === 'BIND') return isAllowedBind(mount, stack, view) ? undefined : `the host's ${mount.source}`;
   if (mount.type !== 'VOLUME') return undefined;
   const { source, volumeDriver, volumeOptions, volumeLabels: labels } = mount;
   const hasOptions = Object.keys(volumeOptions).length > 0 && volumeOptions['type'] !== 'tmpfs';
@@ -86,15 +87,13 @@ function forbiddenMount(mount: Mount, stack: string, view: View): string | undef
   return isOwn && !isForeign ? undefined : `volume ${source}, which is not its own`;
 }
 
-function isAllowedBind({ source, readOnly, project }: Mount, stack: string): boolean {
+function isAllowedBind({ source, readOnly, project }: Mount, stack: string, view: View): boolean {
   const path = normalizeSource(source);
   if (project === undefined) return readOnly && !isDockerSocket(path) && !isSocketPath(path);
-  // Only the nodes know their state directory, in which the files that were sent for this stack are kept.
-  const suffix = managedPathOf('/projects', project.key);
-  const isManaged = path.endsWith(suffix);
-  const own = managedPathOf(`${path.slice(0, -suffix.length)}/projects`, stack);
-  const hasOwnRoot = project.dataRoot === '' || isWithin(normalizeSource(project.dataRoot), own);
-  return isManaged && hasOwnRoot && isWithin(project.key, stack) && project.nodeId === '';
+  const isManagedIn = (directory: string): boolean =>
+    path === managedPathOf(directory, project.key) &&
+    (project.dataRoot === '' || isWithin(normalizeSource(project.dataRoot), managedPathOf(directory, stack)));
+  return projectsDirectories(view).some(isManagedIn) && isWithin(project.key, stack) && project.nodeId === '';
 }
 
 function forbiddenNetworks({ task }: ServiceSpec, stack: string, { settings, networkOf }: IsolationContext): string[] {

@@ -20,6 +20,10 @@ export interface CloneStepRequestInput {
    * For `discard`.
    */
   'sources'?: (string)[];
+  /**
+   * For `discard`: removed services whose anonymous volumes are deleted at once.
+   */
+  'serviceIds'?: (string)[];
 }
 
 /**
@@ -37,4 +41,8 @@ export interface CloneStepRequest {
    * For `discard`.
    */
   'sources': (string)[];
+  /**
+   * For `discard`: removed services whose anonymous volumes are deleted at once.
+   */
+  'serviceIds': (string)[];
 }

@@ -18,6 +18,10 @@ export interface PreviewInput {
    * Every domain that it has had. Their certificates are removed with it.
    */
   'hosts'?: (string)[];
+  /**
+   * The services that its removal has found. The nodes keep none of their anonymous volumes for `volume undelete`.
+   */
+  'removedServiceIds'?: (string)[];
 }
 
 /**
@@ -34,4 +38,8 @@ export interface Preview {
    * Every domain that it has had. Their certificates are removed with it.
    */
   'hosts': (string)[];
+  /**
+   * The services that its removal has found. The nodes keep none of their anonymous volumes for `volume undelete`.
+   */
+  'removedServiceIds': (string)[];
 }
