@@ -110,6 +110,7 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Obj
   const spec = { ...object.spec, ...updateEncryption(tx, cluster.spec, object.spec), dataPathPort, meshSubnet };
   if (cluster.spec.autolock !== undefined) spec.autolock ??= cluster.spec.autolock;
   if (cluster.spec.auditRetentionMs !== undefined) spec.auditRetentionMs ??= cluster.spec.auditRetentionMs;
+  if (cluster.spec.previewsMax !== undefined) spec.previewsMax ??= cluster.spec.previewsMax;
   setAutolock(tx, spec.autolock === true);
   const { forceRotate = 0 } = cluster.spec;
   // Clients that do not know the counter send none.

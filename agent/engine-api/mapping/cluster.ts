@@ -58,6 +58,7 @@ export const clusterSpec = fields<ClusterSpec>({
   massEvictionIntervalMs: key('Dispatcher.MassEvictionInterval', delay),
   fenceLeaseMs: key('Dispatcher.FenceLease', delay),
   auditRetentionMs: key('Audit.Retention', delay),
+  previewsMax: key('Orchestration.MaxPreviews', uint32),
   // Docker has these two next to the spec, and only at creation.
   addressPools: 'unmapped',
   dataPathPort: 'unmapped',

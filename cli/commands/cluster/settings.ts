@@ -43,6 +43,7 @@ const settings: readonly Flag<SwarmSpec>[] = [
     'TaskHistoryRetentionLimit',
     0,
   ),
+  setting('--max-previews <count>', 'previews that may exist at once (default: 10)', 'Orchestration', 'MaxPreviews', 0),
   setting('--dispatcher-heartbeat <duration>', 'interval between node heartbeats', 'Dispatcher', 'HeartbeatPeriod'),
   setting(
     '--eviction-delay <duration>',

@@ -74,6 +74,10 @@ export interface ClusterSpecInput {
    * 90 days when absent. An update without this field keeps the setting.
    */
   'auditRetentionMs'?: (number | string | Long);
+  /**
+   * How many previews may exist; 10 when absent. An update without this field keeps the setting.
+   */
+  'previewsMax'?: (number);
 }
 
 export interface ClusterSpec {
@@ -146,4 +150,8 @@ export interface ClusterSpec {
    * 90 days when absent. An update without this field keeps the setting.
    */
   'auditRetentionMs'?: (number);
+  /**
+   * How many previews may exist; 10 when absent. An update without this field keeps the setting.
+   */
+  'previewsMax'?: (number);
 }

@@ -1,0 +1,172 @@
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { requirePreviewRights } from '../../../manager/api/rights/previews.ts';
+import { certificateId } from '../../../proto/model/certificates.ts';
+import { formatVersion } from '../../../proto/model/format.ts';
+import { optionsOf } from '../../../proto/model/index.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { startDomainCluster, type DomainCluster } from './domain-cluster.ts';
+
+const stack = 'shop-pr-42';
+const minuteMs = 60_000;
+
+const shop = {
+  services: {
+    web: {
+      image: 'web',
+      ports: ['8080:8000'],
+      environment: { MODE: '${MODE}' },
+      networks: ['default', 'shared'],
+      labels: { 'tallship.domain': 'shop.example.org', 'tallship.domain.redirect': 'www.example.org' },
+    },
+    db: { image: 'db', privileged: true, volumes: ['data:/data', 'files:/files'], networks: ['shared'] },
+    mailer: { image: 'db', deploy: { mode: 'replicated-job', labels: { 'tallship.schedule': '0 3 * * *' } } },
+  },
+  volumes: { data: {}, files: { name: 'uploads' } },
+  networks: { shared: { external: true } },
+};
+
+interface Shop extends DomainCluster {
+  readonly up: (flags: string) => Promise<string>;
+  /** On all nodes. */
+  readonly volumes: () => string[];
+  /** All that the cluster has under the preview's name, except its last deployment. */
+  readonly traces: () => string[];
+}
+
+async function startShop(t: TestContext): Promise<Shop> {
+  const domains = await startDomainCluster(t);
+  const { cluster, run } = domains;
+  await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  await cluster.store.update((tx) => {
+    tx.create('NETWORK', { spec: { name: 'shared', driver: 'overlay' } });
+    tx.put('STACK', { id: 'shop', variables: { MODE: 'stored' } });
+  });
+  const up = (flags: string): Promise<string> =>
+    run(`stack deploy --no-resolve-image -c - ${flags}`, JSON.stringify(shop));
+  assert.match(await up('shop'), /^0 /);
+  const volumes = (): string[] => {
+    const names: string[] = [];
+    for (const host of cluster.agents)
+      host.inAgent((agent) => void names.push(...agent.volumes.list().map(({ name }) => name)));
+    return names.toSorted();
+  };
+  const kinds = ['SERVICE', 'NETWORK', 'SECRET', 'REVISION', 'STACK', 'VOLUME', 'CERTIFICATE'] as const;
+  const traces = (): string[] => [
+    ...kinds.filter((kind) => JSON.stringify(cluster.store.view().list(kind)).includes('pr-42')),
+    ...volumes().filter((name) => name.startsWith(stack)),
+  ];
+  return { ...domains, up, volumes, traces };
+}
+
+describe('a preview', { concurrency: true }, () => {
+  it('is isolated, and no later command changes that unasked', async (t) => {
+    const { cluster, run, up, service, volumes } = await startShop(t);
+    const original = service('shop_web').specVersion;
+    const first = await up('shop --preview pr-42');
+    assert.match(first, /^0 .*scheduled job shop_mailer is left out.*password [\w-]{20} .*shop-pr-42\.example\.org/s);
+    const networks = (name: string): string[] =>
+      service(name).spec.task.networks.map(({ network }) => {
+        const { spec } = cluster.store.view().get('NETWORK', network) ?? assert.fail();
+        return `${spec.name} ${spec.internal}`;
+      });
+    const web = service(`${stack}_web`);
+    assert.deepEqual(networks(`${stack}_web`).toSorted(), [`${stack}__shared true`, `${stack}_default true`]);
+    assert.deepEqual([web.spec.ports, web.spec.task.container.env], [[], ['MODE=stored']]);
+    const routes = optionsOf(web).domain?.routes.map(({ host, passwordSecret }) => `${host} ${passwordSecret}`);
+    assert.deepEqual(routes, [`${stack}.example.org ${stack}__preview-password`]);
+    assert.deepEqual(volumes(), [`${stack}__uploads`, `${stack}_data`, 'shop_data', 'uploads']);
+
+    for (const [change, refusal] of [
+      ['--publish-add 9000:80', 'published ports'],
+      ['--network-add shared', 'network shared'],
+      ['--mount-add type=volume,source=shop_data,target=/x', 'volume shop_data'],
+      ['--mount-add type=bind,source=/srv/db,target=/x', "the host's /srv/db"],
+      ['--label-rm tallship.domain.password', 'without a password'],
+      ['--label-add tallship.domain=other.example.org', 'the domain other.example.org'],
+      ['--label-rm tallship.backup', 'backups'],
+      ['--label-rm com.docker.stack.namespace', 'cannot leave the preview'],
+    ])
+      assert.match(await run(`service update -d ${change} ${stack}_web`), new RegExp(`^[1-9].*${refusal}`, 's'));
+    assert.match(await up(stack), /^[1-9].*is a preview; deploy it with `tsctl stack deploy shop --preview pr-42`/s);
+
+    assert.match(await up('shop --preview pr-42 --allow-outbound --no-password'), /^0 /);
+    assert.ok(networks(`${stack}_db`).includes(`${stack}__preview-outbound false`));
+    assert.equal(optionsOf(service(`${stack}_web`)).domain?.routes[0]?.passwordSecret, undefined);
+    assert.match(await up('shop --preview pr-42 -s web'), /^[1-9].*shop-pr-42_db .* outbound traffic/s);
+    assert.match(await up('shop --preview pr-42'), /^0 /);
+    assert.match(await run(`stack rollback ${stack}`), /^[1-9].*outbound traffic without --allow-outbound/s);
+    assert.equal(service('shop_web').specVersion, original);
+  });
+
+  it('keeps its password and data when it is deployed again, and expires later', async (t) => {
+    const { cluster, run, up, volumes, traces } = await startShop(t);
+    const first = await up('shop --preview pr-42 --ttl 1h -o json');
+    const report = JSON.parse(first.slice(first.lastIndexOf('\n{\n')));
+    assert.equal(first.split(report.preview.password).length, 2);
+    assert.match(report.urls.join(), /^https?:\/\/shop-pr-42\.example\.org$/);
+    const stored = (): string => String(cluster.store.view().byName('SECRET', `${stack}__preview-password`)?.spec.data);
+    const before = volumes();
+    const second = await up('shop --preview pr-42 --ttl 2d');
+    assert.match(second, /^0 /);
+    assert.doesNotMatch(second, /user preview, password/);
+    assert.deepEqual([stored(), volumes()], [`preview:${report.preview.password}`, before]);
+    const { expiresAtMs } = cluster.store.view().get('STACK', stack)?.preview ?? assert.fail();
+    assert.ok(expiresAtMs > Date.parse(report.preview.expiresAt) + 46 * 60 * minuteMs);
+    const time = new Date(expiresAtMs).toISOString().slice(0, 19);
+    assert.match(await run('stack ls'), new RegExp(`${stack} +2 +shop +${time}Z`));
+    assert.match(await run(`stack status ${stack}`), new RegExp(`preview of shop; expires ${time}Z`));
+    assert.match(await run(`stack rm ${stack}`), /^0 .*removed volume shop-pr-42_data/s);
+    assert.deepEqual([traces(), volumes()], [[], ['shop_data', 'uploads']]);
+  });
+
+  it('is removed on expiry by another leader, also from a node that was down', async (t) => {
+    const { cluster, up, service, volumes, traces } = await startShop(t);
+    assert.match(await up('shop --preview pr-42 --ttl 8m'), /^0 /);
+    await cluster.store.update((tx) => tx.put('CERTIFICATE', { id: certificateId('acme', `${stack}.example.org`) }));
+    const [{ nodeId } = assert.fail()] = cluster.tasks(service(`${stack}_db`).id);
+    const host = cluster.agents.find((one) => one.nodeId === nodeId) ?? assert.fail();
+    host.powerOff();
+    await cluster.abdicate();
+    cluster.lead();
+    await cluster.clock.advance(9 * minuteMs);
+    assert.deepEqual(cluster.store.view().lookup('SERVICE', 'stack', stack), []);
+    assert.match(await up('shop --preview pr-42'), /^[1-9].*is being removed/s);
+    host.powerOn();
+    await cluster.clock.advance(minuteMs);
+    assert.deepEqual([traces(), volumes()], [[], ['shop_data', 'uploads']]);
+  });
+
+  it('takes over nothing that exists, and is limited in number', async (t) => {
+    const { cluster, run, up, deploy } = await startShop(t);
+    assert.match(await deploy('shop-old', { app: { image: 'db' } }), /^0 /);
+    assert.match(await up('shop --preview old'), /^[1-9].*stack shop-old exists and is not a preview/s);
+    const byHand = { name: `${stack}_data`, labels: {}, driver: 'local', driverOptions: {} };
+    cluster.agents[0]?.inAgent(({ volumes }) => volumes.ensure(byHand));
+    await run('stack ls');
+    await cluster.clock.advance(5000);
+    assert.match(await up('shop --preview pr-42'), /^[1-9].*volume shop-pr-42_data, which is not its own/s);
+    assert.match(await up('shop --ttl 1d'), /^[1-9].*--ttl needs --preview/);
+    assert.match(await up('shop --preview PR/1'), /^[1-9].*invalid preview name/);
+    await cluster.store.update((tx) => {
+      const { spec } = tx.view.cluster() ?? assert.fail();
+      tx.patch('CLUSTER', 'c', { spec: { ...spec, previewsMax: 1 } });
+    });
+    assert.match(await up('shop --preview one'), /^0 /);
+    assert.match(await up('shop --preview two'), /^[1-9].*allows 1 previews.*--max-previews/s);
+    assert.match(await up('shop --preview one'), /^0 /);
+
+    const desired = decode(
+      'DesiredStack',
+      encode('DesiredStack', { dataFrom: 'bank', preview: { original: 'shop', name: 'one', ttlMs: 1 }, prune: true }),
+    );
+    const check = (stacks: string[], grants: string[]): void => {
+      const scope = { stacks, grants, domains: [] };
+      const credential = { ...decode('ClientCredential', encode('ClientCredential', { name: 'ci' })), scope };
+      requirePreviewRights(cluster.store.view(), credential, 'shop-one', desired);
+    };
+    assert.throws(() => check(['shop*'], []), /cannot clone the data of stack bank.*--grant data:bank/);
+    check(['shop*'], ['data:bank']);
+    check(['shop*', 'bank'], []);
+  });
+});
