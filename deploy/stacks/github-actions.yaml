@@ -32,6 +32,32 @@ jobs:
           TALLSHIP_CREDENTIAL: ${{ secrets.TALLSHIP_READ_ONLY }}
         run: tsctl stack diff --prune "$STACK"
 
+  # The cluster removes a preview three days after its last deploy, so closing the pull request needs no job.
+  preview:
+    # A fork's code must never run on a copy of the data.
+    if: github.event.pull_request.head.repo.full_name == github.repository
+    runs-on: ubuntu-latest
+    concurrency:
+      group: preview-${{ github.event.pull_request.number }}
+      cancel-in-progress: false
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - name: Install tsctl
+        run: npm install --global "${TALLSHIP_PACKAGE:?}"
+      # The password is a secret of the cluster, so it appears in no log.
+      - name: Deploy a preview on a clone of the data
+        env:
+          TALLSHIP_CREDENTIAL: ${{ secrets.TALLSHIP_PREVIEW }}
+          PULL_REQUEST: ${{ github.event.pull_request.number }}
+        run: |
+          set -o pipefail
+          tsctl stack deploy --preview "pr-$PULL_REQUEST" --data-from "$STACK" --ttl 3d \
+            --password-secret preview-password --prune --timeout 5m --output json "$STACK" |
+            sed 's/^/    /' >>"$GITHUB_STEP_SUMMARY"
+
   deploy:
     if: github.event_name == 'push'
     runs-on: ubuntu-latest
@@ -49,7 +75,7 @@ jobs:
         run: npm install --global "${TALLSHIP_PACKAGE:?}"
       - name: Deploy, and roll back on failure
         env:
-          TALLSHIP_CREDENTIAL: ${{ secrets.TALLSHIP_ADMIN }}
+          TALLSHIP_CREDENTIAL: ${{ secrets.TALLSHIP_DEPLOYER }}
         run: |
           tsctl stack deploy --prune --rollback-on-failure --timeout 5m --output json \
             --message "${GITHUB_SHA::12} by $GITHUB_ACTOR" "$STACK" >"$RUNNER_TEMP/deploy.json"

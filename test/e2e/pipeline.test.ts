@@ -21,7 +21,7 @@ import {
 interface Workflow {
   readonly env: { readonly STACK: string };
   readonly jobs: Record<
-    'diff' | 'deploy',
+    'diff' | 'preview' | 'deploy',
     { readonly steps: readonly { run?: string; env?: Record<string, string> }[] }
   >;
 }
@@ -33,7 +33,13 @@ const workflow: Workflow = parse(
 const runner = 'h5';
 const directory = `/run/pipeline-${process.pid}`;
 const stack = `${workflow.env.STACK}${process.pid}`;
-const secrets = new Map<string, string>();
+/** The values of the workflow's expressions. */
+const values = new Map([['${{ github.event.pull_request.number }}', '42']]);
+const credentials = {
+  TALLSHIP_READ_ONLY: `--role read-only --stack ${stack}`,
+  TALLSHIP_DEPLOYER: `--role deployer --stack ${stack}`,
+  TALLSHIP_PREVIEW: `--role deployer --stack ${stack}-pr-* --grant data:${stack} --grant secret:preview-password`,
+};
 
 let cluster: Cluster;
 before(async () => (cluster = await openCluster()));
@@ -50,7 +56,7 @@ async function runJob(job: keyof Workflow['jobs']): Promise<RunResult[]> {
       'GITHUB_ACTOR=bot',
       `RUNNER_TEMP=${directory}`,
       `GITHUB_STEP_SUMMARY=${directory}/summary`,
-      ...Object.entries(env).map(([name, value]) => `${name}=${secrets.get(value) ?? value}`),
+      ...Object.entries(env).map(([name, value]) => `${name}=${values.get(value) ?? value}`),
     ];
     const command = ['env', '-C', `${directory}/checkout`, ...variables, 'bash', '--norc', '-ec', run];
     results.push(await execResult(cluster.lab, runner, command, { timeoutMs: waitLimitMs }));
@@ -64,6 +70,7 @@ async function checkOut(version: string, moreServices: object = {}): Promise<voi
     build: '.',
     init: true,
     secrets: ['key'],
+    environment: { GREETING: '${GREETING:?}' },
     volumes: ['${PWD}/version:/mounted:ro', 'data:/data'],
     deploy: { update_config: { monitor: '100ms' }, placement: { constraints: ['node.hostname == h4'] } },
   };
@@ -82,28 +89,32 @@ async function checkOut(version: string, moreServices: object = {}): Promise<voi
     );
 }
 
-async function inApp(script: string): Promise<string> {
-  const [replica] = await converged(cluster, `${stack}_app`, 1);
+async function inApp(script: string, name = stack): Promise<string> {
+  const [replica] = await converged(cluster, `${name}_app`, 1);
   assert.ok(replica);
   return inTask(cluster, replica, ['sh', '-c', script]);
 }
 
-test('the GitHub Actions example shows a diff, deploys, and rolls the stack back after a bad commit', async () => {
-  for (const [secret, role] of Object.entries({ TALLSHIP_ADMIN: 'admin', TALLSHIP_READ_ONLY: 'read-only' })) {
-    const line = await tsctl(cluster, [
-      'credential',
-      'create',
-      `${stack}-${role}`,
-      '--role',
-      role,
-      '--expires',
-      '720h',
-    ]);
-    secrets.set(`\${{ secrets.${secret} }}`, line.trim());
+test('the GitHub Actions example shows a diff, deploys, previews, and rolls the stack back after a bad commit', async () => {
+  for (const [secret, flags] of Object.entries(credentials)) {
+    const line = await tsctl(cluster, ['credential', 'create', ...flags.split(' '), secret]);
+    values.set(`\${{ secrets.${secret} }}`, line.trim());
   }
+  await tsctl(cluster, ['stack', 'env', 'set', '-p', stack, 'GREETING=hello']);
+  await withFile('login', 'team:password', (path) => tsctl(cluster, ['secret', 'create', 'preview-password', path]));
   await checkOut('1');
   for (const { code, stderr } of await runJob('deploy')) assert.equal(code, 0, stderr);
   await inApp('printf rows >/data/table');
+
+  await checkOut('2');
+  const [preview] = await runJob('preview');
+  assert.equal(preview?.code, 0, preview?.stderr);
+  const script = 'printf more >>/data/table; cat /built /mounted /run/secrets/key /data/table; printf $GREETING';
+  assert.equal(await inApp(script, `${stack}-pr-42`), '222rowsmorehello');
+  const env = ['env', `TALLSHIP_CREDENTIAL=${values.get('${{ secrets.TALLSHIP_PREVIEW }}')}`];
+  const scaled = await execResult(cluster.lab, runner, [...env, 'tsctl', 'service', 'scale', `${stack}_app=0`]);
+  assert.equal(scaled.code, 3, scaled.stderr);
+  await tsctl(cluster, ['stack', 'rm', `${stack}-pr-42`]);
 
   await checkOut('2', {
     check: {
@@ -128,7 +139,7 @@ test('the GitHub Actions example shows a diff, deploys, and rolls the stack back
   const summary = await onHost(cluster, runner, ['cat', `${directory}/summary`]);
   assert.match(
     summary,
-    /2 .*-admin +deploy +failed +0123456789ab by bot[^]*rollback to 1 +healthy[^]*"outcome": "rolled-back"/,
+    /2 .*:TALLSHIP_DEPLOYER +deploy +failed +0123456789ab by bot[^]*rollback to 1 +healthy[^]*"outcome": "rolled-back"/,
   );
 });
 
