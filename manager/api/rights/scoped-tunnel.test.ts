@@ -9,6 +9,8 @@ const store = createMemoryStore();
 await store.update((tx) => {
   tx.create('NODE', { id: 'new', description: { capabilities: ['format-4'] } });
   tx.create('NODE', { id: 'old', description: { hostname: 'h9', capabilities: ['format-3'] } });
+  const task = { container: { image: 'shop-monitor', networkMode: 'host' } };
+  tx.create('SERVICE', { id: 'monitor', spec: { name: 'shop_monitor', labels: { [stackLabel]: 'shop' }, task } });
   for (const [id, stack, networkMode] of [
     ['web', 'shop', ''],
     ['probe', 'shop', 'host'],
@@ -65,7 +67,7 @@ test("tells the agent the scope's tasks and content, and which task reaches the 
     const scope = await scopeFor('POST /containers/1/exec', address);
     const refusals = Object.fromEntries(scope?.tasks.map(({ id, refusal }) => [id, refusal?.split(':')[0]]) ?? []);
     assert.deepEqual(refusals, { web: undefined, probe: 'network_mode' });
-    assert.deepEqual(scope?.foreignImages, { stacks: ['blog'], names: ['blog-db'] });
+    assert.deepEqual(scope?.foreignImages, { stacks: ['blog'], names: ['blog-db', 'shop-monitor'] });
   }
   assert.equal((await scopeFor('GET /content/attributes?digest=digest-web'))?.hasDigest, true);
   assert.equal((await scopeFor('GET /content/attributes?digest=digest-db'))?.hasDigest, false);

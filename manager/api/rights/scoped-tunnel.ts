@@ -1,5 +1,6 @@
-import { contentOf } from '../../../proto/model/content.ts';
+import { contentOf, imageContentOf } from '../../../proto/model/content.ts';
 import { versionOf } from '../../../proto/model/format.ts';
+import { imageNameOf } from '../../../proto/model/image-rights.ts';
 import type { Node, Service, Task } from '../../../proto/model/index.ts';
 import { keepaliveTunnelPrefix } from '../../../proto/model/one-off.ts';
 import { hasRole, hasStack, type ScopedCredential } from '../../../proto/model/rights.ts';
@@ -62,15 +63,26 @@ function scopeFor(view: View, credential: ScopedCredential, tasks: readonly Task
     contentOf(service.spec.task.container).some((one) => one === digest) && isOwn(view, credential, service);
   // Checking specs is slow, and neither a read nor an upload starts a command.
   const mayRunCommand = line.method !== 'GET' && !/^\/content\/\w+$/.test(line.path);
+  const { stacks, names } = foreignImages(view, credential.scope);
   return {
     credential,
     tasks: tasks.map((task) => ({
       id: task.id,
       refusal: mayRunCommand ? refusalOf(view, credential, task) : undefined,
     })),
-    foreignImages: foreignImages(view, credential.scope),
+    foreignImages: { stacks, names: [...names, ...(mayRunCommand ? unconfinedImages(view, credential) : [])] },
     hasDigest: digest !== null && view.list('SERVICE').some(hasContent),
   };
+}
+
+/** Replacing the tag of a service that reaches beyond the scope would be as good as running a command in it. */
+function unconfinedImages(view: View, credential: ScopedCredential): string[] {
+  return view.list('SERVICE').flatMap((service) => {
+    const { container } = service.spec.task;
+    const isPinned = container.image.includes('@') || imageContentOf(container) !== undefined;
+    if (isPinned || !isOwn(view, credential, service)) return [];
+    return taskRefusals(view, credential.scope, service.spec).length > 0 ? imageNameOf(container.image) : [];
+  });
 }
 
 /** An older agent would ignore the scope, and serve its whole API. */
