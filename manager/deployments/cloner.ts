@@ -13,7 +13,7 @@ import type { Transaction, View } from '../store/index.ts';
 import { retrySteps, runStep, startJobs, stepLimitsMs, untilStored, whenConnected, type Job } from '../store/jobs.ts';
 import { explainBlocked, holdOn } from '../volumes/hold.ts';
 import { localSource, reportsAll } from '../volumes/inventory.ts';
-import { copyOn, newCopy, Volumes, withCopy } from '../volumes/volumes.ts';
+import { copyOn, currentCopies, newCopy, Volumes, withCopy } from '../volumes/volumes.ts';
 import { projectsDirectories } from '../volumes/written-files.ts';
 import { DeploymentUpdate } from './apply.ts';
 import { planClones, type Clone, type ClonePlan } from './clone-plan.ts';
@@ -72,6 +72,11 @@ function unfinishedOf(view: View, stack: string): readonly UnfinishedClone[] {
   return view.get('STACK', stack)?.unfinishedClones ?? [];
 }
 
+function notesOf(view: View, { requestId }: Deployment, clones: readonly Clone[]): UnfinishedClone[] {
+  const epoch = view.cluster()?.epoch ?? 0;
+  return clones.map(({ node, source }) => ({ source: localSource(node, source), nodeId: node.id, requestId, epoch }));
+}
+
 function intentOf(view: View, { status: { stack }, requestId, steps }: Deployment): Intent {
   const from = steps[0]?.dataFrom;
   const written = steps.filter(({ action }) => action === 'STEP_APPLY' || action === 'STEP_CREATE_STOPPED');
@@ -116,7 +121,7 @@ class CloneJob {
       if (error !== undefined)
         return update.apply({ type: 'report', results: [], warnings: [], error: errorOf(error.code, error.message) });
       record(tx, clones);
-      updateStack(tx, this.#stack, () => ({ unfinishedClones: [] }));
+      this.#forget(tx, notesOf(tx.view, deployment, clones));
       update.apply({ type: 'report', results: clones.map(describe), warnings, error });
     });
   }
@@ -127,7 +132,11 @@ class CloneJob {
     const view = store.view();
     const node = view.get('NODE', nodeId);
     const unfinished = unfinishedOf(view, this.#stack).filter((one) => one.nodeId === nodeId);
-    const sources = unfinished.filter(({ epoch }) => epoch === view.cluster()?.epoch).map(({ source }) => source);
+    const isCurrent = (source: string): boolean =>
+      currentCopies(view.get('VOLUME', source) ?? { copies: [] }).some((copy) => copy.nodeId === nodeId);
+    const sources = unfinished
+      .filter(({ epoch, source }) => epoch === view.cluster()?.epoch && !isCurrent(source))
+      .map(({ source }) => source);
     if (node !== undefined && sources.length > 0) {
       await this.#step(nodeId, { type: 'discard', stack: this.#stack, sources }, 'discard an unfinished clone');
       // Otherwise the report of a discarded clone could pass for that of the next one.
@@ -135,9 +144,7 @@ class CloneJob {
     }
     await store.update((tx) => {
       this.#signal.throwIfAborted();
-      updateStack(tx, this.#stack, ({ unfinishedClones }) => ({
-        unfinishedClones: unfinishedClones.filter((one) => !unfinished.some((done) => isEqual(done, one))),
-      }));
+      this.#forget(tx, unfinished);
     });
   }
 
@@ -183,40 +190,43 @@ class CloneJob {
     });
   }
 
-  async #discardUnfinished(): Promise<void> {
-    const unfinished = unfinishedOf(this.#options.store.view(), this.#stack);
-    for (const nodeId of new Set(unfinished.map((one) => one.nodeId))) await this.discardOn(nodeId);
+  async #discardUnfinished({ skipsDown = false } = {}): Promise<void> {
+    const view = this.#options.store.view();
+    for (const nodeId of new Set(unfinishedOf(view, this.#stack).map((one) => one.nodeId)))
+      if (!skipsDown || view.get('NODE', nodeId)?.status.state !== 'DOWN') await this.discardOn(nodeId);
+  }
+
+  #forget(tx: Transaction, notes: readonly UnfinishedClone[]): void {
+    updateStack(tx, this.#stack, ({ unfinishedClones }) => ({
+      unfinishedClones: unfinishedClones.filter((one) => !notes.some((note) => isEqual(note, one))),
+    }));
   }
 
   async #attempt(deployment: Deployment, { clones, hold, error }: Intent): Promise<undefined> {
     const { store } = this.#options;
     if (error !== undefined) throw error;
     if (hold !== undefined) throw new AppError('timeout', `cannot clone the data yet: ${hold}`);
-    await this.#discardUnfinished();
+    // After a failover, the new clones' records keep tasks away from what is left on the lost node.
+    await this.#discardUnfinished({ skipsDown: deployment.steps[0]?.dataFrom !== undefined });
     if (clones.length === 0) return undefined;
     await this.#write(deployment, (tx) => this.#begin(tx, deployment, clones));
     // Nothing may be made that is not noted.
-    if (unfinishedOf(store.view(), this.#stack)[0]?.requestId !== deployment.requestId)
+    if (store.view().get('DEPLOYMENT', deployment.id)?.version !== deployment.version)
       throw new AppError('conflict', 'the deploy was superseded');
     const byNode = [...Map.groupBy(clones, ({ node }) => node.id)];
     await Promise.all(byNode.map(([nodeId, own]) => this.#cloneOn(nodeId, own)));
     return undefined;
   }
 
-  #begin(tx: Transaction, { requestId }: Deployment, clones: readonly Clone[]): void {
+  #begin(tx: Transaction, deployment: Deployment, clones: readonly Clone[]): void {
     const taken = clones.find(({ node, source }) => reportsAll(tx.view, node.id, [source]));
     if (taken !== undefined) {
       const place = `${describeSource(taken.source)} already exists on ${taken.node.description.hostname}`;
       throw new AppError('alreadyExists', `cannot clone ${describeSource(taken.original)}: ${place}; remove it first`);
     }
-    const epoch = tx.view.cluster()?.epoch ?? 0;
-    const noteOf = ({ node, source }: Clone) => ({
-      source: localSource(node, source),
-      nodeId: node.id,
-      requestId,
-      epoch,
-    });
-    updateStack(tx, this.#stack, () => ({ unfinishedClones: clones.map(noteOf) }));
+    updateStack(tx, this.#stack, ({ unfinishedClones }) => ({
+      unfinishedClones: [...unfinishedClones, ...notesOf(tx.view, deployment, clones)],
+    }));
   }
 
   async #cloneOn(nodeId: string, clones: readonly Clone[]): Promise<void> {

@@ -9,10 +9,12 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { DataCluster, specOf, type SpecOptions } from './data-cluster.ts';
+import { auto, ReplicatedCluster } from './replicated-cluster.ts';
+import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
 import { Stack } from './stack.ts';
 
 function labelsOf(stack: string): Record<string, string> {
-  return { [stackLabel]: stack, 'tallship.backup': 'false' };
+  return { [stackLabel]: stack, 'tallship.backup': String(stack === 'shop') };
 }
 
 function database(stack: string, options: SpecOptions = {}, ...others: MountInput[]): ServiceSpec {
@@ -100,9 +102,9 @@ class Scene {
   }
 
   /** Returns once the node has a clone that the leader has not recorded yet. */
-  async interrupt(): Promise<number> {
-    const number = await this.stack.submit({ desired: preview });
-    for (let ticks = 0; !this.clonesOn(2).includes('shop-pr_data'); ticks += 1) {
+  async interrupt(node = 2, desired = preview): Promise<number> {
+    const number = await this.stack.submit({ desired });
+    for (let ticks = 0; !this.clonesOn(node).includes('shop-pr_data'); ticks += 1) {
       assert.ok(ticks < 20_000, JSON.stringify(this.stack.status(number)));
       await this.cluster.sim.clock.advance(1);
     }
@@ -220,6 +222,44 @@ describe("a deploy with another stack's data", { concurrency: true }, () => {
       .nodesOf('shop-pr_db')
       .map((node, at) => cluster.agent(node).disk.rows.get(`shop-pr_${at + 1}`));
     assert.deepEqual(rows, [['of 0'], ['of 1']]);
+  });
+
+  it('clones on the new owner after a failover, while the lost one still has an unfinished clone', async (t) => {
+    const alone = (stack: string): ServiceSpec => {
+      const spec = database(stack);
+      spec.task.container.mounts.length = 1;
+      return spec;
+    };
+    const prepare = async (one: ReplicatedCluster): Promise<void> => {
+      await one.remove('db');
+      await one.sim.create(alone('shop'));
+    };
+    const cluster = await ReplicatedCluster.create(t, { volumes: ['shop_data'], labels: auto, prepare });
+    const scene = new Scene(cluster);
+    const desired = { services: [alone('shop-pr')], dataFrom: 'shop' };
+    await cluster.wait(35);
+    const number = await scene.interrupt(1, desired);
+    cluster.agent(1).powerOff();
+    assert.match((await scene.stack.ended(number)).error?.message ?? '', /node1 is down/);
+    await cluster.wait(60);
+    await scene.stack.mustDeploy(desired);
+    await cluster.power(1, 'on');
+    await cluster.wait(10);
+    assert.deepEqual([scene.seenBy('shop-pr_db'), scene.clonesOn(1), scene.unfinished], [['node2', '/data:a'], [], 0]);
+  });
+
+  it('gives way to a restore of the original, and clones what that brings back', async (t) => {
+    const scene = await Scene.start(t);
+    const { sim } = scene.cluster;
+    const manager = { raftId: 1, address: '', leader: true, voter: true, reachability: 'REACHABLE' } as const;
+    await sim.store.update((tx) => tx.patch('NODE', scene.cluster.agent(3).nodeId, { manager }));
+    const restores = new RestoreCluster(t, scene.cluster, new FakeRepository());
+    await restores.backUp();
+    scene.write('shop_db', 'b');
+    const number = await scene.interrupt();
+    await restores.begin({ stack: 'shop' });
+    assert.equal((await scene.stack.ended(number)).error, undefined);
+    assert.deepEqual([scene.seenBy('shop_db'), scene.seenBy('shop-pr_db')], [original, original]);
   });
 
   it('gives way to a move of the original, and clones on its new node', async (t) => {

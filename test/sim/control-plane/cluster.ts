@@ -10,8 +10,7 @@ import { submitDeployment } from '../../../manager/api/deployments.ts';
 import { startAutoscaler } from '../../../manager/autoscaler/index.ts';
 import { cloneProtocol } from '../../../proto/model/clone-steps.ts';
 import { deleteVolumeProtocol } from '../../../proto/model/delete-volume.ts';
-import { startCloner } from '../../../manager/deployments/cloner.ts';
-import { startDeployer, startVolumeDeleter } from '../../../manager/deployments/index.ts';
+import { startCloner, startDeployer, startVolumeDeleter } from '../../../manager/deployments/index.ts';
 import { startPreviewExpiry } from '../../../manager/previews/index.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { StepRelay, dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
@@ -171,7 +170,12 @@ export class SimulatedCluster {
       startOrchestrator({ store, clock, log, proxies, stats: this.stats }),
       startAutoscaler({ store, clock, log, stats: this.stats }),
       startSweeper({ store, clock, log }),
-      startPreviewExpiry({ store, clock, log, submit: (request, actor) => submitDeployment(store, raft, request, actor) }),
+      startPreviewExpiry({
+        store,
+        clock,
+        log,
+        submit: (request, actor) => submitDeployment(store, raft, request, actor),
+      }),
       startDeployer({ store, clock, log, proxies, writer }),
       startVolumeDeleter({ store, clock, log, writer, steps: relay.steps(deleteVolumeProtocol) }),
       startCloner({ store, clock, log, writer, steps: relay.steps(cloneProtocol) }),
