@@ -29,6 +29,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   remote: () => import('./remote.ts'),
   runtime: () => import('./runtime.ts'),
   'replicated-volume': () => import('./replicated-volume.ts'),
+  preview: () => import('./preview.ts'),
   transfer: () => import('./transfer.ts'),
   soak: () => import('./soak.ts'),
 };
