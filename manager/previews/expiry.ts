@@ -1,9 +1,11 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
 import type { SubmitDeploymentRequest } from '../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { isWithin } from '../../proto/model/content.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { updateStack } from '../deployments/index.ts';
 import type { Store, View } from '../store/index.ts';
+import { listCopies } from '../volumes/index.ts';
 import { listPreviews } from './admission.ts';
 
 export interface PreviewExpiryOptions {
@@ -45,10 +47,9 @@ function dueMsOf(view: View, stack: string, { expiresAtMs, isRemoving }: Preview
   const last = view.lookup('DEPLOYMENT', 'stack', stack).at(-1);
   if (!last?.status.isRemoval) return 0;
   if (last.status.state === 'DEPLOYMENT_RUNNING') return Infinity;
-  const message = last.status.error?.message ?? '';
-  const awaitsNode = view
-    .list('NODE')
-    .some(({ status, description }) => status.state === 'DOWN' && message.includes(description.hostname));
+  const awaitsNode = listCopies(view)
+    .filter(({ source, projectKey }) => source.startsWith(`${stack}_`) || isWithin(projectKey, stack))
+    .some(({ nodeId }) => view.get('NODE', nodeId)?.status.state === 'DOWN');
   return last.updatedAtMs + (awaitsNode ? retryMs.whileNodeIsDown : retryMs.usual);
 }
 

@@ -1,6 +1,7 @@
 import type { AddressPool } from '../gen/tallship/v1/AddressPool.ts';
 import type { Cluster } from '../gen/tallship/v1/Cluster.ts';
 import { formatCidr, parseCidr, type Cidr } from './cidr.ts';
+import { fnv1a } from './fnv.ts';
 
 /** How a cluster divides private address space between networks and nodes. */
 
@@ -19,10 +20,7 @@ export const ingressIpv4 = '10.255.0.0/16';
 
 /** The cluster's own /48 of unique local addresses (RFC 4193), made from its id so that all managers agree. */
 export function uniqueLocalPrefix(clusterId: string): Cidr {
-  let hash = 0xcbf29ce484222325n; // FNV-1a, 64 bits
-  for (const character of clusterId) {
-    hash = BigInt.asUintN(64, (hash ^ BigInt(character.codePointAt(0) ?? 0)) * 0x100000001b3n);
-  }
+  const hash = fnv1a(clusterId);
   return { family: 6, prefix: 48, base: ((0xfdn << 40n) | (hash >> 24n)) << 80n };
 }
 

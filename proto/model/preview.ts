@@ -1,5 +1,5 @@
 /** The names of a preview and of what it consists of. */
-import { hash } from 'node:crypto';
+import { fnv1a } from './fnv.ts';
 
 export const previewUser = 'preview';
 
@@ -22,7 +22,7 @@ export function problemOfPreviewName(name: string): string | undefined {
 export function nameInPreview(original: string, stack: string, name: string): string {
   const full = name.startsWith(`${original}_`) ? stack + name.slice(original.length) : `${stack}__${name}`;
   if (full.length <= nameCharactersMax || full.includes('{{')) return full;
-  const digest = hash('sha256', full).slice(0, 10);
+  const digest = fnv1a(full).toString(36);
   return `${full.slice(0, nameCharactersMax - digest.length - 1)}-${digest}`;
 }
 

@@ -2,7 +2,6 @@
  * Turns a stack into a copy under another name that can reach none of the original's data, ports or networks.
  * `backup restore --as` deploys it as it is, and preview-specs.ts makes a preview of it.
  */
-import { hash } from 'node:crypto';
 import type { DataSpec } from '../gen/tallship/v1/DataSpec.ts';
 import type { Mount } from '../gen/tallship/v1/Mount.ts';
 import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
@@ -74,9 +73,10 @@ export class StackCopy {
     return name.startsWith(prefix) ? `${this.#name}_${name.slice(prefix.length)}` : `${this.#name}-${name}`;
   }
 
-  dataOf(data: BackupSource): BackupSource {
+  /** `digest` gives the name of an anonymous volume. */
+  dataOf(data: BackupSource, digest: (text: string) => string): BackupSource {
     const { source, isAnonymous } = data;
-    if (isAnonymous) return { ...data, source: hash('sha256', `${this.#name}/${source}`) };
+    if (isAnonymous) return { ...data, source: digest(`${this.#name}/${source}`) };
     const copy = asPlainCopy(data, isBindSource(source) ? this.#pathOf(source) : this.nameOf(source));
     return { ...copy, labels: { ...copy.labels, [stackLabel]: this.#name } };
   }

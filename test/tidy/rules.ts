@@ -22,6 +22,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['routes'],
     ['orchestrator', 'allocator', 'scheduler', 'volumes', 'dispatcher', 'ca', 'bus', 'notifications'],
     ['deployments', 'autoscaler', 'certificates', 'floating', 'shutdowns'],
+    ['previews'],
     ['backups'],
     ['protection'],
     ['api'],

@@ -1,4 +1,5 @@
 /** Decides which services, networks, secrets and configs of a backup a restore has to create. */
+import { hash } from 'node:crypto';
 import type { DataSpec } from '../../../proto/gen/tallship/v1/DataSpec.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { passwordSecretsOf } from '../../../proto/model/domain-labels.ts';
@@ -35,6 +36,11 @@ export function isSingleRun(service: Service): boolean {
 /** The name that users know, also for an earlier version of a rotated secret or config. */
 export function dataNameOf({ spec, rotation }: Secret): string {
   return rotation?.name ?? spec.name;
+}
+
+/** Has the form of the names that nodes give to anonymous volumes. */
+export function anonymousNameOf(seed: string): string {
+  return hash('sha256', seed);
 }
 
 /** The services with all that they refer to. `withUnused` adds every other network, secret and config. */

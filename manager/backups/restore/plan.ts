@@ -23,7 +23,16 @@ import { copyOn, Volumes } from '../../volumes/volumes.ts';
 import { adviseLoad, itemsIn, leftOut, type Scope } from './choose.ts';
 import { differencesOf, settingsToRestore } from './differences.ts';
 import { currentHolder, requireUsable, Successors } from './hosts.ts';
-import { hasStack, isSingleRun, objectsOf, savedServices, stackOf, withoutExisting, type Objects } from './objects.ts';
+import {
+  anonymousNameOf,
+  hasStack,
+  isSingleRun,
+  objectsOf,
+  savedServices,
+  stackOf,
+  withoutExisting,
+  type Objects,
+} from './objects.ts';
 import { asPlainCopy, StackCopy } from '../../../proto/model/stack-copy.ts';
 import { SavedState } from './repository.ts';
 import { placeOf, usedWith, type Place } from './slots.ts';
@@ -147,7 +156,7 @@ class Planner {
   #wanted(items: readonly BackupItem[]): Wanted[] {
     const { source, name } = this.#input;
     const renamed = (data: BackupSource): BackupSource => {
-      if (this.#rehearsal !== undefined) return this.#rehearsal.dataOf(data);
+      if (this.#rehearsal !== undefined) return this.#rehearsal.dataOf(data, anonymousNameOf);
       if (data.source !== source) {
         const advice = 'rehearse the stack with --stack and --as';
         throw new AppError('invalid', `the dump of ${source} also fills ${data.source}; ${advice}`);
