@@ -1,3 +1,4 @@
+import { imagesOf } from '../proto/model/content.ts';
 import { isFinal } from '../proto/model/index.ts';
 import { AppError, type CallContext, type Implementations } from '../proto/rpc/index.ts';
 import type { Bus } from './bus/index.ts';
@@ -57,12 +58,7 @@ function retainedImages(view: View, nodeId: string, forStandbys: boolean): strin
   const containers = forStandbys
     ? standbyContainers(view, nodeId)
     : [...retainedContainers(view), ...tasks.map(({ spec }) => spec.container)];
-  const references = containers.flatMap(({ image, imageContent, mounts, preStart }) => [
-    image,
-    imageContent,
-    ...mounts.filter(({ type }) => type === 'IMAGE').map(({ source }) => source),
-    ...preStart.map((hook) => hook.image),
-  ]);
+  const references = containers.flatMap((container) => [...imagesOf(container), container.imageContent]);
   return [...new Set(references)].filter((reference) => reference !== '');
 }
 

@@ -93,7 +93,8 @@ export function buildScopeOf(context: ImageContext, scope: RequestScope): BuildS
 
 function requireOwnName(reference: string, scope: RequestScope): void {
   if (ownsImage(scope.credential.scope, reference, scope.foreignImages)) return;
-  const advice = 'in `image` and `build.tags`, use a name like STACK-SERVICE that no other stack uses';
+  const advice =
+    'in `image` and `build.tags`, use a name like STACK-SERVICE that neither another stack nor a service with access to the host uses';
   throw deniedToScope(scope, `write the image ${reference}: ${advice}`);
 }
 

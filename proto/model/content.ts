@@ -63,6 +63,12 @@ export function imageContentOf({ image, imageContent }: ContainerSpec): string |
   return imageContent.startsWith(`${image}@`) ? imageContent.slice(image.length + 1) : undefined;
 }
 
+/** The container's own image, and those of its hooks and mounts. */
+export function imagesOf({ image, preStart, mounts }: ContainerSpec): string[] {
+  const mounted = mounts.flatMap(({ type, source }) => (type === 'IMAGE' ? source : []));
+  return [image, ...preStart.flatMap((hook) => hook.image || []), ...mounted];
+}
+
 /** The digests of all manifests that a container needs. */
 export function contentOf(container: ContainerSpec): string[] {
   const digests = [imageContentOf(container) ?? '', ...container.mounts.map(({ project }) => project?.digest ?? '')];

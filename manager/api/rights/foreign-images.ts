@@ -1,4 +1,5 @@
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
+import { imagesOf } from '../../../proto/model/content.ts';
 import { imageNameOf, type ForeignImages } from '../../../proto/model/image-rights.ts';
 import { hasStack } from '../../../proto/model/rights.ts';
 import type { View } from '../../store/index.ts';
@@ -9,6 +10,6 @@ export function foreignImages(view: View, scope: CredentialScope): ForeignImages
   const services = view.list('SERVICE').filter((service) => !hasStack(scope, stackOfObject(view, service)));
   return {
     stacks: [...new Set(services.flatMap((service) => stackOfObject(view, service) ?? []))],
-    names: [...new Set(services.map(({ spec }) => imageNameOf(spec.task.container.image)))],
+    names: [...new Set(services.flatMap(({ spec }) => imagesOf(spec.task.container)).map(imageNameOf))],
   };
 }

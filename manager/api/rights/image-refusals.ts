@@ -35,14 +35,16 @@ function isUsable({ view, scope }: Author, image: string, foreign: readonly Cont
   return !isOfStack || (repository !== name && !others.names.includes(name));
 }
 
-/** Nodes give the content the image's name, so a public name would replace that image for every stack. */
+/**
+ * Nodes give the content the image's name, so a public name would replace that image for every stack. The digest itself needs no grant:
+ * other stacks' digests are hidden, and identical builds have the same one.
+ */
 function isStorable(
   { view, scope }: Author,
   image: string,
   content: string,
   foreign: readonly ContainerSpec[],
 ): boolean {
-  const users = foreign.filter((one) => imageContentOf(one) === content);
-  if (users.length > 0) return users.some((one) => isImageGranted(scope, one.image));
-  return ownsImage(scope, image, foreignImages(view, scope));
+  if (ownsImage(scope, image, foreignImages(view, scope))) return true;
+  return isImageGranted(scope, image) && foreign.some((one) => one.image === image && imageContentOf(one) === content);
 }

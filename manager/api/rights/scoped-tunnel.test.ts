@@ -11,6 +11,17 @@ await store.update((tx) => {
   tx.create('NODE', { id: 'old', description: { hostname: 'h9', capabilities: ['format-3'] } });
   const task = { container: { image: 'shop-monitor', networkMode: 'host' } };
   tx.create('SERVICE', { id: 'monitor', spec: { name: 'shop_monitor', labels: { [stackLabel]: 'shop' }, task } });
+  const withExtras = (stack: string): object => ({
+    image: `${stack}-agent`,
+    imageContent: `${stack}-agent@digest-agent`,
+    privileged: true,
+    preStart: [{ image: `shop-hook-of-${stack}` }, { command: ['true'] }],
+    mounts: [{ type: 'IMAGE', source: `shop-tools-of-${stack}` }],
+  });
+  for (const stack of ['blog', 'shop']) {
+    const [name, labels] = [`${stack}_agent`, { [stackLabel]: stack }];
+    tx.create('SERVICE', { id: name, spec: { name, labels, task: { container: withExtras(stack) } } });
+  }
   for (const [id, stack, networkMode] of [
     ['web', 'shop', ''],
     ['probe', 'shop', 'host'],
@@ -67,7 +78,16 @@ test("tells the agent the scope's tasks and content, and which task reaches the 
     const scope = await scopeFor('POST /containers/1/exec', address);
     const refusals = Object.fromEntries(scope?.tasks.map(({ id, refusal }) => [id, refusal?.split(':')[0]]) ?? []);
     assert.deepEqual(refusals, { web: undefined, probe: 'network_mode' });
-    assert.deepEqual(scope?.foreignImages, { stacks: ['blog'], names: ['blog-db', 'shop-monitor'] });
+    assert.deepEqual(scope?.foreignImages.stacks, ['blog']);
+    assert.deepEqual(scope.foreignImages.names.toSorted(), [
+      'blog-agent',
+      'blog-db',
+      'shop-hook-of-blog',
+      'shop-hook-of-shop',
+      'shop-monitor',
+      'shop-tools-of-blog',
+      'shop-tools-of-shop',
+    ]);
   }
   assert.equal((await scopeFor('GET /content/attributes?digest=digest-web'))?.hasDigest, true);
   assert.equal((await scopeFor('GET /content/attributes?digest=digest-db'))?.hasDigest, false);

@@ -1,4 +1,4 @@
-import { contentOf, imageContentOf } from '../../../proto/model/content.ts';
+import { contentOf, imageContentOf, imagesOf } from '../../../proto/model/content.ts';
 import { versionOf } from '../../../proto/model/format.ts';
 import { imageNameOf } from '../../../proto/model/image-rights.ts';
 import type { Node, Service, Task } from '../../../proto/model/index.ts';
@@ -78,10 +78,14 @@ function scopeFor(view: View, credential: ScopedCredential, tasks: readonly Task
 /** Replacing the tag of a service that reaches beyond the scope would be as good as running a command in it. */
 function unconfinedImages(view: View, credential: ScopedCredential): string[] {
   return view.list('SERVICE').flatMap((service) => {
+    if (!isOwn(view, credential, service)) return [];
     const { container } = service.spec.task;
-    const isPinned = container.image.includes('@') || imageContentOf(container) !== undefined;
-    if (isPinned || !isOwn(view, credential, service)) return [];
-    return taskRefusals(view, credential.scope, service.spec).length > 0 ? imageNameOf(container.image) : [];
+    // Stored content pins only the container's own image.
+    const image = imageContentOf(container) === undefined ? container.image : container.imageContent;
+    const tags = imagesOf({ ...container, image }).filter((one) => !one.includes('@'));
+    return tags.length > 0 && taskRefusals(view, credential.scope, service.spec).length > 0
+      ? tags.map(imageNameOf)
+      : [];
   });
 }
 

@@ -97,7 +97,7 @@ test('refuses what leads out of the stack, in a change, a deploy and its plan', 
     [service({ image: 'journal' }), /image: image journal/],
     [service({ image: 'blog-worker' }), /image: image blog-worker/],
     [service({ image: digest }), /image: image sha256/],
-    [service({ image: 'shop-web', imageContent: `shop-web@${digest}` }), /image: image shop-web/],
+    [service({ image: 'journal', imageContent: `journal@${digest}` }), /--grant image:journal$/],
     [service({ image: 'nginx', imageContent: `nginx@sha256:${'2'.repeat(64)}` }), /image: image nginx/],
     [service({ preStart: [{ command: ['ls'], image: 'journal' }] }), /pre_start.image/],
     [mounting({ type: 'IMAGE', source: 'journal' }), /volumes: image journal/],
@@ -135,6 +135,16 @@ test('accepts what stays inside the stack or was granted', async () => {
     project('shop/_parent/lib', { key: 'shop/../lib' }),
   ];
   for (const spec of specs) assert.deepEqual(await refusalsOf(plan(ci, spec)), []);
+});
+
+test("a build may equal another stack's, and a grant covers only the image that the other stack runs", async () => {
+  const built = (image: string, content = digest): ServiceSpecInput =>
+    service({ image, imageContent: `${image}@${content}` });
+  assert.deepEqual(await refusalsOf(plan(ci, built('shop-web'))), []);
+  const granted = await leader.deployer({ grants: ['image:journal'] });
+  assert.deepEqual(await refusalsOf(plan(granted, built('journal'))), []);
+  await assertRefused(() => plan(granted, built('journal', `sha256:${'2'.repeat(64)}`)), /image journal/);
+  await assertRefused(() => plan(granted, built('nginx')), /image nginx/);
 });
 
 test("another stack's objects do not exist, and granted ones cannot be changed", async () => {
