@@ -4,7 +4,7 @@ import type { DeployInputs } from '../../../proto/gen/tallship/v1/DeployInputs.t
 import type { StackVariables } from '../../../proto/gen/tallship/v1/StackVariables.ts';
 import { previewStackOf } from '../../../proto/model/preview.ts';
 import { placeholderOf } from '../../../proto/model/stack-variables.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { interruptible } from '../../base/interruptible.ts';
 import { note } from '../../base/io.ts';
 import { composeRequest, reported, type ComposeFlags, type FileRequest } from '../../client/compose-request.ts';
@@ -151,17 +151,30 @@ async function storedVariables(
     : outliner.run(() => outlineProject(request, outliner));
   if (!outline.ok) return undefined;
   try {
-    const control = await context.control();
-    const stacks = preview === undefined ? [outline.stack] : [outline.stack, previewStackOf(outline.stack, preview)];
-    const [own, more] = await Promise.all(
-      stacks.map((stack) => callIfSupported(control, 'getStackVariables', { stack })),
-    );
-    return own && { ...own, variables: { ...own.variables, ...more?.variables } };
+    const { stack } = outline;
+    return await (preview === undefined ? variablesOf(context, stack) : previewVariables(context, stack, preview));
   } catch (error) {
     if (isLocal && !context.io.signal.aborted) return undefined;
     // The errors and warnings in the files are reported even without a cluster.
     reported(context.io, result, context.io.signal.aborted);
     throw error;
+  }
+}
+
+async function variablesOf(context: Context, stack: string): Promise<StackVariables | undefined> {
+  return callIfSupported(await context.control(), 'getStackVariables', { stack });
+}
+
+/** A credential may cover the previews of a stack without the stack itself. */
+async function previewVariables(context: Context, stack: string, preview: string): Promise<StackVariables | undefined> {
+  const own = await variablesOf(context, previewStackOf(stack, preview));
+  try {
+    const original = await variablesOf(context, stack);
+    return original && { ...original, variables: { ...original.variables, ...own?.variables } };
+  } catch (error) {
+    if (toAppError(error).code !== 'forbidden') throw error;
+    note(context.io, `note: without --grant data:${stack}, the preview gets no stored variables of stack ${stack}`);
+    return own;
   }
 }
 

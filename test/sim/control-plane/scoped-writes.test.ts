@@ -21,6 +21,8 @@ test('a deployer runs a stack from its first deploy to its removal, and is told 
   await cluster.store.update((tx) => {
     tx.patch('CLUSTER', 'c', { formatVersion });
     tx.create('NETWORK', { spec: { name: 'proxy', driver: 'overlay' } });
+    tx.create('NETWORK', { spec: { name: 'shared', driver: 'overlay' } });
+    for (const kind of ['SECRET', 'CONFIG'] as const) tx.create(kind, { spec: { name: 'shared' } });
   });
   const cli = await attachCli(cluster, {}, undefined, {}, deployer);
   t.after(() => cli.stop().then(() => cluster.stop()));
@@ -53,8 +55,34 @@ test('a deployer runs a stack from its first deploy to its removal, and is told 
     ])
       assert.match(err, refusal);
   }
+  for (const kind of ['secret', 'config', 'network']) {
+    const key = `${kind}s`;
+    const file = { services: { web: { image: 'web', [key]: ['shared'] } }, [key]: { shared: { external: true } } };
+    for (const command of ['deploy', 'diff']) {
+      const { code, err } = await cli.tsctl(`stack ${command} --no-resolve-image -c - shop`, file);
+      assert.notEqual(code, 0);
+      assert.match(err, new RegExp(`${key}: ${kind} shared is not part of the stack; .*--grant ${kind}:shared`));
+    }
+  }
   assert.equal(web()?.specVersion, specVersion);
 
   await run('stack rm shop');
   assert.equal(web(), undefined);
+});
+
+test("a deployer of previews only deploys one with its own variables, and without the original's", async (t) => {
+  const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
+  await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  await cluster.store.update((tx) => {
+    tx.put('STACK', { id: 'shop', variables: { MODE: 'live' } });
+    tx.put('STACK', { id: 'shop-pr-1', variables: { COLOR: 'red' } });
+  });
+  const cli = await attachCli(cluster, {}, undefined, {}, { ...deployer, scope: { stacks: ['shop-pr-*'] } });
+  t.after(() => cli.stop().then(() => cluster.stop()));
+  const file = { services: { web: { image: 'web', environment: ['COLOR=${COLOR}', 'MODE=${MODE:-test}'] } } };
+  const { code, err } = await cli.tsctl('stack deploy --no-resolve-image --preview pr-1 -c - shop', file);
+  assert.equal(code, 0, err);
+  assert.match(err, /without --grant data:shop/);
+  const web = cluster.store.view().byName('SERVICE', 'shop-pr-1_web');
+  assert.deepEqual(web?.spec.task.container.env, ['COLOR=red', 'MODE=test']);
 });
