@@ -19,9 +19,14 @@ export function hasStack(view: View, stack: string): boolean {
   return view.lookup('SERVICE', 'stack', stack).some(({ removing }) => !removing);
 }
 
-/** Of one stack, or all if `stack` is empty. A preview is left out, because it would return as a stack that never expires. */
+/** Restores leave previews out, because one would return as a stack that never expires. */
+function previewsIn(state: SavedState): Set<string> {
+  return new Set(state.list('stack').flatMap(({ id, preview }) => (preview ? id : [])));
+}
+
+/** Of one stack, or all if `stack` is empty. */
 export function savedServices(state: SavedState, stack: string): Service[] {
-  const previews = new Set(state.list('stack').flatMap(({ id, preview }) => (preview ? id : [])));
+  const previews = previewsIn(state);
   return state
     .list('service')
     .filter((service) => !service.removing && !optionsOf(service).oneOff && !previews.has(stackOf(service.spec)))
@@ -43,7 +48,7 @@ export function anonymousNameOf(seed: string): string {
   return hash('sha256', seed);
 }
 
-/** The services with all that they refer to. `withUnused` adds every other network, secret and config. */
+/** The services with all that they refer to. `withUnused` adds every other network, secret and config, except those of previews. */
 export function objectsOf(state: SavedState, saved: readonly Service[], withUnused: boolean): Objects {
   const networks = state.list('network').filter(({ removing }) => !removing);
   const [secrets, configs] = [state.list('secret'), state.list('config')];
@@ -52,19 +57,21 @@ export function objectsOf(state: SavedState, saved: readonly Service[], withUnus
     ...[...secrets, ...configs].map((data) => [data.id, dataNameOf(data)] as const),
   ]);
   const services = saved.map(({ id, spec }) => withServiceId(withNames(spec, names), id));
+  const previews = previewsIn(state);
+  const isAdded = (spec: Pick<DataSpec, 'labels'>): boolean => withUnused && !previews.has(stackOf(spec));
   const used = (kind: 'secrets' | 'configs', all: readonly Secret[]): DataSpec[] => {
     const wanted = new Set(services.flatMap(({ task }) => task.container[kind].map(({ source }) => source)));
     if (kind === 'secrets')
       for (const name of services.flatMap(({ labels }) => passwordSecretsOf(labels))) wanted.add(name);
     const current = all.filter((data) => dataNameOf(data) === data.spec.name);
-    return current.map(({ spec }) => spec).filter(({ name }) => withUnused || wanted.has(name));
+    return current.map(({ spec }) => spec).filter((spec) => isAdded(spec) || wanted.has(spec.name));
   };
   const attached = new Set(services.flatMap(({ task }) => task.networks.map(({ network }) => network)));
   const created = new Set(services.map(({ name }) => name));
   const deployments = state.list('deployment').toSorted((a, b) => a.status.number - b.status.number);
   return {
     services,
-    networks: networks.map(({ spec }) => spec).filter(({ name }) => withUnused || attached.has(name)),
+    networks: networks.map(({ spec }) => spec).filter((spec) => isAdded(spec) || attached.has(spec.name)),
     secrets: used('secrets', secrets),
     configs: used('configs', configs),
     stoppedServices: saved.filter(({ stopped }) => stopped).map(({ spec }) => spec.name),

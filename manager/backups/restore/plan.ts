@@ -98,6 +98,7 @@ class Planner {
       );
     }
     const objects = this.#objects(all.filter((item) => item.error !== '' && dumpFor(item, all) === undefined));
+    this.#requireNoPreview(all.filter(isSaved), objects);
     const own = this.#withoutHealthy(this.#wanted(all.filter(isSaved)));
     if (name !== '') this.#requireSeparate(own, objects);
     const placed = this.#place([...own, ...(name === '' ? this.#companions(own) : [])], objects.services);
@@ -132,6 +133,18 @@ class Planner {
       leftBehind: this.#leftBehind,
       warnings: [...this.#warnings, ...(this.#rehearsal?.warnings ?? [])],
     };
+  }
+
+  /** The preview's expiry would delete what the restore brings back. */
+  #requireNoPreview(items: readonly BackupItem[], { services }: Objects): void {
+    const { view, name } = this.#input;
+    const stacks = [...services.map(stackOf), ...(name === '' ? items.flatMap((item) => item.stacks) : [])];
+    const preview = stacks.find((stack) => view.get('STACK', stack)?.preview !== undefined);
+    if (preview !== undefined)
+      throw new AppError(
+        'failedPrecondition',
+        `cannot restore into stack ${preview}, which is a preview; remove it first`,
+      );
   }
 
   #objects(failed: readonly BackupItem[]): Objects {
