@@ -22,6 +22,7 @@ async function start(t: TestContext) {
     clock: systemClock,
     disk: { minFree: '10m' },
     storage: { receive: async () => undefined, forget: async () => undefined },
+    images: { resolve: () => undefined, remove: async () => [] },
     runtime: {
       list: () => containers,
       whileFrozen: (ids, _options, work) => (freezes.push(ids), work(signal)),

@@ -8,6 +8,7 @@ import { stackLabel } from '../../proto/model/stack.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Content } from '../content/index.ts';
 import { fsyncPath, runOrThrow } from '../host/index.ts';
+import type { ImageStore } from '../image/index.ts';
 import { SpaceGuard } from '../volume/index.ts';
 import { anonymousLabel, writeVolume } from '../volume/volume-file.ts';
 import { minimumOf } from '../worker/disk/space.ts';
@@ -19,6 +20,7 @@ import { writersOf } from './writers.ts';
 export interface CloneStepsOptions extends CaptureParts {
   readonly content: { readonly files: RecordFiles & Pick<Content['files'], 'projectsDirectory'> };
   readonly storage: Pick<NodeStorage, 'receive' | 'forget'>;
+  readonly images: Pick<ImageStore, 'resolve' | 'remove'>;
 }
 
 /** Where a capture has an original's content. */
@@ -31,7 +33,7 @@ interface Origin {
 
 const advice = 'set the label tallship.copies or tallship.backup.freeze-timeout on the original';
 
-/** It writes to, and deletes, only volumes that it has cloned for the stack, and paths among the stack's project files. */
+/** The only data that it writes to or deletes are the volumes that it has cloned for the stack, and the stack's project files. */
 export class CloneSteps {
   readonly #options: CloneStepsOptions;
   readonly #lock = new KeyedLock();
@@ -53,7 +55,7 @@ export class CloneSteps {
       await this.#lock.run(stack, async () => {
         for (const source of sources) await this.#discard(stack, source);
         if (step.type === 'clone') await this.#clone(step, AbortSignal.any([signal, superseded.signal]));
-        else for (const id of step.serviceIds ?? []) await this.#options.volumes.trash.waive(id);
+        else await this.#discardRemains(step);
       });
     } finally {
       if (this.#running.get(stack) === superseded) this.#running.delete(stack);
@@ -83,6 +85,16 @@ export class CloneSteps {
       throw new AppError('failedPrecondition', `${describeSource(source)} is in use by container ${user.name}`);
     await volumes.driver.remove(source, this.#stagingOf(source));
     await storage.forget(source);
+  }
+
+  async #discardRemains({
+    serviceIds = [],
+    images: names = [],
+  }: Extract<CloneStep, { type: 'discard' }>): Promise<void> {
+    const { volumes, images } = this.#options;
+    for (const id of serviceIds) await volumes.trash.waive(id);
+    // The containers of ended tasks may still exist. An image that is running, or has another name, loses only this name.
+    for (const name of names) if (images.resolve(name) !== undefined) await images.remove(name, { force: true });
   }
 
   /** Nothing gets its name before everything is staged, so most failures leave nothing to discard. */

@@ -19,6 +19,7 @@ import { DeploymentUpdate } from './apply.ts';
 import { planClones, type Clone, type ClonePlan } from './clone-plan.ts';
 import type { DeployerOptions } from './loop.ts';
 import { deadlineOf, errorOf } from './plan.ts';
+import { builtImagesOf } from './preview-removal.ts';
 import { updateStack } from './stack.ts';
 
 export interface ClonerOptions extends DeployerOptions {
@@ -45,7 +46,7 @@ export function startCloner(options: ClonerOptions): Running {
         view.lookup('DEPLOYMENT', 'running').filter(({ steps }) => steps[0]?.action === action);
       const cloning = at('STEP_CLONE_DATA');
       const abandoned = view
-        .list('STACK')
+        .lookup('STACK', 'unfinished-clones')
         .filter(({ id }) => !cloning.some(({ status }) => status.stack === id))
         .flatMap(({ id, unfinishedClones }) => unfinishedClones.map(({ nodeId }) => ({ stack: id, nodeId })))
         .filter(({ nodeId }) => view.get('NODE', nodeId)?.status.state !== 'DOWN');
@@ -148,7 +149,7 @@ class CloneJob {
     });
   }
 
-  /** A node that is down fails the removal only if it has data. One that is up may also have project files that no record lists. */
+  /** Asks every node that is up, because no record lists built images or all project files. A node that is down fails the removal only if it has data. */
   async deleteFiles(deployment: Deployment): Promise<void> {
     const { store, writer } = this.#options;
     const view = store.view();
@@ -156,6 +157,7 @@ class CloneJob {
     const isOwn = (path: string): boolean => roots.some((root) => isWithin(path, root));
     const recorded = view.list('VOLUME').filter(({ id }) => isOwn(id));
     const serviceIds = view.get('STACK', this.#stack)?.preview?.removedServiceIds ?? [];
+    const images = builtImagesOf(view, this.#stack);
     const deleteAll = async (): Promise<undefined> => {
       if (view.cluster()?.epoch !== deployment.steps[0]?.epoch)
         throw new AppError('conflict', 'the cluster was restored during the removal, so its files are kept');
@@ -172,7 +174,7 @@ class CloneJob {
         const sources = [managedPathOf(directory, this.#stack)];
         await this.#step(
           node.id,
-          { type: 'discard', stack: this.#stack, sources, serviceIds },
+          { type: 'discard', stack: this.#stack, sources, serviceIds, images },
           'delete the project files',
         );
       }

@@ -3,19 +3,30 @@ import type { DeploymentStatus } from '../../proto/gen/tallship/v1/DeploymentSta
 import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { certificateId } from '../../proto/model/certificates.ts';
+import { repositoryOf } from '../../proto/model/image-rights.ts';
 import { optionsOf, type Service } from '../../proto/model/index.ts';
-import type { Transaction } from '../store/index.ts';
+import { previewImageOf } from '../../proto/model/preview.ts';
+import type { Transaction, View } from '../store/index.ts';
 import { updateStack } from './stack.ts';
 
-export function withHosts(preview: Preview, specs: readonly ServiceSpec[]): Preview {
+/** Notes what the removal must find even if a later deploy has dropped these services. */
+export function withServices(preview: Preview, specs: readonly ServiceSpec[]): Preview {
   const hosts = specs.flatMap((spec) => optionsOf(spec).domain?.routes.map(({ host }) => host) ?? []);
-  return { ...preview, hosts: [...new Set([...preview.hosts, ...hosts])] };
+  const services = [...new Set([...preview.services, ...specs.map(({ name }) => name)])];
+  return { ...preview, services, hosts: [...new Set([...preview.hosts, ...hosts])] };
 }
 
 export function markRemoving(preview: Preview, services: readonly Service[]): Preview {
   const removedServiceIds = [...new Set([...preview.removedServiceIds, ...services.map(({ id }) => id)])];
   const specs = services.map(({ spec }) => spec);
-  return withHosts({ ...preview, isRemoving: true, removedServiceIds }, specs);
+  return withServices({ ...preview, isRemoving: true, removedServiceIds }, specs);
+}
+
+/** The names under which the preview may have built images. Another stack's names can be spelled the same, and those in use are left out. */
+export function builtImagesOf(view: View, stack: string): string[] {
+  const used = new Set(view.list('SERVICE').map(({ spec }) => repositoryOf(spec.task.container.image)));
+  const services = view.get('STACK', stack)?.preview?.services ?? [];
+  return services.map((name) => previewImageOf(stack, name)).filter((image) => !used.has(image));
 }
 
 /** Removes what remains once a preview's objects and data are gone. Its last deployment stays for the client that follows it. */

@@ -39,7 +39,7 @@ export function planRemoval(view: View, stack: string, declaredExternal: readonl
   const services = servicesOf(view, stack);
   const mounted = mountedVolumes(services, stack);
   const external = [...declaredExternal, ...mounted.external, ...(view.get('STACK', stack)?.externalVolumes ?? [])];
-  const isPreview = view.get('STACK', stack)?.preview !== undefined;
+  const preview = view.get('STACK', stack)?.preview;
   const own = listCopies(view).filter((copy) => {
     const { source, anonymousTarget } = copy;
     const isClaimed = services.some(({ spec }) => copy.services.includes(spec.name));
@@ -47,14 +47,16 @@ export function planRemoval(view: View, stack: string, declaredExternal: readonl
     const creator = entry?.stack;
     if (anonymousTarget) return isClaimed || [creator, view.get('VOLUME', source)?.stack].includes(stack);
     // A preview mounts only its own volumes, and its services are gone when its removal is repeated.
-    if (isPreview && entry === undefined && !isBindSource(source))
-      return copy.services.some((name) => name.startsWith(`${stack}_`));
+    if (preview && entry === undefined && !isBindSource(source))
+      return copy.services.some((name) => preview.services.includes(name));
     // A volume that was created by hand before the first deploy has no label, and neither has one that is lost.
     return !isBindSource(source) && (creator === undefined ? mounted.own.includes(source) : creator === stack);
   });
-  const reasons = own.map((copy) =>
-    external.includes(copy.source) ? 'it is external' : reasonToKeep(view, stack, copy),
-  );
+  const reasons = own.map((copy) => {
+    if (external.includes(copy.source)) return 'it is external';
+    // Nobody sees a preview's plan, so the deletion, which checks again, has to report what it keeps.
+    return preview ? undefined : reasonToKeep(view, stack, copy);
+  });
   const copies = own.filter((_, index) => reasons[index] === undefined);
   const uncreated = mounted.own.filter(
     (name) => !external.includes(name) && !own.some(({ source }) => source === name),

@@ -6,7 +6,7 @@ import type { PreviewSettings } from '../../proto/gen/tallship/v1/PreviewSetting
 import { isWithin } from '../../proto/model/content.ts';
 import { isOlderThan } from '../../proto/model/format.ts';
 import { previewStackOf, problemOfPreviewName } from '../../proto/model/preview.ts';
-import { entryOf, updateStack, withHosts } from '../deployments/index.ts';
+import { entryOf, updateStack, withServices } from '../deployments/index.ts';
 import { clusterVersion, type Transaction, type View } from '../store/index.ts';
 import { listCopies } from '../volumes/index.ts';
 import { isolationProblems } from './isolation.ts';
@@ -14,9 +14,12 @@ import { isolationProblems } from './isolation.ts';
 const previewsMaxDefault = 10;
 const ttlMsMax = 365 * 24 * 3600_000;
 
-/** Each with the name of its stack. */
+/** Each with the name of its stack. `expiresAtMs` is 0 for one that was last deployed before the cluster was restored. */
 export function listPreviews(view: View): [string, Preview][] {
-  return view.list('STACK').flatMap(({ id, preview }) => (preview ? [[id, preview]] : []));
+  return view.lookup('STACK', 'preview').flatMap(({ id, preview }): [string, Preview][] => {
+    if (preview === undefined) return [];
+    return [[id, preview.epoch === view.cluster()?.epoch ? preview : { ...preview, expiresAtMs: 0 }]];
+  });
 }
 
 /** Pure. Empty for an ordinary deploy of an ordinary stack. */
@@ -53,9 +56,11 @@ export function recordPreview(tx: Transaction, stack: string, { preview: setting
       expiresAtMs: tx.nowMs + settings.ttlMs,
       isRemoving: false,
       hosts: preview?.hosts ?? [],
+      services: preview?.services ?? [],
       removedServiceIds: [],
+      epoch: tx.view.cluster()?.epoch ?? 0,
     };
-    return { preview: withHosts(next, services) };
+    return { preview: withServices(next, services) };
   });
 }
 

@@ -1,11 +1,9 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
 import type { SubmitDeploymentRequest } from '../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
-import { isWithin } from '../../proto/model/content.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { updateStack } from '../deployments/index.ts';
 import type { Store, View } from '../store/index.ts';
-import { listCopies } from '../volumes/index.ts';
 import { listPreviews } from './admission.ts';
 
 export interface PreviewExpiryOptions {
@@ -16,8 +14,8 @@ export interface PreviewExpiryOptions {
 }
 
 const actor = 'preview expiry';
-/** After a failed removal. A node that is down makes it fail, and may stay down for long. */
-const retryMs = { usual: 10_000, whileNodeIsDown: 600_000 };
+/** After a failed removal. The delay doubles with each failure, and is the longest while a node is down. */
+const retryMs = { first: 10_000, max: 600_000 };
 /** Timers cannot be longer than 24 days. */
 const sleepMsMax = 24 * 3600_000;
 
@@ -43,18 +41,19 @@ export function startPreviewExpiry(options: PreviewExpiryOptions): Running {
 }
 
 function dueMsOf(view: View, stack: string, { expiresAtMs, isRemoving }: Preview): number {
+  if (expiresAtMs === 0) return Infinity;
   if (!isRemoving) return expiresAtMs;
-  const last = view.lookup('DEPLOYMENT', 'stack', stack).at(-1);
+  const deployments = view.lookup('DEPLOYMENT', 'stack', stack);
+  const last = deployments.at(-1);
   if (!last?.status.isRemoval) return 0;
   if (last.status.state === 'DEPLOYMENT_RUNNING') return Infinity;
-  const awaitsNode = listCopies(view)
-    .filter(({ source, projectKey }) => source.startsWith(`${stack}_`) || isWithin(projectKey, stack))
-    .some(({ nodeId }) => view.get('NODE', nodeId)?.status.state === 'DOWN');
-  return last.updatedAtMs + (awaitsNode ? retryMs.whileNodeIsDown : retryMs.usual);
+  if (view.list('NODE').some(({ status }) => status.state === 'DOWN')) return last.updatedAtMs + retryMs.max;
+  const failures = deployments.filter(({ status }) => status.isRemoval).length;
+  return last.updatedAtMs + Math.min(retryMs.first * 2 ** (failures - 1), retryMs.max);
 }
 
 async function remove({ store, clock, submit }: PreviewExpiryOptions, stack: string): Promise<void> {
-  // A deploy may just have renewed it. None can once it is marked.
+  // A deploy may just have renewed the preview. Once the preview is marked, deploys are refused.
   await store.update((tx) => {
     updateStack(tx, stack, ({ preview }) =>
       preview && preview.expiresAtMs <= clock.now() ? { preview: { ...preview, isRemoving: true } } : {},

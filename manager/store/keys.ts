@@ -65,6 +65,10 @@ const lookupKeys: KeysOfKind = {
     ...(anonymous === undefined ? [] : [joinKey('anonymous', anonymous.service)]),
     ...(isUnverified ? [joinKey('unverified')] : []),
   ],
+  STACK: ({ preview, unfinishedClones }) => [
+    ...(preview === undefined ? [] : [joinKey('preview')]),
+    ...(unfinishedClones.length > 0 ? [joinKey('unfinished-clones')] : []),
+  ],
   UPCOMING_SERVICE: ({ stack }) => [joinKey('stack', stack)],
   NODE: (node) => [
     joinKey('hostname', node.description.hostname),

@@ -11,7 +11,8 @@ export type CloneItem = Fields<Item>;
 /** Both can be repeated: `clone` replaces what an earlier attempt has left. */
 export type CloneStep =
   | ({ readonly type: 'clone'; readonly items: readonly CloneItem[] } & Fields<Request, 'stack' | 'freezeTimeoutMs'>)
-  | ({ readonly type: 'discard'; readonly serviceIds?: readonly string[] } & Fields<Request, 'stack' | 'sources'>);
+  | ({ readonly type: 'discard' } & Fields<Request, 'stack' | 'sources'> &
+      Partial<Fields<Request, 'serviceIds' | 'images'>>);
 
 export const cloneProtocol: StepProtocol<CloneStep, unknown> = {
   name: 'clone',

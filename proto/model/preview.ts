@@ -26,6 +26,11 @@ export function nameInPreview(original: string, stack: string, name: string): st
   return `${full.slice(0, nameCharactersMax - digest.length - 1)}-${digest}`;
 }
 
+/** The name of the image that a preview builds for one of its services. */
+export function previewImageOf(stack: string, service: string): string {
+  return `${stack}-${service.slice(stack.length + 1)}`.toLowerCase();
+}
+
 /** The secret that holds a generated password. */
 export function passwordSecretOf(stack: string): string {
   return `${stack}__preview-password`;

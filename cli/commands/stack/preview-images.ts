@@ -1,3 +1,4 @@
+import { previewImageOf } from '../../../proto/model/preview.ts';
 import type { ImageBuild } from '../../compose/image-build.ts';
 import type { Project, ProjectService } from '../../compose/project.ts';
 import { withDefaults } from '../../client/defaults.ts';
@@ -7,8 +8,7 @@ import { withTag } from '../image/names.ts';
 export function withOwnImages(project: Project): Project {
   const { name: stack, services, omitted = [] } = project;
   const builders = [...services, ...omitted].filter(({ build }) => build !== undefined);
-  const imageOf = ({ spec: { name = '' } }: ProjectService): string =>
-    `${stack}-${name.slice(stack.length + 1)}`.toLowerCase();
+  const imageOf = ({ spec: { name = '' } }: ProjectService): string => previewImageOf(stack, name);
   const renamesOf = (service: ProjectService): [string, string][] =>
     [service.spec.task?.container?.image ?? '', ...(service.build?.tags ?? [])].map((tag) => [tag, imageOf(service)]);
   const images = new Map(builders.flatMap(renamesOf).map(([tag, own]) => [withTag(tag), own]));

@@ -160,5 +160,6 @@ export async function listPreviews(context: Context): Promise<Map<string, Previe
 }
 
 export function describeExpiry({ expiresAtMs, isRemoving }: Preview): string {
+  if (expiresAtMs === 0) return 'never (the cluster was restored)';
   return isRemoving ? 'now (being removed)' : new Date(expiresAtMs).toISOString().replace(/\.\d+Z$/, 'Z');
 }

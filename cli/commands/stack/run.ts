@@ -169,6 +169,12 @@ async function startDependencies(
   const unmet = needed.filter((one) => !tasks.some((task) => task.serviceName === one.service && meets(task, one)));
   if (unmet.length === 0) return;
   const service = [...new Set(unmet.map((one) => one.service))];
+  // Only the preview's own deploy knows which data to clone for them.
+  if (project.preview !== undefined)
+    throw new AppError(
+      'failedPrecondition',
+      `${name} depends on services that are not up: ${service.join(', ')}; deploy the preview again, or use --no-deps`,
+    );
   const { detach: _, ...others } = flags;
   await reporting(context, project.name, {}, (report) =>
     deploy(context, { ...others, ...contentFlagsOf(flags), service, deps: false }, report),

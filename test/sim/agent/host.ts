@@ -63,7 +63,7 @@ export class SimulatedHost {
   readonly #options: HostOptions;
   readonly #hostname: string;
   readonly #kernel = new FakeKernel();
-  readonly #images = new Set<string>();
+  readonly images = new Set<string>();
   /** The latest version of every task that an agent of this host has had. */
   readonly #knownTasks = new Map<string, Task>();
   #process: SimProcess | undefined;
@@ -268,7 +268,7 @@ export class SimulatedHost {
       socket: `${runDirectory}/agent.sock`,
       runtime,
       processEnd: (pid) => runtime.processEnd(pid),
-      images: fakeImages(process, this.#images),
+      images: fakeImages(process, this.images),
       network: this.#kernel,
       volumes,
       content,

@@ -31,6 +31,7 @@ export function fakeImages(process: SimProcess, stored: Set<string>): WorkerNode
   return {
     resolve: (reference) => (stored.has(reference) ? image : undefined),
     inspect: () => image,
+    remove: async (reference) => (stored.delete(reference) ? [{ untagged: reference }] : []),
     async pull(reference) {
       await process.perform(`pull ${reference}`, () => process.machine.world.between(0, stepMsMax));
       if (reference === 'unpullable') throw new AppError('notFound', `no such image: ${reference}`);

@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { moveVolume } from '../../../manager/api/volumes.ts';
-import { statusOf } from '../../../manager/deployments/index.ts';
+import { planRemoval, statusOf } from '../../../manager/deployments/index.ts';
+import { previewTransaction } from '../../../manager/store/index.ts';
 import type { DeploymentStatus } from '../../../proto/gen/tallship/v1/DeploymentStatus.ts';
 import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { SubmitDeploymentRequestInput } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { isSaved } from '../../../proto/model/backups.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { DataCluster, specOf, type SpecOptions } from './data-cluster.ts';
 import { auto, ReplicatedCluster } from './replicated-cluster.ts';
-import { FakeRepository, RestoreCluster } from './restore-cluster.ts';
+import { FakeRepository, repository, RestoreCluster } from './restore-cluster.ts';
 import { Stack } from './stack.ts';
 
 function labelsOf(stack: string): Record<string, string> {
@@ -204,6 +206,39 @@ describe("a deploy with another stack's data", { concurrency: true }, () => {
     assert.deepEqual([await remove(), scene.clonesOn(2), scene.unfinished], [undefined, [], 0]);
   });
 
+  it("keeps the files that another stack's service mounts, and repeats the removal ever more rarely", async (t) => {
+    const scene = await Scene.start(t);
+    const { sim } = scene.cluster;
+    await scene.stack.mustDeploy(preview);
+    await sim.create(specOf('other', [{ source: '/projects/shop-pr/files', target: '/files' }], { on: 2 }));
+    const first = await scene.stack.submit({ removal: {} });
+    assert.match((await scene.stack.ended(first)).error?.message ?? '', /service other uses the files/);
+    await sim.clock.advance(100_000);
+    const last = sim.store.view().lookup('DEPLOYMENT', 'stack', 'shop-pr').at(-1);
+    assert.deepEqual([last?.status.number, scene.seenBy('other')], [first + 3, ['node2', '/files:a']]);
+  });
+
+  it("does not take the volume of a stack whose name starts with the preview's for its own", async (t) => {
+    const scene = await Scene.start(t);
+    const { store } = scene.cluster.sim;
+    await scene.stack.mustDeploy(preview);
+    // No node reports these, so only their claims tell whose they are.
+    const lost = (id: string, service: string) => ({
+      id,
+      copies: [{ nodeId: 'gone', state: 'COPY_PRESENT' as const }],
+      claims: [{ service, slot: 1, nodeId: 'gone' }],
+    });
+    const view = previewTransaction(store.view(), (tx) => {
+      tx.put('VOLUME', lost('shop-pr_lost', 'shop-pr_db'));
+      tx.put('VOLUME', lost('shop-pr_admin_lost', 'shop-pr_admin_db'));
+    });
+    const { volumes } = planRemoval(view, 'shop-pr', []);
+    assert.deepEqual(
+      volumes.filter((name) => name.endsWith('_lost')),
+      ['shop-pr_lost'],
+    );
+  });
+
   it('gives each replica the clone of its own copy', async (t) => {
     const cluster = await DataCluster.start(t);
     const scene = new Scene(cluster);
@@ -260,6 +295,30 @@ describe("a deploy with another stack's data", { concurrency: true }, () => {
     await restores.begin({ stack: 'shop' });
     assert.equal((await scene.stack.ended(number)).error, undefined);
     assert.deepEqual([scene.seenBy('shop_db'), scene.seenBy('shop-pr_db')], [original, original]);
+  });
+
+  it('is left out of backups and restores, and nothing is restored into it', async (t) => {
+    const scene = await Scene.start(t);
+    const { sim } = scene.cluster;
+    const manager = { raftId: 1, address: '', leader: true, voter: true, reachability: 'REACHABLE' } as const;
+    await sim.store.update((tx) => tx.patch('NODE', scene.cluster.agent(3).nodeId, { manager }));
+    const labels = { [stackLabel]: 'shop-pr' };
+    await scene.stack.mustDeploy({
+      ...preview,
+      networks: [{ name: 'shop-pr_default', driver: 'overlay', labels }],
+      secrets: [{ name: 'shop-pr_key', labels, data: Buffer.from('key') }],
+    });
+    const restores = new RestoreCluster(t, scene.cluster, new FakeRepository());
+    const { items } = await restores.backUp();
+    assert.deepEqual([...new Set(items.filter(isSaved).flatMap(({ stacks }) => stacks))], ['shop']);
+    await assert.rejects(restores.begin({ stack: 'shop', name: 'shop-pr' }), /stack shop-pr, which is a preview/);
+
+    const next = await RestoreCluster.start(t, restores.bucket);
+    await next.restore({ cluster: true, repository });
+    const view = next.data.sim.store.view();
+    assert.ok(view.byName('SERVICE', 'shop_db'));
+    for (const kind of ['SERVICE', 'NETWORK', 'SECRET', 'STACK', 'VOLUME'] as const)
+      assert.doesNotMatch(JSON.stringify(view.list(kind)), /shop-pr/);
   });
 
   it('gives way to a move of the original, and clones on its new node', async (t) => {

@@ -1,5 +1,11 @@
 import assert from 'node:assert/strict';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
+import { toClusterSpec } from '../../../agent/engine-api/swarm/index.ts';
+import { FakeEngine } from '../../../cli/testing/fake-engine.ts';
+import { runTsctl } from '../../../cli/testing/run-tsctl.ts';
 import { requirePreviewRights } from '../../../manager/api/rights/previews.ts';
 import { certificateId } from '../../../proto/model/certificates.ts';
 import { formatVersion } from '../../../proto/model/format.ts';
@@ -137,6 +143,75 @@ describe('a preview', { concurrency: true }, () => {
     assert.deepEqual([traces(), volumes()], [[], ['shop_data', 'uploads']]);
   });
 
+  it('does not expire in a restored cluster until it is deployed again', async (t) => {
+    const { cluster, run, up, volumes, traces } = await startShop(t);
+    assert.match(await up('shop --preview pr-42 --ttl 8m'), /^0 /);
+    const before = volumes();
+    await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { epoch: 7 }));
+    await cluster.clock.advance(9 * minuteMs);
+    assert.deepEqual(volumes(), before);
+    assert.match(await run('stack ls'), new RegExp(`${stack} +2 +shop +never`));
+    assert.match(await up('shop --preview pr-42 --ttl 2m'), /^0 /);
+    await cluster.clock.advance(3 * minuteMs);
+    assert.deepEqual(traces(), []);
+  });
+
+  it("takes its built images with it, and leaves what another stack's service uses", async (t) => {
+    const { cluster, run, up, volumes } = await startShop(t);
+    assert.match(await up('shop --preview pr-42'), /^0 /);
+    const [{ images } = assert.fail()] = cluster.agents;
+    for (const name of ['shop-web', `${stack}-web`, `${stack}-db`]) images.add(name);
+    const other = { services: { db: { image: `${stack}-db`, volumes: ['data:/data'] } } };
+    const file = JSON.stringify({ ...other, volumes: { data: { name: `${stack}_data`, external: true } } });
+    assert.match(await run('stack deploy --no-resolve-image -c - other', file), /^0 /);
+    assert.match(await run(`stack rm ${stack}`), /^0 .*not deleting volume shop-pr-42_data.*other_db uses it/s);
+    assert.deepEqual([...images].filter((name) => name.startsWith('shop')).toSorted(), [`${stack}-db`, 'shop-web']);
+    assert.deepEqual(volumes(), [`${stack}_data`, 'shop_data', 'uploads']);
+  });
+
+  it('takes a password from a secret and variables of its own, and leaves the secret behind', async (t) => {
+    const { cluster, run, up, service, traces } = await startShop(t);
+    assert.match(await up('shop --preview pr-42 --password-secret team'), /^[1-9].*team/s);
+    assert.match(await run('secret create team -', 'ann:correct-horse'), /^0 /);
+    assert.match(await run(`stack env set -p ${stack} MODE=own`), /^0 /);
+    const output = await up('shop --preview pr-42 --password-secret team');
+    assert.match(output, /^0 /);
+    assert.doesNotMatch(output, /user preview|correct-horse/);
+    assert.equal(optionsOf(service(`${stack}_web`)).domain?.routes[0]?.passwordSecret, 'team');
+    assert.match(await up('shop'), /^0 /);
+    const env = [`${stack}_web`, 'shop_web'].flatMap((name) => service(name).spec.task.container.env);
+    assert.deepEqual(env, ['MODE=own', 'MODE=stored']);
+    assert.match(await run(`stack rm ${stack}`), /^0 /);
+    const secrets = cluster.store.view().list('SECRET');
+    assert.deepEqual([traces(), secrets.map(({ spec }) => spec.name)], [[], ['team']]);
+  });
+
+  it('runs a one-off command on its own data and networks', async (t) => {
+    const { cluster, run, up, traces } = await startShop(t);
+    const directory = await mkdtemp(join(tmpdir(), 'tallship-previews-'));
+    t.after(() => rm(directory, { recursive: true }));
+    const web = { ...shop.services.web, depends_on: ['db'], volumes: ['data:/data'] };
+    await writeFile(join(directory, 'compose.yaml'), JSON.stringify({ ...shop, services: { ...shop.services, web } }));
+    const runWeb = (flags = ''): Promise<string> =>
+      run(`stack run -d -p ${stack} -c ${directory}/compose.yaml ${flags}web true`);
+    assert.match(await up('shop --preview pr-42'), /^0 /);
+    assert.match(await runWeb(), /^0 /);
+    const view = cluster.store.view();
+    const [{ spec: { task } } = assert.fail()] = view.lookup('SERVICE', 'one-off');
+    assert.deepEqual(
+      [
+        task.container.mounts.map(({ source }) => source),
+        task.networks.map(({ network }) => view.get('NETWORK', network)?.spec.internal),
+      ],
+      [[`${stack}_data`], [true, true]],
+    );
+    assert.match(await runWeb('-v shop_data:/x '), /^[1-9].*volume shop_data, which is not its own/s);
+    assert.match(await run(`stack stop -p ${stack} db`), /^0 /);
+    assert.match(await runWeb(), /^[1-9].*not up: shop-pr-42_db; deploy the preview again/s);
+    assert.match(await run(`stack rm ${stack}`), /^0 /);
+    assert.deepEqual(traces(), []);
+  });
+
   it('takes over nothing that exists, and is limited in number', async (t) => {
     const { cluster, run, up, deploy } = await startShop(t);
     assert.match(await deploy('shop-old', { app: { image: 'db' } }), /^0 /);
@@ -148,9 +223,18 @@ describe('a preview', { concurrency: true }, () => {
     assert.match(await up('shop --preview pr-42'), /^[1-9].*volume shop-pr-42_data, which is not its own/s);
     assert.match(await up('shop --ttl 1d'), /^[1-9].*--ttl needs --preview/);
     assert.match(await up('shop --preview PR/1'), /^[1-9].*invalid preview name/);
+    const agent = await FakeEngine.start({
+      'GET /swarm': { Version: { Index: 1 }, Spec: {} },
+      'POST /swarm/update': {},
+    });
+    t.after(() => agent.stop());
+    await runTsctl('cluster update --max-previews 1', { env: agent.env });
+    const body: unknown = JSON.parse(String(agent.received('POST /swarm/update')?.body));
     await cluster.store.update((tx) => {
       const { spec } = tx.view.cluster() ?? assert.fail();
-      tx.patch('CLUSTER', 'c', { spec: { ...spec, previewsMax: 1 } });
+      tx.patch('CLUSTER', 'c', {
+        spec: { ...spec, previewsMax: toClusterSpec(body, spec).previewsMax ?? assert.fail() },
+      });
     });
     assert.match(await up('shop --preview one'), /^0 /);
     assert.match(await up('shop --preview two'), /^[1-9].*allows 1 previews.*--max-previews/s);

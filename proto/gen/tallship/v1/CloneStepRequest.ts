@@ -24,6 +24,10 @@ export interface CloneStepRequestInput {
    * For `discard`: removed services whose anonymous volumes are deleted at once.
    */
   'serviceIds'?: (string)[];
+  /**
+   * For `discard`: the names of images that the stack may have built on the node.
+   */
+  'images'?: (string)[];
 }
 
 /**
@@ -45,4 +49,8 @@ export interface CloneStepRequest {
    * For `discard`: removed services whose anonymous volumes are deleted at once.
    */
   'serviceIds': (string)[];
+  /**
+   * For `discard`: the names of images that the stack may have built on the node.
+   */
+  'images': (string)[];
 }

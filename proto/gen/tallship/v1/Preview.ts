@@ -9,6 +9,9 @@ import type { Long } from '@grpc/proto-loader';
  */
 export interface PreviewInput {
   'settings'?: (_tallship_v1_PreviewSettingsInput);
+  /**
+   * A PreviewList has 0 for a preview that does not expire; see `epoch`.
+   */
   'expiresAtMs'?: (number | string | Long);
   /**
    * It has expired or was removed. The record stays until all of its data is deleted.
@@ -22,6 +25,14 @@ export interface PreviewInput {
    * The services that its removal has found. The nodes keep none of their anonymous volumes for `volume undelete`.
    */
   'removedServiceIds'?: (string)[];
+  /**
+   * The name of every service that it has had.
+   */
+  'services'?: (string)[];
+  /**
+   * The cluster's, at the last deploy. In another one it does not expire, because a later stack of its name may own the nodes' data.
+   */
+  'epoch'?: (number);
 }
 
 /**
@@ -29,6 +40,9 @@ export interface PreviewInput {
  */
 export interface Preview {
   'settings': (_tallship_v1_PreviewSettings);
+  /**
+   * A PreviewList has 0 for a preview that does not expire; see `epoch`.
+   */
   'expiresAtMs': (number);
   /**
    * It has expired or was removed. The record stays until all of its data is deleted.
@@ -42,4 +56,12 @@ export interface Preview {
    * The services that its removal has found. The nodes keep none of their anonymous volumes for `volume undelete`.
    */
   'removedServiceIds': (string)[];
+  /**
+   * The name of every service that it has had.
+   */
+  'services': (string)[];
+  /**
+   * The cluster's, at the last deploy. In another one it does not expire, because a later stack of its name may own the nodes' data.
+   */
+  'epoch': (number);
 }
