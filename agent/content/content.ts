@@ -97,7 +97,8 @@ export class Content {
   async localize(task: Task, signal: AbortSignal): Promise<Task> {
     const { container } = task.spec;
     const digest = imageContentOf(container);
-    const context = { nodeId: task.nodeId, fetch: (one: string) => this.#fetcher.fetch(one) };
+    const { nodeId, hasUntrustedFiles = false } = task;
+    const context = { nodeId, hasUntrustedFiles, fetch: (one: string) => this.#fetcher.fetch(one) };
     const resolving = container.mounts.map(async (mount) => ({
       ...mount,
       source: await naming(

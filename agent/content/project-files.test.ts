@@ -31,6 +31,7 @@ describe('project files on a node (needs root)', () => {
   let source: string;
   let store: ContentStore;
   let files: ProjectFiles;
+  let hasUntrustedFiles: boolean;
 
   async function resolve(tree: Tree, project: ProjectSourceInput = {}, readOnly = false): Promise<string> {
     const digest = await storeTree(store, tree);
@@ -38,7 +39,7 @@ describe('project files on a node (needs root)', () => {
     const [mount] = decode('ServiceSpec', encode('ServiceSpec', { task: { container: { mounts } } })).task.container
       .mounts;
     assert.ok(mount);
-    return files.resolve(mount, { nodeId: 'here', fetch: async () => undefined });
+    return files.resolve(mount, { nodeId: 'here', hasUntrustedFiles, fetch: async () => undefined });
   }
   const sync = async (tree: Tree, deletions?: string[]): Promise<string> =>
     resolve(tree, { dataRoot: source, digest: await storeTree(store, tree, deletions) });
@@ -47,6 +48,7 @@ describe('project files on a node (needs root)', () => {
   beforeEach(async () => {
     root = mkdtempSync(join(tmpdir(), 'project-files-'));
     source = join(root, 'checkout/site');
+    hasUntrustedFiles = false;
     store = await ContentStore.open(join(root, 'content'));
     files = await ProjectFiles.open({
       stateDirectory: root,
@@ -56,7 +58,16 @@ describe('project files on a node (needs root)', () => {
   });
   afterEach(() => rmSync(root, { recursive: true }));
 
-  it("mounts no path that a symlink leads out of its stack's writable copies", async () => {
+  it('mounts a data directory that an admin has moved elsewhere and linked', async () => {
+    source = join(files.projectsDirectory, 'shop/site');
+    for (const path of [join(root, 'disk'), join(source, '..')]) mkdirSync(path);
+    writeFileSync(join(root, 'disk/rows'), 'kept');
+    symlinkSync(join(root, 'disk'), source);
+    assert.equal(read(await resolve({}, { dataRoot: source, seedOnly: true }), 'rows'), 'kept');
+  });
+
+  it("mounts no path that a symlink leads out of the writable copies of a deployer's stack", async () => {
+    hasUntrustedFiles = true;
     const data = join(files.projectsDirectory, 'shop/site');
     source = data;
     await sync({ v1: '/', current: '->v1', host: `->${root}`, other: '->../..', new: `->${root}/new` });

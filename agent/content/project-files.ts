@@ -39,6 +39,8 @@ export interface ProjectFilesOptions {
 
 export interface ResolveContext {
   readonly nodeId: string;
+  /** See `Task.hasUntrustedFiles`. Without it, a mount follows symlinks, such as one to another disk. */
+  readonly hasUntrustedFiles: boolean;
   /** Brings the content into the store. */
   readonly fetch: (digest: string) => Promise<void>;
 }
@@ -141,7 +143,7 @@ export class ProjectFiles {
   /** The path to bind for a mount. */
   async resolve(mount: Mount, context: ResolveContext): Promise<string> {
     const path = await this.#deliver(mount, context);
-    if (mount.project !== undefined) this.requireConfined(path);
+    if (context.hasUntrustedFiles && mount.project !== undefined) this.requireConfined(path);
     return path;
   }
 

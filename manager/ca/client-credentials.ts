@@ -58,6 +58,10 @@ export async function createCredential(
       id: name,
       details: { name, role, fingerprint, createdBy: actor, ...times, ...(scope && { scope }) },
     });
+    const cluster = tx.view.cluster();
+    if (role !== 'deployer' || scope === undefined || cluster === undefined) return;
+    const stacks = [...new Set([...(cluster.delegated?.stacks ?? []), ...scope.stacks])];
+    tx.patch('CLUSTER', cluster.id, { delegated: { stacks, domains: [], grants: [] } });
   }, actor);
   return requireCredential(store.view(), name);
 }

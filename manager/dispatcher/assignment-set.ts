@@ -11,6 +11,7 @@ import {
 } from '../../proto/model/index.ts';
 import { proxyEndpointPrefix } from '../../proto/model/ingress-nodes.ts';
 import { isAdoptable } from '../../proto/model/outage.ts';
+import { hasStack } from '../../proto/model/rights.ts';
 import type { View } from '../store/index.ts';
 
 /** What one node has to know to run its tasks, and nothing more: secrets never reach a node that does not need them. */
@@ -63,13 +64,22 @@ export function assignmentSetOf(
       : task;
   };
   return {
-    tasks: new Map(tasks.map((task) => [task.id, assignmentOf(task)])),
+    tasks: new Map(tasks.map((task) => [task.id, withFileTrust(view, assignmentOf(task))])),
     secrets: found(files('secrets'), (id) => view.get('SECRET', id)),
     configs: found(files('configs'), (id) => view.get('CONFIG', id)),
     networks: found(networks, (id) => view.get('NETWORK', id)),
     // An endpoint does not change from its task's assignment to its end.
     endpoints: found(endpoints, (id) => before.endpoints.get(id) ?? view.get('ENDPOINT', id)),
   };
+}
+
+/** See `ProjectSource.key` for the stack that a mount's files belong to. */
+function withFileTrust(view: View, task: Task): Task {
+  const delegated = view.cluster()?.delegated;
+  if (delegated === undefined) return task;
+  const { mounts } = task.spec.container;
+  const isUntrusted = mounts.some(({ project }) => hasStack(delegated, project?.key.split('/', 1)[0]));
+  return isUntrusted ? { ...task, hasUntrustedFiles: true } : task;
 }
 
 function slotOf({ serviceId, slot }: Task): string {
@@ -106,7 +116,7 @@ export function diffAssignmentSets(before: AssignmentSet, now: AssignmentSet): A
 /** Ignores the status, which comes from the agent itself. */
 function isSameAssignment(a: Task, b: Task): boolean {
   if (a === b) return true;
-  if (a.reload?.sequence !== b.reload?.sequence) return false;
+  if (a.reload?.sequence !== b.reload?.sequence || a.hasUntrustedFiles !== b.hasUntrustedFiles) return false;
   return a.desiredState === b.desiredState && isEqual(a.endpointIds, b.endpointIds) && isEqual(a.spec, b.spec);
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { createCredential, listCredentials } from '../../../manager/ca/index.ts';
+import { assignmentSetOf } from '../../../manager/dispatcher/assignment-set.ts';
 import { attachCli, startCliCluster, type CliCluster } from './cli-cluster.ts';
 
 const create = 'credential create --endpoint vm1';
@@ -27,6 +28,23 @@ test('`credential create` stores the scope, and `credential ls` shows it after t
     'ci|deployer|shop*,blog|*.example.org|network:proxy,port:8080',
     'viewer|read-only|shop||',
   ]);
+});
+
+test("agents distrust the project files of a deployer's stacks only, even after its revocation", async (t) => {
+  const { tsctl, cluster } = await start(t, 4);
+  await tsctl(`${create} --role deployer --stack shop* ci`);
+  await tsctl(`${create} --role deployer --stack wiki editor`);
+  await tsctl(`${create} --role read-only --stack blog viewer`);
+  assert.equal((await tsctl('credential revoke ci')).code, 0);
+  await cluster.store.update((tx) => {
+    for (const id of ['blog', 'shop-pr', 'wiki']) {
+      const spec = { container: { mounts: [{ project: { key: `${id}/data` } }] } };
+      tx.create('TASK', { id, nodeId: 'elsewhere', spec, status: { state: 'ASSIGNED' } });
+    }
+  });
+  const { tasks } = assignmentSetOf(cluster.store.view(), 'elsewhere', () => false);
+  const flags = Object.fromEntries([...tasks].map(([id, task]) => [id, task.hasUntrustedFiles]));
+  assert.deepEqual(flags, { blog: undefined, 'shop-pr': true, wiki: true });
 });
 
 test('a scope needs stacks, and a role that can be limited', async (t) => {

@@ -2,6 +2,7 @@
 // Original file: objects.proto
 
 import type { ClusterSpecInput as _tallship_v1_ClusterSpecInput, ClusterSpec as _tallship_v1_ClusterSpec } from '../../tallship/v1/ClusterSpec.ts';
+import type { CredentialScopeInput as _tallship_v1_CredentialScopeInput, CredentialScope as _tallship_v1_CredentialScope } from '../../tallship/v1/CredentialScope.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface ClusterInput {
@@ -28,6 +29,10 @@ export interface ClusterInput {
    * The format version that every manager supports. It only rises. Absent while a manager may be older than version 3.
    */
   'formatVersion'?: (number);
+  /**
+   * The stacks of every deployer that was ever created. A revocation removes none, because the deployer's files stay.
+   */
+  'delegated'?: (_tallship_v1_CredentialScopeInput);
   /**
    * The `spec.force_rotate` of the last completed root rotation.
    */
@@ -58,6 +63,10 @@ export interface Cluster {
    * The format version that every manager supports. It only rises. Absent while a manager may be older than version 3.
    */
   'formatVersion'?: (number);
+  /**
+   * The stacks of every deployer that was ever created. A revocation removes none, because the deployer's files stay.
+   */
+  'delegated'?: (_tallship_v1_CredentialScope);
   /**
    * The `spec.force_rotate` of the last completed root rotation.
    */

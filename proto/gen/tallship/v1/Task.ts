@@ -84,6 +84,10 @@ export interface TaskInput {
    */
   'layerId'?: (string);
   /**
+   * Set for the agent, and never stored: a deployer may have left symbolic links among the task's project files.
+   */
+  'hasUntrustedFiles'?: (boolean);
+  /**
    * Why the task keeps running although it is due to stop: another member of its group has to be healthy first.
    */
   'waitsFor'?: (string);
@@ -177,6 +181,10 @@ export interface Task {
    * Set if the task restarts an earlier one on the same node: the ID of the container that first had their writable layer.
    */
   'layerId'?: (string);
+  /**
+   * Set for the agent, and never stored: a deployer may have left symbolic links among the task's project files.
+   */
+  'hasUntrustedFiles'?: (boolean);
   /**
    * Why the task keeps running although it is due to stop: another member of its group has to be healthy first.
    */
