@@ -5,6 +5,7 @@ import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
 import { formatBitRate } from './bandwidth.ts';
+import { passwordSecretsOf } from './domain-labels.ts';
 import { deployedReplicas } from './kept-scale.ts';
 import { isServiceLabel, pickLabels } from './labels/check.ts';
 import { isJob } from './service-mode.ts';
@@ -58,15 +59,31 @@ export interface StackPlan {
 
 /** The steps from the stored objects to the file's specs. Planning again after they are applied yields no change. */
 export function planStack(wanted: StackSpecs, stored: StoredStack): StackPlan {
+  const tasks = wanted.services.map(({ task }) => task);
+  const networks = tasks.flatMap((task) => task.networks.map(({ network }) => network));
+  const secrets = [
+    ...tasks.flatMap(({ container }) => container.secrets.map(({ source }) => source)),
+    ...wanted.services.flatMap(({ labels }) => passwordSecretsOf(labels)),
+  ];
+  const configs = tasks.flatMap(({ container }) => container.configs.map(({ source }) => source));
   return {
-    networks: stepsOf(wanted.networks, stored.networks, (spec) => spec),
+    networks: withoutExternal(
+      stepsOf(wanted.networks, stored.networks, (spec) => spec),
+      networks,
+    ),
     // These names contain a digest, so the same name means an unchanged source.
-    secrets: stepsOf(wanted.secrets, stored.secrets, keepData),
-    configs: stepsOf(wanted.configs, stored.configs, keepData),
+    secrets: withoutExternal(stepsOf(wanted.secrets, stored.secrets, keepData), secrets),
+    configs: withoutExternal(stepsOf(wanted.configs, stored.configs, keepData), configs),
     services: stepsOf(wanted.services, stored.services, preserveDeployedFields, (before, after) =>
       specDifferences(before, after),
     ),
   };
+}
+
+/** An object that the services use, but that the file does not define, is external, even if it has the stack's label. */
+function withoutExternal<Spec>(steps: readonly Step<Spec>[], references: readonly string[]): Step<Spec>[] {
+  const used = new Set(references);
+  return steps.filter((step) => step.action !== 'extra' || !(used.has(step.name) || used.has(step.stored.id)));
 }
 
 function keepData(wanted: DataSpec, stored: DataSpec): DataSpec {

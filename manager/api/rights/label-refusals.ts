@@ -1,6 +1,6 @@
 /** The labels that a deployer may set. One of Tallship's that is not listed here is denied. */
 import { domainOptionsOf, passwordSecretsOf } from '../../../proto/model/domain-labels.ts';
-import { allLabels, label, type Label } from '../../../proto/model/labels/table.ts';
+import { allLabels, createdForLabel, label, type Label } from '../../../proto/model/labels/table.ts';
 import type { Labels } from '../../../proto/model/labels/types.ts';
 import { hasDomain, hasStack } from '../../../proto/model/rights.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
@@ -59,13 +59,13 @@ const allowed = {
     label.disposable,
     label.access,
   ],
-  'networks.labels': [label.attachable, label.inherited],
-  'secrets.labels': [],
-  'configs.labels': [],
+  'networks.labels': [label.attachable, label.inherited, label.networkCreatedFor],
+  'secrets.labels': [label.secretCreatedFor],
+  'configs.labels': [label.configCreatedFor],
 } satisfies Record<string, readonly Label[]>;
 
 /** The values of these are stacks. */
-const stackLabels = [stackLabel, label.oneOff.key, 'com.docker.compose.project'];
+const stackLabels = [stackLabel, createdForLabel, label.oneOff.key, 'com.docker.compose.project'];
 
 export function labelRefusals({ scope }: Author, place: keyof typeof allowed, labels: Labels): Refusal[] {
   const permitted: readonly Label[] = allowed[place];

@@ -11,8 +11,18 @@ import { isObjectVisible } from './visibility.ts';
 /** `shop_admin_db` is a name of stack `shop`, unless a stack `shop_admin` exists outside the scope. */
 export function isOwnName({ view, scope, stack }: Author, name: string): boolean {
   if (!name.startsWith(`${stack}_`)) return false;
-  const longer = [...name.matchAll(/_/g)].flatMap(({ index }) => (index > stack.length ? name.slice(0, index) : []));
+  const longer = prefixesOf(name).filter(({ length }) => length > stack.length);
   return longer.every((other) => hasStack(scope, other) || !stackExists(view, other));
+}
+
+/** The stack of the scope whose name starts this one: the longest that exists, or else the shortest. */
+export function stackOfName({ view, scope }: Pick<Author, 'view' | 'scope'>, name: string): string | undefined {
+  const stacks = prefixesOf(name).filter((stack) => hasStack(scope, stack));
+  return stacks.findLast((stack) => stackExists(view, stack)) ?? stacks[0];
+}
+
+function prefixesOf(name: string): string[] {
+  return [...name.matchAll(/_/g)].map(({ index }) => name.slice(0, index));
 }
 
 function stackExists(view: View, stack: string): boolean {

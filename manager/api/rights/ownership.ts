@@ -1,6 +1,8 @@
 /** Which stack an object or a volume belongs to. */
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
 import type { KnownKind, ObjectOfKind, Service } from '../../../proto/model/index.ts';
+import { createdForLabel } from '../../../proto/model/labels/table.ts';
+import type { Labels } from '../../../proto/model/labels/types.ts';
 import { hasStack } from '../../../proto/model/rights.ts';
 import { stackOfLabels } from '../../../proto/model/service-options.ts';
 import { stackOf } from '../../../proto/model/stack.ts';
@@ -11,11 +13,17 @@ type OwnedObject = ObjectOfKind[Exclude<KnownKind, 'CLUSTER' | 'NODE'>];
 
 /** A task and an endpoint belong to the stack of their service. Undefined for what belongs to no stack. */
 export function stackOfObject(view: Pick<View, 'get'>, object: OwnedObject): string | undefined {
-  if (!('serviceId' in object)) return 'task' in object.spec ? stackOfLabels(object.spec.labels) : stackOf(object.spec);
+  if (!('serviceId' in object))
+    return 'task' in object.spec ? stackOfLabels(object.spec.labels) : ownerOfSpec(object.spec);
   const service = view.get('SERVICE', object.serviceId);
   if (service !== undefined) return stackOfLabels(service.spec.labels);
   const task = 'taskId' in object ? view.get('TASK', object.taskId) : object;
   return task && stackOfLabels(task.labels);
+}
+
+/** The stack that deployed a network, secret or config, or for which a deployer created it by hand. */
+export function ownerOfSpec(spec: { readonly labels: Labels }): string | undefined {
+  return stackOf(spec) ?? spec.labels[createdForLabel];
 }
 
 /**

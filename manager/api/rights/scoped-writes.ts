@@ -4,6 +4,7 @@ import type { RemovalPlan } from '../../../proto/gen/tallship/v1/RemovalPlan.ts'
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { formatRoute } from '../../../proto/model/domain-name.ts';
 import { fieldOfKind } from '../../../proto/model/index.ts';
+import { createdForLabel } from '../../../proto/model/labels/table.ts';
 import { chooseRevision, lastWorking } from '../../../proto/model/revisions.ts';
 import { hasDomain, hasStack, type ScopedCredential } from '../../../proto/model/rights.ts';
 import { isStackName } from '../../../proto/model/validate-scope.ts';
@@ -15,7 +16,8 @@ import { deploymentsOf, historyAtSubmission } from '../deployments.ts';
 import { parseChange } from '../object-change.ts';
 import { listRevisions } from '../stack-history.ts';
 import { conceal } from './conceal.ts';
-import { owns } from './name-refusals.ts';
+import { owns, stackOfName } from './name-refusals.ts';
+import { ownerOfSpec } from './ownership.ts';
 import { requirePreviewRights } from './previews.ts';
 import { describeRefusal, type Refusal } from './refusal.ts';
 import { changeRefusals, deployedServiceRefusals, deployRefusals, revisionRefusals } from './request-refusals.ts';
@@ -28,7 +30,9 @@ export const scopedWrites: Rules = {
     async Change(request, call) {
       const { credential } = call;
       const view = call.store.view();
-      const changes = request.changes.map((change) => withOwnTarget(view, credential, change));
+      const changes = request.changes.map((change) =>
+        withOwner(view, credential, withOwnTarget(view, credential, change)),
+      );
       refuseAll(
         credential,
         changes.flatMap((change) => changeRefusals(view, credential.scope, change)),
@@ -125,6 +129,20 @@ function withOwnTarget(view: View, credential: ScopedCredential, change: Change)
   // A spec that is allowed only because it is unchanged must not undo a concurrent change.
   const version = object.version || (kind === 'SERVICE' ? stored.version : 0);
   return { ...change, object: { [fieldOfKind[kind]]: { ...object, id: stored.id, version } } };
+}
+
+/** Records whose a network, secret or config is that no stack deploys. An update keeps that record. */
+function withOwner(view: View, { scope }: ScopedCredential, change: Change): Change {
+  const { kind, action, object } = parseChange(change);
+  if (kind !== 'NETWORK' && kind !== 'SECRET' && kind !== 'CONFIG') return change;
+  if ((action !== 'CREATE' && action !== 'UPDATE') || ownerOfSpec(object.spec) !== undefined) return change;
+  const stack =
+    action === 'CREATE'
+      ? stackOfName({ view, scope }, object.spec.name)
+      : view.get(kind, object.id)?.spec.labels[createdForLabel];
+  if (stack === undefined) return change;
+  const spec = { ...object.spec, labels: { ...object.spec.labels, [createdForLabel]: stack } };
+  return { ...change, object: { [fieldOfKind[kind]]: { ...object, spec } } };
 }
 
 function checkDesired(view: View, credential: ScopedCredential, stack: string, desired: DesiredStack): void {

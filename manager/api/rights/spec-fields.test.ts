@@ -46,7 +46,7 @@ function labelSettings(): Setting[] {
   return allLabels.map(({ holder, key }): Setting => {
     const own = { [key]: samples[key] ?? 'host' };
     const container = holder === 'volume' ? { mounts: [{ target: '/data', volumeLabels: own }] } : { labels: own };
-    const isOuter = holder === 'service' || holder === 'network';
+    const isOuter = kinds.some(([kind]) => kind === holder);
     return [`label ${key} of a ${holder}`, isOuter ? { labels: own } : { task: { container } }];
   });
 }
@@ -84,7 +84,9 @@ test('every field and label has the reviewed outcome for a deployer, and the sug
   for (const [kind, typeName, base] of kinds) {
     const type = loadDefinition(typeName);
     assert.ok(type instanceof protobuf.Type);
-    const ofLabels = labelSettings().filter(([path]) => kind === (path.endsWith('network') ? 'network' : 'service'));
+    const ofLabels = labelSettings().filter(
+      ([path]) => kind === (/(network|secret|config)$/.exec(path)?.[0] ?? 'service'),
+    );
     for (const [path, setting] of [...settingsOf(type), ...ofLabels])
       outcomes.push(`${kind} ${path}: ${await outcomeOf({ [kind]: { spec: merge(base, setting) } })}`);
   }

@@ -9,7 +9,7 @@ import { isEqual, joinedServicesOf, type Service } from '../../../proto/model/in
 import { pickLabels } from '../../../proto/model/labels/check.ts';
 import { hasStack, isGranted } from '../../../proto/model/rights.ts';
 import { stackOfLabels } from '../../../proto/model/service-options.ts';
-import { stackLabel, stackOf, withNames, withoutRegistryAuth } from '../../../proto/model/stack.ts';
+import { stackLabel, withNames, withoutRegistryAuth } from '../../../proto/model/stack.ts';
 import { isStackName } from '../../../proto/model/validate-scope.ts';
 import { namesIn } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
@@ -18,6 +18,7 @@ import { labelRefusals, serviceLabelRefusals } from './label-refusals.ts';
 import { mountRefusals } from './mount-refusals.ts';
 import { isAvailable, nameRefusals, referenceRefusals } from './name-refusals.ts';
 import { attachmentRefusals, sharedNetworkRefusals } from './network-refusals.ts';
+import { ownerOfSpec } from './ownership.ts';
 import { fieldRefusals, unlessGranted, type Author, type Refusal } from './refusal.ts';
 
 type TaskOwner = Pick<ServiceSpec, 'name' | 'labels' | 'task'>;
@@ -51,7 +52,7 @@ export function networkRefusals(
   spec: NetworkSpec,
   stored?: NetworkSpec,
 ): Refusal[] {
-  return inStack(view, scope, stackOf(spec), (author) => {
+  return forOwner(view, scope, spec, (author) => {
     const mayExtend = isGranted(scope, 'network', spec.name) && (stored ?? spec).name === spec.name;
     // Without the label, nothing would show that the network leads to a bridge of the host.
     const isDisguised = stored?.labels[extendsBridgeLabel] !== undefined && !(extendsBridgeLabel in spec.labels);
@@ -68,11 +69,23 @@ export function networkRefusals(
 }
 
 export function dataRefusals(view: View, scope: CredentialScope, kind: 'SECRET' | 'CONFIG', spec: DataSpec): Refusal[] {
-  return inStack(view, scope, stackOf(spec), (author) => [
+  return forOwner(view, scope, spec, (author) => [
     ...nameRefusals(author, kind, spec.name),
     ...fieldRefusals(scope, 'data', spec),
     ...labelRefusals(author, kind === 'SECRET' ? 'secrets.labels' : 'configs.labels', spec.labels),
   ]);
+}
+
+/** Never suggests the stack label, with which the next deploy would delete the object. */
+function forOwner(
+  view: View,
+  scope: CredentialScope,
+  spec: NetworkSpec | DataSpec,
+  check: (author: Author) => Refusal[],
+): Refusal[] {
+  const stack = ownerOfSpec(spec);
+  if (stack !== undefined) return inStack(view, scope, stack, check);
+  return [{ problem: `name: it must start with STACK_, where STACK is one of ${scope.stacks.join(', ')}` }];
 }
 
 function inStack(

@@ -49,6 +49,13 @@ function on(holder: Holder) {
   };
 }
 
+/** Unlike the stack label, it does not make the object a part of the stack, so no deploy or removal deletes it. */
+export const createdForLabel = 'tallship.created-for';
+
+function createdFor(holder: Holder): Label<string> {
+  return on(holder)(createdForLabel, 4, string('the stack for which a deployer created it by hand'), {});
+}
+
 const [service, volume, network] = [on('service'), on('volume'), on('network')];
 const { boolean, choice, command, duration, integer, string } = types;
 const access = choice({ 'single-writer': 'single-writer', shared: 'shared' });
@@ -280,6 +287,9 @@ export const label = {
   clonedFrom: volume('tallship.cloned-from', 4, string('the data that this volume of a preview was cloned from'), {}),
   extendsBridge: network('tallship.extends-bridge', 3, boolean, {}),
   inherited: network('tallship.inherited', 3, boolean, {}),
+  networkCreatedFor: createdFor('network'),
+  secretCreatedFor: createdFor('secret'),
+  configCreatedFor: createdFor('config'),
   containerName: on('container')('tallship.container-name', 2, string('the "container_name" of the service'), {}),
   lease: on('task')('tallship.lease-ms', 2, integer('milliseconds; see "cluster update --fence-lease"', Infinity), {}),
   builtWithArgs: on('image')('tallship.built-with-args', 3, string('the name under which the image was built'), {}),

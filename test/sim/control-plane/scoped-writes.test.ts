@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { formatVersion } from '../../../proto/model/format.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import { attachCli } from './cli-cluster.ts';
 import { SimulatedCluster } from './cluster.ts';
 
@@ -85,4 +86,56 @@ test("a deployer of previews only deploys one with its own variables, and withou
   assert.match(err, /without --grant data:shop/);
   const web = cluster.store.view().byName('SERVICE', 'shop-pr-1_web');
   assert.deepEqual(web?.spec.task.container.env, ['COLOR=red', 'MODE=test']);
+});
+
+async function startDeployer(t: TestContext) {
+  const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
+  await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  const cli = await attachCli(cluster, {}, undefined, {}, deployer);
+  t.after(() => cli.stop().then(() => cluster.stop()));
+  const run = async (line: string, input?: object, expected = 0): Promise<string> => {
+    const { code, out, err } = await cli.tsctl(line, input);
+    assert.equal(code, expected, `${line}: ${err}`);
+    return out + err;
+  };
+  const remaining = (): string[] =>
+    (['SECRET', 'CONFIG', 'NETWORK'] as const).filter((kind) => cluster.store.view().byName(kind, 'shop_key'));
+  return { run, remaining };
+}
+
+const deploy = 'stack deploy --no-resolve-image --prune -c - shop';
+const external = { shop_key: { external: true } };
+const withExternal = {
+  services: { web: { image: 'web', secrets: ['shop_key'], configs: ['shop_key'], networks: ['shop_key'] } },
+  secrets: external,
+  configs: external,
+  networks: external,
+};
+
+test('what a deployer creates by hand is its own, and outlasts deploys and the removal of the stack', async (t) => {
+  const { run, remaining } = await startDeployer(t);
+  const unrelated = { services: { web: { image: 'web' } } };
+  for (const [noun, file] of Object.entries({ secret: ' -', config: ' -', network: '' })) {
+    assert.doesNotMatch(await run(`${noun} create shop_key${file}`, {}), /warning/);
+    assert.match(await run(`${noun} ls`), /shop_key/);
+    assert.match(await run(`${noun} create blog_key${file}`, {}, 1), /must start with STACK_, .* shop\*/);
+    const label = '--label tallship.created-for=blog';
+    assert.match(await run(`${noun} create ${label} shop_other${file}`, {}, 1), /permission denied/);
+  }
+  await run(deploy, unrelated);
+  await run(deploy, withExternal);
+  for (const noun of ['secret', 'config']) await run(`${noun} rotate shop_key -`, { rotated: true });
+  await run('stack rm shop');
+  assert.deepEqual(remaining(), ['SECRET', 'CONFIG', 'NETWORK']);
+  for (const noun of ['secret', 'config', 'network']) await run(`${noun} rm shop_key`);
+  assert.deepEqual(remaining(), []);
+});
+
+test("a deploy keeps what its services use as external, even with the stack's label", async (t) => {
+  const { run, remaining } = await startDeployer(t);
+  for (const [noun, file] of Object.entries({ secret: ' -', config: ' -', network: '' }))
+    await run(`${noun} create --label ${stackLabel}=shop shop_key${file}`, {});
+  assert.doesNotMatch(await run(`${deploy} --dry-run`, withExternal), /shop_key: remove/);
+  await run(deploy, withExternal);
+  assert.deepEqual(remaining(), ['SECRET', 'CONFIG', 'NETWORK']);
 });
