@@ -24,7 +24,7 @@ import {
   statusOf,
 } from '../deployments/index.ts';
 import { isScaledToZero } from '../orchestrator/index.ts';
-import { previewProblems, recordPreview } from '../previews/index.ts';
+import { previewProblems, recordPreview, requireClonable } from '../previews/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import {
   clusterVersion,
@@ -154,6 +154,7 @@ function startDeploy(
   const { stack, desired, options } = request;
   const writer = stackWriter(raft);
   refuse(previewProblems(view, stack, desired));
+  requireClonable(view, stack, desired);
   const changes = deployChanges(view, stack, desired);
   requireUpgraded(view, changes.flat());
   rehearse(view, [

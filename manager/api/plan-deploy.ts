@@ -7,7 +7,7 @@ import { manualScaleWarnings } from '../../proto/model/kept-scale.ts';
 import { AppError, toAppError } from '../../proto/rpc/index.ts';
 import { allocationProblems, capacityProblems } from '../allocator/index.ts';
 import { adaptedStack, deployChanges } from '../deployments/index.ts';
-import { previewProblems, recordPreview } from '../previews/index.ts';
+import { previewProblems, recordPreview, requireClonable } from '../previews/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { falseProtections, findDuplicateRoutes, findSideEffects } from '../routes/index.ts';
 import { memberProblems } from '../scheduler/index.ts';
@@ -38,6 +38,9 @@ export interface CheckOptions {
 export async function checkDeploy(options: CheckOptions, stack: string, written: DesiredStack): Promise<string[]> {
   const view = options.store.view();
   refuseAll(previewProblems(view, stack, written).map(invalid));
+  requireClonable(view, stack, written);
+  // Before its builds, a client asks without services whether the preview would be admitted.
+  if (written.preview && written.services.length === 0) return [];
   const before = written.preview ? previewTransaction(view, (tx) => recordPreview(tx, stack, written)) : view;
   const desired = adaptedStack(before, stack, written);
   const changes = deployChanges(before, stack, desired);

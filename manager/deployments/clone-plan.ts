@@ -4,8 +4,9 @@ import type { AnonymousMount } from '../../proto/gen/tallship/v1/AnonymousMount.
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../proto/model/content.ts';
 import { versionOf } from '../../proto/model/format.ts';
+import { repositoryOf } from '../../proto/model/image-rights.ts';
 import { describeSource, isBindSource, isGlobal, mountsOf, normalizeSource } from '../../proto/model/index.ts';
-import type { Copy, DataMount, Node, Service } from '../../proto/model/index.ts';
+import type { Copy, DataMount, Deployment, Node, Service } from '../../proto/model/index.ts';
 import { nameInPreview } from '../../proto/model/preview.ts';
 import { dataLocationOf } from '../../proto/model/project-data.ts';
 import { backupLabel, withoutSettings, type Labels } from '../../proto/model/replication-options.ts';
@@ -69,6 +70,25 @@ export function planClones(view: View, request: CloneRequest): ClonePlan {
   return new Planner(view, request).plan();
 }
 
+/** Undefined unless the deployment's current step clones another stack's data. */
+export function cloneRequestOf({ status: { stack }, requestId, steps }: Deployment): CloneRequest | undefined {
+  const from = steps[0]?.dataFrom;
+  if (from === undefined) return undefined;
+  const written = steps.filter(({ action }) => action === 'STEP_APPLY' || action === 'STEP_CREATE_STOPPED');
+  const specs = [...new Map(written.flatMap(({ services }) => services).map((spec) => [spec.name, spec])).values()];
+  return { stack, from, requestId, specs };
+}
+
+export function clonesAnything(view: View, request: CloneRequest): boolean {
+  try {
+    return planClones(view, request).clones.length > 0;
+  } catch (error) {
+    // The cloner reports it.
+    if (error instanceof AppError) return false;
+    throw error;
+  }
+}
+
 function slotsOf({ mode, replicas }: ServiceSpec): number[] {
   return isGlobal(mode) ? [0] : Array.from({ length: Math.max(1, replicas) }, (_, at) => at + 1);
 }
@@ -112,7 +132,29 @@ class Planner {
       const reason = exclusion || `stack ${stack} keeps no data at ${target} of service ${counterpart}`;
       if (!isMounted) this.#warnings.add(`${describeSource(source, anonymous)} is not cloned, because ${reason}`);
     }
+    for (const spec of added) this.#warnOfEmptyAnonymous(spec);
     return { clones, warnings: [...this.#warnings] };
+  }
+
+  /** A spec does not list the volumes that its image declares. For those, a service with the same image may be this one, renamed. */
+  #warnOfEmptyAnonymous(spec: ServiceSpec): void {
+    const { from } = this.#request;
+    const { name: service, task } = spec;
+    const declared = task.container.mounts.filter(({ type, source }) => type === 'VOLUME' && source === '');
+    const anonymous = this.#originals.filter((one) => one.anonymous !== undefined);
+    const ofImage = anonymous.filter(
+      (one) =>
+        one.exclusion === '' &&
+        repositoryOf(one.service.spec.task.container.image) === repositoryOf(task.container.image) &&
+        !this.#request.specs.some(({ name }) => name === one.counterpart) &&
+        this.#services.every((other) => this.#renamed(other.spec.name) !== service),
+    );
+    for (const target of [...declared, ...ofImage].map((one) => normalizeSource(one.target))) {
+      const hasOriginal = anonymous.some((one) => one.counterpart === service && one.target === target);
+      if (hasOriginal || !mountsAnonymous(task, target) || disposesOf(spec, [target])) continue;
+      const volume = describeSource('', { service, slot: 1, target });
+      this.#warnings.add(`${volume} starts empty, because stack ${from} has no such data on its nodes`);
+    }
   }
 
   #renamed(name: string): string {

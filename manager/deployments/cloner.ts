@@ -16,7 +16,7 @@ import { localSource, reportsAll } from '../volumes/inventory.ts';
 import { copyOn, currentCopies, newCopy, Volumes, withCopy } from '../volumes/volumes.ts';
 import { projectsDirectories } from '../volumes/written-files.ts';
 import { DeploymentUpdate } from './apply.ts';
-import { planClones, type Clone, type ClonePlan } from './clone-plan.ts';
+import { cloneRequestOf, planClones, type Clone, type ClonePlan } from './clone-plan.ts';
 import type { DeployerOptions } from './loop.ts';
 import { deadlineOf, errorOf } from './plan.ts';
 import { builtImagesOf } from './preview-removal.ts';
@@ -78,13 +78,11 @@ function notesOf(view: View, { requestId }: Deployment, clones: readonly Clone[]
   return clones.map(({ node, source }) => ({ source: localSource(node, source), nodeId: node.id, requestId, epoch }));
 }
 
-function intentOf(view: View, { status: { stack }, requestId, steps }: Deployment): Intent {
-  const from = steps[0]?.dataFrom;
-  const written = steps.filter(({ action }) => action === 'STEP_APPLY' || action === 'STEP_CREATE_STOPPED');
-  const specs = [...new Map(written.flatMap(({ services }) => services).map((spec) => [spec.name, spec])).values()];
-  if (from === undefined) return { clones: [], warnings: [], key: '' };
+function intentOf(view: View, deployment: Deployment): Intent {
+  const request = cloneRequestOf(deployment);
+  if (request === undefined) return { clones: [], warnings: [], key: '' };
   try {
-    const plan = planClones(view, { stack, from, requestId, specs });
+    const plan = planClones(view, request);
     const hold = plan.clones
       .map(({ original, node }) => holdOn(original, view)?.reason ?? explainBlocked(original, node.id, view))
       .find(Boolean);
@@ -123,8 +121,20 @@ class CloneJob {
         return update.apply({ type: 'report', results: [], warnings: [], error: errorOf(error.code, error.message) });
       record(tx, clones);
       this.#forget(tx, notesOf(tx.view, deployment, clones));
-      update.apply({ type: 'report', results: clones.map(describe), warnings, error });
+      const results = [...clones.map(describe), ...this.#recordSource(tx, deployment)];
+      update.apply({ type: 'report', results, warnings, error });
     });
+  }
+
+  /** Returns a line for the user if an earlier deploy has cloned the data. */
+  #recordSource(tx: Transaction, { steps }: Deployment): string[] {
+    const stack = this.#stack;
+    const dataFrom = steps[0]?.dataFrom;
+    const preview = tx.get('STACK', stack)?.preview;
+    if (dataFrom === undefined || preview === undefined) return [];
+    updateStack(tx, stack, () => ({ preview: { ...preview, dataFrom } }));
+    if (preview.dataFrom === undefined) return [];
+    return [`kept the existing data of ${stack}; for a fresh clone, run \`tsctl stack rm ${stack}\` and deploy again`];
   }
 
   /** A restored cluster deletes nothing, because a clone may have been completed since. */

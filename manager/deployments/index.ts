@@ -1,4 +1,5 @@
 export { changesFor, DeploymentUpdate, expectationOf } from './apply.ts';
+export { planClones } from './clone-plan.ts';
 export { startCloner } from './cloner.ts';
 export { stopped } from './handover.ts';
 export { lifecycleSteps } from './lifecycle.ts';

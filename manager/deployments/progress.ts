@@ -21,6 +21,7 @@ import { awaitsOtherPort } from '../../proto/model/routes.ts';
 import { hasFailed, isActive } from '../../proto/model/task-status.ts';
 import type { View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
+import { cloneRequestOf, clonesAnything } from './clone-plan.ts';
 import { holdsOldPort } from './handover.ts';
 import { hasOldTask } from './release.ts';
 
@@ -58,9 +59,9 @@ export function isOpen({ condition, state }: Assessment): boolean {
 
 /** A deployment as clients see it. It holds no spec, and so no credentials. */
 export function statusOf(view: View, deployment: Deployment): DeploymentStatus {
-  const { dataFrom } = { ...deployment.steps[0] };
-  if (dataFrom !== undefined) {
-    const shown = { name: dataFrom, summary: `${dataFrom}: cloning its data`, detail: '', warning: '' };
+  const request = cloneRequestOf(deployment);
+  if (request !== undefined && clonesAnything(view, request)) {
+    const shown = { name: request.from, summary: `${request.from}: cloning its data`, detail: '', warning: '' };
     return { ...deployment.status, progress: [shown] };
   }
   const assessments = assess(view, deployment);

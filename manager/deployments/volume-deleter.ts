@@ -94,7 +94,12 @@ async function deleteCopy(
     if (reason !== undefined) return reason;
     requireNoHold(source, view);
     if ((view.get('NODE', nodeId)?.status.state ?? 'DOWN') === 'DOWN') {
-      const advice = `run this again when it is back, or use ${command('volume', 'forget', source, hostname)}`;
+      // The leader repeats the removal of a preview, unless the cluster was restored.
+      const preview = view.get('STACK', status.stack)?.preview;
+      const isRepeated = preview !== undefined && preview.epoch === view.cluster()?.epoch;
+      const advice = isRepeated
+        ? `the removal finishes by itself when it is back; if it is lost, use ${command('volume', 'forget', source, hostname)}`
+        : `run this again when it is back, or use ${command('volume', 'forget', source, hostname)}`;
       throw new AppError(
         'failedPrecondition',
         `volume ${source} was not deleted, because ${hostname} is down; ${advice}`,

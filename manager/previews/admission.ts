@@ -3,10 +3,12 @@ import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
 import type { Preview } from '../../proto/gen/tallship/v1/Preview.ts';
 import type { PreviewSettings } from '../../proto/gen/tallship/v1/PreviewSettings.ts';
+import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isWithin } from '../../proto/model/content.ts';
 import { isOlderThan } from '../../proto/model/format.ts';
 import { previewStackOf, problemOfPreviewName } from '../../proto/model/preview.ts';
-import { entryOf, updateStack, withServices } from '../deployments/index.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import { entryOf, planClones, updateStack, withServices } from '../deployments/index.ts';
 import { clusterVersion, type Transaction, type View } from '../store/index.ts';
 import { listCopies } from '../volumes/index.ts';
 import { isolationProblems } from './isolation.ts';
@@ -47,11 +49,29 @@ export function previewProblems(view: View, stack: string, desired: DesiredStack
   return [...desired.services, ...remaining].flatMap((spec) => isolationProblems(spec, { view, settings, networkOf }));
 }
 
+/** Throws unless the preview can start with the data of `dataFrom`, or has done so. */
+export function requireClonable(view: View, stack: string, { dataFrom: from, services: specs }: DesiredStack): void {
+  if (from === undefined) return;
+  const stored = view.get('STACK', stack)?.preview;
+  const hasServices = (name: string): boolean => view.lookup('SERVICE', 'stack', name).some((one) => !one.removing);
+  if (stored?.dataFrom !== from) {
+    if (!hasServices(from)) throw new AppError('notFound', `cannot clone the data of stack ${from}: no such stack`);
+    // An unfinished clone has no record.
+    if (hasServices(stack) || copiesOf(view, stack).some(({ source }) => view.get('VOLUME', source)))
+      throw new AppError(
+        'failedPrecondition',
+        `the preview ${stack} did not start with the data of stack ${from}, and a deploy keeps what it has; for a fresh clone, run \`tsctl stack rm ${stack}\` and deploy again`,
+      );
+  }
+  planClones(view, { stack, from, requestId: '', specs });
+}
+
 /** Also renews the time to live. */
 export function recordPreview(tx: Transaction, stack: string, { preview: settings, services }: DesiredStack): void {
   if (settings === undefined) return;
   updateStack(tx, stack, ({ preview }) => {
     const next = {
+      ...preview,
       settings,
       expiresAtMs: tx.nowMs + settings.ttlMs,
       isRemoving: false,
@@ -86,14 +106,18 @@ function problemOfNew(view: View, stack: string): string | undefined {
   )
     return `stack ${stack} exists and is not a preview; choose another name`;
   // The removal could not tell this data from the preview's own.
-  const data = listCopies(view).find(
-    (copy) =>
-      isWithin(copy.projectKey, stack) ||
-      (entryOf(view, copy)?.stack ?? view.get('VOLUME', copy.source)?.stack) === stack,
-  );
+  const [data] = copiesOf(view, stack);
   if (data !== undefined)
     return `an earlier stack ${stack} has left ${data.source} on ${data.hostname}; choose another name, or delete that data`;
   const { previewsMax = previewsMaxDefault } = { ...view.cluster()?.spec };
   if (listPreviews(view).filter(([, { isRemoving }]) => !isRemoving).length < previewsMax) return undefined;
   return `the cluster allows ${previewsMax} previews; remove one, or raise the limit with \`tsctl cluster update --max-previews\``;
+}
+
+function copiesOf(view: View, stack: string): VolumeCopy[] {
+  return listCopies(view).filter(
+    (copy) =>
+      isWithin(copy.projectKey, stack) ||
+      (entryOf(view, copy)?.stack ?? view.get('VOLUME', copy.source)?.stack) === stack,
+  );
 }

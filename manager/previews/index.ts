@@ -1,3 +1,3 @@
-export { listPreviews, previewProblems, recordPreview } from './admission.ts';
+export { listPreviews, previewProblems, recordPreview, requireClonable } from './admission.ts';
 export { startPreviewExpiry } from './expiry.ts';
 export { isolationErrors } from './isolation.ts';

@@ -4,6 +4,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { isGlobal, type Service } from '../../../proto/model/index.ts';
 import { autoscaleLabel } from '../../../proto/model/autoscale.ts';
 import { keepScaleLabel, keepsScale } from '../../../proto/model/kept-scale.ts';
+import { passwordSecretOf } from '../../../proto/model/preview.ts';
 import { inStack } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import {
@@ -39,7 +40,7 @@ import { desiredStack } from './desired.ts';
 import { prepareHost } from './host.ts';
 import { checkImplicitName, checkServiceName } from './implicit-name.ts';
 import { clusterVersionOf } from './legacy/version.ts';
-import { asPreview, previewRequestOf, type PreviewFlags } from './preview.ts';
+import { asPreview, checkAdmission, previewRequestOf, type PreviewFlags } from './preview.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import type { Report, ValuesFlags } from './report.ts';
 import { withCommandSecrets, type SecretCommandFlags } from './secret-commands.ts';
@@ -98,6 +99,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const contentFlags = { ...flags, timeoutMs: waitOptionsOf(flags).timeoutMs };
   // Builds and uploads change the cluster and take long: they follow the checks, and the stack is read after them.
   const isReadOnly = !mayHaveContent(project, all);
+  if (!isReadOnly) await checkAdmission(context, project, flags);
   const deployed = control.list('SERVICE', inStack(project.name));
   const addContent = (): Promise<readonly string[]> => prepareContent(context, loaded, all, contentFlags, deployed);
   const earlyLines = isReadOnly ? addContent() : undefined;
@@ -148,7 +150,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
     for (const line of [...planLines(plan, prune, flags.showValues), ...fileLines]) print(context.io, line);
     const blocked = await previewPolicies(context, specs.services, stored);
     if (blocked.length > 0) report.blockedFlows = blocked;
-    warnOfRotatedData(context, plan);
+    warnOfRotatedData(context, project, plan);
     const askVolumes = (): Promise<VolumeAnswer> => askVolumePlan(context, project.name, specs.services, dryRun);
     // That call also announces changed services, which a failed rehearsal must prevent.
     const volumes = dryRun || report.changes.length === 0 ? askVolumes() : undefined;
@@ -224,9 +226,11 @@ function forceRecreation(
   }
 }
 
-function warnOfRotatedData({ io }: Context, { secrets, configs }: StackPlan): void {
+function warnOfRotatedData({ io }: Context, { name, preview }: Project, { secrets, configs }: StackPlan): void {
   for (const step of [...secrets, ...configs]) {
     if (step.action === 'create' || step.action === 'extra' || step.stored.rotation === undefined) continue;
+    // A generated password has no source.
+    if (preview && step.name === passwordSecretOf(name)) continue;
     note(io, `warning: ${step.name} was rotated, and keeps that content until its source in the project changes`);
   }
 }

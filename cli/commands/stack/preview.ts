@@ -17,12 +17,11 @@ import {
 import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note, print } from '../../base/io.ts';
-import type { ProjectService } from '../../compose/project.ts';
+import type { Project, ProjectService } from '../../compose/project.ts';
 import { ContentClient } from '../../content/client.ts';
 import type { Context } from '../../context.ts';
 import { callIfSupported } from '../../legacy/managers.ts';
 import { parseDuration } from '../../values/quantity.ts';
-import { take } from '../shared/flags.ts';
 import { specsOf } from './changes.ts';
 import { clusterVersionOf } from './legacy/version.ts';
 import { withOwnImages } from './preview-images.ts';
@@ -39,7 +38,7 @@ export interface PreviewFlags {
   readonly passwordSecret?: string;
 }
 
-export type PreviewRequest = Omit<PreviewSettings, 'original'> & { readonly passwordSecret?: string | undefined };
+export type PreviewRequest = Omit<PreviewSettings, 'original'>;
 
 const ttlDefault = '3d';
 
@@ -69,8 +68,17 @@ export function previewRequestOf(flags: PreviewFlags): PreviewRequest | undefine
   if (name === undefined) return undefined;
   const problem = problemOfPreviewName(name);
   if (problem !== undefined) throw new AppError('invalid', problem);
-  const ttlMs = take('--ttl', parseDuration(ttl ?? ttlDefault));
-  return { name, ttlMs, allowsOutbound: allowOutbound === true, isPublic: !password, passwordSecret };
+  const parsed = parseDuration(ttl ?? ttlDefault);
+  if (!parsed.ok) throw new AppError('invalid', `--ttl: invalid duration '${ttl}': use a value such as 30m, 12h or 3d`);
+  const request = { name, ttlMs: parsed.value, allowsOutbound: allowOutbound === true, isPublic: !password };
+  return passwordSecret === undefined ? request : { ...request, passwordSecret };
+}
+
+/** Throws what the leader would refuse whatever the services are, so that nothing is built or uploaded in vain. */
+export async function checkAdmission(context: Context, { name, preview }: Project, flags: PreviewFlags): Promise<void> {
+  if (preview === undefined) return;
+  const desired = { preview, prune: true, ...(flags.dataFrom !== undefined && { dataFrom: flags.dataFrom }) };
+  await (await context.control()).call((api, options) => api.planDeployment({ stack: name, desired }, options));
 }
 
 /** For a command that names a stack with `-p`. If that is a preview, it gets the same isolated specs as from its deploy. */
@@ -89,9 +97,9 @@ export async function asPreview(context: Context, read: ReadProject, request: Pr
   if ((await clusterVersionOf(context)) < 4)
     throw new AppError('unsupported', 'the managers are too old for previews; upgrade all of them');
   const { project } = read;
-  const { passwordSecret: given, ...rest } = request;
-  const settings = { ...rest, original: project.name };
-  const stack = previewStackOf(project.name, settings.name);
+  const stack = previewStackOf(project.name, request.name);
+  const given = request.passwordSecret ?? (await listPreviews(context)).get(stack)?.settings.passwordSecret;
+  const settings = { ...request, original: project.name, ...(given !== undefined && { passwordSecret: given }) };
   const nameOf = (name: string): string => nameInPreview(project.name, stack, name);
   const all = [...project.services, ...(project.omitted ?? [])];
   const specs = specsOf({ ...project, services: all });
@@ -135,7 +143,7 @@ export async function asPreview(context: Context, read: ReadProject, request: Pr
 /** Called before the deploy is followed, because one that fails has stored the password too. JSON output keeps it out of the log. */
 export async function reportPreview(
   context: Context,
-  { preview, secrets }: DesiredStack,
+  { preview, secrets, services }: DesiredStack,
   { stack, changes }: DeploymentStatus,
   { output }: ReportFlags,
   report: Report,
@@ -147,6 +155,12 @@ export async function reportPreview(
   const password = data && Buffer.from(data).toString().slice(`${previewUser}:`.length);
   report.preview = password ? { user: previewUser, password } : {};
   if (password && output !== 'json') print(context.io, `user ${previewUser}, password ${password} (shown only once)`);
+  const secret = preview.passwordSecret ?? name;
+  if (!password && services.some(({ labels }) => passwordSecretsOf(labels).includes(secret)))
+    print(
+      context.io,
+      `the password is in secret ${secret}; to set a new one, pipe USER:PASSWORD to \`tsctl secret rotate ${secret}\``,
+    );
   const stored = (await listPreviews(context)).get(stack);
   if (stored === undefined) return;
   report.preview.expiresAt = new Date(stored.expiresAtMs).toISOString();

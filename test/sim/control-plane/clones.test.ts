@@ -135,7 +135,13 @@ describe("a deploy with another stack's data", { concurrency: true }, () => {
       ...preview,
       services: [database('shop-pr', { container: { image: 'v2' } })],
     });
-    assert.deepEqual([scene.seenBy('shop-pr_db'), again.results], [['node2', '/data:b', '/files:b', '/queue:b'], []]);
+    assert.deepEqual(
+      [scene.seenBy('shop-pr_db'), again.results],
+      [
+        ['node2', '/data:b', '/files:b', '/queue:b'],
+        ['kept the existing data of shop-pr; for a fresh clone, run `tsctl stack rm shop-pr` and deploy again'],
+      ],
+    );
     const removal = await scene.stack.ended(await scene.stack.submit({ removal: {} }));
     await scene.cluster.settle();
     assert.deepEqual([removal.error, scene.clonesOn(2), scene.seenBy('shop_db')], [undefined, [], original]);
@@ -156,11 +162,18 @@ describe("a deploy with another stack's data", { concurrency: true }, () => {
       'volume shop-pr_new starts empty, because stack shop has no such data on its nodes',
       'directory /srv/x is not cloned, because stack shop-pr keeps no data at /x of service shop-pr_db',
     ]);
-    const { error } = await scene.stack.deploy({
-      services: [{ ...database('shop-pr'), name: 'shop-pr_other' }],
-      dataFrom: 'shp',
-    });
-    assert.match(error?.message ?? '', /stack shp: no such stack/);
+  });
+
+  it('warns that the anonymous volumes of a renamed service start empty', async (t) => {
+    const scene = await Scene.start(t);
+    const declared = { ...database('shop-pr'), name: 'shop-pr_store' };
+    const ofImage = { ...database('shop-pr'), name: 'shop-pr_other' };
+    ofImage.task.container.mounts.length = 0;
+    const { warnings } = await scene.stack.mustDeploy({ ...preview, services: [declared, ofImage] });
+    assert.deepEqual(
+      warnings.map((line) => /^the anonymous volume at \/queue of service (\S+) starts empty/.exec(line)?.[1]),
+      ['shop-pr_store', 'shop-pr_other'],
+    );
   });
 
   it('clones again under a new leader', async (t) => {

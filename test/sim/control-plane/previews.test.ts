@@ -126,8 +126,46 @@ describe('a preview', { concurrency: true }, () => {
     assert.deepEqual([traces(), volumes()], [[], ['shop_data', 'uploads']]);
   });
 
+  it('says what it clones and what it keeps, and refuses a source that it cannot start with', async (t) => {
+    const { cluster, run, up, traces } = await startShop(t);
+    assert.match(await up('shop --preview pr-42 --data-from shopp'), /^[1-9].*stack shopp: no such stack/s);
+    const directory = await mkdtemp(join(tmpdir(), 'tallship-previews-'));
+    t.after(() => rm(directory, { recursive: true }));
+    await writeFile(join(directory, 'compose.yaml'), JSON.stringify({ services: { web: { build: '.' } } }));
+    const built = await run(`stack deploy -c ${directory}/compose.yaml shop --preview pr-42 --data-from shopp`);
+    assert.match(built, /^[1-9].*stack shopp: no such stack/s);
+    assert.deepEqual(traces(), []);
+
+    assert.match(await up('shop --preview pr-42'), /^0 /);
+    const record = cluster.store.view().get('STACK', stack);
+    const refused = await up('shop --preview pr-42 --data-from shop');
+    assert.match(refused, /^[1-9].*did not start with the data of stack shop.*`tsctl stack rm shop-pr-42`/s);
+    assert.deepEqual(cluster.store.view().get('STACK', stack), record);
+    assert.match(await run(`stack rm ${stack}`), /^0 /);
+    const first = await up('shop --preview pr-42 --data-from shop');
+    assert.match(first, /^0 .*cloned volume shop_data/s);
+    assert.match(first, /shop: cloning its data/);
+    assert.doesNotMatch(first, /kept the existing/);
+    assert.match(await up('shop --preview pr-42'), /^0 /);
+    const again = await up('shop --preview pr-42 --data-from shop');
+    assert.match(again, /^0 .*kept the existing data of shop-pr-42.*`tsctl stack rm shop-pr-42`/s);
+    assert.doesNotMatch(again, /cloning|cloned/);
+  });
+
+  it('says how to set a new password, and keeps that one', async (t) => {
+    const { cluster, run, up, service } = await startShop(t);
+    assert.match(await up('shop --preview pr-42'), /^0 /);
+    const [, rotate = assert.fail()] = /`tsctl (secret rotate \S+)`/.exec(await up('shop --preview pr-42')) ?? [];
+    assert.match(await run(rotate, 'preview:correct-horse'), /^0 /);
+    const output = await up('shop --preview pr-42');
+    assert.match(output, /^0 /);
+    assert.doesNotMatch(output, /user preview|was rotated/);
+    const name = optionsOf(service(`${stack}_web`)).domain?.routes[0]?.passwordSecret ?? assert.fail();
+    assert.equal(String(cluster.store.view().byName('SECRET', name)?.spec.data), 'preview:correct-horse');
+  });
+
   it('is removed on expiry by another leader, also from a node that was down', async (t) => {
-    const { cluster, up, service, volumes, traces } = await startShop(t);
+    const { cluster, run, up, service, volumes, traces } = await startShop(t);
     assert.match(await up('shop --preview pr-42 --ttl 8m'), /^0 /);
     await cluster.store.update((tx) => tx.put('CERTIFICATE', { id: certificateId('acme', `${stack}.example.org`) }));
     const [{ nodeId } = assert.fail()] = cluster.tasks(service(`${stack}_db`).id);
@@ -138,6 +176,7 @@ describe('a preview', { concurrency: true }, () => {
     await cluster.clock.advance(9 * minuteMs);
     assert.deepEqual(cluster.store.view().lookup('SERVICE', 'stack', stack), []);
     assert.match(await up('shop --preview pr-42'), /^[1-9].*is being removed/s);
+    assert.match(await run(`stack rm ${stack}`), /^[1-9].*is down; the removal finishes by itself/s);
     host.powerOn();
     await cluster.clock.advance(minuteMs);
     assert.deepEqual([traces(), volumes()], [[], ['shop_data', 'uploads']]);
@@ -176,7 +215,7 @@ describe('a preview', { concurrency: true }, () => {
     assert.match(await run(`stack env set -p ${stack} MODE=own`), /^0 /);
     const output = await up('shop --preview pr-42 --password-secret team');
     assert.match(output, /^0 /);
-    assert.doesNotMatch(output, /user preview|correct-horse/);
+    assert.doesNotMatch(output + (await up('shop --preview pr-42')), /user preview|correct-horse/);
     assert.equal(optionsOf(service(`${stack}_web`)).domain?.routes[0]?.passwordSecret, 'team');
     assert.match(await up('shop'), /^0 /);
     const env = [`${stack}_web`, 'shop_web'].flatMap((name) => service(name).spec.task.container.env);
@@ -222,6 +261,7 @@ describe('a preview', { concurrency: true }, () => {
     await cluster.clock.advance(5000);
     assert.match(await up('shop --preview pr-42'), /^[1-9].*volume shop-pr-42_data, which is not its own/s);
     assert.match(await up('shop --ttl 1d'), /^[1-9].*--ttl needs --preview/);
+    assert.match(await up('shop --preview one --ttl 3'), /^[1-9].*such as 30m, 12h or 3d/);
     assert.match(await up('shop --preview PR/1'), /^[1-9].*invalid preview name/);
     const agent = await FakeEngine.start({
       'GET /swarm': { Version: { Index: 1 }, Spec: {} },

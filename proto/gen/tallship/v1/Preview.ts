@@ -33,6 +33,10 @@ export interface PreviewInput {
    * The cluster's, at the last deploy. In another one it does not expire, because a later stack of its name may own the nodes' data.
    */
   'epoch'?: (number);
+  /**
+   * The stack whose data it has started with. Set once the clones are complete.
+   */
+  'dataFrom'?: (string);
 }
 
 /**
@@ -64,4 +68,8 @@ export interface Preview {
    * The cluster's, at the last deploy. In another one it does not expire, because a later stack of its name may own the nodes' data.
    */
   'epoch': (number);
+  /**
+   * The stack whose data it has started with. Set once the clones are complete.
+   */
+  'dataFrom'?: (string);
 }

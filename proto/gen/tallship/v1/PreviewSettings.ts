@@ -21,6 +21,10 @@ export interface PreviewSettingsInput {
    * Its routes need no password.
    */
   'isPublic'?: (boolean);
+  /**
+   * The secret that was given in place of a generated password. The next deploy repeats it unless it is given another.
+   */
+  'passwordSecret'?: (string);
 }
 
 /**
@@ -41,4 +45,8 @@ export interface PreviewSettings {
    * Its routes need no password.
    */
   'isPublic': (boolean);
+  /**
+   * The secret that was given in place of a generated password. The next deploy repeats it unless it is given another.
+   */
+  'passwordSecret'?: (string);
 }
