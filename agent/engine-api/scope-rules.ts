@@ -1,5 +1,6 @@
 /** The rules that routes apply to a credential that is limited to stacks. What is out of scope looks as if it did not exist. */
 import { isImageGranted, ownsImage } from '../../proto/model/image-rights.ts';
+import { hasStack } from '../../proto/model/rights.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { deniedToScope, type RequestScope } from '../../proto/rpc/request-scope.ts';
 import type { BuildScope } from '../build/types.ts';
@@ -28,6 +29,7 @@ const buildParameters: ReadonlySet<string> = new Set([
   'remote',
   'shmsize',
   'squash',
+  'stack',
   't',
   'target',
   'ulimits',
@@ -38,6 +40,13 @@ export function anyScope(): void {}
 
 export function taskOf({ tasks }: RequestScope, container?: Container): RequestScope['tasks'][number] | undefined {
   return tasks.find(({ id }) => id === container?.config.taskId);
+}
+
+/** Only the name remains of a removed service. The longest stack name wins, so `shop` does not own `shop_admin_db` of `shop_admin`. */
+export function ownsServiceName({ credential: { scope }, foreignImages }: RequestScope, name: string): boolean {
+  const prefixes = [...name.matchAll(/_/g)].map(({ index }) => name.slice(0, index));
+  const owner = prefixes.findLast((prefix) => foreignImages.stacks.includes(prefix) || hasStack(scope, prefix));
+  return hasStack(scope, owner);
 }
 
 export function ownContainer({ runtime }: RuntimeContext, exchange: Exchange, scope: RequestScope): void {
@@ -80,6 +89,10 @@ export function ownImageName(_: unknown, exchange: Exchange, scope: RequestScope
 export function ownBuild(_: unknown, { query }: Exchange, scope: RequestScope): void {
   const unknown = query.keys().find((name) => !buildParameters.has(name));
   if (unknown !== undefined) throw deniedToScope(scope, `build with the parameter ${unknown}`);
+  // The audit log files the build under this stack.
+  const stack = query.get('stack');
+  if (stack !== null && !hasStack(scope.credential.scope, stack))
+    throw deniedToScope(scope, `build for stack ${stack}`);
   for (const tag of query.getAll('t')) requireOwnName(tag, scope);
 }
 

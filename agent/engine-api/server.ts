@@ -4,7 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import type { Duplex } from 'node:stream';
 import { createWebSocketStream, WebSocketServer } from 'ws';
-import { hasRole } from '../../proto/model/rights.ts';
+import { hasRole, holderOf } from '../../proto/model/rights.ts';
 import { AppError, errorCodes, reasonHeader, toAppError } from '../../proto/rpc/error.ts';
 import { deniedToReadOnly, isReadOnly } from '../../proto/rpc/read-only.ts';
 import { deniedToScope, scopeHeader } from '../../proto/rpc/request-scope.ts';
@@ -94,9 +94,12 @@ async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promi
 
 function authorize({ role = 'admin', scopeRule }: Route<Handler>, exchange: Exchange, action: string): void {
   const { headers, scope } = exchange;
+  if (scope !== undefined && !hasRole(scope.credential, role))
+    throw deniedToScope(scope, `do this: it needs ${holderOf(role)} (${action})`);
   if (isReadOnly(headers) && role !== 'read-only') throw deniedToReadOnly(action);
   if (scope === undefined) return;
-  if (scopeRule === undefined || !hasRole(scope.credential, role)) throw deniedToScope(scope, action);
+  if (scopeRule === undefined)
+    throw deniedToScope(scope, `do this: it needs a credential that is not limited to stacks (${action})`);
   scopeRule(exchange, scope);
 }
 

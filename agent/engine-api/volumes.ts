@@ -8,6 +8,7 @@ import type { Exchange } from './exchange.ts';
 import { pruneRoutes, type Prune } from './prune.ts';
 import { bindRoutes, type Routes } from './routes.ts';
 import { map, text } from './schema.ts';
+import { anyScope, ownsServiceName } from './scope-rules.ts';
 import { atLeast } from './version.ts';
 
 const createBody = z.object({ Name: text, Driver: text, DriverOpts: map, Labels: map });
@@ -33,7 +34,7 @@ export function volumeRoutes(context: ApiContext): Routes {
       events.emit('volume', 'destroy', name, { driver: 'local' });
       exchange.send(204);
     },
-    'GET /tallship/deleted-volumes read-only': async (_, exchange) => exchange.send(200, await volumes.trash.list()),
+    'GET /tallship/deleted-volumes read-only': [anyScope, listDeleted],
     'DELETE /tallship/deleted-volumes': async (_, exchange) => {
       await volumes.trash.waive(exchange.text('service'));
       exchange.send(204);
@@ -74,6 +75,12 @@ async function list({ volumes, pruneGuard }: ApiContext, exchange: Exchange): Pr
   const kept = await pruneGuard.keptVolumes([...unused], exchange.signal);
   const shown = found.filter((one) => dangling === undefined || dangling === (unused.has(one) && !kept.has(one.name)));
   exchange.send(200, { Volumes: shown.map(showVolume), Warnings: null });
+}
+
+async function listDeleted({ volumes }: ApiContext, exchange: Exchange): Promise<void> {
+  const { scope } = exchange;
+  const all = await volumes.trash.list();
+  exchange.send(200, scope === undefined ? all : all.filter(({ service }) => ownsServiceName(scope, service)));
 }
 
 async function create(context: ApiContext, exchange: Exchange): Promise<void> {

@@ -9,6 +9,7 @@ import { encodeScope, scopeHeader } from '../../proto/rpc/request-scope.ts';
 import type { Handler } from '../engine-api/index.ts';
 import { engineRoutes } from '../engine-api/open-engine-api.ts';
 import { Router } from '../engine-api/router.ts';
+import { volumeRoutes } from '../engine-api/volumes.ts';
 import { makeServer } from '../engine-api/server.ts';
 import { clusterRoutes } from '../engine-api/swarm/index.ts';
 import { backupRoutes } from './backup.ts';
@@ -80,6 +81,7 @@ const readsOfNoStack = [
   'GET /containers/json',
   'GET /content/host',
   'GET /distribution/{name...}/json',
+  'GET /tallship/deleted-volumes',
   'GET /version',
 ];
 const writesOfNoStack = [
@@ -140,6 +142,8 @@ test("a deployer's request cannot reach the host, and uses what was granted with
     'POST /build?version=2': 403,
     'POST /build?cgroupparent=/': 403,
     'POST /build?t=shop-web&t=base': 403,
+    'POST /build?t=shop-web&stack=shop': 204,
+    'POST /build?t=shop-web&stack=blog': 403,
     'POST /images/base/push': 403,
     'GET /images/base/json': 204,
     'POST /content/images?image=sha256:shop-web': 204,
@@ -152,6 +156,31 @@ test("a deployer's request cannot reach the host, and uses what was granted with
     'POST /content/replicate?leaving=n1': 403,
   }))
     assert.deepEqual(await send(`${request} HTTP/1.1\r\n${scopeFor('deployer')}`), [status], request);
+});
+
+test('a refusal says which credential is needed', async () => {
+  for (const [request, role, need] of [
+    ['GET /volumes', 'deployer', 'a credential that is not limited to stacks'],
+    ['DELETE /volumes/data', 'deployer', 'an admin credential'],
+    ['POST /build', 'read-only', 'a deployer or admin credential'],
+  ] as const) {
+    const socket = connect(port(), '127.0.0.1');
+    socket.end(`${request} HTTP/1.1\r\n${scopeFor(role)}\r\nHost: tallship\r\n\r\n`);
+    assert.match(await text(socket), new RegExp(`credential ci cannot do this: it needs ${need}`));
+  }
+});
+
+test("a scoped credential sees only its own stacks' deleted volumes", async () => {
+  const all = ['shop_db', 'shop_my_db', 'shop_admin_db', 'shop-old_db', 'blog_db', 'shop'].map((service) => ({
+    service,
+  }));
+  const own = volumeRoutes({ volumes: { trash: { list: async () => all } } } as never);
+  const route = new Router(own).match('GET', '/tallship/deleted-volumes');
+  const scope = { credential: { scope: { stacks: ['shop'] } }, foreignImages: { stacks: ['shop_admin'] } };
+  const sent: unknown[] = [];
+  for (const one of [scope, undefined])
+    await route?.handler({ scope: one, send: (_: number, body: unknown) => sent.push(body) } as never);
+  assert.deepEqual(sent, [all.slice(0, 2), all]);
 });
 
 test('a connection that has carried a scope serves no second request', async () => {

@@ -20,6 +20,12 @@ export function hasRole({ role }: ClientCredential, least: MethodRole): boolean 
   return roles.includes(least) && roles.indexOf(role) >= roles.indexOf(least);
 }
 
+/** Who has a role that a credential lacks, for a refusal. */
+export function holderOf(role: MethodRole): string {
+  if (role === 'deployer') return 'a deployer or admin credential';
+  return role === 'admin' ? 'an admin credential' : "local access on a manager's host";
+}
+
 /** What belongs to no stack is in no scope, not even in that of `*`. */
 export function hasStack({ stacks }: CredentialScope, stack: string | undefined): boolean {
   return stack !== undefined && stack !== '' && stacks.some((pattern) => matches(pattern, stack));

@@ -1,7 +1,7 @@
 /** The one place that decides who may call the users' services, and which manager answers. */
 import type { ChangeRequest } from '../../../proto/gen/tallship/v1/ChangeRequest.ts';
 import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
-import { hasRole, isScoped, type MethodRole, type ScopedCredential } from '../../../proto/model/rights.ts';
+import { hasRole, holderOf, isScoped, type MethodRole, type ScopedCredential } from '../../../proto/model/rights.ts';
 import { AppError, type CallContext, type Implementations, type ServiceName } from '../../../proto/rpc/index.ts';
 import { isCredentialValid } from '../../ca/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
@@ -83,9 +83,14 @@ function withForwardedCredential(context: CallContext, view: View): CallContext 
 function requireRole(context: CallContext, role: MethodRole, view: View): void {
   const { credential, peer } = context;
   requireOperator(context, view);
-  if (credential !== undefined && !hasRole(credential, role)) throw denied(credential, `is ${credential.role}`);
+  if (credential !== undefined && !hasRole(credential, role))
+    throw denied(credential, `${describeRole(credential)}, but this needs ${holderOf(role)}`);
   if (role === 'local' && peer !== 'local')
     throw new AppError('forbidden', "only the agent on this manager's host may do this");
+}
+
+function describeRole({ role }: ClientCredential): string {
+  return role === 'read-only' ? 'is read-only' : `has the role ${role}`;
 }
 
 async function catchUp(raft: GuardOptions['raft'], signal: AbortSignal): Promise<void> {
