@@ -15,6 +15,8 @@ export interface BuildOptions {
   readonly quiet?: boolean;
   /** The image is for a deploy, so the node may collect it once no service needs it. */
   readonly forCluster?: boolean;
+  /** The stack that is being deployed, for the audit log. */
+  readonly stack?: string;
   /** Ids of images that were just built, by name. As named contexts they are never pulled. */
   readonly imageIds?: ReadonlyMap<string, string>;
   /** Collects a digest of each built image's inputs, by image ID. An older agent reports none. */
@@ -66,7 +68,7 @@ export async function buildImage(context: Context, build: ImageBuild, options: B
   );
 }
 
-function queryOf(build: ImageBuild, { squash, quiet, forCluster }: BuildOptions): EngineRequest['query'] {
+function queryOf(build: ImageBuild, { squash, quiet, forCluster, stack }: BuildOptions): EngineRequest['query'] {
   const ulimits = (build.ulimits ?? []).map(({ name, soft, hard }) => ({ Name: name, Soft: soft, Hard: hard }));
   return {
     t: build.tags,
@@ -83,6 +85,7 @@ function queryOf(build: ImageBuild, { squash, quiet, forCluster }: BuildOptions)
     ulimits: ulimits.length === 0 ? undefined : JSON.stringify(ulimits),
     q: quiet,
     forcluster: forCluster,
+    stack,
   };
 }
 
@@ -102,12 +105,12 @@ async function resolveContexts(
   contexts: Readonly<Record<string, NamedContext>>,
   options: BuildOptions,
 ): Promise<Record<string, string>> {
-  const { imageIds, forCluster } = options;
+  const { imageIds, forCluster, stack } = options;
   const upload = (directory: string): Promise<string> => {
     const extras = { ...noExtras, dockerfileText: 'FROM scratch\nCOPY . /\n' };
     return runBuild(
       context,
-      withExtras({ query: { forcluster: forCluster }, stream: packContext(directory) }, extras),
+      withExtras({ query: { forcluster: forCluster, stack }, stream: packContext(directory) }, extras),
       new Map(),
       options,
     );

@@ -19,7 +19,8 @@ const portsShownMax = 5;
 
 /**
  * By service ID, the published TCP ports that lead nowhere. One task of each service is asked. A note names each service whose node
- * does not answer, and with `notesErrors` also those whose node answers with an error, as an older one does.
+ * does not answer, and with `notesErrors` also those whose node answers with an error, as an older one does. A read-only credential may
+ * never ask, so a refusal gets no note.
  */
 export async function findPortProblems(
   context: Context,
@@ -43,17 +44,18 @@ export async function findPortProblems(
     const problem = portProblemOf(service, listeners, Date.now() - (task.status.goodSinceMs || task.status.atMs));
     if (problem !== undefined) problems.set(service.id, problem);
   };
+  const describeError = (error: unknown): string | undefined => {
+    const { code, message } = toAppError(error);
+    return notesErrors && code !== 'forbidden' ? message : undefined;
+  };
   const signal = AbortSignal.timeout(answerMsMax);
   const timeout = new Promise<string>((resolve) =>
     signal.addEventListener('abort', () => resolve('its node did not answer in time')),
   );
   await Promise.all(
     services.map(async (service) => {
-      const failure = await Promise.race([
-        check(service).catch((error: unknown) => (notesErrors ? toAppError(error).message : undefined)),
-        timeout,
-      ]);
-      if (failure) onNote(`note: service ${service.spec.name}: its published ports were not checked: ${failure}`);
+      const failure = await Promise.race([check(service).catch(describeError), timeout]);
+      if (failure) onNote(`note: service ${service.spec.name}: its ports were not checked: ${failure}`);
     }),
   );
   return problems;

@@ -167,7 +167,7 @@ async function buildAndPublish(
     (await buildImage(
       context,
       { ...build, ...(platform === undefined ? {} : { platform }) },
-      { ...built, forCluster: true, quiet: request.flags.quietBuild === true },
+      { ...built, forCluster: true, stack: request.project.name, quiet: request.flags.quietBuild === true },
     ));
   built.imageIds.set(build.image, id);
   const inputs = built.inputs.get(id);

@@ -54,5 +54,5 @@ it('suggests no command that would show nothing', async (t) => {
 
 it('says so when it could not check the published ports', async (t) => {
   const { err } = await statusAfter(t, [healthy], [{ targetPort: 80 }]);
-  assert.match(err, /note: service shop_web: its published ports were not checked: \w/);
+  assert.match(err, /note: service shop_web: its ports were not checked: \w/);
 });

@@ -1,19 +1,26 @@
+import type { GetRequest } from '../../../proto/gen/tallship/v1/GetRequest.ts';
+import { isScoped } from '../../../proto/model/rights.ts';
 import { actorKey } from '../../../proto/rpc/actor.ts';
+import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Store, View } from '../../store/index.ts';
 import { actorOf } from '../access.ts';
 import { isForwardedCall } from '../leader-client.ts';
 import { operationRecords } from '../operation-records.ts';
 import type { Call } from '../rights/intercept.ts';
 import type { Frames } from '../rights/tunnel-request.ts';
+import { isObjectVisible } from '../rights/visibility.ts';
 import type { AuditLog } from './audit-log.ts';
 import { auditTunnel } from './audit-tunnel.ts';
 import { outcomeOfError, succeeded, type Outcome } from './outcome.ts';
-import { subjectsOf } from './subjects.ts';
+import { requestedObject, subjectsOf } from './subjects.ts';
 
 type Run = (input: unknown) => Promise<unknown>;
 
 /** Methods that only read, and those that programs call by themselves. Every other method is recorded. */
 const routineMethods = /^(Get|List|Watch|Read|Plan)([A-Z]|$)|^(Logs|Metrics|Sync|UseDataKey|AppendAudit)$/;
+
+/** `tsctl events` always asks for these, and works without them. */
+const optionalMethods = new Set(['WatchBackups', 'WatchCertificates', 'WatchFloatingIps']);
 
 /** A client polls these by repeating the request with the same ID. */
 const polledMethods = new Set(['MoveVolume', 'Promote', 'RunBackup', 'StartRestore']);
@@ -23,6 +30,7 @@ export function auditCall(call: Call, run: Run, audit: Pick<AuditLog, 'record'>,
   const { name, method, input, context } = call;
   // The follower records it.
   if (isForwardedCall(context)) return run(input);
+  if (optionalMethods.has(name)) return run(input);
   if (name === 'Tunnel') return auditTunnel(input as Frames, run, { audit, store, actor: actorOf(context) });
   const isAction = isRecorded(call, store.view());
   if (!isAction && context.peer === 'local') return run(input);
@@ -42,7 +50,7 @@ export function auditCall(call: Call, run: Run, audit: Pick<AuditLog, 'record'>,
       return response;
     },
     (error: unknown) => {
-      settle(outcomeOfError(error));
+      settle(hiddenOutcome(call, error, store.view()) ?? outcomeOfError(error));
       throw error;
     },
   );
@@ -56,6 +64,21 @@ function isRecorded({ name, input, context }: Call, view: View): boolean {
   if (routineMethods.test(name) || request.dryRun === true) return false;
   if (!polledMethods.has(name) || request.cancel === true) return true;
   return !operationRecords(view).some(({ id }) => id === request.id);
+}
+
+/** A client looks an object up before it changes it, so the lookup is the only trace of an attempt on another stack. */
+function hiddenOutcome(
+  { name, input, context: { credential } }: Call,
+  error: unknown,
+  view: View,
+): Outcome | undefined {
+  if (name !== 'Get' || !isScoped(credential) || toAppError(error).code !== 'notFound') return undefined;
+  const found = requestedObject(input as GetRequest, view);
+  if (found === undefined || isObjectVisible(view, credential.scope, found.kind, found.object)) return undefined;
+  return {
+    outcome: 'refused',
+    reason: `credential ${credential.name} is limited to the stacks ${credential.scope.stacks.join(', ')}`,
+  };
 }
 
 /** A stream counts from its first message, even if the client reads no further. */

@@ -24,6 +24,7 @@ async function start(formatVersion = 4) {
     tx.create('CLUSTER', { id: 'c', formatVersion });
     tx.create('NODE', { id: 'n1', description: { hostname: 'vm1' } });
     tx.create('SERVICE', { id: 's', spec: { name: 'shop_db', labels: { [stackLabel]: 'shop' } } });
+    tx.create('VOLUME', { id: 'data', projectKey: 'shop/data' });
     const status = { containerId: 'abc123' };
     tx.create('TASK', { id: 't', serviceId: 's', serviceName: 'shop_db', slot: 1, nodeId: 'n1', status });
   });
@@ -146,6 +147,19 @@ describe('a call', () => {
     assert.deepEqual(await record('Control.SubmitDeployment', request), ['deploy stack|shop-pr-1|data from shop|ok|']);
   });
 
+  it('lists the scope of a new credential', async () => {
+    const scope = { stacks: ['shop', 'blog'], domains: ['shop.test'], grants: ['port:80'] };
+    assert.deepEqual(await record('Control.CreateCredential', { name: 'dev', role: 'deployer', scope }), [
+      'create credential||dev deployer --stack shop --stack blog --grant port:80 --domain shop.test|ok|',
+    ]);
+  });
+
+  it('is not recorded if tsctl expects its refusal', async () => {
+    const error = new AppError('forbidden', 'no');
+    for (const rpc of ['Backups.WatchBackups', 'Certificates.WatchCertificates', 'FloatingIps.WatchFloatingIps'])
+      assert.deepEqual(await record(rpc, {}, { error }), []);
+  });
+
   it('is not recorded if it is a dry run or a poll', async () => {
     assert.deepEqual(await record('Control.Rebalance', { dryRun: true }), []);
     assert.deepEqual(await record('Control.MoveVolume', { id: 'known', source: 'v' }), []);
@@ -206,6 +220,19 @@ describe('a tunnel', () => {
     assert.deepEqual(await record('task:t:5432', ['hidden', '<hidden']), ['port-forward|shop|shop_db.1.t:5432|ok|']);
     const copy = ['GET /containers/shop_db.1.t/archive?path=/ HTTP/1.1\r\n\r\n', '<HTTP/1.1 200 OK\r\n'];
     assert.deepEqual(await record('', copy), ['copy from|shop|shop_db.1.t on vm1|ok|']);
+  });
+
+  it('names builds and removed volumes, and leaves out routine steps and expected refusals', async () => {
+    for (const [request, status, ...expected] of [
+      ['POST /build?t=shop-web&stack=shop&buildargs=hidden', 200, 'build|shop|shop-web on vm1|ok|'],
+      ['POST /build?t=a&t=b', 403, 'build||a, b on vm1|refused|HTTP 403'],
+      ['DELETE /volumes/data', 403, 'remove volume|shop|data on vm1|refused|HTTP 403'],
+      ['POST /content/replicate', 200],
+      ['POST /content/upload', 507, 'POST /content/upload||node vm1|failed|HTTP 507'],
+      ['POST /content/compare', 403],
+      ['GET /tallship/network/listeners/abc', 403],
+    ] as const)
+      assert.deepEqual(await record('', [`${request} HTTP/1.1\r\n\r\n`, `<HTTP/1.1 ${status} X\r\n`]), expected);
   });
 
   it('shows refusals by a manager or an agent, and a client that does not wait', async () => {

@@ -1,9 +1,10 @@
-/** Records what a tunnel is used for. It reads request lines and status lines, never a query, a header or a body. */
+/** Records what a tunnel is used for. It reads request lines and status lines, never a header or a body, and of a query only a build's names. */
 import type { TunnelFrame, TunnelFrameInput } from '../../../proto/gen/tallship/v1/TunnelFrame.ts';
 import type { TunnelTarget } from '../../../proto/gen/tallship/v1/TunnelTarget.ts';
 import { keepaliveTunnelPrefix } from '../../../proto/model/one-off.ts';
 import { find } from '../../../proto/rpc/find.ts';
 import type { Store, View } from '../../store/index.ts';
+import { ownersOfVolume } from '../rights/ownership.ts';
 import { headBytesMax, parseRequestLine, type Frames, type RequestLine } from '../rights/tunnel-request.ts';
 import type { AuditLog } from './audit-log.ts';
 import { outcomeOfError, outcomeOfStatus, succeeded, type Outcome } from './outcome.ts';
@@ -19,7 +20,11 @@ interface TunnelOptions {
 const revealingPaths = /\/(attach\/ws|archive|export|get|unlockkey)$/;
 /** Other requests that change nothing, or that continue an action which has its own entry. */
 const routinePaths =
-  /^\/(exec\/|build\/ssh|tallship\/network\/|content\/(compare|missing|origin|preview)$|containers\/[^/]+\/(resize|wait)$|auth$)/;
+  /^\/(exec\/|build\/ssh|tallship\/network\/|content\/(compare|leftovers|missing|origin|preview)$|containers\/[^/]+\/(resize|wait)$|auth$)/;
+/** Steps of a deploy, which are recorded only if they go wrong. */
+const stepPaths = /^\/content\/(images|replicate|upload)$/;
+/** `tsctl` asks for these by itself, and works without them if it is refused. */
+const optionalPaths = /^\/(content\/(compare|preview)$|tallship\/network\/listeners\/)/;
 /** What follows these is a program's input. */
 const hijackingPaths = /^\/exec\/[^/]+\/start$|\/attach(\/ws)?$/;
 
@@ -53,6 +58,8 @@ class TunnelObserver {
   readonly #options: TunnelOptions;
   #target: TunnelTarget | undefined;
   #request: RequestLine | undefined;
+  /** The state before a removal, which still knows the owner of what is removed. */
+  #before: View | undefined;
   #line = '';
   #state: 'idle' | 'waiting' | 'raw' = 'idle';
 
@@ -75,6 +82,7 @@ class TunnelObserver {
     this.#line = '';
     if (request === undefined) return;
     this.#request = request;
+    this.#before = request.method === 'DELETE' ? this.#options.store.view() : undefined;
     this.#state = 'waiting';
   }
 
@@ -99,9 +107,9 @@ class TunnelObserver {
     const { audit, store, actor } = this.#options;
     const target = this.#target ?? { node: '', address: '' };
     const request = this.#request;
-    const isAction = request === undefined ? !target.address.startsWith(keepaliveTunnelPrefix) : isRecorded(request);
-    if (!isAction && outcome.outcome !== 'refused') return;
-    const view = store.view();
+    const isKeepalive = target.address.startsWith(keepaliveTunnelPrefix);
+    if (request ? !isRecorded(request, outcome) : isKeepalive && outcome.outcome !== 'refused') return;
+    const view = this.#before ?? store.view();
     const subjectOf = (): Subject => (request ? requestSubject(request, target, view) : addressSubject(target, view));
     // Port forwarding opens a tunnel for each connection.
     audit.record(() => [{ actor, ...subjectOf(), ...outcome }], { isRepetitive: request === undefined });
@@ -112,12 +120,25 @@ function textOf(data: Uint8Array, bytesMax: number): string {
   return Buffer.from(data.subarray(0, bytesMax)).toString('latin1');
 }
 
-function isRecorded({ method, path }: RequestLine): boolean {
+function isRecorded({ method, path }: RequestLine, { outcome }: Outcome): boolean {
+  if (outcome === 'refused') return !optionalPaths.test(path);
+  if (outcome === 'ok' && stepPaths.test(path)) return false;
   return method === 'GET' ? revealingPaths.test(path) : method !== 'HEAD' && !routinePaths.test(path);
 }
 
-function requestSubject({ method, path }: RequestLine, { node }: TunnelTarget, view: View): Subject {
+function requestSubject({ method, path, url }: RequestLine, { node }: TunnelTarget, view: View): Subject {
   const { id, hostname } = describeNode(node, view);
+  if (method === 'POST' && path === '/build') {
+    const images = url.searchParams.getAll('t').join(', ') || 'unnamed image';
+    return { action: 'build', stack: url.searchParams.get('stack') ?? '', object: `${images} on ${hostname}` };
+  }
+  const volume = method === 'DELETE' ? /^\/volumes\/([^/]+)$/.exec(path)?.[1] : undefined;
+  if (volume !== undefined)
+    return {
+      action: 'remove volume',
+      stack: ownersOfVolume(view, volume)[0] ?? '',
+      object: `${volume} on ${hostname}`,
+    };
   const [, container, verb] = /^\/containers\/([^/]+)\/(.+)$/.exec(path) ?? [];
   // The last segment is a secret ticket.
   const shownPath = path.startsWith('/build/ssh/') ? '/build/ssh' : path;

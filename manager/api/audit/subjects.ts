@@ -1,16 +1,23 @@
 /** What a request does, and to what. Only the fields that are named here reach the log, so a new field cannot leak a secret. */
 import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { ChangeRequest } from '../../../proto/gen/tallship/v1/ChangeRequest.ts';
+import type { CreateCredentialRequest } from '../../../proto/gen/tallship/v1/CreateCredentialRequest.ts';
+import type { GetRequest } from '../../../proto/gen/tallship/v1/GetRequest.ts';
 import type { ReportActionRequest } from '../../../proto/gen/tallship/v1/ReportActionRequest.ts';
 import type { SetMaintenanceRequest } from '../../../proto/gen/tallship/v1/SetMaintenanceRequest.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
-import { unwrap, type Task } from '../../../proto/model/index.ts';
-import { nameOf } from '../../../proto/rpc/find.ts';
+import { unwrap, type KnownKind, type ObjectOfKind, type Task } from '../../../proto/model/index.ts';
+import { find, nameOf } from '../../../proto/rpc/find.ts';
 import type { View } from '../../store/index.ts';
 import { ownersOfVolume, stackOfObject } from '../rights/ownership.ts';
 import type { AuditRecord } from './audit-log.ts';
 
 export type Subject = Pick<AuditRecord, 'action' | 'stack' | 'object'>;
+
+interface KindedObject {
+  readonly kind: KnownKind;
+  readonly object: ObjectOfKind[KnownKind];
+}
 
 const namingFields = ['name', 'source', 'domain', 'address', 'reference', 'role', 'node'];
 
@@ -19,6 +26,12 @@ export function subjectsOf(method: string, request: object, view: View): Subject
   switch (method) {
     case 'Change':
       return changeSubjects(request as ChangeRequest, view);
+    case 'Get': {
+      const found = requestedObject(request as GetRequest, view);
+      return [found ? objectSubject('get', found, view) : generalSubject(method, request, view)];
+    }
+    case 'CreateCredential':
+      return [credentialSubject(request as CreateCredentialRequest)];
     case 'SubmitDeployment':
       return [deploymentSubject(request as SubmitDeploymentRequest)];
     case 'SetMaintenance':
@@ -29,6 +42,15 @@ export function subjectsOf(method: string, request: object, view: View): Subject
     }
     default:
       return [generalSubject(method, request, view)];
+  }
+}
+
+/** Searches all stacks. Undefined unless the request names exactly one object. */
+export function requestedObject({ kind, reference }: GetRequest, view: View): KindedObject | undefined {
+  try {
+    return { kind: kind as KnownKind, object: find(view, kind as KnownKind, reference) };
+  } catch {
+    return undefined;
   }
 }
 
@@ -75,12 +97,23 @@ function changeSubject(change: Change, view: View): Subject {
   if (given === undefined) return { action: verb, stack: '', object: '' };
   const { kind } = given;
   const object = (change.action === 'CREATE' ? undefined : view.get(kind, given.object.id)) ?? given.object;
+  return objectSubject(verb, { kind, object }, view);
+}
+
+function objectSubject(verb: string, { kind, object }: KindedObject, view: View): Subject {
   const isOwned = kind !== 'CLUSTER' && kind !== 'NODE';
   return {
     action: `${verb} ${kind.toLowerCase()}`,
     stack: (isOwned && stackOfObject(view, object as Parameters<typeof stackOfObject>[1])) || '',
     object: nameOf(kind, object) || object.id,
   };
+}
+
+function credentialSubject({ name, role, scope }: CreateCredentialRequest): Subject {
+  const options = Object.entries({ stack: scope?.stacks, grant: scope?.grants, domain: scope?.domains }).flatMap(
+    ([option, values = []]) => values.map((value) => `--${option} ${value}`),
+  );
+  return { action: 'create credential', stack: '', object: [name, role, ...options].join(' ') };
 }
 
 function deploymentSubject({ stack, desired, rollbackTo, lifecycle, removal }: SubmitDeploymentRequest): Subject {

@@ -86,7 +86,32 @@ test('a refusal at a follower reaches the log, which only admins can read', asyn
   await assert.rejects(async () => Audit?.ListAudit({ sinceMs: 0, untilMs: 0 }, context), { code: 'forbidden' });
   const expected = ['revoke credential||ci|refused', 'list audit|||refused'];
   assert.deepEqual(await audit('--filter actor=credential:viewer'), expected);
-  assert.match(await tsctl('audit'), /refused +credential viewer is read-only/);
+  assert.match(await tsctl('audit'), /refused +credential viewer is read-only, but this needs an admin credential/);
+  assert.deepEqual(await audit('--filter actor=viewer --filter outcome=refused'), expected);
+  await assert.rejects(audit('--filter outcome=denied'), /available: ok, refused, failed, unknown/);
+});
+
+test("a deployer's lookup of another stack's object is recorded as refused", async (t) => {
+  const { managers, tsctl, audit } = await start(t);
+  const { store, services } = managers;
+  for (const stack of ['shop', 'billing'])
+    await tsctl(`secret create --label ${stackLabel}=${stack} ${stack}_pw -`, 'x');
+  const scope = { stacks: ['shop'] };
+  const details = { name: 'dev', role: 'deployer', scope, fingerprint: 'f', expiresAtMs: Number.MAX_SAFE_INTEGER };
+  await store.update((tx) => tx.create('CREDENTIAL', { id: 'dev', details }));
+  const credential = store.view().get('CREDENTIAL', 'dev')?.details ?? assert.fail();
+  const { Control } = callingAs(credential, services[0] ?? {}, store);
+  const context = { peer: undefined, metadata: new Metadata(), address: '', signal: t.signal };
+  const get = async (reference: string): Promise<unknown> => Control?.Get({ kind: 'SECRET', reference }, context);
+  await get('shop_pw');
+  for (const name of ['billing_pw', 'absent']) await assert.rejects(get(name), { code: 'notFound' });
+  await assert.rejects(async () => Control?.RevokeCredential({ name: 'ci' }, context), {
+    message: 'permission denied: credential dev has the role deployer, but this needs an admin credential',
+  });
+  assert.deepEqual(await audit('--filter actor=dev'), [
+    'get secret|billing|billing_pw|refused',
+    'revoke credential||ci|refused',
+  ]);
 });
 
 test("an exec through a manager's own agent, a join token and a snapshot are recorded", async (t) => {
