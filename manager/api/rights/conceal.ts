@@ -12,14 +12,17 @@ const words = /(?:(?<!tsctl )\b(stack|service|network|secret|config|volume) )?([
 
 /** Conceals the names in a string, or in all strings of a response. */
 export function conceal<T>(view: View, scope: CredentialScope, value: T): T {
-  if (typeof value === 'string') {
-    return value.replaceAll(words, (match, noun: string | undefined, word: string) =>
-      isHidden(view, scope, noun, word) ? `${match.slice(0, -word.length)}(hidden)` : match,
-    ) as T;
-  }
+  if (typeof value === 'string') return concealText(view, scope, value) as T;
   if (Array.isArray(value)) return value.map((item: unknown) => conceal(view, scope, item)) as T;
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, conceal(view, scope, item)])) as T;
+}
+
+/** Leaves the `known` words as they are. */
+export function concealText(view: View, scope: CredentialScope, text: string, known: readonly string[] = []): string {
+  return text.replaceAll(words, (match, noun: string | undefined, word: string) =>
+    !known.includes(word) && isHidden(view, scope, noun, word) ? `${match.slice(0, -word.length)}(hidden)` : match,
+  );
 }
 
 function isHidden(view: View, scope: CredentialScope, noun: string | undefined, word: string): boolean {

@@ -71,18 +71,20 @@ function volumeRefusals(author: Author, { source, volumeLabels }: Mount): Refusa
   const isDeclared = stackOf({ labels: volumeLabels }) !== undefined;
   const problem = `volumes: volume ${source} is not part of the stack`;
   if (source.includes('*')) return isDeclared && ownsMatches(author, source) ? [] : [{ problem }];
+  // Labels would claim the volume, or change its replication and backups.
+  const hasLabels = isDeclared || Object.keys(volumeLabels).some(isTallships);
+  const advice = 'remove its `name:` line, or, to share an existing volume, declare it as external, without labels';
+  const foreign = hasLabels ? `${problem}; ${advice}` : problem;
   const owners = ownersOfVolume(view, source);
   if (owners.length === 0) {
-    if (!isOwnName(author, source)) return unlessGranted(scope, 'volume', source, problem);
+    if (!isOwnName(author, source)) return unlessGranted(scope, 'volume', source, foreign);
     // Without the label, it would belong to no stack once it exists.
     const unlabelled = `volumes: volume ${source} is external, or lacks the label of stack ${stack}`;
     return isDeclared ? [] : unlessGranted(scope, 'volume', source, unlabelled);
   }
   if (owners.every((owner) => hasStack(scope, owner))) return hostVolumeRefusals(author, source);
-  // Labels would claim the volume, or change its replication and backups.
-  if (isGranted(scope, 'volume', source) && (isDeclared || Object.keys(volumeLabels).some(isTallships)))
-    return [{ problem: `${problem}; declare it as external, without labels` }];
-  return unlessGranted(scope, 'volume', source, problem);
+  if (hasLabels && isGranted(scope, 'volume', source)) return [{ problem: foreign }];
+  return unlessGranted(scope, 'volume', source, foreign);
 }
 
 function isTallships(key: string): boolean {

@@ -1,5 +1,5 @@
 import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
-import type { ScopedCredential } from '../../../proto/model/rights.ts';
+import { hasStack, type ScopedCredential } from '../../../proto/model/rights.ts';
 import { AppError, type CallContext, type Implementation, type ServiceName } from '../../../proto/rpc/index.ts';
 import type { Store } from '../../store/index.ts';
 
@@ -35,4 +35,11 @@ export function ruleOf<Credential>(
 /** `reason` continues a sentence about the credential, such as `cannot use secret db`. */
 export function denied({ name }: ClientCredential, reason: string): AppError {
   return new AppError('forbidden', `permission denied: credential ${name} ${reason}`);
+}
+
+/** The refusal is the same whether or not the stack exists. */
+export function requireStackInScope(credential: ScopedCredential, stack: string): void {
+  if (hasStack(credential.scope, stack)) return;
+  const stacks = credential.scope.stacks.join(', ');
+  throw denied(credential, `is limited to the stacks ${stacks}${stack && `, which do not include ${stack}`}`);
 }

@@ -6,7 +6,7 @@ import { maintenanceNotes } from '../../notifications/index.ts';
 import type { View } from '../../store/index.ts';
 import { conceal } from './conceal.ts';
 import { stackOfObject } from './ownership.ts';
-import { denied, type Rules } from './rule.ts';
+import { requireStackInScope, type Rules } from './rule.ts';
 import { logReads } from './scoped-logs.ts';
 import { objectReads } from './scoped-objects.ts';
 import { volumeReads } from './scoped-volumes.ts';
@@ -78,13 +78,12 @@ export const scopedReads: Rules = {
   },
 };
 
-/** The refusal is the same whether or not the stack exists. */
 function requireStack<Request extends { readonly stack: string }>(
   request: Request,
   credential: ScopedCredential,
 ): Request {
-  if (hasStack(credential.scope, request.stack)) return request;
-  throw denied(credential, `is limited to the stacks ${credential.scope.stacks.join(', ')}`);
+  requireStackInScope(credential, request.stack);
+  return request;
 }
 
 /** One problem may concern several stacks, as a failing proxy does. */

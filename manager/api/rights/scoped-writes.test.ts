@@ -101,7 +101,7 @@ test('refuses what leads out of the stack, in a change, a deploy and its plan', 
     [service({ image: 'nginx', imageContent: `nginx@sha256:${'2'.repeat(64)}` }), /image: image nginx/],
     [service({ preStart: [{ command: ['ls'], image: 'journal' }] }), /pre_start.image/],
     [mounting({ type: 'IMAGE', source: 'journal' }), /volumes: image journal/],
-    [volume('blog_data'), /volume:blog_data$/],
+    [volume('blog_data'), /remove its `name:` line, .* declare it as external, .*volume:blog_data$/],
     [volume('shop_admin_data'), /volume:shop_admin_data$/],
     [volume('{{index .Service.Labels "v"}}', { labels: { v: 'blog_data' } }), /volume:blog_data$/],
     [volume('blog_data{{.Task.Slot}}'), /volume blog_data\* is not/],
@@ -154,7 +154,7 @@ test("another stack's objects do not exist, and granted ones cannot be changed",
   await assert.rejects(ci.change(rotation), { code: 'notFound' });
   await assertRefused(() => ci.change({ action: 'DELETE', object: { network: { id: 'proxy' } } }), /cannot change it/);
   await assertRefused(() => ci.change({ action: 'UPDATE', object: { node: { id: 'h1' } } }), /cannot change a node/);
-  await assertRefused(() => submit({ stack: 'blog', lifecycle: {} }), /is limited to the stacks/);
+  await assertRefused(() => submit({ stack: 'blog', lifecycle: {} }), /shop-\*, which do not include blog$/);
   await assertRefused(() => submit({ stack: 'shop-/../blog', desired: {} }), /needs a stack name/);
   const clone = { dataFrom: 'blog', preview: { original: 'shop', name: 'pr', ttlMs: 1000 } };
   await assertRefused(() => submit({ stack: 'shop-pr', desired: clone }), /--grant data:blog$/);
@@ -211,6 +211,15 @@ test("a read-only credential can plan with any key, but not with another stack's
   await assertRefused(() => plan(viewer, volume('blog_data')), /volume blog_data/);
   const request = encode('PlanVolumesRequest', { services: [volume('blog_data')], dryRun: true });
   await assertRefused(() => viewer.control.PlanVolumes(decode('PlanVolumesRequest', request), ci.context), /blog_data/);
+});
+
+test('a conflict names the domain that the deployer asked for, but not its owner', async () => {
+  const { task = {} } = onProxy({});
+  await leader.root.change(create(service({}, { name: 'blog_api', labels: { ...domain, ...blog }, task })));
+  const spec = service({}, { labels: domain, task });
+  const message = /domain www\.shop\.test belongs to stack \(hidden\) \(service \(hidden\)\)/;
+  await assert.rejects(ci.change(create(spec)), { message });
+  await assert.rejects(plan(ci, spec), { message });
 });
 
 test('only its own domains can be put into maintenance', async () => {

@@ -1,12 +1,14 @@
 import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { RemovalPlan } from '../../../proto/gen/tallship/v1/RemovalPlan.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { domainOptionsOf } from '../../../proto/model/domain-labels.ts';
 import { formatRoute } from '../../../proto/model/domain-name.ts';
 import { fieldOfKind } from '../../../proto/model/index.ts';
 import { createdForLabel } from '../../../proto/model/labels/table.ts';
 import { chooseRevision, lastWorking } from '../../../proto/model/revisions.ts';
-import { hasDomain, hasStack, type ScopedCredential } from '../../../proto/model/rights.ts';
+import { hasDomain, type ScopedCredential } from '../../../proto/model/rights.ts';
 import { isStackName } from '../../../proto/model/validate-scope.ts';
 import { find } from '../../../proto/rpc/find.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
@@ -15,13 +17,13 @@ import type { View } from '../../store/index.ts';
 import { deploymentsOf, historyAtSubmission } from '../deployments.ts';
 import { parseChange } from '../object-change.ts';
 import { listRevisions } from '../stack-history.ts';
-import { conceal } from './conceal.ts';
+import { conceal, concealText } from './conceal.ts';
 import { owns, stackOfName } from './name-refusals.ts';
 import { ownerOfSpec } from './ownership.ts';
 import { requirePreviewRights } from './previews.ts';
 import { describeRefusal, type Refusal } from './refusal.ts';
 import { changeRefusals, deployedServiceRefusals, deployRefusals, revisionRefusals } from './request-refusals.ts';
-import { denied, type RuleCall, type Rules } from './rule.ts';
+import { denied, requireStackInScope, type RuleCall, type Rules } from './rule.ts';
 import { visibleIndex } from './visibility.ts';
 
 /** What a deployer can change, and which plans a credential that is limited to stacks can ask for. */
@@ -37,7 +39,8 @@ export const scopedWrites: Rules = {
         credential,
         changes.flatMap((change) => changeRefusals(view, credential.scope, change)),
       );
-      const response = await concealingErrors(call, { ...request, changes });
+      const specs = changes.flatMap(({ object }) => object.service?.spec ?? []);
+      const response = await concealingErrors(call, { ...request, changes }, specs);
       return { ...response, warnings: conceal(view, credential.scope, response.warnings ?? []) };
     },
     async SubmitDeployment(request, call) {
@@ -46,14 +49,15 @@ export const scopedWrites: Rules = {
       requireStack(credential, request.stack);
       // A repeated request changes nothing.
       const isRetry = deploymentsOf(view, request.stack).some(({ requestId }) => requestId === request.requestId);
-      const status = await concealingErrors(call, isRetry ? request : checkSubmission(view, credential, request));
+      const checked = isRetry ? request : checkSubmission(view, credential, request);
+      const status = await concealingErrors(call, checked, request.desired?.services);
       return conceal(view, credential.scope, status);
     },
     async PlanDeployment(request, call) {
       const view = call.store.view();
       requireStack(call.credential, request.stack);
       checkDesired(view, call.credential, request.stack, request.desired);
-      return conceal(view, call.credential.scope, await concealingErrors(call, request));
+      return conceal(view, call.credential.scope, await concealingErrors(call, request, request.desired.services));
     },
     async PlanVolumes(request, call) {
       const { credential } = call;
@@ -89,8 +93,7 @@ export const scopedWrites: Rules = {
 };
 
 function requireStack(credential: ScopedCredential, stack: string): void {
-  if (!hasStack(credential.scope, stack))
-    throw denied(credential, `is limited to the stacks ${credential.scope.stacks.join(', ')}`);
+  requireStackInScope(credential, stack);
   if (!isStackName(stack)) throw denied(credential, 'needs a stack name of letters, digits, _, . and -');
 }
 
@@ -103,15 +106,18 @@ function refuseAll(credential: ScopedCredential, refusals: readonly Refusal[]): 
   if (lines.length > 0) throw denied(credential, `cannot make this change:\n${lines.join('\n')}`);
 }
 
+/** The domains of the `written` specs stay readable, because the caller sent them. */
 async function concealingErrors<Input, Output>(
   call: RuleCall<Input, Output>,
   request: Input,
+  written: readonly ServiceSpec[] = [],
 ): Promise<Awaited<Output>> {
   try {
     return await call.next(request);
   } catch (error) {
     if (!(error instanceof AppError)) throw error;
-    const message = conceal(call.store.view(), call.credential.scope, error.message);
+    const hosts = written.flatMap(({ labels }) => domainOptionsOf(labels)?.routes.map(({ host }) => host) ?? []);
+    const message = concealText(call.store.view(), call.credential.scope, error.message, hosts);
     throw new AppError(error.reason ?? error.code, message, error);
   }
 }
