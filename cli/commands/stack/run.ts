@@ -3,8 +3,11 @@ import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.t
 import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../../proto/model/content.ts';
+import { domainLabel, withDomainPort, withoutDomainLabels } from '../../../proto/model/domain-labels.ts';
 import { isOlderThan } from '../../../proto/model/format.ts';
 import type { Service, Task } from '../../../proto/model/index.ts';
+import { pickLabels } from '../../../proto/model/labels/check.ts';
+import { portOfSpec } from '../../../proto/model/routes.ts';
 import { changesOf, filesOf } from '../../../proto/model/stack-changes.ts';
 import { planStack, type StackSpecs, type Step } from '../../../proto/model/stack-plan.ts';
 import { isServing } from '../../../proto/model/task-status.ts';
@@ -231,10 +234,18 @@ async function checkData(
   adapted: DesiredStack,
   deployed: readonly Service[],
 ): Promise<void> {
-  const services = adapted.services
-    .filter(({ name }) => deployed.length === 0 || deployed.some(({ spec }) => spec.name === name))
-    .map((spec) => ({ ...spec, ports: [] }));
+  const services = adapted.services.flatMap((spec) => {
+    const stored = deployed.find((service) => service.spec.name === spec.name)?.spec;
+    if (stored === undefined && deployed.length > 0) return [];
+    // The job has no ports or domains. The deployed routes stay in the plan, because other services may inherit from them.
+    const labels = { ...withoutDomainLabels(spec.labels), ...(stored && domainLabelsOf(stored)) };
+    return { ...spec, labels, ports: [] };
+  });
   await control.call((api, options) => api.planDeployment({ stack, desired: { ...adapted, services } }, options));
+}
+
+function domainLabelsOf(spec: ServiceSpec): Record<string, string> {
+  return pickLabels(withDomainPort(spec.labels, portOfSpec(spec)), (key) => key.startsWith(domainLabel));
 }
 
 function sharesMounts(a: readonly Mount[], b: readonly Mount[]): boolean {

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { planChanges } from '../../../manager/api/change.ts';
 import { parseChange } from '../../../manager/api/object-change.ts';
@@ -41,6 +44,26 @@ describe('domains', { concurrency: 4 }, () => {
     await run('stack stop shop');
     assert.match(await run('ingress ls'), /down +0\/0 .*the service is stopped/);
     assert.match(await deploy('other', { web: site('a.test/x') }), /domain a.test belongs to stack shop/);
+  });
+
+  it('do not hold up a one-off command, before or after the first deploy', async (t) => {
+    const { deploy, run } = await startDomainCluster(t);
+    const directory = await mkdtemp(join(tmpdir(), 'tallship-domains-'));
+    t.after(() => rm(directory, { recursive: true }));
+    const labels = { 'tallship.domain': 'a.test', 'tallship.domain.allow-from': '192.0.2.0/24' };
+    const services = {
+      web: { image: 'web', labels, volumes: ['/data'] },
+      api: site('a.test/api', { ports: ['8080:81'], volumes: ['/data'] }),
+    };
+    const file = join(directory, 'compose.yaml');
+    await writeFile(file, JSON.stringify({ services }));
+    const runBoth = async (): Promise<void> => {
+      for (const name of Object.keys(services))
+        assert.match(await run(`stack run -d --pull missing -p shop -c ${file} ${name} true`), /^0 /);
+    };
+    await runBoth();
+    assert.match(await deploy('shop', services), /^0 /);
+    await runBoth();
   });
 
   it('takes the only port, and starts first only without data', async (t) => {
