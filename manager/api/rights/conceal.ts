@@ -1,8 +1,8 @@
 /** Takes other stacks' names out of messages, which are written for admins: `subnet 10.0.0.0/24 overlaps network (hidden)`. */
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
-import { hasStack } from '../../../proto/model/rights.ts';
+import { hasStack, isGranted } from '../../../proto/model/rights.ts';
 import type { View } from '../../store/index.ts';
-import { ownersOfVolume } from './ownership.ts';
+import { ownersOfVolume, stackOfObject } from './ownership.ts';
 import { isObjectVisible, isVolumeVisible } from './visibility.ts';
 
 const namedKinds = ['SERVICE', 'NETWORK', 'SECRET', 'CONFIG'] as const;
@@ -26,7 +26,7 @@ export function concealText(view: View, scope: CredentialScope, text: string, kn
 }
 
 function isHidden(view: View, scope: CredentialScope, noun: string | undefined, word: string): boolean {
-  if (noun === 'stack') return !hasStack(scope, word) && isStack(view, word);
+  if (noun === 'stack') return !hasStack(scope, word) && !isGranted(scope, 'data', word) && isStack(view, word);
   const routed = word.includes('.') ? view.routedServices(word) : [];
   if (routed.length > 0) return !routed.some((service) => isObjectVisible(view, scope, 'SERVICE', service));
   // A service may be called `port`, so a word without a noun counts only in the form `STACK_NAME`.
@@ -40,6 +40,16 @@ function isStack(view: View, name: string): boolean {
   return view.get('STACK', name) !== undefined || view.lookup('SERVICE', 'stack', name).length > 0;
 }
 
+/** Whoever may clone a stack's data is told which of its volumes and services that concerns. */
+function isClonable(view: View, scope: CredentialScope, name: string): boolean {
+  const service = view.byName('SERVICE', name);
+  const stacks = [
+    service && stackOfObject(view, service),
+    ...(view.get('VOLUME', name) ? ownersOfVolume(view, name) : []),
+  ];
+  return stacks.some((stack) => stack && isGranted(scope, 'data', stack));
+}
+
 /** Objects of several kinds may have the name. */
 function isHiddenName(view: View, scope: CredentialScope, name: string): boolean {
   const visibilities = namedKinds.flatMap((kind) => {
@@ -48,5 +58,5 @@ function isHiddenName(view: View, scope: CredentialScope, name: string): boolean
   });
   if (view.get('VOLUME', name) !== undefined && ownersOfVolume(view, name).length > 0)
     visibilities.push(isVolumeVisible(view, scope, name));
-  return visibilities.length > 0 && !visibilities.includes(true);
+  return visibilities.length > 0 && !visibilities.includes(true) && !isClonable(view, scope, name);
 }

@@ -11,6 +11,7 @@ import { certificateId } from '../../../proto/model/certificates.ts';
 import { formatVersion } from '../../../proto/model/format.ts';
 import { optionsOf } from '../../../proto/model/index.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
+import { attachCli } from './cli-cluster.ts';
 import { startDomainCluster, type DomainCluster } from './domain-cluster.ts';
 
 const stack = 'shop-pr-42';
@@ -150,6 +151,28 @@ describe('a preview', { concurrency: true }, () => {
     const again = await up('shop --preview pr-42 --data-from shop');
     assert.match(again, /^0 .*kept the existing data of shop-pr-42.*`tsctl stack rm shop-pr-42`/s);
     assert.doesNotMatch(again, /cloning|cloned/);
+  });
+
+  it("gives a deployer with a grant for the original's data its variables, and names what it clones", async (t) => {
+    const { cluster, service } = await startShop(t);
+    const scope = { stacks: ['shop-pr-*'], grants: ['data:shop', 'image:db'] };
+    const cli = await attachCli(cluster, {}, undefined, {}, { name: 'ci', role: 'deployer', scope });
+    const db = { image: 'db', environment: ['MODE=${MODE:-test}'], volumes: ['data:/data'] };
+    const up = async (flags: string, services: object = { db }): Promise<string> => {
+      const line = `stack deploy --no-resolve-image -c - shop --preview ${flags}`;
+      const { code, out, err } = await cli.tsctl(line, { services, volumes: { data: {} } });
+      return `${code} ${err}${out}`;
+    };
+    try {
+      assert.match(await up('pr-1'), /^0 /);
+      assert.deepEqual(service('shop-pr-1_db').spec.task.container.env, ['MODE=stored']);
+      const refused = await up('pr-1 --data-from shop', { db: { build: '.' } });
+      assert.match(refused, /^[1-9].*did not start with the data of stack shop,/s);
+      const cloned = await up('pr-2 --data-from shop');
+      assert.match(cloned, /^0 .*volume uploads is not cloned.*cloned volume shop_data as shop-pr-2_data/s);
+    } finally {
+      await cli.stop();
+    }
   });
 
   it('says how to set a new password, and keeps that one', async (t) => {
