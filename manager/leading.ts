@@ -10,7 +10,14 @@ import type { Steps } from '../proto/model/steps.ts';
 import { moveProtocol, type MoveReply, type MoveStep } from '../proto/model/volume-move.ts';
 import { submitDeployment } from './api/deployments.ts';
 import { startAllocator, type Allocator } from './allocator/index.ts';
-import { stackWriter, startEvents, startOneOffCollector, startSweeper, startVersionCollector } from './api/index.ts';
+import {
+  stackWriter,
+  startEvents,
+  startOneOffCollector,
+  startSweeper,
+  startVersionCollector,
+  type AuditLog,
+} from './api/index.ts';
 import { startAutoscaler } from './autoscaler/index.ts';
 import { BackupLeader } from './backups/index.ts';
 import { isRestoring, RestoreRequests, startRestorer } from './backups/restore/index.ts';
@@ -46,6 +53,7 @@ export interface LeadingOptions {
   readonly reports: NotifierOptions['reports'];
   readonly stats?: NotifierOptions['reports'];
   readonly latestReports?: LatestReports;
+  readonly audit?: Pick<AuditLog, 'record'>;
   readonly ownNodeId?: string;
   /** See `TermsOptions.start`. */
   readonly followsOutage?: boolean;
@@ -61,6 +69,7 @@ export function startLeading({
   reports,
   stats,
   latestReports,
+  audit,
   ownNodeId,
   followsOutage,
   moveSteps,
@@ -134,7 +143,12 @@ export function startLeading({
     startCloner({ ...common('deployer'), writer: stackWriter(raft), steps: relay.steps(cloneProtocol) }),
     startPreviewExpiry({
       ...common('previews'),
-      submit: (request, actor) => submitDeployment(store, raft, request, actor),
+      async submit(request, actor) {
+        await submitDeployment(store, raft, request, actor);
+        // No call passes the interceptor, which records the other removals.
+        const subject = { action: 'remove stack and volumes', stack: request.stack, object: '' };
+        audit?.record(() => [{ actor, ...subject, outcome: 'ok', reason: '' }]);
+      },
     }),
     startSweeper(common('sweeper')),
     startVersionCollector(common('sweeper')),

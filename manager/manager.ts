@@ -64,6 +64,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
         reports,
         stats,
         latestReports: () => flow.latest(),
+        audit,
         ownNodeId: config.nodeId,
         followsOutage,
       });

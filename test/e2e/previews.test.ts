@@ -113,6 +113,7 @@ describe('a preview of a database', () => {
     );
     await lab.heal(cluster.lab);
     await eventually('the preview is gone', async () => !(await tsctl(cluster, ['stack', 'ls'])).includes(preview));
+    assert.match(await tsctl(cluster, ['audit', '--filter', `stack=${preview}`]), /preview expiry +remove stack/);
     for (const list of [
       'service ls',
       'network ls',
