@@ -92,6 +92,7 @@ const steps: readonly Step[] = [
   ['info', /Host: h1/],
   ['context show', /^default$/m],
   ['credential revoke all', /^all$/m],
+  ['audit', /revoke credential +all +ok/],
   ['version', /^tsagent \d/m],
   ['machine cloud-init', /^#cloud-config/],
   ['doctor', /^h1 +reachability +ok/m],
