@@ -35,6 +35,11 @@ export function clusterChanges(
       if (spec !== undefined) tx.patch('NODE', id, { spec: { ...spec, labels: { ...labels, ...spec.labels } } });
     });
   }
+  // The project files that deployers wrote come back, and must stay untrusted.
+  if (saved.delegated !== undefined) {
+    const stacks = [...new Set([...(own.delegated?.stacks ?? []), ...saved.delegated.stacks])];
+    builds.push((tx) => tx.patch('CLUSTER', own.id, { delegated: { stacks, domains: [], grants: [] } }));
+  }
   // The others depend on the hosts' networks, or on keys that only the old cluster had.
   const { addressPools: _a, dataPathPort: _p, meshSubnet: _m, ...portable } = saved.spec;
   const { autolock, forceRotate: _r, dataPathKeyGeneration: _g, ...settings } = portable;

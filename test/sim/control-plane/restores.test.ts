@@ -259,6 +259,7 @@ test('a cluster comes back on fewer hosts, no service starts before its data, an
     tx.put('NOTIFY_TARGET', { id: 'chat', spec: { name: 'chat', type: 'slack' } });
     tx.put('INGRESS_SETTINGS', { id: 'ingress', spec: { acmeDirectory: 'https://ca.test/dir' } });
     tx.put('ACME_ACCOUNT', { id: 'https://ca.test/dir', key: 'account key' });
+    tx.patch('CLUSTER', tx.view.cluster()?.id ?? '', { delegated: { stacks: ['shop*'], domains: [], grants: [] } });
     tx.put('CERTIFICATE', { id: 'own/shop', names: ['shop.test'], key: 'key' });
     tx.create('SECRET', { spec: { name: 'unused', data: Buffer.from('text') } });
   });
@@ -298,6 +299,7 @@ test('a cluster comes back on fewer hosts, no service starts before its data, an
   assert.equal(Buffer.from(view.byName('SECRET', 'unused')?.spec.data ?? []).toString(), 'text');
   const directory = view.get('INGRESS_SETTINGS', 'ingress')?.spec.acmeDirectory ?? '';
   assert.equal(view.get('ACME_ACCOUNT', directory)?.key, 'account key');
+  assert.deepEqual(view.cluster()?.delegated?.stacks, ['shop*']);
   assert.equal(view.lookup('CERTIFICATE', 'name', 'shop.test')[0]?.key, 'key');
   assert.deepEqual(
     [view.list('BACKUP_CONFIG')[0]?.paused, view.count('BACKUP_RUN')],
