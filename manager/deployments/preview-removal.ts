@@ -9,6 +9,15 @@ import { previewImageOf } from '../../proto/model/preview.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { updateStack } from './stack.ts';
 
+/**
+ * The stack's preview record, unless the cluster has been restored since its last deploy. The volumes with that stack's name may then
+ * belong to a later stack, so they are removed like those of an ordinary one.
+ */
+export function currentPreviewOf(view: View, stack: string): Preview | undefined {
+  const preview = view.get('STACK', stack)?.preview;
+  return preview?.epoch === view.cluster()?.epoch ? preview : undefined;
+}
+
 /** Notes what the removal must find even if a later deploy has dropped these services. */
 export function withServices(preview: Preview, specs: readonly ServiceSpec[]): Preview {
   const hosts = specs.flatMap((spec) => optionsOf(spec).domain?.routes.map(({ host }) => host) ?? []);

@@ -13,7 +13,7 @@ import { stackOf } from '../../proto/model/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { entryOn, listCopies } from '../volumes/index.ts';
-import { markRemoving } from './preview-removal.ts';
+import { currentPreviewOf, markRemoving } from './preview-removal.ts';
 import { updateStack } from './stack.ts';
 import { completeChange, completeStep, waitSteps } from './steps.ts';
 import { storedStack } from './stored-stack.ts';
@@ -39,7 +39,7 @@ export function planRemoval(view: View, stack: string, declaredExternal: readonl
   const services = servicesOf(view, stack);
   const mounted = mountedVolumes(services, stack);
   const external = [...declaredExternal, ...mounted.external, ...(view.get('STACK', stack)?.externalVolumes ?? [])];
-  const preview = view.get('STACK', stack)?.preview;
+  const preview = currentPreviewOf(view, stack);
   const own = listCopies(view).filter((copy) => {
     const { source, anonymousTarget } = copy;
     const isClaimed = services.some(({ spec }) => copy.services.includes(spec.name));
@@ -114,7 +114,7 @@ export function beginRemoval(
 ): DeploymentStep[] {
   const { view } = tx;
   const services = servicesOf(view, stack);
-  const preview = view.get('STACK', stack)?.preview;
+  const preview = currentPreviewOf(view, stack);
   // All of a preview's data is its own, and goes with it.
   const confirmed = preview ? planRemoval(view, stack, []) : request.confirmed;
   const { networks, secrets, configs } = storedStack(view, stack);
@@ -136,7 +136,10 @@ export function beginRemoval(
   const { volumes = [], copies = [], serviceIds = [] } = { ...confirmed };
   if (confirmed && services.some(({ id, spec }) => stackOf(spec) === stack && !serviceIds.includes(id)))
     throw new AppError('conflict', `stack ${stack} was deployed meanwhile, so nothing was removed`);
-  if (!preview && [services, networks, files, rotated, volumes].every(({ length }) => length === 0))
+  if (
+    !view.get('STACK', stack)?.preview &&
+    [services, networks, files, rotated, volumes].every(({ length }) => length === 0)
+  )
     throw new AppError('notFound', `no such stack: ${stack}; see \`tsctl stack ls\``);
   updateStack(tx, stack, ({ inputs }) => ({
     externalVolumes: external,

@@ -36,7 +36,7 @@ export function previewProblems(view: View, stack: string, desired: DesiredStack
   }
   const problem =
     problemOfSettings(stack, settings) ??
-    (stored ? problemOfUpdate(stack, stored, settings) : problemOfNew(view, stack));
+    (stored ? problemOfUpdate(view, stack, stored, settings) : problemOfNew(view, stack));
   if (problem !== undefined) return [problem];
   const networkOf = (reference: string): NetworkSpec | undefined =>
     (view.get('NETWORK', reference) ?? view.byName('NETWORK', reference))?.spec ??
@@ -92,8 +92,16 @@ function problemOfSettings(stack: string, { original, name, ttlMs }: PreviewSett
   return problemOfPreviewName(name);
 }
 
-function problemOfUpdate(stack: string, stored: Preview, { original }: PreviewSettings): string | undefined {
+function problemOfUpdate(
+  view: View,
+  stack: string,
+  stored: Preview,
+  { original }: PreviewSettings,
+): string | undefined {
   if (stored.settings.original !== original) return `stack ${stack} is a preview of another stack`;
+  // Its expiry would delete volumes that may be those of a later stack with this name.
+  if (stored.epoch !== view.cluster()?.epoch)
+    return `the preview ${stack} is from before the cluster was restored; check its data, and remove it with \`tsctl stack rm --volumes ${stack}\``;
   if (!stored.isRemoving) return undefined;
   return `the preview ${stack} is being removed; \`tsctl stack rm ${stack}\` waits for that, or says what prevents it`;
 }

@@ -35,7 +35,8 @@ export function removeCommand(context: Context): Command {
         leaderRemoves(context, flags),
         listPreviews(context),
       ]);
-      if (previews.has(stack)) await removePreview(context, stack, flags);
+      // A preview from before a restore of the cluster has no expiry, and is removed like any other stack.
+      if (previews.get(stack)?.expiresAtMs) await removePreview(context, stack, flags);
       else await (isUpgraded ? removeStack : removeFromClient)(context, removal, flags);
     });
   });

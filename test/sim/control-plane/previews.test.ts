@@ -205,7 +205,7 @@ describe('a preview', { concurrency: true }, () => {
     assert.deepEqual([traces(), volumes()], [[], ['shop_data', 'uploads']]);
   });
 
-  it('does not expire in a restored cluster until it is deployed again', async (t) => {
+  it('is removed like an ordinary stack in a restored cluster, and never expires there', async (t) => {
     const { cluster, run, up, volumes, traces } = await startShop(t);
     assert.match(await up('shop --preview pr-42 --ttl 8m'), /^0 /);
     const before = volumes();
@@ -213,6 +213,11 @@ describe('a preview', { concurrency: true }, () => {
     await cluster.clock.advance(9 * minuteMs);
     assert.deepEqual(volumes(), before);
     assert.match(await run('stack ls'), new RegExp(`${stack} +2 +shop +never`));
+    assert.match(await up('shop --preview pr-42 --ttl 2m'), /^[1-9] .*`tsctl stack rm --volumes shop-pr-42`/s);
+    assert.match(await run(`stack rm ${stack}`), /^0 /);
+    await cluster.clock.advance(3 * minuteMs);
+    assert.deepEqual(volumes(), before);
+    assert.match(await run(`stack rm --volumes ${stack}`), /^0 /);
     assert.match(await up('shop --preview pr-42 --ttl 2m'), /^0 /);
     await cluster.clock.advance(3 * minuteMs);
     assert.deepEqual(traces(), []);
