@@ -5,7 +5,10 @@
 import type { Mount } from '../gen/tallship/v1/Mount.ts';
 import { composeKeyOf } from './compose-keys.ts';
 
-/** `true`: any value. `false`: only with the grant `key:KEY`. A function selects the values, or items of a list, that need no grant. */
+/**
+ * What a deployer may put into a field. `true` allows every value, and `false` requires the grant `key:KEY`.
+ * A function selects the values, or the items of a list, that need no grant.
+ */
 type Rule = boolean | ((value: never) => boolean) | Fields;
 
 interface Fields {

@@ -77,7 +77,7 @@ describe('a preview of a database', () => {
   });
   after(() => lab.down(cluster.lab));
 
-  it('migrates a consistent clone, behind a password and without a way out', async () => {
+  it('migrates a consistent clone, behind a password and without outbound traffic', async () => {
     const report = JSON.parse(await deployBank(migration, '--preview', 'pr-42', '--data-from', 'bank', '-o', 'json'));
     assert.deepEqual(report.urls, [url]);
     assert.deepEqual(await query(preview, hasMigrated, isBalanced), ['1', 't']);

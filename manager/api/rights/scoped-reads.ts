@@ -15,7 +15,7 @@ import { visibleIndex } from './visibility.ts';
 /** The other ingress settings describe the ACME account, or name other stacks' zones. */
 const publicSettings = new Set(['acmeDirectory', 'skipDnsCheck', 'constraints', 'trustedProxies', 'proxyProtocol']);
 
-/** These concern every stack, and stand in for the problems that they cause. */
+/** These concern every stack, and are listed instead of the problems that they cause. */
 const nodeProblems = new Set(['node-down', 'manager-unreachable', 'disk-low', 'pool-low', 'link-down']);
 
 /**
