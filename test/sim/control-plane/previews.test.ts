@@ -7,6 +7,7 @@ import { toClusterSpec } from '../../../agent/engine-api/swarm/index.ts';
 import { FakeEngine } from '../../../cli/testing/fake-engine.ts';
 import { runTsctl } from '../../../cli/testing/run-tsctl.ts';
 import { requirePreviewRights } from '../../../manager/api/rights/previews.ts';
+import { isolationProblems } from '../../../manager/previews/isolation.ts';
 import { certificateId } from '../../../proto/model/certificates.ts';
 import { formatVersion } from '../../../proto/model/format.ts';
 import { optionsOf } from '../../../proto/model/index.ts';
@@ -104,6 +105,43 @@ describe('a preview', { concurrency: true }, () => {
     assert.match(await up('shop --preview pr-42'), /^0 /);
     assert.match(await run(`stack rollback ${stack}`), /^[1-9].*outbound traffic without --allow-outbound/s);
     assert.equal(service('shop_web').specVersion, original);
+  });
+
+  it("keeps a route's own password and external secrets, and gets no autoscaling or host access", async (t) => {
+    const { cluster, run, service } = await startShop(t);
+    await cluster.store.update((tx) => {
+      for (const name of ['logins', 'token']) tx.create('SECRET', { spec: { name, data: Buffer.from('ann:secret') } });
+    });
+    const labels = { 'tallship.domain': 'blog.example.org', 'tallship.domain.port': '8000' };
+    const autoscale = { 'tallship.autoscale': 'min=1,max=3,rps=10' };
+    const web = {
+      image: 'web',
+      secrets: ['token'],
+      deploy: { labels: { ...labels, ...autoscale, 'tallship.domain.password': 'logins' } },
+    };
+    const file = JSON.stringify({
+      services: { web },
+      secrets: { token: { external: true }, logins: { external: true } },
+    });
+    assert.match(await run('stack deploy --no-resolve-image -c - blog --preview pr-1', file), /^0 /);
+    const own = service('blog-pr-1_web');
+    const { domain, autoscale: policy } = optionsOf(own);
+    const secrets = own.spec.task.container.secrets.map(({ source }) => cluster.store.view().get('SECRET', source));
+    assert.deepEqual(
+      [domain?.routes[0]?.passwordSecret, policy, secrets[0]?.spec.name],
+      ['logins', undefined, 'token'],
+    );
+    const { settings } = cluster.store.view().get('STACK', 'blog-pr-1')?.preview ?? assert.fail();
+    const context = { view: cluster.store.view(), settings, networkOf: () => undefined };
+    for (const [change, refusal] of [
+      [{ devices: ['/dev/fuse'] }, /devices or privileged/],
+      [{ privileged: true }, /devices or privileged/],
+      [{ pidMode: 'host' }, /the host's namespaces/],
+    ] as const) {
+      const spec = decode('ServiceSpec', encode('ServiceSpec', own.spec));
+      Object.assign(spec.task.container, change);
+      assert.match(isolationProblems(spec, context).join(), refusal);
+    }
   });
 
   it('keeps its password and data when it is deployed again, and expires later', async (t) => {
