@@ -15,10 +15,10 @@ export function bundleDirectory(): string {
 }
 
 /** Boots hosts that run nothing yet. Replaces the lab of an interrupted run. */
-export async function bootHosts(name: string, hostCount: number): Promise<Lab> {
+export async function bootHosts(name: string, hostCount: number, programs: string = bundleDirectory()): Promise<Lab> {
   const old = await loadLab(name).catch(() => undefined);
   if (old !== undefined) await down(old);
-  const lab = describeLab({ name, hostCount, managerCount: 0, programs: bundleDirectory() }, undefined);
+  const lab = describeLab({ name, hostCount, managerCount: 0, programs }, undefined);
   await up(lab, 'bare');
   return lab;
 }

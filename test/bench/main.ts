@@ -23,6 +23,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   policy: () => import('./policy.ts'),
   network: () => import('./network.ts'),
   'network-scale': () => import('./network-scale.ts'),
+  diagnosis: () => import('./diagnosis.ts'),
   bandwidth: () => import('./bandwidth.ts'),
   encryption: () => import('./encryption.ts'),
   ingress: () => import('./ingress.ts'),

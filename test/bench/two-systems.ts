@@ -19,6 +19,8 @@ export interface Layout {
   readonly managerCount: number;
   /** `Spec` of POST /swarm/init. */
   readonly clusterSpec?: object;
+  /** The directory of Tallship's programs; the working tree's when absent. */
+  readonly programs?: string;
   /** Gives each host its own copy of the daemons' files. Otherwise hosts share their pages, which divides the PSS. */
   readonly privatePrograms?: boolean;
 }
@@ -43,7 +45,7 @@ export async function withSystem<T>(
   layout: Layout,
   measure: (system: System) => Promise<T>,
 ): Promise<T> {
-  const lab = await bootHosts(`bench-${layout.name}-${name.toLowerCase()}`, layout.hostCount);
+  const lab = await bootHosts(`bench-${layout.name}-${name.toLowerCase()}`, layout.hostCount, layout.programs);
   try {
     const hosts = hostNames(lab.spec);
     const roots = await Promise.all(hosts.map((host) => rootOf(lab, host)));
