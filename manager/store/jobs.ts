@@ -172,7 +172,13 @@ export async function untilStopped(
   if (await untilStored((view) => remaining(view).length === 0, { ...ports, timeoutMs: graceMs + stopTimeoutMs }))
     return;
   const [task] = remaining(ports.store.view());
-  if (task !== undefined) throw new AppError('timeout', `${describeTask(task)} does not stop`);
+  if (task === undefined) return;
+  const node = ports.store.view().get('NODE', task.nodeId);
+  const problem =
+    node?.status.state === 'DOWN'
+      ? `may still be running, because ${node.description.hostname} went down`
+      : 'does not stop';
+  throw new AppError('timeout', `${describeTask(task)} ${problem}`);
 }
 
 /** Waits until the store satisfies the condition. Returns false after the timeout. */

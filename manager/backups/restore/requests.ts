@@ -223,7 +223,12 @@ function complete(id: string, content: NewObject<'RESTORE'>, view: View): Restor
     const advice = usable ? `; use it instead with ${command('volume', 'promote', source, usable.hostname)}` : '';
     return newer.length > 0 ? [stale, `a standby copy is newer than the backup${advice}`] : [stale];
   });
-  return { ...restore, status: { ...status, id, stoppedServices, warnings: [...status.warnings, ...warnings] } };
+  const holderIds = clusterVersion(view) >= 4 ? status.items.map(({ previousNodeId }) => previousNodeId) : [];
+  return {
+    ...restore,
+    readyNodeIds: [...new Set(holderIds)].filter((nodeId) => isUp(view.get('NODE', nodeId))),
+    status: { ...status, id, stoppedServices, warnings: [...status.warnings, ...warnings] },
+  };
 }
 
 function findRestore(view: View, reference: string): Restore {

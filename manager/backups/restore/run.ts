@@ -149,8 +149,10 @@ export class RestoreRun {
 
   async #swap(): Promise<void> {
     const { store } = this.#options;
-    // A task on a node that is down uses a copy that becomes stale.
-    const running = (view: View): Task[] => usersOf(this.#restore, view).filter(({ nodeId }) => !isDown(nodeId, view));
+    // The request has checked that no task writes on the nodes that were down then. A node that went silent since may still be running.
+    const mayRun = ({ nodeId }: Task, view: View): boolean =>
+      !isDown(nodeId, view) || (this.#restore.readyNodeIds.includes(nodeId) && view.get('NODE', nodeId) !== undefined);
+    const running = (view: View): Task[] => usersOf(this.#restore, view).filter((task) => mayRun(task, view));
     const stopping = (view: View): Task[] => running(view).filter((task) => !isWanted(task));
     await untilStopped(stopping, { ...this.#options, signal: this.#signal });
     // The hold has missed any user that is left. Nothing will stop it, and a swap beneath it would lose its writes.

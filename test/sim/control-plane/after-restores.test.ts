@@ -53,3 +53,24 @@ test('a restore that fails is a problem until it is repeated, or for a day', asy
   await cluster.restore({ source: 'data' }, 20_000);
   assert.equal(stateAfter(0), 'removed');
 });
+
+test('a restore to another node starts no second writer if the old node goes silent during the download', async (t) => {
+  const { cluster, sources } = await start(t);
+  const { data } = cluster;
+  const writers = (): number[] => [1, 2, 3].filter((node) => data.agent(node).running().length > 0);
+  for (const source of sources) data.agent(1).disk.rows.set(source, ['new']);
+  cluster.stepMs = 10_000;
+  const restoreWhileSilent = async (durationMs: number): Promise<string> => {
+    const { id } = await cluster.begin({ source: 'data', node: 'node2' });
+    data.agent(1).cut(true);
+    await data.sim.clock.advance(durationMs);
+    assert.deepEqual(writers(), [1]);
+    data.agent(1).cut(false);
+    await data.sim.clock.advance(90_000);
+    return cluster.requests.get(id).error;
+  };
+  assert.match(await restoreWhileSilent(200_000), /service db may still be running, because node1 went down$/);
+  assert.deepEqual(cluster.seenBy('db', 'data'), ['node1: new']);
+  assert.equal(await restoreWhileSilent(60_000), '');
+  assert.deepEqual([writers(), cluster.seenBy('db', 'data')], [[2], ['node2: old']]);
+});

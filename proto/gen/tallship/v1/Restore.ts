@@ -32,6 +32,10 @@ export interface RestoreInput {
    * The time in the names of what it keeps. It is at least a second after that of the previous restore.
    */
   'startedAtMs'?: (number | string | Long);
+  /**
+   * The nodes with a current copy that were ready at the request. If one goes down later, nothing has shown that its tasks are stopped.
+   */
+  'readyNodeIds'?: (string)[];
 }
 
 /**
@@ -60,4 +64,8 @@ export interface Restore {
    * The time in the names of what it keeps. It is at least a second after that of the previous restore.
    */
   'startedAtMs': (number);
+  /**
+   * The nodes with a current copy that were ready at the request. If one goes down later, nothing has shown that its tasks are stopped.
+   */
+  'readyNodeIds': (string)[];
 }
