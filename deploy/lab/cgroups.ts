@@ -51,6 +51,16 @@ export async function weighGroup(path: string, factor: number): Promise<void> {
       if (existsSync(join(folder, file))) await writeFile(join(folder, file), String(weight * factor));
 }
 
+/** Caps the memory of a group, including its page cache. Throws if the machine has no memory controller. */
+export async function limitGroupMemory(path: string, bytes: number): Promise<void> {
+  const files = (await groupDirectories(path)).flatMap((folder) =>
+    ['memory.limit_in_bytes', 'memory.max'].map((name) => join(folder, name)),
+  );
+  const file = files.find((candidate) => existsSync(candidate));
+  if (file === undefined) throw new Error('this machine has no memory cgroup controller');
+  await writeFile(file, String(bytes));
+}
+
 /** Stops or continues every process of a group and of the groups below it. */
 export async function freezeGroup(path: string, frozen: boolean): Promise<void> {
   for (const folder of await groupDirectories(path)) {

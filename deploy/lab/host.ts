@@ -2,7 +2,15 @@ import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, open, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freezeGroup, groupDirectories, makeGroup, processesOf, removeGroup, thawGroups } from './cgroups.ts';
+import {
+  freezeGroup,
+  groupDirectories,
+  limitGroupMemory,
+  makeGroup,
+  processesOf,
+  removeGroup,
+  thawGroups,
+} from './cgroups.ts';
 import { programDirectories } from './lab-state.ts';
 import type { Lab } from './lab-state.ts';
 import { mainAddress, renderEtcHosts, routerName } from './plan.ts';
@@ -139,6 +147,11 @@ function killQuietly(pid: number): void {
 export async function pause(lab: Lab, host: string, paused: boolean): Promise<void> {
   await requireInit(lab, host);
   await freezeGroup(hostGroup(lab, host), paused);
+}
+
+/** Gives a host this much memory until it is powered off. */
+export function limitMemory(lab: Lab, host: string, bytes: number): Promise<void> {
+  return limitGroupMemory(hostGroup(lab, host), bytes);
 }
 
 async function requireInit(lab: Lab, host: string): Promise<number> {

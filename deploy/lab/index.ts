@@ -1,5 +1,5 @@
 export { formCluster, isClustered, waitForAgent } from './cluster.ts';
-export { destroy, exec, execAttached, execResult, pause, powerOff, powerOn } from './host.ts';
+export { destroy, exec, execAttached, execResult, limitMemory, pause, powerOff, powerOn } from './host.ts';
 export { initOf } from './init.ts';
 export { describeLab, loadLab } from './lab-state.ts';
 export type { Lab } from './lab-state.ts';

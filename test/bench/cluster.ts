@@ -8,7 +8,7 @@ import { boxImage, withBothSystems, type System } from './two-systems.ts';
 export const options: readonly string[] = ['rounds', 'tasks'];
 
 /** Cleanup continues after tasks are reported as stopped, and must not fall into the other system's turn. */
-async function waitUntilIdle(system: System): Promise<void> {
+export async function waitUntilIdle(system: System): Promise<void> {
   const periodMs = 250;
   for (let attempt = 0; attempt < 60; attempt++) {
     const before = system.cpuMs();

@@ -15,6 +15,8 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   scheduler: () => import('./scheduler.ts'),
   compose: () => import('./compose.ts'),
   cluster: () => import('./cluster.ts'),
+  busy: () => import('./busy.ts'),
+  overload: () => import('./overload.ts'),
   'control-api': () => import('./control-api.ts'),
   memory: () => import('./memory.ts'),
   scale: () => import('./scale.ts'),
