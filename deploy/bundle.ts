@@ -70,7 +70,7 @@ const { metafile } = await build({
 });
 const clientMetafile = await bundleClient(shared, programs);
 
-for (const name of ['cli/tsctl', 'agent/tsagent', 'manager/tsmanager', 'deploy/lab/boot']) {
+for (const name of ['cli/tsctl', 'agent/tsagent', 'manager/tsmanager', 'deploy/lab/boot', 'deploy/lab/as-service']) {
   await copyFile(join(project, name), join(programs, basename(name)));
 }
 const dashboardNotices = await bundleDashboard(project, join(target, 'dashboard'));

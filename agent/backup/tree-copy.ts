@@ -62,7 +62,7 @@ export class TreeCopy {
   /** Copies what the last scan found changed. Only the final pass requires that the files hold still. */
   async copy(pass: CopyPass, signal: AbortSignal): Promise<void> {
     if (this.#isFile) {
-      await runOrThrow('cp', ['-a', '--reflink=auto', this.original, this.path], { signal });
+      await runOrThrow('cp', ['-a', '--reflink=auto', this.original, this.path], { signal, background: true });
       return;
     }
     const copy = { ...this.#tree, root: this.path };

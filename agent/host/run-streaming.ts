@@ -16,7 +16,7 @@ const pipeBytes = 1 << 20;
 const pause = { fromBytes: 4096, ms: 2 };
 const stderrCharactersMax = 2000;
 
-/** Like `run`, for input and output of any size. No process of the program's group outlives the call. */
+/** Like `run`, for input and output of any size, as background work. No process of the program's group outlives the call. */
 export async function runStreaming(
   command: string,
   args: readonly string[],
@@ -32,6 +32,7 @@ export async function runStreaming(
   const { pid, exited, stdin, stdout, stderr } = spawnPiped(command, args, ['stdin', 'stdout', 'stderr'], {
     ...options,
     pipeBytes,
+    background: true,
   });
   const forward = async (): Promise<void> => {
     for await (const data of readBatches(stdout)) {

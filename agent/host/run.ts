@@ -3,7 +3,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { killGroup, spawnPiped } from './spawn.ts';
 import type { Child, ChildExit, SpawnOptions } from './spawn.ts';
 
-export interface RunOptions extends Pick<SpawnOptions, 'env' | 'cwd' | 'networkNamespace'> {
+export interface RunOptions extends Pick<SpawnOptions, 'env' | 'cwd' | 'networkNamespace' | 'background'> {
   /** Written to the program's standard input, which is then closed; /dev/null when absent. */
   readonly input?: string | Uint8Array;
   /** The program and its group are killed after this time, and the run fails with `timeout`. */

@@ -6,6 +6,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { hasErrorCode } from './errors.ts';
 import { KernelError, checked, libc } from './libc.ts';
 import { inNamespace } from './namespace.ts';
+import { withPriority, type Priority } from './priority.ts';
 
 /*
  * Node's own `child_process.spawn` forks, which costs in proportion to the agent's memory and stops the event loop meanwhile.
@@ -56,7 +57,7 @@ const doNotWait = 1;
 /** SIGCHLD reports exits. This poll only covers a lost signal. */
 const reapPeriodMs = 1000;
 
-export interface SpawnOptions {
+export interface SpawnOptions extends Priority {
   /** The whole environment; the agent's own when absent. */
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly cwd?: string;
@@ -91,8 +92,8 @@ let reapTimer: NodeJS.Timeout | undefined;
 let nullDevice = -1;
 
 /**
- * Starts a program without a shell and without a copy of the agent's memory. The descriptors stay the caller's, to close after
- * the call. Throws `notFound` when there is no such program.
+ * Starts a program without a copy of the agent's memory. The descriptors stay the caller's, to close after
+ * the call. Throws `notFound` when there is no such program, unless it is given a `Priority`.
  */
 export function spawnProcess(command: string, args: readonly string[], options: SpawnOptions = {}): Child {
   // Before the child starts: a quick one exits before posix_spawn returns.
@@ -144,7 +145,8 @@ function spawnNow(command: string, args: readonly string[], options: SpawnOption
     const session = options.newSession === true ? spawnFlags.setSession : spawnFlags.setProcessGroup;
     attributesFlags(attributes, spawnFlags.setSignalDefaults | spawnFlags.setSignalMask | session);
     const pid = [0];
-    const errno = spawnp(pid, command, actions, attributes, [command, ...args, null], environmentOf(options.env));
+    const argv = withPriority([command, ...args], options);
+    const errno = spawnp(pid, argv[0], actions, attributes, [...argv, null], environmentOf(options.env));
     if (errno !== 0)
       throw new KernelError(`start ${command}${options.cwd === undefined ? '' : ` in ${options.cwd}`}`, errno);
     return pid[0] ?? 0;

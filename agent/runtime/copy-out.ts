@@ -97,7 +97,7 @@ function rename(pattern: string, name: string): string {
 function pack({ directory, name }: HeldName, options: readonly string[], done: () => void): Readable {
   const format = ['--numeric-owner', '--format=pax', '--xattrs', '--xattrs-include=security.capability'];
   const args = ['--create', '--file=-', '--absolute-names', '--anchored', ...format, ...options];
-  const { stdout: output, exited } = spawnPiped('tar', args, ['stdout'], { cwd: directory });
+  const { stdout: output, exited } = spawnPiped('tar', args, ['stdout'], { cwd: directory, background: true });
   const archive = new PassThrough();
   output.pipe(archive, { end: false });
   archive.on('close', () => output.destroy());

@@ -152,6 +152,8 @@ function spawnExecMonitor(context: Context, session: ExecSession, directory: str
       cwd: directory,
       env: environment({ _OCI_SYNCPIPE: '3', _OCI_STARTPIPE: '4', _OCI_ATTACHPIPE: '5' }),
       descriptors: { 3: sync.write, 4: start.read, 5: attach.write },
+      // `crun exec` sets no score, so the command would inherit the agent's.
+      oomScoreAdj: session.entry.container.config.oomScoreAdj ?? 0,
     });
     // conmon waits twice: before it does anything, and before it runs the command.
     writeSync(start.write, 'x');

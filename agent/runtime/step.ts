@@ -94,7 +94,9 @@ async function execute(context: Context, id: string, request: StepRequest): Prom
   if (request.signal.aborted) throw new AppError('cancelled', 'the build was cancelled');
   const { runtime, runtimeArgs } = context.tools;
   const streams = ['stdout', 'stderr'] as const;
-  const child = spawnPiped(runtime, [...runtimeArgs, 'run', '--bundle', context.paths.bundle(id), id], streams);
+  const args = [...runtimeArgs, 'run', '--bundle', context.paths.bundle(id), id];
+  // crun before 1.9 takes a score of 0 for none, and would leave the agent's to the step.
+  const child = spawnPiped(runtime, args, streams, { oomScoreAdj: 0 });
   const stop = (): void => {
     void deleteContainer(context.tools, id).catch(() => killGroup(child.pid, 'SIGKILL'));
   };

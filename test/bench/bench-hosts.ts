@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { describeLab, down, exec, initOf, loadLab, up, waitForAgent, type Lab } from '../../deploy/lab/index.ts';
 
 export const agentSocket = '/run/tallship/agent.sock';
+const asService = resolve(import.meta.dirname, '../../deploy/lab/as-service');
 
 let bundle = process.env['TALLSHIP_TEST_BUNDLE'];
 
@@ -24,7 +25,7 @@ export async function bootHosts(name: string, hostCount: number, programs: strin
 }
 
 export async function startAgent(lab: Lab, host: string): Promise<void> {
-  await exec(lab, host, ['sh', '-c', 'setsid tsagent >/run/agent.log 2>&1 </dev/null &']);
+  await exec(lab, host, ['sh', '-c', 'setsid "$0" tsagent >/run/agent.log 2>&1 </dev/null &', asService]);
   await waitForAgent(lab, host);
 }
 

@@ -139,17 +139,14 @@ export interface On {
   readonly on?: string;
 }
 
-/** A test's commands share their host's cgroup with the manager, and must not make it miss an election timeout. */
-const lowPriority = ['nice', '-n', '15'];
-
 /** Runs `tsctl` and returns its standard output. Throws if it fails. */
 export function tsctl(cluster: Cluster, args: readonly string[], { on = 'h1' }: On = {}): Promise<string> {
-  return lab.exec(cluster.lab, on, [...lowPriority, 'tsctl', ...args], { timeoutMs: waitLimitMs });
+  return lab.exec(cluster.lab, on, ['tsctl', ...args], { timeoutMs: waitLimitMs });
 }
 
 /** Runs `tsctl` where it may fail. */
 export function tryTsctl(cluster: Cluster, args: readonly string[], { on = 'h1' }: On = {}): Promise<RunResult> {
-  return lab.execResult(cluster.lab, on, [...lowPriority, 'tsctl', ...args], { timeoutMs: waitLimitMs });
+  return lab.execResult(cluster.lab, on, ['tsctl', ...args], { timeoutMs: waitLimitMs });
 }
 
 /** Runs any program on a host as root. */
@@ -159,7 +156,7 @@ export function onHost(
   command: readonly string[],
   options?: RunOptions,
 ): Promise<string> {
-  return lab.exec(cluster.lab, host, [...lowPriority, ...command], options);
+  return lab.exec(cluster.lab, host, command, options);
 }
 
 /** Kills a host's agent, and waits until the new one responds and has replaced the host's manager, if there is one. */

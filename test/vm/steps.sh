@@ -48,7 +48,17 @@ step_create() {
   for vm in vm1 vm2 vm3; do on $vm '! command -v tsctl && ! command -v crun'; done
 }
 
+# Runs only on request, instead of `create`, for a step that needs no second node.
+step_create_one() {
+  discard vm1
+  create --image "$VM_DIR/trixie.raw" vm1
+}
+
+old_slice=/etc/systemd/system/tsagent.service.d/old-slice.conf
+
 step_init() {
+  # Until the step `priority`, this agent runs where earlier versions did.
+  printf '[Service]\nSlice=system.slice\n' | on vm1 "sudo install -Dm644 /dev/stdin $old_slice"
   tsctl machine init --timeout 20m admin@vm1
   # Emulated VMs that share a few cores stall for seconds at a time.
   [ "$VM_ACCEL" != tcg ] || tsctl cluster update --dispatcher-heartbeat 30s
@@ -73,6 +83,38 @@ neighbour_limit_is_raised() {
 }
 
 step_limits() { for vm in vm1 vm2 vm3; do neighbour_limit_is_raised $vm; done; }
+
+has_priority() {
+  local vm=$1 unit=/sys/fs/cgroup/tsagent.service pid
+  tsctl load --node "$vm" -i "$VM_DIR/postgres.tar"
+  [ ! -e ~/attempted/priority ] || tsctl rm -f --node "$vm" ordinary || true
+  tsctl run -d --node "$vm" --name ordinary --network none --init --entrypoint sleep localhost:5000/postgres:15 86400
+  pid=$(tsctl container inspect --node "$vm" -f '{{.State.Pid}}' ordinary)
+  if on "$vm" test -e $old_slice; then
+    prints '^/system.slice/' on "$vm" systemctl show -p ControlGroup --value tsagent
+    # What both installers do in an upgrade.
+    on "$vm" "sudo sh -ec 'rm $old_slice; /usr/lib/tallship/configure-host; systemctl daemon-reload; systemctl restart tsagent'"
+    eventually prints "$vm=Ready" nodes
+    eventually on "$vm" pgrep -x nats-server
+  fi
+  # A reload makes systemd write the cgroups' settings again.
+  on "$vm" sudo systemctl daemon-reload
+  prints '^1000 default 1000 268435456 536870912$' on "$vm" "cat $unit/{cpu.weight,io.weight,memory.min,memory.low} | xargs"
+  prints '^0::/tsagent.service$' on "$vm" 'for pid in $(pgrep -x "tsagent|tsmanager|nats-server"); do cat /proc/$pid/cgroup; done | sort -u'
+  prints '^-500$' on "$vm" 'for pid in $(pgrep -x "tsagent|tsmanager|nats-server"); do cat /proc/$pid/oom_score_adj; done | sort -u'
+  prints '^0::/tallship/[0-9a-f]+ 0$' on "$vm" "cat /proc/$pid/{cgroup,oom_score_adj} | xargs"
+  eventually prints '^0$' tsctl exec --node "$vm" ordinary cat /proc/self/oom_score_adj
+  # tar packs the file, as background work.
+  tsctl cp --node "$vm" ordinary:/etc/passwd - >/dev/null
+  prints 'usage_usec [1-9]' on "$vm" cat /sys/fs/cgroup/tallship-background/cpu.stat
+  prints '^100 0 100 0$' on "$vm" 'cat /sys/fs/cgroup/tallship{,-background}/{cpu.weight,memory.low} | xargs'
+  tsctl rm -f --node "$vm" ordinary
+}
+
+step_priority() {
+  has_priority vm1
+  [[ $(nodes) != *vm2=* ]] || has_priority vm2
+}
 
 step_deploy() {
   tsctl load -i "$VM_DIR/postgres.tar"
@@ -487,7 +529,7 @@ prints '^v20\.' node --version
 prints /lib/node_modules/tallship/ readlink -f "$(command -v tsctl)"
 echo "client: $(tsctl --version) on Node.js $(node --version)"
 mkdir -p ~/attempted
-steps='create init add deploy scale limits topology wire wireguard policy bandwidth floating_ip pool reboot privileges upgrade deb autolock
+steps='create init add deploy scale limits priority topology wire wireguard policy bandwidth floating_ip pool reboot privileges upgrade deb autolock
   faults remove cloud_init failover handover'
 for step in ${*:-$steps}; do
   [ $# != 0 ] || [ ! -e ~/passed/"$step" ] || continue

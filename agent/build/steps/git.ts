@@ -69,7 +69,7 @@ export async function cloneRepository(
   const { signal } = workspace;
   const git = (...args: readonly string[]): Promise<unknown> =>
     withRetry({ signal, isRetryable: (error) => tellsOfOutage(String(error)) }, () =>
-      runOrThrow('git', args, { cwd, signal, env }),
+      runOrThrow('git', args, { cwd, signal, env, background: true }),
     );
   await git('init', '--quiet');
   // Relative URLs of submodules are resolved against the remote.

@@ -179,7 +179,7 @@ async function makeCacheDirectory(
   if (image !== undefined) {
     const source = options.get('source') ?? '/';
     const { path } = await openRoot(session, { image, source, readOnly: true, idMap });
-    await runOrThrow('cp', ['-a', `${realPathInside(path, source)}/.`, fresh]);
+    await runOrThrow('cp', ['-a', `${realPathInside(path, source)}/.`, fresh], { background: true });
   }
   if (image === undefined || setsAccess(options)) applyOwnerAndMode(fresh, options, 0o755, idMap);
   mkdirSync(dirname(directory), { recursive: true });

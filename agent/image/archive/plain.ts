@@ -11,7 +11,7 @@ export async function* plainArchive(input: NodeJS.ReadableStream): AsyncGenerato
   const program = decompressorOf(first.value);
   const whole = withFirst(first.value, source);
   if (program === undefined) return yield* decompressed(whole);
-  const { stdin, stdout, exited } = spawnPiped(program, ['-dc'], ['stdin', 'stdout']);
+  const { stdin, stdout, exited } = spawnPiped(program, ['-dc'], ['stdin', 'stdout'], { background: true });
   pipeline({ [Symbol.asyncIterator]: () => whole }, stdin, () => undefined);
   yield* stdout;
   if ((await exited).code !== 0) throw new AppError('invalid', `the archive has damaged ${program} data`);
