@@ -14,7 +14,15 @@ import { CloneSteps, type CloneStepsOptions } from './backup/index.ts';
 import type { Content } from './content/index.ts';
 import { HandOver, type HandOverOptions } from './hand-over.ts';
 import { probeHost } from './host-probe.ts';
-import { dial, serveContentTunnel, serveProbeTunnel, serveTunnel, Session, StepServer } from './session/index.ts';
+import {
+  dial,
+  ManagerClients,
+  serveContentTunnel,
+  serveProbeTunnel,
+  serveTunnel,
+  Session,
+  StepServer,
+} from './session/index.ts';
 import type { DispatcherClient, SessionPorts, TunnelRequest } from './session/index.ts';
 import { dialTask, MoveSteps, NetworkSync, NodeStorage, ReplicaSteps, Worker } from './worker/index.ts';
 import type {
@@ -27,7 +35,7 @@ import type {
 
 export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
   Partial<Pick<SessionPorts, 'acknowledged'>> &
-  Omit<WorkerOptions, 'directory' | 'networks' | 'storage' | 'leader' | 'serve' | 'report'> &
+  Omit<WorkerOptions, 'directory' | 'networks' | 'storage' | 'leader' | 'managerClients' | 'serve' | 'report'> &
   Omit<NodeStorageOptions, 'tasks' | 'onChange'> &
   Omit<ReplicaStepsOptions, 'storage'> &
   Omit<CloneStepsOptions, 'storage'> &
@@ -50,11 +58,13 @@ export class WorkerNode {
   readonly #options: WorkerNodeOptions;
   readonly #networks: NetworkSync;
   readonly #replicas: ReplicaSteps;
+  readonly #managers: ManagerClients<'Dispatcher'>;
   #client: DispatcherClient | undefined;
   #handOver: Promise<void> | undefined;
 
   constructor(options: WorkerNodeOptions) {
     this.#options = options;
+    this.#managers = new ManagerClients('Dispatcher', options.credentials);
     this.#networks = new NetworkSync({
       ...options,
       fetch: async (networkId) => {
@@ -87,6 +97,7 @@ export class WorkerNode {
       storage: this.storage,
       networks: this.#networks,
       leader: () => this.#leader(),
+      managerClients: () => options.managers().map((address) => this.#managers.of(address)),
       serve: (...request) => options.network.serve(...request),
       report: (task) => this.session.report(task.id, task.status),
     });
@@ -108,6 +119,7 @@ export class WorkerNode {
   async stop(): Promise<void> {
     this.#replicas.stop();
     for (const part of [this.session, this.worker, this.storage, this.#networks]) await part.stop();
+    this.#managers.close();
   }
 
   /** Takes the node out of service until its agent restarts. */
@@ -123,6 +135,7 @@ export class WorkerNode {
     await this.session.stop();
     this.#replicas.stop();
     await this.worker.clear();
+    this.#managers.close();
     await this.storage.stop();
     await this.#networks.clear();
   }

@@ -1,4 +1,5 @@
-import { Reconciler, sleep } from '../../proto/base/index.ts';
+import { askLeader, type Answer } from '../../proto/base/ask-leader.ts';
+import { Reconciler } from '../../proto/base/index.ts';
 import type { FloatingGrants } from '../../proto/gen/tallship/v1/FloatingGrants.ts';
 import type { FloatingRenewal } from '../../proto/gen/tallship/v1/FloatingRenewal.ts';
 import { AddressHolder, type HolderOptions } from './address-holder.ts';
@@ -9,15 +10,8 @@ export interface FloatingIpsOptions extends HolderOptions {
   readonly renew: (manager: string, renewal: FloatingRenewal, signal: AbortSignal) => Promise<FloatingGrants>;
 }
 
-interface Answer {
-  readonly response: FloatingGrants;
-  readonly sentMs: number;
-}
-
 const handoverMsMax = 3000;
 const handoverPeriodMs = 100;
-/** A manager that has yet to answer is asked again only after this, because it may be overloaded. */
-const unansweredMs = 1500;
 
 /** Renews this node's floating IP leases, and offers it as a holder. It is idle while the cluster has no floating IP. */
 export class FloatingIps {
@@ -64,7 +58,8 @@ export class FloatingIps {
   }
 
   async #renew(signal: AbortSignal): Promise<number | undefined> {
-    const { response, sentMs } = await this.#askLeader(signal);
+    const { leader, response, sentMs } = await this.#askLeader(signal);
+    this.#leader = leader;
     for (const [address, holder] of this.#holders) {
       if (response.grants.some((one) => one.address === address && one.createdAtMs === holder.createdAtMs)) continue;
       await holder.stop();
@@ -83,33 +78,11 @@ export class FloatingIps {
     return Math.max(0, sentMs + periodMs - this.#options.uptimeMs());
   }
 
-  /**
-   * A leader that has lost power answers nothing, and the session takes longer to notice than a lease lasts. So after a short wait
-   * every manager is asked, again and again. Only the first answer is used: a later one could be older.
-   */
-  async #askLeader(stopped: AbortSignal): Promise<Answer> {
-    const { managers, renew, uptimeMs, clock } = this.#options;
-    const answered = new AbortController();
-    const signal = AbortSignal.any([stopped, answered.signal]);
-    let answer: Answer | undefined;
-    const pendingSinceMs = new Map<string, number>();
-    const ask = async (manager: string): Promise<void> => {
-      if (uptimeMs() - (pendingSinceMs.get(manager) ?? -Infinity) < unansweredMs) return;
+  #askLeader(stopped: AbortSignal): Promise<Answer<string, FloatingGrants>> {
+    const ask = (manager: string, signal: AbortSignal): Promise<FloatingGrants> => {
       const reports = [...this.#holders.values()].flatMap((holder) => holder.report() ?? []);
-      const sentMs = uptimeMs();
-      pendingSinceMs.set(manager, sentMs);
-      const renewal = { reports, stopping: this.#handover !== undefined };
-      const response = await renew(manager, renewal, signal).finally(() => pendingSinceMs.delete(manager));
-      if (signal.aborted) return;
-      answer = { response, sentMs };
-      this.#leader = manager;
-      answered.abort();
+      return this.#options.renew(manager, { reports, stopping: this.#handover !== undefined }, signal);
     };
-    for (let targets = this.#leader === undefined ? managers() : [this.#leader]; ; targets = managers()) {
-      for (const manager of targets) ask(manager).catch(() => undefined);
-      await sleep(clock, this.#periodMs / 2, signal).catch(() => undefined);
-      stopped.throwIfAborted();
-      if (answer !== undefined) return answer;
-    }
+    return askLeader({ ...this.#options, likely: this.#leader, ask, retryMs: this.#periodMs / 2 }, stopped);
   }
 }

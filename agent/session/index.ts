@@ -5,3 +5,4 @@ export { serveContentTunnel } from './content-tunnel.ts';
 export { serveProbeTunnel } from './probe-tunnel.ts';
 export { StepServer, type StepStreams } from './step-server.ts';
 export { TransferPort } from './transfer-port.ts';
+export { ManagerClients } from './manager-clients.ts';
