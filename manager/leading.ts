@@ -43,6 +43,7 @@ import {
   startReplicator,
   trackVolumes,
   type LatestReports,
+  volumeLeaseMsOf,
 } from './volumes/index.ts';
 import { startSettingsFollower } from './volumes/settings/index.ts';
 
@@ -104,6 +105,7 @@ export function startLeading({
     followsOutage,
     shutdowns,
     standbyNeeds,
+    volumeLeaseMsOf,
     markRolledBack,
   });
   const allocator: Allocator = startAllocator({

@@ -1,4 +1,6 @@
 import { constants, fstatSync, openSync, statfsSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { AppError } from '../../proto/rpc/error.ts';
 import { readBootId } from './boot-id.ts';
 import { Descriptor } from './descriptors.ts';
 import { hasErrorCode } from './errors.ts';
@@ -7,6 +9,8 @@ import { checked, libc } from './libc.ts';
 const ioctl: (descriptor: number, request: number, data: Buffer) => number = libc.func(
   'int ioctl(int fd, ulong request, void *data)',
 );
+
+const syncfs = libc.func('int syncfs(int fd)');
 
 const btrfsMagic = 0x9123683e;
 const subvolumeInode = 256;
@@ -30,6 +34,14 @@ export interface Subvolume {
 
 export function isBtrfs(path: string): boolean {
   return statfsSync(path).type >>> 0 === btrfsMagic;
+}
+
+/** Commits the file system of a directory, like `sync -f` without a process. It occupies a thread of libuv's pool meanwhile. */
+export async function syncFileSystem(path: string): Promise<void> {
+  using directory = new Descriptor(openSync(path, constants.O_RDONLY | constants.O_DIRECTORY));
+  const result: unknown = await promisify(syncfs.async)(directory.fd);
+  if (result !== 0)
+    throw new AppError('failedPrecondition', `cannot sync the file system of ${path}; see the kernel log`);
 }
 
 /** Follows symbolic links. Undefined unless the path is the root of a btrfs subvolume. */

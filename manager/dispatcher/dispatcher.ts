@@ -35,7 +35,7 @@ import { Tunnels, type Endpoint, type NodeTunnel } from './tunnels.ts';
 
 export interface DispatcherOptions
   extends
-    Pick<LeaseOptions, 'confirmTerm'>,
+    Pick<LeaseOptions, 'confirmTerm' | 'volumeLeaseMsOf'>,
     Pick<HostClaimsOptions, 'markRolledBack'>,
     Pick<AttachmentOptions, 'attach'>,
     Pick<HeartbeatMonitorOptions, 'ownNodeId' | 'followsOutage'>,

@@ -37,6 +37,13 @@ it("refuses another node's task", async () => {
   assert.equal((await leases.renew('n2', 't1')).durationMs, 0);
 });
 
+it('renews nothing for a node that is down, whose agent would not learn of a stop', async () => {
+  const { leases, store } = await open();
+  await leases.renew('n1', 't1');
+  await store.update((tx) => tx.create('NODE', { id: 'n1', status: { state: 'DOWN' } }));
+  assert.deepEqual(await leases.renew('n1', 't1'), { durationMs: 0, refusal: 'the node is down' });
+});
+
 it('refuses while an older manager could become the leader', async () => {
   const { leases, store } = await open();
   const description = { hostname: 'old', version: '0.1.0' };

@@ -23,6 +23,8 @@ export interface LeaseOptions {
   readonly log: Log;
   /** Whether a quorum, asked after this call began, still follows this term. A store without Raft needs none. */
   readonly confirmTerm?: () => Promise<boolean>;
+  /** The lease that a task's volumes ask for, in place of the cluster's. */
+  readonly volumeLeaseMsOf?: (task: Task, view: View) => number | undefined;
 }
 
 interface Holder {
@@ -52,7 +54,7 @@ export class Leases {
   }
 
   async renew(nodeId: string, taskId: string): Promise<Lease> {
-    const { store, confirmTerm } = this.#options;
+    const { store, confirmTerm, volumeLeaseMsOf } = this.#options;
     const isDeposed = (await confirmTerm?.()) === false;
     if (isDeposed || this.#isStopped) throw new NotLeaderError('this manager is no longer the leader');
     const view = store.view();
@@ -61,10 +63,13 @@ export class Leases {
     if (task?.nodeId !== nodeId || !needsLease(task) || holder?.isExpired === true) {
       return { durationMs: 0, refusal: 'the task is no longer assigned to this node' };
     }
+    // An agent can renew without a session, but would then never learn that its task has to stop.
+    if (view.get('NODE', nodeId)?.status.state === 'DOWN') return { durationMs: 0, refusal: 'the node is down' };
     const refusal = holder === undefined ? this.#findRefusal(task, view) : undefined;
     if (refusal !== undefined) return { durationMs: 0, refusal };
+    const wantedMs = volumeLeaseMsOf?.(task, view) ?? outageTimingsOf(view.cluster()?.spec).fenceLeaseMs;
     // Never shorter than before: the agent may miss this response and keep its earlier deadline.
-    const durationMs = Math.max(holder?.durationMs ?? 0, outageTimingsOf(view.cluster()?.spec).fenceLeaseMs);
+    const durationMs = Math.max(holder?.durationMs ?? 0, wantedMs);
     this.#extend(taskId, durationMs);
     if (leaseMsOf(task) < durationMs) await this.#record(taskId, durationMs);
     return { durationMs, refusal: '' };

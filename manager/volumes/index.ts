@@ -26,4 +26,5 @@ export {
   standbyContainers,
   standbyNeeds,
   startReplicator,
+  volumeLeaseMsOf,
 } from './replication/index.ts';

@@ -69,6 +69,7 @@ export function featuresOfLabels(holder: Holder, labels: Labels): LabelFeature[]
     const plain = typeof value === 'boolean' ? String(value) : text.trim().toLowerCase();
     if (value !== undefined && !Array.isArray(value) && text !== plain)
       return { name: `${key} spelt ${JSON.stringify(text)}, not "${plain}"`, version: 4, isSpelling: true };
+    if (known === label.failover && value === 'fast') return { name: `${key}=fast`, version: 4 };
     // Version 3 reads only a single port.
     if (known === label.port) return /^\d+(\/tcp)?$/i.test(text.trim()) ? [] : { name: key, version: 4 };
     return known?.gate === undefined ? [] : { name: key, version: known.since };

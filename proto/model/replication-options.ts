@@ -23,19 +23,31 @@ export interface ReplicationOptions {
   readonly copies: number;
   readonly intervalMs: number;
   readonly failover: 'manual' | 'auto';
+  /** `tallship.failover: fast`, which is `auto` with a short lease and a short default interval. */
+  readonly isFast: boolean;
   /** For an automatic failover, the oldest that a copy may be when its owner is found lost. */
   readonly maxAgeMs: number;
   readonly backup: boolean;
 }
 
+const fastIntervalMs = 1000;
+
 export function volumeOptionsOf(labels: Labels): ReplicationOptions {
+  const failover = readLabel(labels, label.failover);
+  const isFast = failover === 'fast';
   return {
     copies: readLabel(labels, label.copies),
-    intervalMs: readLabel(labels, label.interval),
-    failover: readLabel(labels, label.failover),
+    intervalMs: isFast && !(intervalLabel in labels) ? fastIntervalMs : readLabel(labels, label.interval),
+    failover: isFast ? 'auto' : failover,
+    isFast,
     maxAgeMs: readLabel(labels, label.maxAge),
     backup: readLabel(labels, label.backup),
   };
+}
+
+/** Such as `tallship.failover=auto`. */
+export function describeFailoverLabel(labels: Labels): string {
+  return `${failoverLabel}=${readLabel(labels, label.failover)}`;
 }
 
 export function pickVolumeLabels(labels: Labels): Record<string, string> {
@@ -70,7 +82,7 @@ export function problemsOfVolumeLabels(labels: Labels, definition: VolumeDefinit
   const obstacle = copies > 1 ? obstacleToCopies(labels, definition) : undefined;
   if (obstacle !== undefined) return [`${copiesLabel} cannot be used on ${obstacle}`];
   if (failover === 'manual') return [];
-  if (copies === 1) return [`${failoverLabel}=auto needs ${copiesLabel} of 2 or more`];
+  if (copies === 1) return [`${describeFailoverLabel(labels)} needs ${copiesLabel} of 2 or more`];
   return maxAgeMs > intervalMs
     ? []
     : [`${maxAgeLabel} (${maxAgeMs / 1000}s) must be longer than ${intervalLabel} (${intervalMs / 1000}s)`];

@@ -34,7 +34,7 @@ export type RoleStep = Step<'activate' | 'demote' | 'keep', 'volume' | 'snapshot
 
 export type ReplicationStep =
   /** Changes nothing, and creates no pool. */
-  | Step<'inspect', 'names'>
+  | Step<'inspect', 'names' | 'withTwin'>
   /** Copies a volume into the pool. Without `isFinal` it may be in use and stays as it is; with it, it must be unused, and is switched. */
   | Step<'convert', 'volume' | 'isFinal'>
   /**

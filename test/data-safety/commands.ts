@@ -52,7 +52,7 @@ export interface Protect {
   readonly kind: 'protect';
   readonly database: Named;
   readonly copies: number;
-  readonly failover: 'manual' | 'auto';
+  readonly failover: 'manual' | 'auto' | 'fast';
   readonly via: 'compose' | 'volume-update';
 }
 
@@ -166,7 +166,7 @@ export function generateSequence(seed: number, repertoire: Repertoire): Command[
     kind: 'protect',
     database,
     copies,
-    failover,
+    failover: failover === 'auto' && copies === 3 ? 'fast' : failover,
     via: pick(['compose', 'volume-update']),
   });
   const wait: Command = { kind: 'wait' };
@@ -255,7 +255,7 @@ export function labelsOf({ copies, failover }: Pick<Protect, 'copies' | 'failove
   return {
     'tallship.copies': `${copies}`,
     'tallship.copies.interval': '3s',
-    ...(failover === 'auto' && { 'tallship.failover': failover }),
+    ...(failover !== 'manual' && { 'tallship.failover': failover }),
   };
 }
 

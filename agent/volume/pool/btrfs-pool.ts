@@ -1,8 +1,16 @@
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { SerialQueue } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { fsyncPath, runOrThrow, runStreaming, subvolumeAt, type ByteStreams } from '../../host/index.ts';
+import {
+  fsyncPath,
+  runOrThrow,
+  runStreaming,
+  subvolumeAt,
+  syncFileSystem,
+  type ByteStreams,
+} from '../../host/index.ts';
 import { directoryDriver } from '../directory-driver.ts';
 import { PoolSpace, type PoolSpaceOptions } from './pool-space.ts';
 import type { Pool } from './port.ts';
@@ -22,6 +30,8 @@ export class BtrfsPool implements Pool {
   readonly inspect = subvolumeAt;
   readonly #space: PoolSpace;
   readonly #linkRoot: string;
+  readonly #syncs = new SerialQueue();
+  #nextSync: Promise<void> | undefined;
 
   constructor({ directory, ...options }: BtrfsPoolOptions) {
     // The mount table has real paths.
@@ -62,8 +72,12 @@ export class BtrfsPool implements Pool {
     return this.#space.reserve(bytes);
   }
 
-  async sync(): Promise<void> {
-    await runOrThrow('sync', ['-f', this.#space.volumeRoot]);
+  /** One runs at a time, so that a slow disk blocks only one thread. Callers share a sync that has yet to begin. */
+  sync(): Promise<void> {
+    return (this.#nextSync ??= this.#syncs.run(() => {
+      this.#nextSync = undefined;
+      return syncFileSystem(this.#space.volumeRoot);
+    }));
   }
 
   holds(path: string): boolean {

@@ -47,6 +47,7 @@ export class PoolSpace {
   #usedAtMs: number;
   #isSetUp = false;
   #isFull = false;
+  #hasProgram = false;
   #mountError: string | undefined;
 
   constructor(options: PoolSpaceOptions) {
@@ -89,8 +90,8 @@ export class PoolSpace {
 
   async #hostObstacle(): Promise<string | undefined> {
     const { directory, isConfigured } = this.#options;
-    if ((await run('btrfs', ['--version']).catch(() => undefined))?.code !== 0)
-      return 'cannot run btrfs; install btrfs-progs on this node';
+    this.#hasProgram ||= (await run('btrfs', ['--version']).catch(() => undefined))?.code === 0;
+    if (!this.#hasProgram) return 'cannot run btrfs; install btrfs-progs on this node';
     const unmounted = requestMountFor(directory);
     if (unmounted !== undefined) return unmounted;
     if (isConfigured && !(existsSync(directory) && isBtrfs(directory)))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { test, type TestContext } from 'node:test';
@@ -13,6 +13,9 @@ import { awkwardFiles, data, describeFiles, makeHost, signal, skip, type TestNod
 
 const at = (generation: number): typeof data => ({ name: 'data', generation });
 const role = (generation: number, snapshot: string) => ({ volume: at(generation), snapshot, keepAs: 'data-kept' });
+
+/** `cminflt`, which every child process raises when it ends. */
+const childFaults = (): number => Number(readFileSync('/proc/self/stat', 'utf8').split(') ')[1]?.split(' ')[8]);
 
 async function openPair(t: TestContext, type = 'ext4'): Promise<[TestNode, TestNode]> {
   const [owner, standby] = await Promise.all([makeHost(t).start(), makeHost(t, 1024, type).start()]);
@@ -247,4 +250,22 @@ if (skip !== false || inOwnMounts(import.meta.filename)) {
     await b.run({ type: 'activate', ...role(2, 's1') });
     assert.equal(b.sh('cat row; echo two >row; sync row; ls'), 'one\nrow\n');
   });
+
+  test(
+    'tells an idle volume from one with unsynced writes, and starts no process for the idle one',
+    { skip },
+    async (t) => {
+      const node = await makeHost(t).start();
+      await node.create();
+      node.sh('echo one >row');
+      await node.snapshot('s1');
+      const twin = async (): Promise<string | undefined> =>
+        (await node.run({ type: 'inspect', names: ['data'], withTwin: true })).replicas?.['data']?.twin;
+      const before = childFaults();
+      assert.deepEqual([await twin(), await node.snapshot('s2'), childFaults()], ['s1', 's1', before]);
+      node.sh('printf two | dd of=row conv=notrunc');
+      assert.deepEqual([await twin(), await node.snapshot('s3'), await twin()], [undefined, 's3', 's3']);
+      assert.ok(childFaults() > before);
+    },
+  );
 }

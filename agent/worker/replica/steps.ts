@@ -1,6 +1,11 @@
 import type { Clock, Log } from '../../../proto/base/index.ts';
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
-import type { ReplicationReply, ReplicationStep, RoleStep } from '../../../proto/model/replication-steps.ts';
+import type {
+  ReplicaState,
+  ReplicationReply,
+  ReplicationStep,
+  RoleStep,
+} from '../../../proto/model/replication-steps.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ByteStreams } from '../../host/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
@@ -101,11 +106,17 @@ export class ReplicaSteps {
     return { kept: volumes.find(step.keepAs)?.name };
   }
 
-  async #inspect({ names }: StepOf<'inspect'>): Promise<ReplicationReply> {
+  async #inspect({ names, withTwin }: StepOf<'inspect'>): Promise<ReplicationReply> {
     const { pool } = this.#options.volumes;
     if (pool === undefined) return { replicas: {}, obstacle: noPool };
     const obstacle = await pool.obstacle();
-    return { replicas: Object.fromEntries(names.map((name) => [name, this.#replica(name).state])), obstacle };
+    const findsTwins = withTwin === true && pool.isMounted;
+    if (findsTwins) await pool.sync();
+    const stateOf = (replica: Replica): ReplicaState => ({
+      ...replica.state,
+      ...(findsTwins && { twin: replica.twins().at(-1) }),
+    });
+    return { replicas: Object.fromEntries(names.map((name) => [name, stateOf(this.#replica(name))])), obstacle };
   }
 
   #snapshot({ volumes, id, isFinal }: StepOf<'snapshot'>, signal: AbortSignal): Promise<ReplicationReply> {

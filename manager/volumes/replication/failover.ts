@@ -10,7 +10,6 @@ import { isExpectedBack } from '../../../proto/model/shutdown.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { describeAll, describeData } from '../inventory.ts';
 import { isReady } from '../move/state.ts';
-import { settingsOf } from '../settings/labels.ts';
 import { copyOn, newCopy, Volumes, withCopy, withoutLineage, withReplacedCopy } from '../volumes.ts';
 import { denyLeases, hasEnoughManagers, hasNoWriter, isBehindFence, managersMin, wantsFailover } from './fence.ts';
 import { explainBusy, groupOf, isMeantToRun, obstacleOn, stopTasks, type Group } from './group.ts';
@@ -113,7 +112,7 @@ function explainUnprotected(group: Group): string | undefined {
 }
 
 export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPlacement): FailoverDecision {
-  const { view, sources, records, problem } = group;
+  const { view, sources, records, problem, maxAgeMs, isFast } = group;
   if (!sources.some((source) => wantsFailover(source, view))) return { type: 'wait' };
   const refuse = (reason: string): FailoverDecision => ({ type: 'refuse', reason });
   const unprotected = explainUnprotected(group);
@@ -124,7 +123,6 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   const target = chooseTarget(group, nowMs, tryPlacement, { needsImages: true });
   if (typeof target === 'string') return refuse(target);
   const lostMs = lostMsOf(group, target.takenAtMs, nowMs);
-  const maxAgeMs = Math.min(...sources.map((source) => settingsOf(view, source).maxAgeMs));
   if (lostMs > maxAgeMs) {
     const age = `${Math.ceil(lostMs / 1000)}s old at the time of the failure`;
     return refuse(
@@ -136,9 +134,10 @@ export function decideFailover(group: Group, nowMs: number, tryPlacement: TryPla
   // The host could not hand the volumes over, and will probably return with their newest data.
   if (isExpectedBack(view.get('NODE', group.ownerId))) return { type: 'wait' };
   // A host that stopped its tasks without telling the leader holds no lease, but gets as long to come back.
-  const { fenceLeaseMs } = outageTimingsOf(view.cluster()?.spec);
+  // A short lease is over sooner than a host can reboot.
+  const graceMs = isFast ? 0 : outageTimingsOf(view.cluster()?.spec).fenceLeaseMs;
   const untilMs = Math.max(
-    ...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs) + fenceLeaseMs),
+    ...records.map(({ ownerLostAtMs = nowMs }) => pastTime(ownerLostAtMs, nowMs) + graceMs),
     ...records.map(({ promotion }) => pastTime(promotion?.startedAtMs ?? 0, nowMs) + retryMs),
   );
   if (untilMs > nowMs) return { type: 'wait', untilMs };

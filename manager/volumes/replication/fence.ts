@@ -1,6 +1,7 @@
 /** Decides when the owner's copy can have no writer, although the owner does not answer. */
+import { versionOf } from '../../../proto/model/format.ts';
 import { isJob, joinedServicesOf, mountsOf, type Task } from '../../../proto/model/index.ts';
-import { holdsLease, needsLease } from '../../../proto/model/outage.ts';
+import { holdsLease, leaseMsOf, needsLease } from '../../../proto/model/outage.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { settingsOf } from '../settings/labels.ts';
 import { isLive } from '../tasks.ts';
@@ -10,6 +11,9 @@ import { edit } from './state.ts';
 
 /** Fenced tasks die without a quorum, and fewer managers lose it with one host. */
 export const managersMin = 3;
+
+/** The lease for `tallship.failover: fast`. It must outlast the time between two renewals and an election with a split vote. */
+const fastLeaseMs = 6000;
 
 export function hasEnoughManagers(view: View): boolean {
   return view.managers().filter(({ manager }) => manager?.voter).length >= managersMin;
@@ -33,6 +37,23 @@ function sourcesOf(task: Task, view: View): string[] {
     .flatMap((name) => view.byName('SERVICE', name) ?? [])
     .flatMap((one) => mountsOf(one, task.slot));
   return [...mountsOfTask(task, view), ...borrowed].map(({ source }) => source);
+}
+
+/** An older agent renews only through its session, and would miss a short lease when the leader loses power. */
+export function supportsFastFailover(nodeId: string, view: View): boolean {
+  const node = view.get('NODE', nodeId);
+  return node !== undefined && versionOf(node) >= 4;
+}
+
+/** The lease that a task's volumes ask for; undefined if the cluster's applies. */
+export function volumeLeaseMsOf(task: Task, view: View): number | undefined {
+  if (view.count('VOLUME_SETTINGS') === 0 || !supportsFastFailover(task.nodeId, view)) return undefined;
+  return sourcesOf(task, view).some((source) => settingsOf(view, source).isFast) ? fastLeaseMs : undefined;
+}
+
+/** A lease that was granted is never shortened, so only a new task can get a shorter one. */
+function hasWantedFence(task: Task, view: View): boolean {
+  return needsLease(task) && leaseMsOf(task) <= (volumeLeaseMsOf(task, view) ?? Infinity);
 }
 
 /** For the transaction that assigns a task. Returns whether the task needs a lease. */
@@ -68,16 +89,16 @@ export function reviewFence(tx: Transaction, group: Group): void {
     if (isWanted && pooledNodeId === group.ownerId)
       replace(
         tx,
-        writers.filter((task) => !needsLease(task)),
+        writers.filter((task) => !hasWantedFence(task, view)),
       );
   }
 }
 
-/** Whether tasks are about to be replaced, to put them behind the fence or to release them. */
+/** Whether tasks are about to be replaced, to put them behind the fence, shorten their lease or release them. */
 export function awaitsFence(group: Group, source: string): boolean {
   const { view } = group;
   const writers = writersOf(group, source).filter((task) => isReplaceable(task, view));
-  if (keepsFence(source, view)) return hasEnoughManagers(view) && !writers.every(needsLease);
+  if (keepsFence(source, view)) return hasEnoughManagers(view) && !writers.every((task) => hasWantedFence(task, view));
   return writers.some((task) => task.storage?.isFenced && !sourcesOf(task, view).some((one) => keepsFence(one, view)));
 }
 

@@ -27,6 +27,9 @@ export interface Group {
   /** The most that any of the volumes asks for. */
   readonly standbysWanted: number;
   readonly intervalMs: number;
+  /** The strictest `tallship.failover.max-age`. */
+  readonly maxAgeMs: number;
+  readonly isFast: boolean;
 }
 
 export function wantsCopies(source: string, view: View): boolean {
@@ -62,6 +65,8 @@ export function groupOf(source: string, view: View): Group | undefined {
     problem: sources.map((one) => ownerProblemOf(one, view)).find(Boolean),
     standbysWanted: Math.max(...settings.map(({ copies }) => copies)) - 1,
     intervalMs: Math.min(...settings.map(({ intervalMs }) => intervalMs)),
+    maxAgeMs: Math.min(...settings.map(({ maxAgeMs }) => maxAgeMs)),
+    isFast: settings.some(({ isFast }) => isFast),
   };
 }
 

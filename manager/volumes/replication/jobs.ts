@@ -6,15 +6,15 @@ import type { Transaction, View } from '../../store/index.ts';
 import { untilStopped, type KeyedJob } from '../../store/jobs.ts';
 import { isReady } from '../move/state.ts';
 import { cleanUp } from './cleanup.ts';
-import { activate, awaitInventory, inspectPool, update, type JobContext } from './context.ts';
+import { activate, awaitInventory, inspectPool, runStep, update, type JobContext } from './context.ts';
 import { convert, endConversion, finishConversion, needsConversion } from './convert.ts';
 import { beginActivation, completePromotion, failPromotion } from './failover.ts';
-import { hasNoWriter } from './fence.ts';
+import { hasNoWriter, supportsFastFailover } from './fence.ts';
 import { explainBusy, groupOf, standbyNodesOf, stoppedAtMsOf, tasksOf, type Group } from './group.ts';
 import { prefetch } from './prefetch.ts';
 import { recruit } from './recruit.ts';
 import { shortageOf, standbysOf, withHealth } from './standbys.ts';
-import { activePromotion, edit, hasCleanupOn, standbyOn, withStandby } from './state.ts';
+import { activePromotion, createdAtMsOf, edit, hasCleanupOn, standbyOn, withStandby } from './state.ts';
 import { copySnapshot, followDisk, OwnerError, type Transfers } from './sync.ts';
 
 interface Job extends Omit<KeyedJob, 'run'> {
@@ -22,6 +22,8 @@ interface Job extends Omit<KeyedJob, 'run'> {
 }
 
 const reconnectMsMax = 15_000;
+/** How old the recorded time of an idle volume's copy may get. The share leaves `max-age` room for the detection of a failure. */
+const idleAge = { msMax: 30_000, shareOfMaxAge: 0.1 };
 const prefetchPeriodMs = 3_600_000;
 const prefetchRetryMs = 60_000;
 
@@ -111,8 +113,11 @@ async function sync(
   const ageMs = startMs - (standbysOf(group, startMs).find(({ nodeId }) => nodeId === toId)?.takenAtMs ?? -Infinity);
   const isWell = records.every((record) => record.error === '' && standbyOn(record, toId)?.error === '');
   const lacksLastWrites = startMs - ageMs < stoppedAtMsOf(group);
-  if (isWell && !lacksLastWrites && ageMs >= 0 && ageMs < intervalMs) return intervalMs - ageMs;
+  const isRoutine = isWell && !lacksLastWrites && ageMs >= 0;
+  if (isRoutine && ageMs < intervalMs) return intervalMs - ageMs;
+  const ageMsMax = Math.max(intervalMs, idleAgeMsOf(group));
   try {
+    if (isRoutine && ageMs < ageMsMax && (await isIdle(context, group, toId))) return intervalMs;
     await copySnapshot(context, { sources, toId }, transfers).catch((error: unknown) => {
       // The conversion has a job of its own, after which this one starts again.
       if (!(error instanceof OwnerError) || error.plain.length === 0) throw error;
@@ -120,7 +125,7 @@ async function sync(
   } catch (cause) {
     const { code, message: error } = toAppError(cause);
     // Agents reconnect after every election, which is not worth a report while the copy is recent.
-    if (code === 'unavailable' && ageMs < intervalMs + reconnectMsMax) throw cause;
+    if (code === 'unavailable' && ageMs < ageMsMax + reconnectMsMax) throw cause;
     await update(context, (tx) => {
       for (const one of sources) {
         edit(tx, one, (record) => {
@@ -133,6 +138,20 @@ async function sync(
     throw cause;
   }
   return Math.max(0, Math.min(intervalMs, startMs + intervalMs - clock.now()));
+}
+
+/** With a fast failover, a volume that does not change skips rounds, each of which would write to the store. */
+function idleAgeMsOf({ isFast, maxAgeMs, ownerId, view }: Group): number {
+  return isFast && supportsFastFailover(ownerId, view) ? Math.min(idleAge.msMax, maxAgeMs * idleAge.shareOfMaxAge) : 0;
+}
+
+/** Whether the standby's recorded snapshots still have the content of the volumes. */
+async function isIdle(context: JobContext, { sources, records, ownerId }: Group, toId: string): Promise<boolean> {
+  const snapshots = records.map((record) => standbyOn(record, toId)?.snapshot);
+  // The last round took a new snapshot, so the volume is probably busy, and the question would only cost a sync.
+  if (snapshots.some((one) => one === undefined || createdAtMsOf(one.id) >= one.takenAtMs)) return false;
+  const { replicas = {} } = await runStep(context, ownerId, { type: 'inspect', names: sources, withTwin: true });
+  return records.every(({ id }, at) => replicas[id]?.twin === snapshots[at]?.id);
 }
 
 async function keepImages(context: JobContext, { sources }: Group, nodeId: string): Promise<number> {

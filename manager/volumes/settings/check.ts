@@ -4,7 +4,7 @@ import { isGlobal, mountsOf, optionsOf, type VolumeUser } from '../../../proto/m
 import { checkLabels } from '../../../proto/model/labels/check.ts';
 import {
   copiesLabel,
-  failoverLabel,
+  describeFailoverLabel,
   obstacleToCopies,
   problemsOfVolumeLabels,
   volumeOptionsOf,
@@ -49,7 +49,7 @@ export function checkSettings(name: string, context: CheckContext): Findings {
       obstacleOnNodes(name, context.view) ??
       uses.map((use) => obstacleOfUse(name, use, uses, context.view)).find(Boolean);
     if (obstacle !== undefined) errors.push(`${copiesLabel} cannot be used on ${obstacle}`);
-    if (failover === 'auto') errors.push(...uses.flatMap(failoverErrors));
+    if (failover === 'auto') errors.push(...uses.flatMap((use) => failoverErrors(use, labels)));
     const services = new Users();
     for (const user of context.users) services.set(user.spec.name, user);
     warnings.push(...predictShortfalls(name, { ...context, services, users: uses.map(({ user }) => user) }));
@@ -81,9 +81,9 @@ function obstacleOfUse(name: string, { user, mount }: Use, uses: readonly Use[],
   return `a volume of which the ${replicas} replicas of service ${service} get a separate copy on each node; use one replica, or put {{.Task.Slot}} in the volume's name`;
 }
 
-function failoverErrors({ user }: Use): string[] {
+function failoverErrors({ user }: Use, labels: Labels): string[] {
   const { name, update, rollback } = user.spec;
-  const start = `${failoverLabel}=auto cannot be combined with`;
+  const start = `${describeFailoverLabel(labels)} cannot be combined with`;
   if (update.order === 'START_FIRST' || rollback?.order === 'START_FIRST')
     return [`${start} the start-first order of service ${name}; use stop-first`];
   return optionsOf(user).outagePolicy === 'OUTAGE_WAIT'

@@ -4,11 +4,17 @@
  */
 import { versionOf } from '../../../proto/model/format.ts';
 import { lackingPlacement, mountsOf, type Node, type VolumeUser } from '../../../proto/model/index.ts';
-import { copiesLabel, failoverLabel, volumeOptionsOf, type Labels } from '../../../proto/model/replication-options.ts';
+import {
+  copiesLabel,
+  describeFailoverLabel,
+  failoverLabel,
+  volumeOptionsOf,
+  type Labels,
+} from '../../../proto/model/replication-options.ts';
 import type { View } from '../../store/index.ts';
 import { currentNodes, pinsNothing, stateOn } from '../inventory.ts';
 import { explainPartial } from '../replication/failover.ts';
-import { managersMin, wantsFailover } from '../replication/fence.ts';
+import { managersMin, supportsFastFailover, wantsFailover } from '../replication/fence.ts';
 import { groupOf, wantsCopies } from '../replication/group.ts';
 import { slotsOf, Users } from '../users.ts';
 import { labelsOfVolume, namedMountsOf, settingsOf } from './labels.ts';
@@ -100,7 +106,19 @@ function lackOfStandbys(name: string, context: ShortfallContext): string | undef
 
 function lackOfFailover(name: string, context: ShortfallContext): string[] {
   const isAuto = volumeOptionsOf(context.labelsOf(name)).failover === 'auto';
-  return [...(isAuto ? lackOfManagers(name, context) : []), ...dataThatStays(name, context)];
+  return [
+    ...(isAuto ? lackOfManagers(name, context) : []),
+    ...lackOfSpeed(name, context),
+    ...dataThatStays(name, context),
+  ];
+}
+
+function lackOfSpeed(name: string, { view, labelsOf }: ShortfallContext): string[] {
+  const owner = view.get('NODE', view.get('VOLUME', name)?.ownerNodeId ?? '');
+  if (!volumeOptionsOf(labelsOf(name)).isFast || owner === undefined || supportsFastFailover(owner.id, view)) return [];
+  return [
+    `${owner.description.hostname} needs an upgrade for ${failoverLabel}=fast; until then, its tasks keep the long lease`,
+  ];
 }
 
 /** A failover starts no service on a part of its data, so all the data of the volume's group needs the same labels. */
@@ -135,7 +153,7 @@ function withNeighbors(context: ShortfallContext): VolumeUser[] {
 }
 
 /** The managers must keep their quorum when the owner's host, which may be one of them, fails. */
-function lackOfManagers(name: string, { view, leavingId }: ShortfallContext): string[] {
+function lackOfManagers(name: string, { view, leavingId, labelsOf }: ShortfallContext): string[] {
   const managers = currentNodes(view).filter(({ spec }) => spec.role === 'MANAGER');
   const needed = Math.max(managersMin, Math.floor(managers.length / 2) + 2);
   const up = managers.filter((node) => isUp(node, leavingId)).length;
@@ -143,7 +161,9 @@ function lackOfManagers(name: string, { view, leavingId }: ShortfallContext): st
   const isFailingOver = owner?.status.state === 'DOWN' && view.get('REPLICATION', name)?.failoverError === '';
   if (up >= needed || isFailingOver) return [];
   const cause = `the cluster has ${up}${up < managers.length ? ' in working order' : ''}`;
-  return [`${failoverLabel}=auto needs ${needed} managers, but ${cause}; until then, failover is manual`];
+  return [
+    `${describeFailoverLabel(labelsOf(name))} needs ${needed} managers, but ${cause}; until then, failover is manual`,
+  ];
 }
 
 function partialFailover(name: string, view: View): string[] {

@@ -109,7 +109,11 @@ export function updateVolumeLabels(tx: Transaction, { name, addLabels, removeLab
     );
   if (clusterVersion(view) < 3) throw new AppError('failedPrecondition', tooOld);
   const newer = featuresOfLabels('volume', addLabels).find(({ version }) => version > clusterVersion(view));
-  if (newer !== undefined) throw new AppError('failedPrecondition', `${newer.name}, needs all managers to be upgraded`);
+  if (newer !== undefined)
+    throw new AppError(
+      'failedPrecondition',
+      `${newer.name}${newer.isSpelling ? ',' : ''} needs all managers to be upgraded`,
+    );
   const before = storedSettings(view, name);
   const kept = Object.entries(before.labels).filter(([key]) => !removeLabels.includes(key));
   const labels = { ...Object.fromEntries(kept), ...addLabels };

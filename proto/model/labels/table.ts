@@ -246,11 +246,11 @@ export const label = {
     wasExact: true,
     effect: 'How often the standbys are updated.',
   }),
-  failover: volume('tallship.failover', 3, choice({ manual: 'manual', auto: 'auto' }), {
+  failover: volume('tallship.failover', 3, choice({ manual: 'manual', auto: 'auto', fast: 'fast' }), {
     gate: 'nodes',
     default: 'manual',
     wasExact: true,
-    effect: '`auto` fails over to a standby without a command.',
+    effect: '`auto` fails over to a standby without a command. [`fast`](replication.md#fast-failover) does so sooner.',
   }),
   maxAge: volume('tallship.failover.max-age', 3, duration('1s', '168h'), {
     gate: 'nodes',

@@ -38,7 +38,11 @@ export class FakePool {
 
   async run(step: ReplicationStep, agent: Agent, sent?: readonly string[]): Promise<ReplicationReply> {
     if (step.type === 'inspect') {
-      const states = (step.names ?? []).map((name) => [name, this.#state(name, agent)]);
+      const states = (step.names ?? []).map((name) => {
+        const state = this.#state(name, agent);
+        const isTwin = step.withTwin === true && this.#equals(name, state.basis ?? '');
+        return [name, { ...state, ...(isTwin && { twin: state.basis }) }];
+      });
       return { replicas: Object.fromEntries(states), obstacle: this.obstacle };
     }
     for (const { name, generation } of step.type === 'snapshot' ? step.volumes : [step.volume]) {

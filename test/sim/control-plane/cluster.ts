@@ -19,7 +19,7 @@ import type { Proxies } from '../../../manager/routes/index.ts';
 import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
 import { Shutdowns } from '../../../manager/shutdowns/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
-import { startMover, startReplicator, trackVolumes } from '../../../manager/volumes/index.ts';
+import { startMover, startReplicator, trackVolumes, volumeLeaseMsOf } from '../../../manager/volumes/index.ts';
 import { startSettingsFollower } from '../../../manager/volumes/settings/index.ts';
 import { untilAborted } from '../../../proto/base/abort.ts';
 import type { NodeReport } from '../../../proto/model/telemetry.ts';
@@ -132,6 +132,7 @@ export class SimulatedCluster {
     const dispatcher = startDispatcher({
       shutdowns,
       followsOutage,
+      volumeLeaseMsOf,
       store,
       clock,
       log,

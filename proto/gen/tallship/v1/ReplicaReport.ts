@@ -25,6 +25,10 @@ export interface ReplicaReportInput {
    * A standalone container that is running on a volume of this name that is no copy, and that the node then cannot replace.
    */
   'containerName'?: (string);
+  /**
+   * The newest snapshot that has the present content of the writable volume.
+   */
+  'twin'?: (string);
 }
 
 export interface ReplicaReport {
@@ -49,4 +53,8 @@ export interface ReplicaReport {
    * A standalone container that is running on a volume of this name that is no copy, and that the node then cannot replace.
    */
   'containerName'?: (string);
+  /**
+   * The newest snapshot that has the present content of the writable volume.
+   */
+  'twin'?: (string);
 }

@@ -24,6 +24,10 @@ export interface ReplicationStepRequestInput {
    */
   'keepAs'?: (string);
   'keep'?: (string)[];
+  /**
+   * For `inspect`: syncs the pool, and reports `twin`.
+   */
+  'withTwin'?: (boolean);
 }
 
 export interface ReplicationStepRequest {
@@ -46,4 +50,8 @@ export interface ReplicationStepRequest {
    */
   'keepAs': (string);
   'keep': (string)[];
+  /**
+   * For `inspect`: syncs the pool, and reports `twin`.
+   */
+  'withTwin'?: (boolean);
 }

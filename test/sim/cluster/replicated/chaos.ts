@@ -19,6 +19,7 @@ import {
 
 function setupOf(seed: number): Setup {
   const random = createRandom(seed + 0x5eed);
+  const automatic = seed % 5 === 0 ? 'fast' : 'auto';
   return {
     managers: seed % 7 === 0 ? 2 : 3,
     sources: seed % 4 === 1 ? ['data', 'log'] : ['data'],
@@ -26,7 +27,7 @@ function setupOf(seed: number): Setup {
     intervalMs: 3000,
     maxAgeMs: random() < 0.4 ? 8000 : 300_000,
     copies: random() < 0.3 ? 3 : 2,
-    failover: random() < 0.7 ? 'auto' : 'manual',
+    failover: random() < 0.7 ? automatic : 'manual',
     isLabelledAtFirst: random() < 0.5,
   };
 }

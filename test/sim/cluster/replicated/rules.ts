@@ -139,7 +139,7 @@ export class ReplicatedRules implements DatabaseObserver {
   #checkAutomatic(view: View): void {
     const { managers, sources } = this.#setup;
     const manual = sources.find(
-      (source) => view.get('VOLUME_SETTINGS', source)?.labels['tallship.failover'] !== 'auto',
+      (source) => (view.get('VOLUME_SETTINGS', source)?.labels['tallship.failover'] ?? 'manual') === 'manual',
     );
     if (managers < 3) this.#break(rules.automatic, `it began with ${managers} managers`);
     if (manual !== undefined) this.#break(rules.automatic, `it began although ${manual} does not ask for it`);

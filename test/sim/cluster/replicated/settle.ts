@@ -92,7 +92,7 @@ function findLack({ cluster, rules, setup }: Run, view: View): string | undefine
 }
 
 export function failsOver({ failover, managers }: Setup): boolean {
-  return failover === 'auto' && managers >= 3;
+  return failover !== 'manual' && managers >= 3;
 }
 
 function describeRecords(view: View | undefined): string {

@@ -18,7 +18,7 @@ export interface Setup {
   readonly intervalMs: number;
   /** The labels at the beginning, and again once the faults have ended. */
   readonly copies: number;
-  readonly failover: 'auto' | 'manual';
+  readonly failover: 'auto' | 'fast' | 'manual';
   /** Otherwise the volumes begin outside the pool. */
   readonly isLabelledAtFirst: boolean;
   readonly hasBackups: boolean;
