@@ -21,6 +21,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   memory: () => import('./memory.ts'),
   scale: () => import('./scale.ts'),
   failover: () => import('./failover.ts'),
+  'database-failover': () => import('./database-failover.ts'),
   flows: () => import('./flows.ts'),
   policy: () => import('./policy.ts'),
   network: () => import('./network.ts'),

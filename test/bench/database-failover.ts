@@ -1,0 +1,128 @@
+/** Cuts the power of a replicated PostgreSQL under pgbench, with `tallship.failover: fast` beside `auto`. */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as lab from '../../deploy/lab/index.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
+import type { VolumeProtection } from '../../proto/gen/tallship/v1/VolumeProtection.ts';
+import { volumeOptionsOf } from '../../proto/model/replication-options.ts';
+import { connect, type Client } from '../../proto/rpc/index.ts';
+import { audit, deployBank, volume, writesAfter } from '../e2e/bank.ts';
+import { converged, eventually, listNodes, managers, openOwnCluster, tsctl, type Cluster } from '../e2e/cluster.ts';
+import { pgbenchImage } from '../e2e/pgbench-image.ts';
+import { bundleDirectory, rootOf } from './bench-hosts.ts';
+import { countOption, interleaved, Results } from './comparison.ts';
+
+/** The role of the manager that runs the database. */
+export const parts: readonly string[] = ['follower', 'leader'];
+export const options: readonly string[] = ['rounds', 'rate'];
+
+const sides = [{ name: 'fast' }, { name: 'auto' }];
+const loadMs = 20_000;
+const pollMs = 100;
+
+/** Asks the manager directly, because starting `tsctl` takes CPU from the failover. */
+async function withControl<T>(
+  cluster: Cluster,
+  host: string,
+  use: (control: Client<'Control'>) => Promise<T>,
+): Promise<T> {
+  const control = connect('Control', { address: `unix:${await rootOf(cluster.lab, host)}/run/tallship/manager.sock` });
+  return use(control).finally(() => control.close());
+}
+
+async function protectionOf(control: Client<'Control'>): Promise<VolumeProtection | undefined> {
+  const { copies } = await control.listVolumes({}, { timeoutMs: 5000 });
+  return copies.find(({ source, protection }) => source === volume && protection)?.protection;
+}
+
+/** Puts the database on a manager with that role. */
+async function place(cluster: Cluster, role: string): Promise<string> {
+  const [{ host: current } = assert.fail()] = await converged(cluster, 'bank_db', 1);
+  const nodes = (await listNodes(cluster)).filter(({ manager }) => manager?.leader === (role === 'leader'));
+  const hosts = nodes.map(({ description }) => description.hostname);
+  const host = hosts.includes(current) ? current : (hosts[0] ?? assert.fail(`no manager is a ${role}`));
+  if (host !== current) await tsctl(cluster, ['volume', 'move', volume, host]);
+  await writesAfter(cluster, Date.now());
+  return host;
+}
+
+/** Lets the load run, and returns when the next copy is due, which is the worst moment. Gives the greatest age that a copy reached. */
+async function untilCopyIsDue(control: Client<'Control'>): Promise<number> {
+  const startMs = Date.now();
+  let [oldestMs, loadedAtMs] = [0, Infinity];
+  for (; ; await sleep(pollMs)) {
+    const { standbys = [], labels = {} } = (await protectionOf(control)) ?? {};
+    const { takenAtMs = 0, ageMs = 0 } = standbys[0] ?? {};
+    assert.ok(Date.now() < startMs + 10 * loadMs, `no copy arrives: ${JSON.stringify(standbys)}`);
+    if (takenAtMs < startMs) continue;
+    loadedAtMs = Math.min(loadedAtMs, takenAtMs + loadMs);
+    oldestMs = Math.max(oldestMs, ageMs);
+    if (Date.now() > loadedAtMs && ageMs >= volumeOptionsOf(labels).intervalMs - pollMs) return oldestMs;
+  }
+}
+
+async function loseOwner(cluster: Cluster, role: string, add: (row: string, ms: number) => void): Promise<void> {
+  const owner = await place(cluster, role);
+  const witness = managers.find((host) => host !== owner) ?? assert.fail();
+  const [before] = await converged(cluster, 'bank_db', 1);
+  add('oldest copy under load', await withControl(cluster, witness, untilCopyIsDue));
+  const [after] = await converged(cluster, 'bank_db', 1);
+  assert.equal(after?.task.id, before?.task.id, 'the database was restarted before the power cut');
+  const cutMs = Date.now();
+  // The link goes first, so that no closed connection tells the others.
+  await lab.cut(cluster.lab, owner);
+  await lab.powerOff(cluster.lab, owner);
+  const offMs = Date.now();
+  const { atMs, lostMs, snapshotAtMs } = await withControl(cluster, witness, (control) => {
+    const findFailover = async (): Promise<VolumeProtection['lastFailover']> => {
+      const { lastFailover } = (await protectionOf(control).catch(() => undefined)) ?? {};
+      return (lastFailover?.atMs ?? 0) > cutMs ? lastFailover : undefined;
+    };
+    return lab.until('the volume has failed over', findFailover, { timeoutMs: 120_000, pauseMs: 500 });
+  });
+  await sleep(3000);
+  await writesAfter(cluster, offMs);
+  const [successor] = await converged(cluster, 'bank_db', 1, { on: witness });
+  const { marks, missing } = await audit(cluster, cutMs);
+  const lost = new Set(missing);
+  const lastKeptMs = marks.findLast((markMs) => markMs < offMs && !lost.has(markMs)) ?? NaN;
+  const lastMs = marks.findLast((markMs) => markMs < offMs) ?? NaN;
+  assert.ok(lastMs <= snapshotAtMs + lostMs, 'the reported loss ends before the real one');
+  add('until the copy is promoted', atMs - cutMs);
+  add('until the container runs', (successor?.task.status.atMs ?? NaN) - cutMs);
+  add('until the database answers', (marks.find((markMs) => markMs > offMs) ?? NaN) - cutMs);
+  add('acknowledged writes lost', lastMs - lastKeptMs);
+  add('reported loss', lostMs);
+  await lab.heal(cluster.lab);
+  await lab.powerOn(cluster.lab, owner, 'agent');
+}
+
+export async function run(selected: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
+  const load = `-c 4${given.has('rate') ? ` -R ${countOption(given, 'rate', 1)}` : ''}`;
+  console.log(`pgbench ${load} at scale 5, from a worker. The power is cut when the next copy is due.`);
+  const cluster = await openOwnCluster('bench-database', {
+    hostCount: 4,
+    managerCount: 3,
+    programs: bundleDirectory(),
+  });
+  try {
+    await pushImage(cluster.lab, pgbenchImage());
+    const volumeLabels = { 'tallship.copies': '2', 'tallship.failover': 'fast' };
+    await deployBank(cluster, { volumeLabels, scale: 5, load });
+    const results = new Results(sides);
+    for (const role of selected.length > 0 ? selected : parts) {
+      for (const side of interleaved(sides, countOption(given, 'rounds', 1))) {
+        await tsctl(cluster, ['volume', 'update', '--label-add', `tallship.failover=${side.name}`, volume]);
+        await loseOwner(cluster, role, (row, ms) => results.add(side, `${role}: ${row}, s`, ms / 1000));
+        await eventually('all nodes are back', async () =>
+          (await listNodes(cluster)).every(
+            ({ status, manager }) => status.state === 'READY' && manager?.reachability !== 'UNREACHABLE',
+          ),
+        );
+      }
+    }
+    results.print();
+  } finally {
+    await lab.down(cluster.lab);
+  }
+}
