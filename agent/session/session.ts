@@ -1,4 +1,4 @@
-import { Reconciler, sleep, type Clock, type Log, type Random } from '../../proto/base/index.ts';
+import { Reconciler, SilenceTimers, sleep, type Clock, type Log, type Random } from '../../proto/base/index.ts';
 import type { AgentMessageInput } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { HelloInput } from '../../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
@@ -53,6 +53,7 @@ export class Session {
   readonly #ports: SessionPorts;
   readonly #reconnectPolicy: ReconnectPolicy;
   readonly #flusher: Reconciler;
+  readonly #timers: SilenceTimers;
   readonly #stopped = new AbortController();
   /** Latest status per task that the leader has not been sent yet. */
   readonly #reports = new Map<string, TaskStatusInput>();
@@ -63,6 +64,7 @@ export class Session {
 
   constructor(ports: SessionPorts) {
     this.#ports = ports;
+    this.#timers = new SilenceTimers(ports.clock);
     this.#reconnectPolicy = new ReconnectPolicy(ports.random);
     this.#flusher = new Reconciler({ reconcile: () => this.#flush(), onError: () => undefined, clock: ports.clock });
   }
@@ -113,8 +115,11 @@ export class Session {
     const { signal } = this.#stopped;
     const { clock } = this.#ports;
     let leader: string | undefined;
+    let failed: string | undefined;
     for (let attempt = 0; !signal.aborted; attempt++) {
       const managers = this.#ports.managers();
+      // Skip the manager that has just failed. If its host is off, dialling it takes longer than a new leader waits for this node.
+      if (managers[attempt % managers.length] === failed) attempt++;
       const address = leader ?? managers[attempt % Math.max(managers.length, 1)];
       const startedAtMs = clock.now();
       const error =
@@ -126,6 +131,7 @@ export class Session {
       this.#ports.log[code === 'conflict' ? 'info' : 'debug']({ address, err: error }, 'session ended');
       const next = this.#reconnectPolicy.next({ address, error, lastedMs: clock.now() - startedAtMs });
       leader = next.address;
+      failed = address;
       await sleep(clock, next.delayMs, signal).catch(() => undefined);
     }
   }
@@ -135,13 +141,12 @@ export class Session {
     const client = this.#ports.transferPort?.wrap(plain) ?? plain;
     const ended = new AbortController();
     const stream = client.session({ signal: AbortSignal.any([ended.signal, this.#stopped.signal]) });
-    const { clock } = this.#ports;
     let timeoutMs = this.#reconnectPolicy.welcomeTimeoutMs;
-    let cancelTimeout = clock.after(timeoutMs, () => ended.abort());
+    let cancelTimeout = this.#timers.timeout(timeoutMs, () => ended.abort());
     let cancelHeartbeat: (() => void) | undefined;
     const scheduleHeartbeat = (periodMs: number): void => {
       cancelHeartbeat?.();
-      cancelHeartbeat = clock.after(periodMs, () => {
+      cancelHeartbeat = this.#timers.sample(periodMs, () => {
         scheduleHeartbeat(periodMs);
         void this.#sendHeartbeat(stream);
       });
@@ -158,7 +163,7 @@ export class Session {
           scheduleHeartbeat(periodMs);
         }
         cancelTimeout();
-        cancelTimeout = clock.after(timeoutMs, () => ended.abort());
+        cancelTimeout = this.#timers.timeout(timeoutMs, () => ended.abort());
         if (message.welcome !== undefined) {
           this.#stream = stream;
           this.#reconnectPolicy.connected();

@@ -411,7 +411,7 @@ export class Dispatcher implements Running {
     }
     const { description, generation = 0 } = message;
     if (description === undefined && generation === 0) return;
-    await this.#updateFor(nodeId, (tx) => {
+    const written = this.#updateFor(nodeId, (tx) => {
       const node = tx.get('NODE', nodeId);
       if (node === undefined || this.#sessions.get(nodeId) !== session) return;
       const stored = description && putInventory(tx, node, description);
@@ -419,6 +419,19 @@ export class Dispatcher implements Running {
       if (node.host !== undefined && generation > node.host.generation)
         tx.patch('NODE', nodeId, { host: { ...node.host, generation } });
     });
+    await this.#answerDuring(session, written);
+  }
+
+  /** The agent's heartbeats are not read during a write. Without answers, it would take a leader with a slow disk for dead. */
+  async #answerDuring(session: AgentSession, written: Promise<void>): Promise<void> {
+    const { store, clock } = this.#options;
+    const { heartbeatPeriodMs } = sessionTiming(store.view(), 0);
+    const answer = (): void => {
+      session.answerHeartbeat();
+      cancel = clock.after(heartbeatPeriodMs, answer);
+    };
+    let cancel = clock.after(heartbeatPeriodMs / 2, answer);
+    await written.finally(() => cancel());
   }
 
   /** Releases delayed stops and starts until none is left; see Drains and StartHolds. */

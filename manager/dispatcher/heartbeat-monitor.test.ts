@@ -23,9 +23,9 @@ for (const stallMs of [2900, 3100, 10_000]) {
       hasSession: () => true,
       isHostAlive: () => Promise.resolve(true),
     });
-    await clock.advance(stallMs + 900);
+    await clock.advance(stallMs + 2000);
     assert.equal(store.view().get('NODE', 'a')?.status.state, 'READY');
-    await clock.advance(200);
+    await clock.advance(10_000);
     assert.equal(store.view().get('NODE', 'a')?.status.state, 'DOWN');
     monitor.stop();
   });

@@ -1,10 +1,10 @@
-import type { Clock, Log } from '../../proto/base/index.ts';
+import { SilenceTimers, type Clock, type Log } from '../../proto/base/index.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { clusterVersion, type Store } from '../store/index.ts';
 import { EvictionQueue } from './eviction-queue.ts';
 import type { Liveness } from './liveness.ts';
 
-/** Checks are at least this fraction of a heartbeat period apart. A check that is later than that indicates a stall. */
+/** Checks are at least this fraction of a heartbeat period apart. */
 const checksPerPeriod = 4;
 
 export interface HeartbeatMonitorOptions {
@@ -26,11 +26,13 @@ export interface HeartbeatMonitorOptions {
 export class HeartbeatMonitor {
   readonly #options: HeartbeatMonitorOptions;
   readonly #evictions = new EvictionQueue();
+  readonly #timers: SilenceTimers;
   #cancel: () => void = () => undefined;
   #isStopped = false;
 
   constructor(options: HeartbeatMonitorOptions) {
     this.#options = options;
+    this.#timers = new SilenceTimers(options.clock);
     this.#check(options.clock.now());
   }
 
@@ -41,15 +43,10 @@ export class HeartbeatMonitor {
 
   #check(lastMs: number): void {
     const { clock, liveness, periodMs, log } = this.#options;
-    const intervalMsMin = periodMs() / checksPerPeriod;
-    const leftMs = liveness.nextDeadline(lastMs) - lastMs;
-    // Only a late timer reveals a stall of this process, so a node's last period is covered by short ones.
-    const waitMs = Math.max(intervalMsMin, leftMs < 2 * intervalMsMin ? leftMs : leftMs - periodMs());
-    this.#cancel = clock.after(waitMs, () => {
+    const leftMs = Math.max(periodMs() / checksPerPeriod, liveness.nextDeadline(lastMs) - lastMs);
+    this.#cancel = this.#timers.step(leftMs, (countedMs) => {
       const nowMs = clock.now();
-      const lateMs = nowMs - lastMs - waitMs;
-      // This process stalled, or the clock was set. Setting it back would make dead nodes seem alive.
-      if (Math.abs(lateMs) > intervalMsMin) liveness.shiftDeadlines(lateMs, nowMs);
+      liveness.shiftDeadlines(nowMs - lastMs - countedMs, nowMs);
       const silent = liveness.silent(nowMs);
       const next = (): void => {
         if (!this.#isStopped) this.#check(clock.now());

@@ -48,13 +48,14 @@ export class Liveness {
     }
   }
 
-  /** Shifts all deadlines after this manager stalled or its clock was set (negative: back). */
+  /** Shifts all deadlines by time that does not count as silence. It is negative if the date was set back. */
   shiftDeadlines(durationMs: number, nowMs: number): void {
     if (this.#awaitedUntilMs > 0) this.#awaitedUntilMs += durationMs;
     for (const [id, { heardMs, deadlineMs }] of this.#nodes) {
       // Heard since the date was set back.
       if (durationMs < 0 && heardMs <= nowMs) continue;
-      this.#nodes.set(id, { heardMs: heardMs + durationMs, deadlineMs: deadlineMs + durationMs });
+      const shiftMs = Math.min(durationMs, Math.abs(nowMs - heardMs));
+      this.#nodes.set(id, { heardMs: heardMs + shiftMs, deadlineMs: deadlineMs + shiftMs });
     }
   }
 

@@ -8,7 +8,7 @@ it('a round trip is that of one heartbeat, not the time since a lead that was lo
   let nowMs = 0;
   const clock = { now: () => nowMs, every: () => () => undefined, soon: () => undefined, random: () => 0 };
   const seconds = new Histogram({ name: 'trips', help: 'x', labelNames: ['peer'], registers: [] });
-  const liveness = new Liveness(clock, seconds, String);
+  const liveness = new Liveness(clock, () => 0, seconds, String);
   const beat = (term: number): void => liveness.noteSent(createMessage({ type: 'heartbeat', from: 1, to: 2, term }));
   const answer = (term: number): void =>
     liveness.noteReceived(createMessage({ type: 'heartbeatResponse', from: 2, to: 1, term }));

@@ -5,14 +5,23 @@ import type { RaftClock } from './types.ts';
 /** When each member was heard from, and how long heartbeats take. */
 export class Liveness {
   readonly #clock: RaftClock;
+  readonly #countedMs: () => number;
   readonly #roundTripSeconds: Histogram<'peer'>;
   readonly #nameOf: (raftId: number) => string;
   readonly #heardAtMs = new Map<number, number>();
+  /** Members that have closed their stream since they were heard from. */
+  readonly #gone = new Set<number>();
   /** Heartbeats that were not answered yet. Those of an earlier term never will be. */
   readonly #unanswered = new Map<number, { readonly term: number; readonly atMs: number }>();
 
-  constructor(clock: RaftClock, roundTripSeconds: Histogram<'peer'>, nameOf: (raftId: number) => string) {
+  constructor(
+    clock: RaftClock,
+    countedMs: () => number,
+    roundTripSeconds: Histogram<'peer'>,
+    nameOf: (raftId: number) => string,
+  ) {
     this.#clock = clock;
+    this.#countedMs = countedMs;
     this.#roundTripSeconds = roundTripSeconds;
     this.#nameOf = nameOf;
   }
@@ -23,17 +32,17 @@ export class Liveness {
   }
 
   noteReceived(message: Message): void {
-    const now = this.#clock.now();
-    this.#heardAtMs.set(message.from, now);
+    this.#heardAtMs.set(message.from, this.#countedMs());
+    this.#gone.delete(message.from);
     const sent = message.type === 'heartbeatResponse' ? this.#unanswered.get(message.from) : undefined;
     if (sent === undefined || sent.term !== message.term) return;
     this.#unanswered.delete(message.from);
-    this.#roundTripSeconds.observe({ peer: this.#nameOf(message.from) }, (now - sent.atMs) / 1000);
+    this.#roundTripSeconds.observe({ peer: this.#nameOf(message.from) }, (this.#clock.now() - sent.atMs) / 1000);
   }
 
   /** It closed its stream: take it for dead until it says something. */
   noteGone(raftId: number): void {
-    this.#heardAtMs.delete(raftId);
+    this.#gone.add(raftId);
   }
 
   /** What was sent may never be answered. */
@@ -42,6 +51,10 @@ export class Liveness {
   }
 
   isHeard(raftId: number, withinMs: number): boolean {
-    return this.#clock.now() - (this.#heardAtMs.get(raftId) ?? -Infinity) <= withinMs;
+    return !this.#gone.has(raftId) && this.silentMs(raftId) <= withinMs;
+  }
+
+  silentMs(raftId: number): number {
+    return this.#countedMs() - (this.#heardAtMs.get(raftId) ?? -Infinity);
   }
 }

@@ -6,18 +6,18 @@ import {
   applyThread,
   emptySnapshot,
   noNode,
-  RawNode,
   type Message,
-  type RaftStorage,
+  type RawNode,
   type Ready,
   type Snapshot,
   type StepResult,
 } from './core/index.ts';
+import { createCore, type CoreOptions } from './create-core.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { Membership } from './membership.ts';
 import type { RaftMetrics } from './metrics.ts';
 import { Outbox } from './outbox.ts';
-import type { MemberDisk, MemberTransport, TransportHooks } from './ports.ts';
+import type { MemberTransport, TransportHooks } from './ports.ts';
 import { notLeaderError, Proposals, type Proposed } from './proposals.ts';
 import { Reads } from './reads.ts';
 import { Replica } from './replica.ts';
@@ -26,29 +26,25 @@ import { allIds, type Roster } from './roster.ts';
 import { Liveness } from './liveness.ts';
 import { Snapshotter } from './snapshotter.ts';
 import { describeStatus } from './status.ts';
-import type { Self } from './transport/index.ts';
-import type { Leadership, RaftClock, RaftNode, RaftOptions, RaftPeer, RaftStatus, RaftTuning } from './types.ts';
+import { Ticker } from './ticker.ts';
+import type { Leadership, RaftNode, RaftOptions, RaftPeer, RaftStatus } from './types.ts';
 import { Waits } from './waits.ts';
 import { Writer } from './writer.ts';
 
-type PassedOptions = Pick<RaftOptions, 'stateMachine' | 'log' | 'onFailure' | 'onLogLost' | 'isDiskOutdated'>;
+type PassedOptions = Pick<RaftOptions, 'stateMachine' | 'onFailure' | 'onLogLost' | 'isDiskOutdated'>;
 
-export interface MemberOptions extends PassedOptions {
-  readonly self: Self;
-  readonly disk: MemberDisk;
+export interface MemberOptions extends PassedOptions, CoreOptions {
   readonly connect: (hooks: TransportHooks) => MemberTransport;
   /** The members as of the disk's snapshot. */
   readonly roster: Roster;
-  readonly clock: RaftClock;
-  readonly tuning: Required<RaftTuning>;
   readonly metrics: RaftMetrics;
 }
 
-const inflightBytesMax = 16 * 1024 * 1024;
-const inflightMessagesMax = 256;
 /** The number of Ready batches to process before yielding to the event loop. */
 const readiesPerTurn = 16;
 const leaderlessTimeoutsMax = 5;
+/** Longer than the slowest member waits between two pre-votes. */
+const silentTimeoutsMin = 15;
 const restoreCheckTicks = 5;
 
 /**
@@ -72,7 +68,7 @@ export class Member implements RaftNode {
   readonly #waits = new Waits();
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   readonly #memberChanges = new Notifier();
-  readonly #endTicks: () => void;
+  readonly #ticker: Ticker;
   /** Undefined once this member has caught up with a leader. */
   #restoreGuard: RestoreGuard | undefined;
   /** The leadership last reported to listeners. */
@@ -91,10 +87,12 @@ export class Member implements RaftNode {
   constructor(options: MemberOptions) {
     const { disk, clock, tuning, stateMachine, roster } = options;
     this.#options = options;
-    this.#core = this.#createCore();
+    this.#core = createCore(options, (receiver) => this.#findSnapshotFor(receiver));
+    this.#ticker = new Ticker(clock, tuning.tickMs, () => this.#orFail(() => this.#tick()));
     this.#replica = new Replica(stateMachine, (disk.latest?.snapshot ?? emptySnapshot).metadata, roster);
     this.#liveness = new Liveness(
       clock,
+      () => this.#ticker.countedMs,
       this.#options.metrics.roundTripSeconds,
       (id) => this.#find(id)?.nodeId ?? String(id),
     );
@@ -108,38 +106,7 @@ export class Member implements RaftNode {
     this.#outbox = this.#createOutbox();
     this.#restoreGuard = this.#createRestoreGuard();
     this.service = this.#transport.service;
-    this.#endTicks = clock.every(tuning.tickMs, () => this.#orFail(() => this.#tick()));
     this.#schedule();
-  }
-
-  #createCore(): RawNode {
-    const { self, disk, clock, tuning, log } = this.#options;
-    const { memory } = disk;
-    const storage: RaftStorage = {
-      initialState: () => memory.initialState(),
-      entries: (low, high, bytesMax) => memory.entries(low, high, bytesMax),
-      term: (index) => memory.term(index),
-      firstIndex: () => memory.firstIndex(),
-      lastIndex: () => memory.lastIndex(),
-      snapshot: (receiver) => this.#findSnapshotFor(receiver),
-    };
-    return new RawNode({
-      id: self.raftId,
-      storage,
-      random: () => clock.random(),
-      electionTicks: tuning.electionTicks,
-      heartbeatTicks: tuning.heartbeatTicks,
-      asyncStorageWrites: true,
-      messageBytesMax: tuning.messageBytes,
-      committedBytesMax: tuning.messageBytes,
-      inflightBytesMax,
-      inflightMessagesMax,
-      checkQuorum: true,
-      preVote: true,
-      disableProposalForwarding: true,
-      stepDownOnRemoval: true,
-      log: (level, text) => log[level](text),
-    });
   }
 
   /** A new member is missing from older snapshots, so it needs a new one. */
@@ -153,7 +120,11 @@ export class Member implements RaftNode {
   #createWriter(): Writer {
     return new Writer({
       disk: this.#options.disk,
-      syncSeconds: this.#options.metrics.syncSeconds,
+      onSynced: (durationMs) => {
+        this.#options.metrics.syncSeconds.observe(durationMs / 1000);
+        // An election waits for two syncs in a row, so a slow disk needs a longer timeout.
+        this.#ticker.health.noteDelay(durationMs);
+      },
       onDone: (messages) => this.#finishWrites(messages),
       onFailure: (error) => this.#fail('failed to write the log', error),
     });
@@ -217,6 +188,7 @@ export class Member implements RaftNode {
   #createHooks(): TransportHooks {
     return {
       roster: () => this.#replica.roster,
+      countedMs: () => this.#ticker.countedMs,
       step: (message) => this.#step(message),
       onBatchEnd: () => this.#turn(),
       hasCommitted: (index) => index <= this.#core.committed,
@@ -364,8 +336,9 @@ export class Member implements RaftNode {
   #tick(): void {
     if (this.#replica.isOnlyVoter(this.raftId)) this.#leadAlone();
     this.#leaderWatch.tick();
-    this.#core.tick(this.#options.stateMachine.slowdown?.());
-    this.#reads.tick();
+    const { slowdown } = this.#ticker.health;
+    this.#core.tick(Math.max(slowdown, this.#options.stateMachine.slowdown?.() ?? 1));
+    this.#reads.tick(slowdown);
     this.#membership.tick();
     this.#waits.tick();
     this.#forgetProposals();
@@ -534,6 +507,13 @@ export class Member implements RaftNode {
     await this.#reads.add(signal);
   }
 
+  async confirmTerm(term: number): Promise<boolean> {
+    this.#checkAlive();
+    this.#schedule();
+    await this.#reads.addRound();
+    return this.#core.term === term;
+  }
+
   async remove(raftId: number, options: { force?: boolean; signal?: AbortSignal } = {}): Promise<void> {
     this.#checkAlive();
     await this.#membership.remove(raftId, options.force ?? false, options.signal);
@@ -550,6 +530,9 @@ export class Member implements RaftNode {
   }
 
   status(): RaftStatus {
+    const { tickMs, electionTicks } = this.#options.tuning;
+    const limitMs = silentTimeoutsMin * electionTicks * tickMs;
+    const isSilent = (raftId: number): boolean => raftId !== this.raftId && this.#liveness.silentMs(raftId) > limitMs;
     return describeStatus({
       self: this.#options.self,
       core: this.#core.status(),
@@ -559,6 +542,7 @@ export class Member implements RaftNode {
       snapshotIndex: this.#options.disk.latest?.snapshot.metadata.index ?? 0,
       isDiskFull: this.#isDiskFull,
       refusal: this.#refusal,
+      isSilent: this.#ticksWithoutLeader * tickMs > limitMs ? isSilent : undefined,
       isReachable: (raftId) => this.#isReachable(raftId),
     });
   }
@@ -581,7 +565,7 @@ export class Member implements RaftNode {
 
   async #end(reason: AppError): Promise<void> {
     this.#ended ??= reason;
-    this.#endTicks();
+    this.#ticker.stop();
     this.#outbox.stop();
     for (const part of [this.#proposals, this.#reads, this.#membership, this.#waits]) part.rejectAll(this.#ended);
     this.#ending ??= this.#close();

@@ -47,6 +47,8 @@ export interface MemberDisk {
 /** What the transport tells the member. */
 export interface TransportHooks {
   readonly roster: () => Roster;
+  /** See `Ticker.countedMs`. */
+  readonly countedMs: () => number;
   /** A message came. `onBatchEnd` follows, once for all that came together. */
   readonly step: (message: Message) => StepResult;
   readonly onBatchEnd: () => void;

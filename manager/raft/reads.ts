@@ -7,6 +7,8 @@ import type { RaftCore, ReadState } from './core/index.ts';
 interface Read extends PromiseWithResolvers<void> {
   /** In ticks. */
   readonly since: number;
+  /** Resolves when a quorum has confirmed the leader, which may be long before the index is applied. */
+  readonly round: PromiseWithResolvers<void>;
 }
 
 /** Reads that share one ReadIndex request. */
@@ -41,12 +43,22 @@ export class Reads {
 
   async add(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
-    let read = this.#waiting.at(-1);
-    if (read?.since !== this.#now) {
-      read = { ...Promise.withResolvers<void>(), since: this.#now };
-      this.#waiting.push(read);
-    }
-    await (signal === undefined ? read.promise : untilAborted(read.promise, signal));
+    const { promise } = this.#join();
+    await (signal === undefined ? promise : untilAborted(promise, signal));
+  }
+
+  /** Waits only for the quorum's confirmation. */
+  async addRound(): Promise<void> {
+    const { promise, round } = this.#join();
+    await Promise.race([promise, round.promise]);
+  }
+
+  #join(): Read {
+    const last = this.#waiting.at(-1);
+    if (last?.since === this.#now) return last;
+    const read = { ...Promise.withResolvers<void>(), since: this.#now, round: Promise.withResolvers<void>() };
+    this.#waiting.push(read);
+    return read;
   }
 
   /** Sends a request for the waiting reads, unless one is in flight. */
@@ -66,6 +78,7 @@ export class Reads {
   confirm(states: readonly ReadState[]): void {
     for (const { index, context } of states) {
       if (this.#inFlight === undefined || !Buffer.from(context).equals(this.#inFlight.context)) continue;
+      for (const { round } of this.#inFlight.reads) round.resolve();
       this.#confirmed.push({ index, reads: this.#inFlight.reads });
       this.#inFlight = undefined;
     }
@@ -82,8 +95,8 @@ export class Reads {
   }
 
   /** A request can be lost with its leader: it is repeated after a third of the timeout. */
-  tick(): void {
-    this.#now += 1;
+  tick(slowdown: number = 1): void {
+    this.#now += 1 / slowdown;
     if (this.#inFlight !== undefined && this.#now - this.#inFlight.sentAt > this.#timeoutTicks / 3) {
       this.#waiting = [...this.#inFlight.reads, ...this.#waiting];
       this.#inFlight = undefined;

@@ -13,11 +13,14 @@ export interface StatusSources {
   readonly isDiskFull: boolean;
   readonly refusal: string | undefined;
   readonly isReachable: (raftId: number) => boolean;
+  /** Given only while the member has long had no leader. */
+  readonly isSilent: ((raftId: number) => boolean) | undefined;
 }
 
 /** Everything about a member that is worth showing. */
 export function describeStatus(sources: StatusSources): RaftStatus {
-  const { self, core, leadership, roster } = sources;
+  const { self, core, leadership, roster, isSilent } = sources;
+  const members = [...roster.members.values()].map((member) => describeMember(member, sources));
   return {
     raftId: self.raftId,
     clusterId: self.clusterId,
@@ -32,7 +35,8 @@ export function describeStatus(sources: StatusSources): RaftStatus {
     snapshotIndex: sources.snapshotIndex,
     diskFull: sources.isDiskFull,
     refusal: sources.refusal,
-    members: [...roster.members.values()].map((member) => describeMember(member, sources)),
+    members,
+    silentVoters: isSilent && members.filter(({ voter, raftId }) => voter && isSilent(raftId)),
   };
 }
 

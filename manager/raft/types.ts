@@ -155,6 +155,8 @@ export interface RaftStatus {
   /** Why a peer rejects this member: it was removed, or its epoch predates a recovery. It must leave and rejoin. */
   readonly refusal: string | undefined;
   readonly members: readonly RaftMemberStatus[];
+  /** The voters that do not answer this member. Undefined unless it has had no leader for much longer than an election takes. */
+  readonly silentVoters?: readonly RaftPeer[] | undefined;
 }
 
 export interface Leadership {
@@ -183,6 +185,11 @@ export interface RaftNode {
   propose(data: Uint8Array, signal?: AbortSignal): Promise<{ readonly index: number; readonly term: number }>;
   /** Resolves when this member has applied everything committed before the call. Rejects with `unavailable` without a quorum. */
   linearizableRead(signal?: AbortSignal): Promise<void>;
+  /**
+   * Whether a quorum, asked after this call began, still follows the leader of `term`. Unlike a read, it does not wait until
+   * this member has stored and applied what is committed, so a slow disk does not delay it. Rejects as a read does.
+   */
+  confirmTerm(term: number): Promise<boolean>;
 
   status(): RaftStatus;
   /** Calls the listener synchronously when the leader or `leading` changes. Returns an unsubscribe function. */

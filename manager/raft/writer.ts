@@ -1,11 +1,10 @@
-import type { Histogram } from 'prom-client';
 import { entryDataBytes } from './codec.ts';
 import type { Message } from './core/index.ts';
 import type { MemberDisk } from './ports.ts';
 
 export interface WriterOptions {
   readonly disk: MemberDisk;
-  readonly syncSeconds: Histogram;
+  readonly onSynced: (durationMs: number) => void;
   /** The work is durable and shown to the core: deliver its responses. Awaited before the next work is begun. */
   readonly onDone: (messages: readonly Message[]) => void | Promise<void>;
   /** The disk failed: what is on it is unknown, so nothing may be written or promised any more. */
@@ -31,7 +30,7 @@ export class Writer {
   }
 
   #tryWriteSync(message: Message): boolean {
-    const { disk, syncSeconds, onDone, onFailure } = this.#options;
+    const { disk, onSynced, onDone, onFailure } = this.#options;
     const start = performance.now();
     try {
       if (!disk.tryWriteSync(message)) return false;
@@ -41,7 +40,7 @@ export class Writer {
       onFailure(error);
       return true;
     }
-    if (message.entries.length > 0) syncSeconds.observe((performance.now() - start) / 1000);
+    if (message.entries.length > 0) onSynced(performance.now() - start);
     void onDone([message]);
     return true;
   }
@@ -52,12 +51,12 @@ export class Writer {
   }
 
   async #run(): Promise<void> {
-    const { disk, syncSeconds, onDone, onFailure } = this.#options;
+    const { disk, onSynced, onDone, onFailure } = this.#options;
     try {
       while (this.#waiting.length > 0) {
         const group = this.#takeGroup();
         const start = performance.now();
-        if (await disk.write(group)) syncSeconds.observe((performance.now() - start) / 1000);
+        if (await disk.write(group)) onSynced(performance.now() - start);
         await onDone(group);
       }
       this.#running = undefined;

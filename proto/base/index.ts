@@ -3,6 +3,7 @@ export { Backoff, backoffMs, type BackoffOptions } from './backoff.ts';
 export { pastTime, sleep, systemClock, type Clock } from './clock.ts';
 export { follow, type Follower, type Running } from './follow.ts';
 export { newId } from './id.ts';
+export { LocalHealth, SilenceTimers } from './local-health.ts';
 export { createLog, type Log, type LogOptions } from './log.ts';
 export { createRandom, type Random } from './random.ts';
 export { Notifier, Reconciler, type Input } from './reconciler.ts';

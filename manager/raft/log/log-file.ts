@@ -40,6 +40,11 @@ const fullRetryMs = 1000;
  * event loop for too long.
  */
 const quick = { ms: 1, bytes: 64 * 1024 };
+/**
+ * A write is synchronous only this soon after another. A disk can become slow at any time, and a blocked event loop sends no heartbeats,
+ * so older measurements are not trusted.
+ */
+const measurementAgeMsMax = 100;
 /** Weight of the latest write in the moving average. */
 const latestWeight = 1 / 8;
 
@@ -63,6 +68,7 @@ export class LogFile {
   #isBroken = false;
   /** Moving average of the write latency. */
   #averageMs = quick.ms;
+  #measuredAtMs = -Infinity;
 
   private constructor(options: LogFileOptions, segment: Segment, end: LogEnd) {
     this.#options = options;
@@ -107,7 +113,7 @@ export class LogFile {
 
   /** A synchronous `write`, if that is faster. Returns false if the caller must use `write`. Throws on a disk failure. */
   tryWriteSync(records: readonly LogRecord[]): boolean {
-    if (this.#averageMs >= quick.ms) return false;
+    if (this.#averageMs >= quick.ms || performance.now() - this.#measuredAtMs > measurementAgeMsMax) return false;
     const payload = this.#encode(records);
     if (payload.length >= quick.bytes || !this.#fits(payload)) return false;
     const header = encodeHeader(this.#segment.salt, this.#sequence, payload);
@@ -132,7 +138,8 @@ export class LogFile {
   }
 
   #recordWrite(records: readonly LogRecord[], bytes: number, startMs: number): void {
-    this.#averageMs += (performance.now() - startMs - this.#averageMs) * latestWeight;
+    this.#measuredAtMs = performance.now();
+    this.#averageMs += (this.#measuredAtMs - startMs - this.#averageMs) * latestWeight;
     this.#sequence += 1;
     const { path, salt, isEncrypted } = this.#segment;
     const start = this.#offset;

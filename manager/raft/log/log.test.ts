@@ -84,6 +84,18 @@ async function writeAll(directory: string, steps: readonly Step[]): Promise<Mode
 }
 
 describe('the Raft log on disk', () => {
+  it('blocks the event loop for a write only right after a fast one', async (t) => {
+    let nowMs = 0;
+    t.mock.method(performance, 'now', () => nowMs);
+    const file = await (await openLog(optionsOf(await newDirectory()))).start();
+    const records = [{ entries: [], hardState: { term: 1, vote: 0, commit: 0 } }];
+    await file.write(records);
+    assert.equal(file.tryWriteSync(records), true);
+    nowMs += 1000;
+    assert.equal(file.tryWriteSync(records), false);
+    await file.close();
+  });
+
   it('holds everything that was synced after a crash that tears the last write', async () => {
     const property = fc.asyncProperty(
       fc.array(step, { maxLength: 8 }),

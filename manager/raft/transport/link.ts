@@ -15,7 +15,9 @@ export interface LinkOptions {
   readonly clock: RaftClock;
   readonly log: Log;
   readonly bytesSent: Counter.Internal;
-  /** Reconnect after this long without a message from the peer. */
+  /** See `Ticker.countedMs`. By real time, a leader would close its streams after a stall, which starts an election. */
+  readonly countedMs: () => number;
+  /** Reconnect after this much counted time without a message from the peer. */
   readonly silenceMs: () => number;
   /** Called when queued messages are dropped. */
   readonly onLost: () => void;
@@ -77,9 +79,9 @@ export class Link {
   }
 
   #abortIfSilent(): void {
-    const { clock, silenceMs } = this.#options;
+    const { countedMs, silenceMs } = this.#options;
     const waitLimitMs = silenceMs() * Math.min(1 + this.#failures, silenceFactorMax);
-    if (this.#session !== undefined && clock.now() - this.#lastHeardMs > waitLimitMs) this.#session.abort();
+    if (this.#session !== undefined && countedMs() - this.#lastHeardMs > waitLimitMs) this.#session.abort();
   }
 
   /** Sends the queue as one batch, synchronously unless there is backpressure. */
@@ -99,7 +101,7 @@ export class Link {
 
   /** Records activity from the peer on any connection. */
   noteHeard(): void {
-    this.#lastHeardMs = this.#options.clock.now();
+    this.#lastHeardMs = this.#options.countedMs();
     if (this.#session !== undefined) this.#failures = 0;
     this.#retryNow();
   }
@@ -158,11 +160,11 @@ export class Link {
 
   /** Keeps a stream to the peer open, and returns the reason when it closes. */
   async #connect(): Promise<string> {
-    const { self, peer, credentials, clock, onRefused } = this.#options;
+    const { self, peer, credentials, countedMs, onRefused } = this.#options;
     const session = new AbortController();
     const { signal } = session;
     this.#session = session;
-    this.#lastHeardMs = clock.now();
+    this.#lastHeardMs = countedMs();
     let client: Client<'RaftTransport'> | undefined;
     try {
       // Throws for a malformed address, which a peer could have advertised.

@@ -23,6 +23,7 @@ describe('the ways to other members', () => {
       clock: systemClock,
       log: createLog({ component: 'test', level: 'silent' }),
       metrics: createMetrics(new Registry(), () => undefined),
+      countedMs: () => 0,
       silenceMs: () => 1000,
       snapshotFile: () => undefined,
       onLost: () => undefined,

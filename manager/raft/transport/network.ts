@@ -12,7 +12,7 @@ import { sendSnapshot } from './snapshot-sender.ts';
 
 export interface NetworkOptions extends Pick<
   TransportHooks,
-  'roster' | 'onLost' | 'onRefused' | 'onSnapshotSent' | 'onSnapshotDamaged'
+  'roster' | 'countedMs' | 'onLost' | 'onRefused' | 'onSnapshotSent' | 'onSnapshotDamaged'
 > {
   readonly self: Self;
   readonly credentials: () => Credentials;
