@@ -90,10 +90,7 @@ export function startLeading({
   });
   const publish = (subject: string, data: Uint8Array): void => bus.publish(subject, data);
   const { term } = raft.status();
-  const confirmTerm = async (): Promise<boolean> => {
-    await raft.linearizableRead();
-    return raft.status().term === term;
-  };
+  const confirmTerm = (): Promise<boolean> => raft.confirmTerm(term);
   const floating = new FloatingLeases({ ...common('floating'), confirmTerm });
   const shutdowns = new Shutdowns({ ...common('shutdowns'), raft, floating, ownNodeId });
   const dispatcher = startDispatcher({

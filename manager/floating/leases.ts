@@ -1,4 +1,4 @@
-import { newId, SerialQueue, type Clock, type Log } from '../../proto/base/index.ts';
+import { newId, SerialQueue, SilenceTimers, type Clock, type Log } from '../../proto/base/index.ts';
 import type { FloatingGrant } from '../../proto/gen/tallship/v1/FloatingGrant.ts';
 import type { FloatingGrants } from '../../proto/gen/tallship/v1/FloatingGrants.ts';
 import type { FloatingRenewal } from '../../proto/gen/tallship/v1/FloatingRenewal.ts';
@@ -22,12 +22,17 @@ const renewalMs = 500;
 /** Beyond this many nodes, those without an address ask less often. */
 const nodesPerRenewal = 20;
 const retryMs = 500;
+/** How long a renewal waits for the store before it is answered from what is already committed. */
+const writeWaitMs = 250;
 
 /** Grants each floating IP to one node at a time, for one term. README.md says why that is safe. */
 export class FloatingLeases {
   readonly candidates: Candidates;
   readonly #options: FloatingLeasesOptions;
   readonly #queue = new SerialQueue();
+  /** By node: the write that its renewals have queued. */
+  readonly #writes = new Map<string, Promise<void>>();
+  readonly #silence: SilenceTimers;
   /** By address: cancels the timer that ends its lease. */
   readonly #timers = new Map<string, () => void>();
   /** By address: the last lease that ran out. The write that says so may still be on its way. */
@@ -36,6 +41,7 @@ export class FloatingLeases {
 
   constructor(options: FloatingLeasesOptions) {
     this.#options = options;
+    this.#silence = new SilenceTimers(options.clock);
     this.candidates = new Candidates(options.clock);
     this.#syncTimers();
   }
@@ -55,22 +61,32 @@ export class FloatingLeases {
     if (!(await confirmTerm())) throw deposed();
     if (store.view().get('NODE', nodeId) === undefined)
       throw new AppError('forbidden', 'only a node of this cluster may do this');
-    return this.#queue.run(async () => {
-      await this.#write((tx) => {
-        this.candidates.note(nodeId, renewal, this.#periodMs(tx.view, nodeId));
-        for (const ip of tx.view.list('FLOATING_IP')) saveFloatingIp(tx, this.#plan(tx, ip, nodeId, renewal));
+    this.candidates.note(nodeId, renewal, this.#periodMs(store.view(), nodeId));
+    await this.#applyRenewal(nodeId, renewal);
+    if (this.#isStopped) throw deposed();
+    const view = store.view();
+    const all = view.list('FLOATING_IP');
+    const isPrepared = (ip: FloatingIp): boolean =>
+      isPreparedForStop(ip, {
+        nodeId,
+        losesQuorum: this.candidates.isQuorumEnding(view),
+        hasCandidate: () => this.candidates.hasOther(view, ip, nodeId),
       });
-      const view = store.view();
-      const all = view.list('FLOATING_IP');
-      const isPrepared = (ip: FloatingIp): boolean =>
-        isPreparedForStop(ip, {
-          nodeId,
-          losesQuorum: this.candidates.isQuorumEnding(view),
-          hasCandidate: () => this.candidates.hasOther(view, ip, nodeId),
-        });
-      const grants = all.map((ip) => this.#grant(ip, nodeId));
-      return { grants, periodMs: this.#periodMs(view, nodeId), mayStop: renewal.stopping && all.every(isPrepared) };
-    });
+    const grants = all.map((ip) => this.#grant(ip, nodeId));
+    return { grants, periodMs: this.#periodMs(view, nodeId), mayStop: renewal.stopping && all.every(isPrepared) };
+  }
+
+  /** Stores what a renewal changes. A slow write continues in the background, or the holder's lease would run out behind it. */
+  async #applyRenewal(nodeId: string, renewal: FloatingRenewal): Promise<void> {
+    const written =
+      this.#writes.get(nodeId) ??
+      this.update((tx) => {
+        for (const ip of tx.view.list('FLOATING_IP')) saveFloatingIp(tx, this.#plan(tx, ip, nodeId, renewal));
+      }).finally(() => this.#writes.delete(nodeId));
+    this.#writes.set(nodeId, written);
+    const late = Promise.withResolvers<void>();
+    const cancel = this.#options.clock.after(writeWaitMs, late.resolve);
+    await Promise.race([written, late.promise]).finally(cancel);
   }
 
   /** The addresses that the node still holds although another node could. */
@@ -143,7 +159,7 @@ export class FloatingLeases {
 
   #expireAfter(address: string, delayMs: number): void {
     this.#timers.get(address)?.();
-    const cancel = this.#options.clock.after(delayMs, () => void this.#expire(address));
+    const cancel = this.#silence.timeout(delayMs, () => void this.#expire(address));
     this.#timers.set(address, cancel);
   }
 
