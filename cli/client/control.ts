@@ -210,8 +210,7 @@ export class Control {
       return result;
     } catch (error) {
       // Reported only now, because an election looks the same for a moment.
-      if (toAppError(error).reason === 'noLeader' || (await isLeaderless(this, error)))
-        this.#noteOnce('lostMajority', lostMajority);
+      if (await isLeaderless(this, error)) this.#noteOnce('lostMajority', lostMajority);
       throw isTransient(error, this.signal) ? (this.#relay?.failure() ?? error) : error;
     } finally {
       this.#callCount -= 1;
@@ -226,8 +225,9 @@ export class Control {
   }
 }
 
+/** For managers that are too old to say which of their peers answer. */
 const lostMajority =
-  "The managers have no quorum. If this host's address changed, run `tsctl cluster move`. If a majority of managers is permanently lost, run `tsctl cluster recover` on a remaining one.";
+  "The managers have no quorum. Check that they are running and can reach each other. If this host's address changed, run `tsctl cluster move`.";
 
 function destinationOf(settings: Settings): ConnectOptions {
   if (settings.manager !== undefined) {

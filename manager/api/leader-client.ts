@@ -11,6 +11,7 @@ import {
 import { actorHeader } from '../../proto/rpc/actor.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { actorOf } from './access.ts';
+import { describeLeaderless } from './leaderless.ts';
 
 /** Marks a forwarded call, so that it cannot loop between two managers that each believe the other is the leader. */
 const forwardedKey = 'ts-forwarded';
@@ -69,7 +70,7 @@ export class LeaderClient {
       throw new AppError('failedPrecondition', `this manager is rejected by its peers: ${refusal}`);
     }
     if (leader === undefined || leader.raftId === raftId || context.metadata.get(forwardedKey).length > 0) {
-      throw new NotLeaderError('the managers have no leader at the moment; try again', leader?.address);
+      throw new NotLeaderError(describeLeaderless(this.#raft.status()), leader?.address);
     }
     const { clients, credentials, closing } = this.#connect(leader.address);
     const key = `${service} ${isDirect}`;

@@ -11,6 +11,7 @@ import { auditCall } from '../audit/audit-call.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
 import { requireUpgraded } from '../feature-gate.ts';
 import { credentialKey, type LeaderClient } from '../leader-client.ts';
+import { describeLeaderless } from '../leaderless.ts';
 import { forward } from './forward.ts';
 import { intercept, type AnyMethod, type Call } from './intercept.ts';
 import { redactions } from './redactions.ts';
@@ -95,7 +96,7 @@ function describeRole({ role }: ClientCredential): string {
 
 async function catchUp(raft: GuardOptions['raft'], signal: AbortSignal): Promise<void> {
   await raft.linearizableRead(signal).catch((error: unknown) => {
-    throw new AppError('noLeader', 'the managers have no leader at the moment; try again', error);
+    throw new AppError('noLeader', describeLeaderless(raft.status()), error);
   });
 }
 
