@@ -1,3 +1,4 @@
+import { floatingServices } from '../../../manager/api/floating-ips.ts';
 import { dispatcherService, type Dispatcher } from '../../../manager/dispatcher/index.ts';
 import { startLeading } from '../../../manager/leading.ts';
 import { openRaft, type RaftNode } from '../../../manager/raft/index.ts';
@@ -43,6 +44,7 @@ export async function bootManager(
   opened.raft = raft;
   onStore(store);
   let dispatcher: Dispatcher | undefined;
+  let floating: Term['floating'] | undefined;
   followTerms({
     raft,
     log: createLog({ component: 'terms' }),
@@ -56,13 +58,15 @@ export async function bootManager(
         reports: new Notifier(),
         moveSteps: moveSteps(() => dispatcher),
       });
-      dispatcher = term.dispatcher;
+      ({ dispatcher, floating } = term);
       onTerm(term);
       return term.running;
     },
   });
   const services = {
     RaftTransport: raft.service,
+    FloatingLeases: floatingServices({ store, floating: () => (raft.status().leading ? floating : undefined) })
+      .FloatingLeases,
     Dispatcher: dispatcherService({
       dispatcher: () => (raft.status().leading ? dispatcher : undefined),
       leader: () => raft.status().leader?.address,
