@@ -65,7 +65,7 @@ export class TreeCopy {
       await runOrThrow('cp', ['-a', '--reflink=auto', this.original, this.path], { signal, background: true });
       return;
     }
-    const copy = { ...this.#tree, root: this.path };
+    const copy = { ...this.#tree, root: this.path, isPrivate: true };
     if (pass !== 'first') await this.#driver.invalidate(copy, { signal, input: Readable.from(this.#changed) });
     this.#changed = [];
     this.#isComplete = await copyLocally(this.original, copy, pass, { signal });

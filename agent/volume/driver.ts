@@ -6,6 +6,8 @@ export interface Tree {
   readonly root: string;
   /** A private directory for the driver's file lists. */
   readonly work: string;
+  /** A temporary copy that only the passes write to, so it is not searched for other changes. */
+  readonly isPrivate?: boolean;
 }
 
 /** What a copy of a tree or file takes. */

@@ -39,8 +39,8 @@ async function openCopy(t: TestContext, fill = '', isLocal = false): Promise<Cop
   const cwd = mkdtempSync('/var/tmp/tallship-rsync-');
   t.after(() => rmSync(cwd, { recursive: true }));
   const from = { root: join(cwd, 'from'), work: join(cwd, 'from-work') };
-  const to = { root: join(cwd, 'to'), work: join(cwd, 'to-work') };
-  for (const directory of [from, to].flatMap(Object.values)) mkdirSync(directory);
+  const to = { root: join(cwd, 'to'), work: isLocal ? from.work : join(cwd, 'to-work'), isPrivate: isLocal };
+  for (const directory of [from.root, from.work, to.root, to.work]) mkdirSync(directory, { recursive: true });
   const sh = (script: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
   const copy = async (pass: CopyPass, scanning: Work = (own) => scan(from, pass, own)): Promise<number> => {
     if (pass !== 'verify') await pair(scanning, (own) => invalidate(to, own));
@@ -176,10 +176,35 @@ test('a local copy keeps every attribute, and follows every kind of change', { s
   assert.equal(sh('stat -c%h to/linked'), '1\n');
 });
 
+/** Enough for several processes to share the first copy, at a depth of 2. */
+const manyFiles = `mkdir -p $(seq -f 'sub/%g/deep' 32) empty; (cd sub/1; touch $(seq 1000)); echo a >sub/2/deep/f; ln -s /etc outside
+  mkdir "$(printf 'odd\\n\\377')" ./-dash '#hash' '[x]*'; touch ./-dash/-f; chown 7:8 sub; chmod 2750 sub .
+  python3 -c 'import os; [os.setxattr(path, "user.note", b"kept") for path in (".", "sub", "sub/3")]'
+  find . -type d -exec touch -d 2001-01-01 {} +`;
+
+test('a local copy that several processes share is exact after its first pass', { skip }, async (t) => {
+  const { sh } = await openCopy(t, manyFiles, true);
+  assert.equal(sh('rsync -aHAXnci --delete from/ to/; test -s from-work/parts; test -e from-work/current'), '');
+});
+
+test('a local copy of many files keeps hard links between their directories', { skip }, async (t) => {
+  const { sh } = await openCopy(t, `${manyFiles}; for d in $(seq 32); do ln row sub/$d/link; done`, true);
+  assert.equal(sh('stat -c%h to/row'), '33\n');
+});
+
+test('rsync completes a shared local copy at which one cp has failed', { skip }, async (t) => {
+  const { cwd, sh, copy } = await openCopy(t, manyFiles, true);
+  sh('rm -r to/sub/2; touch to/sub/2');
+  const tree = { root: join(cwd, 'to'), work: join(cwd, 'from-work') };
+  assert.equal(await copyLocally(join(cwd, 'from'), tree, 'first', { signal }), false);
+  await copy('final');
+  assert.equal(sh('rsync -aHAXnci --delete from/ to/'), '');
+});
+
 test('rsync completes a local copy at which cp has failed', { skip }, async (t) => {
   const { cwd, sh, copy } = await openCopy(t, '', true);
   sh('rm -r to/sub; touch to/sub');
-  const tree = { root: join(cwd, 'to'), work: join(cwd, 'to-work') };
+  const tree = { root: join(cwd, 'to'), work: join(cwd, 'from-work') };
   assert.equal(await copyLocally(join(cwd, 'from'), tree, 'first', { signal }), false);
   await copy('final');
   assert.equal(sh('cat to/sub/row'), 'one\n');

@@ -5,6 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, stat, statfs, writeFile } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import type { DiskUsage } from '../../proto/base/free-space.ts';
@@ -29,6 +30,8 @@ const recentSeconds = 5;
 /** rsync checks each name that it receives against each one that it has asked for. */
 const namesBytesMax = 16 * 1024;
 const entry = String.raw`'%i %s %C@ %y%n %P\0'`;
+/** Matches the entry of a directory, or of a file that has only one name. */
+const singlyLinked = '^([^ ]+ ){3}(d[0-9]+|.1) ';
 const list = `find "$ROOT" -printf ${entry}`;
 
 /** Scripts are constants; paths reach them through the environment. */
@@ -69,7 +72,7 @@ export async function scan(tree: Tree, pass: CopyPass, streams: ByteStreams): Pr
     ${pass === 'final' ? list : live} | sort -z >next
     ${known} | comm -z -13 - next >new
     cut -z -d' ' -f5- new
-    if grep -zqvE '^([^ ]+ ){3}(d[0-9]+|.1) ' new; then printf '\0'; fi
+    if grep -zqvE '${singlyLinked}' new; then printf '\0'; fi
     mv next list
     printf '${endOfScan}\0'`;
   const { signal } = streams;
@@ -103,12 +106,13 @@ export async function requireUnchanged(tree: Tree, { signal }: ByteStreams): Pro
 export async function invalidate(tree: Tree, streams: ByteStreams): Promise<void> {
   const [current, listed] = [`"$WORK/${currentMarker}"`, `"$WORK/${listedMarker}"`];
   const isCurrent = existsSync(join(tree.work, currentMarker));
+  // Without this test, the walk reads only the directories.
+  const touched = isCurrent && !tree.isPrivate ? String.raw`-cnewer ${current} -fprintf "$WORK/touched" '%P\0'` : '';
   // The walk comes first, so that it runs while the source scans.
   const script = String.raw`cd "$ROOT"
     rm -f ${listed}
     : >"$WORK/touched"
-    find . -type f -printf '%P\0' ${isCurrent ? String.raw`-cnewer ${current} -fprintf "$WORK/touched" '%P\0'` : ''} |
-      sort -z >"$WORK/files"
+    find . -type f -printf '%P\0' ${touched} | sort -z >"$WORK/files"
     sort -zu - "$WORK/touched" >"$WORK/changed"
     ${isCurrent ? `mv ${current} ${listed}` : ''}
     grep -zqx ${endOfScan} "$WORK/changed" || rm -f ${listed}
@@ -195,15 +199,43 @@ export async function receive(tree: Tree, pass: CopyPass, streams: ByteStreams):
   });
 }
 
+/** cp copies within the kernel, or shares the blocks. Unless they are named, it drops attributes silently. */
+const cp = 'cp -a --preserve=xattr --reflink=auto';
+/** One cp creates small files far more slowly than a disk takes them, so several share a tree with enough entries and subtrees. */
+const sharing = { entriesMin: 1000, subtreesMin: 32, depthMax: 4, processesMax: 4 };
+
 /**
- * Takes the place of `send` and `receive` for a temporary copy of a directory on the same host, which it does not flush. Returns whether
- * it could read every file.
+ * Splits the scanned tree at the first depth that has enough directories. The directories above that depth are created first, so that
+ * no cp can put a symlink on another's path. They get their attributes last, from `rsync`.
+ */
+function firstCopy(rsync: string): string {
+  const processes = Math.min(availableParallelism(), sharing.processesMax);
+  return String.raw`count() { grep -zcE "$1" "$WORK/$2" || true; }
+    depth=1 pattern='./*'
+    until [ "$(count "^([^ ]+ ){3}d[0-9]+ ([^/]+/){$((depth - 1))}[^/]+$" list)" -ge ${sharing.subtreesMin} ]; do
+      ((++depth <= ${sharing.depthMax})) || break
+      pattern+='/*'
+    done
+    if [ $depth -gt ${sharing.depthMax} ] || [ "$(count '' list)" -lt ${sharing.entriesMin} ] || grep -zqvE '${singlyLinked}' "$WORK/list"; then
+      exec ${cp} -T "$ORIGINAL" "$ROOT"
+    fi
+    mkdir -p "$ROOT"
+    cd "$ORIGINAL"
+    find . -maxdepth $depth -type d ! -path "$pattern" -fprint0 "$WORK/above" -o -print0 >"$WORK/parts"
+    (cd "$ROOT"; xargs -0 mkdir -p <"$WORK/above")
+    xargs -0 -P${processes} -n$(($(count '' parts) / ${sharing.subtreesMin} + 1)) ${cp} --parents -t "$ROOT" <"$WORK/parts"
+    exec ${rsync} --whole-file --from0 --files-from="$WORK/above" . "$ROOT/"`;
+}
+
+/**
+ * Takes the place of `send` and `receive` for a temporary copy of a directory on the same host, which it does not flush. Both trees
+ * have the same work directory. Returns whether it could read every file.
  */
 export function copyLocally(original: string, tree: Tree, pass: CopyPass, streams: ByteStreams): Promise<boolean> {
-  // cp copies within the kernel, or shares the blocks. Unless they are named, it drops attributes silently. rsync repairs what it fails at.
-  const cp = `cp -aT --preserve=xattr --reflink=auto "$ORIGINAL" "$ROOT" || exit ${partialTransfer[0]}`;
   return runPass(tree, pass, async (rsync, tolerated) => {
-    const script = pass === 'first' ? cp : `exec ${rsync} --whole-file "$ORIGINAL/" "$ROOT/"`;
+    // The next pass repairs what the first one fails at.
+    const first = `trap '[ $? = 0 ] || exit ${partialTransfer[0]}' EXIT; (${firstCopy(rsync)})`;
+    const script = pass === 'first' ? first : `exec ${rsync} --whole-file "$ORIGINAL/" "$ROOT/"`;
     return (await shell(script, { ...tree, original }, streams, tolerated)).code;
   });
 }
