@@ -14,17 +14,28 @@ type Work = (streams: ByteStreams) => Promise<void>;
 const skip = process.getuid?.() !== 0 && 'needs root';
 const { signal } = new AbortController();
 
-/** Returns the number of bytes that the first has sent, or 0 if the second has asked for nothing. */
-async function pair(first: Work, second: Work): Promise<number> {
+interface Traffic {
+  /** What the first has sent, or 0 if the second has asked for nothing. */
+  readonly bytes: number;
+  /** How often the second has written after the first. */
+  readonly roundTrips: number;
+}
+
+async function pair(first: Work, second: Work): Promise<Traffic> {
   const [forth, back] = [new PassThrough(), new PassThrough()];
   let bytes = 0;
-  let hasAsked = false;
+  let answeredBytes = -1;
+  let roundTrips = 0;
+  const onAnswer = (): void => {
+    if (bytes > answeredBytes) roundTrips += 1;
+    answeredBytes = bytes;
+  };
   forth.on('data', ({ length }: Buffer) => (bytes += length)).pause();
-  back.on('data', () => (hasAsked = true)).pause();
+  back.on('data', onAnswer).pause();
   const run = (work: Work, input: PassThrough, output: PassThrough): Promise<void> =>
     work({ input, signal, write: async (data) => void output.write(data) }).finally(() => output.end());
   await Promise.all([run(first, back, forth), run(second, forth, back)]);
-  return hasAsked ? bytes : 0;
+  return { bytes: roundTrips > 0 ? bytes : 0, roundTrips };
 }
 
 interface Copy {
@@ -32,6 +43,7 @@ interface Copy {
   sh(this: void, script: string): string;
   /** `scanning` replaces the source's scan. */
   copy(this: void, pass: CopyPass, scanning?: Work): Promise<number>;
+  transfer(this: void, pass: CopyPass): Promise<Traffic>;
 }
 
 async function openCopy(t: TestContext, fill = '', isLocal = false): Promise<Copy> {
@@ -42,18 +54,20 @@ async function openCopy(t: TestContext, fill = '', isLocal = false): Promise<Cop
   const to = { root: join(cwd, 'to'), work: isLocal ? from.work : join(cwd, 'to-work'), isPrivate: isLocal };
   for (const directory of [from.root, from.work, to.root, to.work]) mkdirSync(directory, { recursive: true });
   const sh = (script: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
-  const copy = async (pass: CopyPass, scanning: Work = (own) => scan(from, pass, own)): Promise<number> => {
-    if (pass !== 'verify') await pair(scanning, (own) => invalidate(to, own));
-    if (isLocal) return Number(await copyLocally(from.root, to, pass, { signal }));
-    return pair(
+  const transfer = (pass: CopyPass): Promise<Traffic> =>
+    pair(
       (own) => send(from, own),
       (own) => receive(to, pass, own),
     );
+  const copy = async (pass: CopyPass, scanning: Work = (own) => scan(from, pass, own)): Promise<number> => {
+    if (pass !== 'verify') await pair(scanning, (own) => invalidate(to, own));
+    if (isLocal) return Number(await copyLocally(from.root, to, pass, { signal }));
+    return (await transfer(pass)).bytes;
   };
   sh('mkdir from/sub; echo one >from/row; echo one >from/sub/row');
   sh(`cd from; ${fill}`);
   await copy('first');
-  return { cwd, sh, copy };
+  return { cwd, sh, copy, transfer };
 }
 
 /** As if the files had been written long before the first scan. */
@@ -152,6 +166,15 @@ test('a later pass leaves unchanged directories out, and still makes an exact co
     assert.equal(sh('rsync -aHAXnci --delete from/ to/'), '', change);
   }
   await copy('verify');
+});
+
+test('the verification needs no round trip for each piece of the file list', { skip }, async (t) => {
+  const { sh, transfer } = await openCopy(t, 'for d in $(seq 8); do mkdir $d; (cd $d; touch $(seq 1000)); done');
+  const whole = await transfer('verify');
+  // As for a tree whose list would take too much memory.
+  sh('rm to-work/whole-list');
+  const inPieces = await transfer('verify');
+  assert.ok(whole.roundTrips + 3 <= inPieces.roundTrips, `${whole.roundTrips} and ${inPieces.roundTrips}`);
 });
 
 test('a local copy keeps every attribute, and follows every kind of change', { skip }, async (t) => {

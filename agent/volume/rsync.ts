@@ -23,6 +23,10 @@ const completeTransfer = [0, 24];
 const currentMarker = 'current';
 /** Replaces it after a scan: the copy lacks only what the file `changed` lists. */
 const listedMarker = 'listed';
+/** In the target's work directory: the tree has few enough entries for rsync to keep its whole file list in memory. */
+const wholeListMarker = 'whole-list';
+/** About 40 MB in each rsync process. A longer list is sent in pieces, which takes a round trip for every 1,000 files. */
+const wholeListEntriesMax = 300_000;
 /** Ends the output of a scan, and is no file's name. Version 2 agents omit it, and do not look for recent or hard-linked files. */
 const endOfScan = '/';
 /** A write sets the ctime before it changes the data, and some file systems keep only whole seconds. */
@@ -110,11 +114,12 @@ export async function invalidate(tree: Tree, streams: ByteStreams): Promise<void
   const touched = isCurrent && !tree.isPrivate ? String.raw`-cnewer ${current} -fprintf "$WORK/touched" '%P\0'` : '';
   // The walk comes first, so that it runs while the source scans.
   const script = String.raw`cd "$ROOT"
-    rm -f ${listed}
+    rm -f ${listed} "$WORK/${wholeListMarker}"
     : >"$WORK/touched"
-    find . -type f -printf '%P\0' ${touched} | sort -z >"$WORK/files"
+    find . -fprintf "$WORK/entries" '\0' -type f -printf '%P\0' ${touched} | sort -z >"$WORK/files"
     sort -zu - "$WORK/touched" >"$WORK/changed"
     ${isCurrent ? `mv ${current} ${listed}` : ''}
+    [ "$(cat "$WORK/entries" "$WORK/changed" | grep -zc '')" -gt ${wholeListEntriesMax} ] || : >"$WORK/${wholeListMarker}"
     grep -zqx ${endOfScan} "$WORK/changed" || rm -f ${listed}
     deleted=$(comm -z -12 "$WORK/files" "$WORK/changed" | sed -z 's|^|./|' |
       xargs -0r sh -c 'find "$@" -links +1 -delete -printf x -o -exec touch -c -d @86401 {} +' sh)
@@ -187,8 +192,9 @@ async function runPass(
 
 export async function receive(tree: Tree, pass: CopyPass, streams: ByteStreams): Promise<void> {
   await runPass(tree, pass, async (rsync, tolerated) => {
+    const listing = existsSync(join(tree.work, wholeListMarker)) ? '--no-inc-recursive' : '';
     // The "remote shell" connects rsync to this script's standard input and output, and exits when the sender does.
-    const script = `exec ${rsync} --blocking-io --rsh="sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3 4>&- 2>&-'" \
+    const script = `exec ${rsync} ${listing} --blocking-io --rsh="sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3 4>&- 2>&-'" \
       source::data/ "$ROOT/" 3<&0 4>&1 >&2 </dev/null`;
     const copying = shell(script, tree, streams, tolerated);
     if (pass === 'first') await writeBackDuring(copying, tree, streams);
