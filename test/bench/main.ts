@@ -19,6 +19,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   overload: () => import('./overload.ts'),
   'control-api': () => import('./control-api.ts'),
   memory: () => import('./memory.ts'),
+  idle: () => import('./idle.ts'),
   scale: () => import('./scale.ts'),
   failover: () => import('./failover.ts'),
   'database-failover': () => import('./database-failover.ts'),

@@ -2,13 +2,15 @@ import { readdirSync, readFileSync } from 'node:fs';
 import type { System } from './two-systems.ts';
 
 /** The host's init and the containers' own processes. Everything else counts. */
-const excluded = new Set(['tini', 'sh', 'sleep']);
+const excluded = new Set(['tini', 'sh', 'sleep', 'httpd']);
 
 export interface Usage {
   readonly name: string;
   readonly pssMiB: number;
   readonly anonymousMiB: number;
   readonly descriptors: number;
+  /** Of the threads that are still alive. */
+  readonly cpuMs: number;
 }
 
 function usageOf(directory: string): Usage[] {
@@ -22,6 +24,10 @@ function usageOf(directory: string): Usage[] {
         pssMiB: field('Pss'),
         anonymousMiB: field('Pss_Anon'),
         descriptors: readdirSync(`${directory}/fd`).length,
+        cpuMs: readdirSync(`${directory}/task`).reduce(
+          (sum, thread) => sum + Number.parseInt(readFileSync(`${directory}/task/${thread}/schedstat`, 'utf8')) / 1e6,
+          0,
+        ),
       },
     ];
   } catch (error) {
