@@ -95,6 +95,11 @@ export function echoPacket(from: string, to: string, id: number): Buffer {
   return Buffer.concat([Buffer.from(header), addressBytes(from), addressBytes(to), requestOf(family, id, 0)]);
 }
 
+/** The ICMP header of an echo request to `address`. */
+export function echoRequest(address: string, id: number, sequence: number): Buffer {
+  return requestOf(familyOf(address), id, sequence);
+}
+
 /** RFC 1071. */
 export function checksum(data: Buffer): number {
   let sum = 0;

@@ -47,6 +47,7 @@ export { ArpSocket } from './arp.ts';
 export { NeighbourDiscoverySocket } from './neighbour-discovery.ts';
 export { ownInterfaces } from './own-interfaces.ts';
 export type { BurstOptions, BurstResult } from './burst.ts';
+export { EchoProbe } from './echo-probe.ts';
 export { echoPacket, markAsProbe, notePathMtu, sendEchoes } from './echo.ts';
 export { HandshakeReader, sendKeepAlives, type TcpConnection, type TcpEnd } from './tcp-probe.ts';
 export { VxlanProbe, type VxlanSource, type VxlanTarget } from './vxlan-probe.ts';

@@ -43,10 +43,11 @@ async function healthyPath(): Promise<FakePath> {
   return path;
 }
 
-test('a healthy path costs about one probe a second', async () => {
+test('a healthy path costs one probe a round, including the checks of its MTU', async () => {
   const { meter, sent } = await healthyPath();
   assert.partialDeepStrictEqual(meter.health, { state: 'up', loss: 0, rttMs: 2, mtu: 1500 });
-  assert.ok(sent < 70, `${sent}`);
+  // The first round also finds the MTU.
+  assert.equal(sent, 61);
 });
 
 test('a cut is noticed within seconds, is dated, and leaves no loss behind', async () => {
@@ -55,6 +56,17 @@ test('a cut is noticed within seconds, is dated, and leaves no loss behind', asy
   assert.partialDeepStrictEqual(await path.run(3), { state: 'down', sinceMs: 60_000, loss: 1 });
   path.drops = () => false;
   assert.partialDeepStrictEqual(await path.run(1), { state: 'up', loss: 0 });
+});
+
+test('a cut is noticed within three and a half seconds when every second round skips the path', async () => {
+  const path = await healthyPath();
+  await path.meter.poll();
+  const cutMs = path.nowMs;
+  path.drops = () => true;
+  path.nowMs += 2000;
+  await path.meter.poll();
+  assert.equal(path.meter.health.state, 'down');
+  assert.equal(Math.round((path.nowMs - cutMs) / 100), 35);
 });
 
 test('one lost probe is no fault, and steady loss is not taken for a smaller MTU', async () => {

@@ -1,6 +1,6 @@
 import { Reconciler, type Clock } from '../../proto/base/index.ts';
 import { isLossy, type PathHealth } from '../../proto/model/path-health.ts';
-import type { BurstResult } from '../host/index.ts';
+import type { BurstOptions, BurstResult } from '../host/index.ts';
 import { findMtu, type SendBurst } from './mtu-search.ts';
 
 /** The data path to one peer. */
@@ -16,13 +16,15 @@ export interface PeerPath extends Pick<PathHealth, 'nodeId' | 'vtep' | 'encrypte
 
 export const lossSamples = 100;
 const waitMs = 1000;
+/** Plus two round trips. Giving up on a single probe only starts a sample, which makes up for rounds that skip a path. */
+const singleWaitMs = 500;
 /** A new peer cannot reply before it has heard of this node. */
 const graceMs = 8000;
 const mtuPeriodMs = 8000;
 const lossPeriodMs = 5000;
 const rttSamplesMax = 9;
 
-/** Measures one path. A healthy path costs one small probe a round; a lost probe is followed by a larger sample. */
+/** Measures one path. A healthy path costs one probe a round; a lost probe is followed by a larger sample. */
 export class PathMeter {
   readonly path: PeerPath;
   readonly #clock: Clock;
@@ -75,7 +77,9 @@ export class PathMeter {
   async #round(count: number): Promise<void> {
     const startedAtMs = this.#clock.now();
     const { state, sent } = this.#status;
-    const first = await this.#send(state === 'lossy' ? 10 : count);
+    const first = await (state === 'up' && count === 1
+      ? this.#sendSingle()
+      : this.#send({ count: state === 'lossy' ? 10 : count, waitMs }));
     if (state === 'down' && first.received === 0) return;
     if (state !== 'lossy' && state !== 'down' && first.received === count) {
       const total = Math.min(lossSamples, (this.#status.loss === 0 ? sent : 0) + count);
@@ -86,10 +90,20 @@ export class PathMeter {
     if (this.#isDue(this.#sizedAtMs, mtuPeriodMs)) await this.#measureMtu();
   }
 
+  /** When the MTU is due, a reply to a probe of full size also confirms that. */
+  async #sendSingle(): Promise<BurstResult> {
+    const bytes = this.path.interfaceMtu;
+    const isFullSize = this.#size.mtu === bytes && this.#isDue(this.#sizedAtMs, mtuPeriodMs);
+    const options = { count: 1, waitMs: Math.min(waitMs, singleWaitMs + 2 * (this.#rttsMs.at(-1) ?? waitMs)) };
+    const result = await this.#send(isFullSize ? { ...options, bytes } : options);
+    if (isFullSize && result.received > 0) this.#sizedAtMs = this.#clock.now();
+    return result;
+  }
+
   /** The probes that prompted the sample are left out, so that the edge of an outage does not count as partial loss. */
   async #sample(startedAtMs: number): Promise<void> {
     const { state } = this.#status;
-    const result = await this.#send(lossSamples);
+    const result = await this.#send({ count: lossSamples, waitMs });
     this.#sampledAtMs = this.#clock.now();
     const loss = lossOf(result);
     if (loss > 0 && state === 'unknown' && Math.abs(startedAtMs - this.#createdAtMs) < graceMs) return;
@@ -116,10 +130,10 @@ export class PathMeter {
       this.#status = { ...this.#status, sinceMs: this.#clock.now() };
   }
 
-  async #send(count: number): Promise<BurstResult> {
-    const { received, rttMs } = await this.path.send({ count, waitMs });
+  async #send(options: BurstOptions): Promise<BurstResult> {
+    const { received, rttMs } = await this.path.send(options);
     if (rttMs !== undefined) this.#rttsMs = [...this.#rttsMs, rttMs].slice(-rttSamplesMax);
-    return { sent: count, received };
+    return { sent: options.count, received };
   }
 
   #enter(state: PathHealth['state'], atMs: number, result: BurstResult): void {

@@ -45,3 +45,14 @@ test('successors, nodes on shared networks and faulty paths are watched', () => 
   assert.deepEqual(watchedAfter('70'), ['0', '90', '70']);
   assert.deepEqual(watchedAfter(''), ['0', '90']);
 });
+
+test('with more than eight paths, those that are up are probed in every second round', () => {
+  const probesIn10Rounds = (count: number): number[] => {
+    const schedule = scheduleFor(count);
+    for (const path of schedule.watched.slice(1)) path.health = { ...path.health, state: 'up' };
+    const probed = Array.from({ length: 10 }, () => schedule.nextRound()).flat();
+    return schedule.watched.map((path) => probed.filter((one) => one === path).length);
+  };
+  assert.deepEqual(probesIn10Rounds(8), Array(8).fill(10));
+  assert.deepEqual(probesIn10Rounds(19), [10, ...Array<number>(18).fill(5)]);
+});

@@ -1,6 +1,6 @@
 import type { PathHealth } from '../../proto/model/index.ts';
 
-/** Paths that are probed in each round. */
+/** How many paths of each kind a round can probe. */
 const limits = { ring: 8, permanent: 32, faulty: 24, visited: 8 };
 
 interface Measured {
@@ -15,6 +15,7 @@ export class PathSchedule<Path extends Measured> {
   /** The paths of the last few rounds, whose results may still be pending. */
   #recent: readonly Path[] = [];
   #cursor = 0;
+  #rounds = 0;
 
   /**
    * `ring` starts after this node. Every node watches its successors, so every node is watched by some. The remaining places go first to
@@ -31,12 +32,15 @@ export class PathSchedule<Path extends Measured> {
     this.#recent = this.#recent.filter((path) => others.has(path));
   }
 
-  /** The paths that are probed in every round. */
+  /** The paths that are probed continuously. */
   get watched(): Path[] {
     return [...this.#permanent, ...this.#faulty];
   }
 
-  /** The watched paths and a few of the others in turn. One that is found faulty is watched until it recovers. */
+  /**
+   * The watched paths and a few of the others in turn. One that is found faulty is watched until it recovers. If there are more
+   * watched paths than successors, every second round skips those that are up.
+   */
   nextRound(): Path[] {
     const isFaulty = ({ health }: Path): boolean => health.state === 'down' || health.state === 'lossy';
     this.#faulty = [...new Set([...this.#faulty, ...this.#recent])].filter(isFaulty).slice(0, limits.faulty);
@@ -44,6 +48,8 @@ export class PathSchedule<Path extends Measured> {
     const visited = this.#others.slice(this.#cursor, this.#cursor + limits.visited);
     this.#cursor += limits.visited;
     this.#recent = [...this.#recent, ...visited].slice(-5 * limits.visited);
-    return [...new Set([...this.watched, ...visited])];
+    const { watched } = this;
+    const skipsHealthy = this.#rounds++ % 2 === 1 && watched.length > limits.ring;
+    return [...new Set([...watched.filter(({ health }) => !skipsHealthy || health.state !== 'up'), ...visited])];
   }
 }

@@ -1,7 +1,8 @@
+import { statSync } from 'node:fs';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { TracerRequest } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { VxlanProbe, echoPacket, notePathMtu, pathMtu, sendEchoes } from '../host/index.ts';
+import { EchoProbe, VxlanProbe, echoPacket, notePathMtu, pathMtu, sendEchoes } from '../host/index.ts';
 import type { VxlanSource, VxlanTarget } from '../host/index.ts';
 import { encryptsAll, ingressVni, vxlanPortOf } from './host-plan.ts';
 import type { NetworkModel } from './model.ts';
@@ -19,6 +20,8 @@ export class PeerPaths implements Disposable {
   readonly #model: NetworkModel;
   #source: VxlanSource | undefined;
   #probe: VxlanProbe | undefined;
+  /** `inode` identifies the WireGuard namespace, which can be replaced under the same path. */
+  #echoes: { readonly probe: EchoProbe; readonly inode: number } | undefined;
 
   constructor(model: NetworkModel, wireguard: WireguardReconciler) {
     this.#model = model;
@@ -39,6 +42,7 @@ export class PeerPaths implements Disposable {
     this.#source = source;
     if (self === undefined || source === undefined) return [];
     const tunnel = this.#tunnel();
+    this.#followNamespace(tunnel?.namespace);
     const inside = new Map(tunnel?.peers.map(({ nodeId, tunnelAddress }) => [nodeId, tunnelAddress]));
     const distance = ({ network }: NodeAddress): number => (network.number - self.network.number) & 0xffff;
     return peers
@@ -48,7 +52,7 @@ export class PeerPaths implements Disposable {
         const address = inside.get(peer.nodeId);
         return [
           ...(encryptsAll(cluster) ? [] : [this.#clearPath(peer, source, underlayMtu)]),
-          ...(tunnel === undefined || address === undefined ? [] : [encryptedPath(peer, tunnel, address)]),
+          ...(tunnel === undefined || address === undefined ? [] : [this.#encryptedPath(peer, tunnel, address)]),
         ];
       });
   }
@@ -88,6 +92,36 @@ export class PeerPaths implements Disposable {
     };
   }
 
+  #encryptedPath({ nodeId, network }: NodeAddress, tunnel: EncryptedTunnel, address: string): PeerPath {
+    const { namespace, tunnelAddress, mtu: interfaceMtu } = tunnel;
+    return {
+      key: [nodeId, network.vtepAddress, address, tunnelAddress, interfaceMtu].join(),
+      nodeId,
+      vtep: network.vtepAddress,
+      encrypted: true,
+      interfaceMtu,
+      send: (burst) =>
+        (burst.count === 1 ? this.#echoes?.probe.send(address, burst) : undefined) ??
+        sendEchoes(address, { ...burst, namespace }),
+      kernelMtu: () => pathMtu(address, namespace),
+      lowerKernelMtu: (mtu) => notePathMtu(tunnelAddress, address, mtu, namespace),
+    };
+  }
+
+  /** Keeps the socket for single probes in the current WireGuard namespace. */
+  #followNamespace(namespace: string | undefined): void {
+    const inode = namespace === undefined ? undefined : statSync(namespace, { throwIfNoEntry: false })?.ino;
+    if (inode === this.#echoes?.inode) return;
+    this.#echoes?.probe[Symbol.dispose]();
+    this.#echoes = undefined;
+    if (namespace === undefined || inode === undefined) return;
+    try {
+      this.#echoes = { probe: new EchoProbe(namespace), inode };
+    } catch {
+      // Until the next call, each probe opens its own socket, and its meter handles a failure.
+    }
+  }
+
   #tunnel(): EncryptedTunnel | undefined {
     const { tunnel, namespace } = this.#wireguard;
     return tunnel === undefined || namespace === undefined ? undefined : { ...tunnel, namespace };
@@ -101,23 +135,10 @@ export class PeerPaths implements Disposable {
   [Symbol.dispose](): void {
     this.#probe?.[Symbol.dispose]();
     this.#probe = this.#source = undefined;
+    this.#followNamespace(undefined);
   }
 }
 
 function targetOf({ network }: NodeAddress): VxlanTarget {
   return { vtep: network.vtepAddress, mac: network.ingressMac, ipv4: network.ingressIpv4 };
-}
-
-function encryptedPath({ nodeId, network }: NodeAddress, tunnel: EncryptedTunnel, address: string): PeerPath {
-  const { namespace, tunnelAddress, mtu: interfaceMtu } = tunnel;
-  return {
-    key: [nodeId, network.vtepAddress, address, tunnelAddress, interfaceMtu].join(),
-    nodeId,
-    vtep: network.vtepAddress,
-    encrypted: true,
-    interfaceMtu,
-    send: (burst) => sendEchoes(address, { ...burst, namespace }),
-    kernelMtu: () => pathMtu(address, namespace),
-    lowerKernelMtu: (mtu) => notePathMtu(tunnelAddress, address, mtu, namespace),
-  };
 }
