@@ -3,6 +3,7 @@ import { flushCompileCache } from 'node:module';
 import { parseArgs } from 'node:util';
 import { createLog, systemClock, version } from '../proto/base/index.ts';
 import { setProcessName } from '../proto/base/process-name.ts';
+import { withSharedTicks } from '../proto/base/shared-ticks.ts';
 import { openAgent } from './agent.ts';
 import { cleanUp } from './clean-up.ts';
 import { loadConfig, type AgentConfig } from './config.ts';
@@ -56,7 +57,7 @@ if (values.version === true) {
 
 const config = loadConfig(values.config);
 const log = createLog({ component: 'agent', level: config.logLevel });
-const clock = systemClock;
+const clock = withSharedTicks(systemClock);
 const isStopping = values['stop-containers'] === true || values['clean-up'] === true;
 
 function fail(error: unknown): never {

@@ -8,6 +8,7 @@ import {
   rmSync,
   statSync,
   writeFileSync,
+  type Stats,
 } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
@@ -74,22 +75,22 @@ function isLink(path: string): boolean {
  * Returns a function that checks at once, and starts to watch the directories that were created meanwhile.
  */
 export function watchStateDisks(directory: string, clock: Clock, onReplaced: (error: Error) => void): () => void {
-  const descriptors = new Map<string, number>();
+  const paths = stores.map((name) => join(directory, name));
+  const opened = new Map<string, Stats>();
   const check = (): void => {
-    for (const path of stores.map((name) => join(directory, name))) {
-      const [descriptor, current] = [descriptors.get(path), statSync(path, { throwIfNoEntry: false })];
-      if (descriptor === undefined) {
-        if (current !== undefined) descriptors.set(path, openSync(path, 'r'));
+    for (const path of paths) {
+      const [known, current] = [opened.get(path), statSync(path, { throwIfNoEntry: false })];
+      if (known === undefined) {
+        if (current !== undefined) opened.set(path, fstatSync(openSync(path, 'r')));
         continue;
       }
-      const { dev, ino } = fstatSync(descriptor);
-      if (dev !== current?.dev || ino !== current.ino)
+      if (known.dev !== current?.dev || known.ino !== current.ino)
         return onReplaced(new AppError('unavailable', `${path} was mounted, unmounted or replaced`));
     }
   };
   const poll = (): void => {
     check();
-    clock.after(pollMs, poll);
+    clock.after(pollMs, poll, 'poll');
   };
   poll();
   return check;

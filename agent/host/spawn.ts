@@ -55,7 +55,7 @@ const spawnFlags = { setProcessGroup: 0x02, setSignalDefaults: 0x04, setSignalMa
 const duplicateCloseOnExec = 1030;
 const doNotWait = 1;
 /** SIGCHLD reports exits. This poll only covers a lost signal. */
-const reapPeriodMs = 1000;
+const reapPeriodMs = { awaited: 1000, detached: 30_000 };
 
 export interface SpawnOptions extends Priority {
   /** The whole environment; the agent's own when absent. */
@@ -179,9 +179,8 @@ function addDescriptors(actions: Buffer, wanted: Readonly<Record<number, number>
 }
 
 function watchChild(pid: number, child: WatchedChild): void {
-  if (children.size === 0) reapTimer = setInterval(reapChildren, reapPeriodMs);
   children.set(pid, child);
-  holdLoop();
+  scheduleReaping();
 }
 
 /** Waits for each child by PID, so that the children of Node's `child_process` are left alone. */
@@ -193,15 +192,17 @@ function reapChildren(): void {
     children.delete(pid);
     resolve(result === pid ? exitOf(status[0] ?? 0) : { code: null, signal: null });
   }
-  holdLoop();
-  if (children.size === 0) clearInterval(reapTimer);
+  scheduleReaping();
 }
 
-/** Keeps the event loop alive while a child that is not detached runs. */
-function holdLoop(): void {
-  const waited = Array.from(children.values()).some(({ detached }) => !detached);
-  if (waited) reapTimer?.ref();
-  else reapTimer?.unref();
+/** The timer keeps the event loop alive while a child that is not detached runs. */
+function scheduleReaping(): void {
+  clearTimeout(reapTimer);
+  if (children.size === 0) return;
+  const isAwaited = children.values().some(({ detached }) => !detached);
+  reapTimer = isAwaited
+    ? setTimeout(reapChildren, reapPeriodMs.awaited)
+    : setTimeout(reapChildren, reapPeriodMs.detached).unref();
 }
 
 function exitOf(status: number): ChildExit {

@@ -74,7 +74,7 @@ export class PathMonitor {
     this.#update();
     if (this.#context.model.nodes.length < 2) return;
     this.#roundsUntilUpdate--;
-    this.#timer.start(periodMs);
+    this.#timer.start(periodMs, 'poll');
     for (const meter of this.#schedule.nextRound()) void meter.poll();
   }
 

@@ -75,12 +75,13 @@ export class Timer implements Input {
     };
   }
 
-  start(delayMs: number): void {
+  start(delayMs: number, kind?: 'poll'): void {
     if (this.#onChange === undefined) return;
-    this.#cancel ??= this.#clock.after(delayMs, () => {
+    const fire = (): void => {
       this.#cancel = undefined;
       this.#onChange?.();
-    });
+    };
+    this.#cancel ??= this.#clock.after(delayMs, fire, kind);
   }
 }
 

@@ -1,4 +1,4 @@
-import { readFileSync, readdirSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
@@ -68,7 +68,8 @@ export function cdiDeviceNames(directories: readonly string[] = specDirectories)
 function readDirectory(directory: string): z.infer<typeof file>[] {
   let names: string[];
   try {
-    names = readdirSync(directory).toSorted();
+    // Most hosts lack the directory, and this is polled, so it avoids the cost of an exception.
+    names = existsSync(directory) ? readdirSync(directory).toSorted() : [];
   } catch {
     return [];
   }

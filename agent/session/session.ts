@@ -146,10 +146,11 @@ export class Session {
     let cancelHeartbeat: (() => void) | undefined;
     const scheduleHeartbeat = (periodMs: number): void => {
       cancelHeartbeat?.();
-      cancelHeartbeat = this.#timers.sample(periodMs, () => {
+      const beat = (): void => {
         scheduleHeartbeat(periodMs);
         void this.#sendHeartbeat(stream);
-      });
+      };
+      cancelHeartbeat = this.#timers.sample(periodMs, beat, 'poll');
     };
     let sequence = 0;
     try {

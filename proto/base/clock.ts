@@ -4,8 +4,11 @@ import { untilAborted } from './abort.ts';
 export interface Clock {
   /** Milliseconds since 1970, UTC. */
   now(): number;
-  /** Calls back once, `delayMs` from now; the result takes the call back. */
-  after(delayMs: number, callback: () => void): () => void;
+  /**
+   * Calls back once, `delayMs` from now; the result takes the call back. A `poll` is periodic work, which a clock may run up to a
+   * second early, together with other polls.
+   */
+  after(delayMs: number, callback: () => void, kind?: 'poll'): () => void;
 }
 
 /** `setTimeout` counts in 32 bits and fires at once beyond. */

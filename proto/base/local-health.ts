@@ -79,11 +79,12 @@ export class SilenceTimers {
   }
 
   /** An ordinary timer, whose lateness counts towards the slowdown. */
-  sample(delayMs: number, callback: () => void): () => void {
+  sample(delayMs: number, callback: () => void, kind?: 'poll'): () => void {
     const dueMs = this.#clock.now() + delayMs;
-    return this.#clock.after(delayMs, () => {
+    const fire = (): void => {
       this.#health.noteDelay(this.#clock.now() - dueMs);
       callback();
-    });
+    };
+    return this.#clock.after(delayMs, fire, kind);
   }
 }

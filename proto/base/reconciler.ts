@@ -116,10 +116,12 @@ export class Reconciler {
     }
     this.#running = undefined;
     if (delayMs === undefined || signal.aborted) return;
-    this.#cancelTimer = this.#options.clock.after(delayMs, () => {
+    const runAgain = (): void => {
       this.#next ??= outcome();
       this.#start();
-    });
+    };
+    const isPoll = this.#backoff.failures === 0 && delayMs === this.#options.periodMs;
+    this.#cancelTimer = this.#options.clock.after(delayMs, runAgain, isPoll ? 'poll' : undefined);
   }
 }
 

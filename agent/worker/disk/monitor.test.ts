@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { statfsSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { createLog } from '../../../proto/base/index.ts';
 import { VirtualClock } from '../../../proto/base/virtual-clock.ts';
@@ -71,4 +73,27 @@ test('the statistics have the fullest file system, without the blocks that are r
   const { diskBytes = 0, diskTotalBytes = 0 } = monitor.usage() ?? {};
   const { blocks, bsize } = statfsSync(import.meta.dirname);
   assert.ok(diskBytes > 0 && diskBytes <= diskTotalBytes && diskTotalBytes <= blocks * bsize);
+});
+
+test('a low disk has its images collected every 15 seconds, and another every ten minutes', async (t) => {
+  const stateDirectory = mkdtempSync(join(tmpdir(), 'ts-disk-'));
+  t.after(() => rmSync(stateDirectory, { recursive: true }));
+  mkdirSync(join(stateDirectory, 'images'));
+  const collectionsIn = async (minutes: number, minFree: string): Promise<number> => {
+    const clock = new VirtualClock();
+    const collect = t.mock.fn(async () => undefined);
+    const monitor = new DiskMonitor({
+      stateDirectory,
+      disk: { minFree, collectImages: true, unusedImageHours: 1 },
+      collector: { collect },
+      onChange: () => undefined,
+      clock,
+      log: createLog({ component: 'test', level: 'silent' }),
+    });
+    await monitor.start();
+    await clock.advance(minutes * 60_000);
+    await monitor.stop();
+    return collect.mock.callCount();
+  };
+  assert.deepEqual([await collectionsIn(1, '1000000g'), await collectionsIn(21, '0')], [3, 2]);
 });

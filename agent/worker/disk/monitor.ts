@@ -1,5 +1,4 @@
-import type { StatsFs } from 'node:fs';
-import { statfs } from 'node:fs/promises';
+import { existsSync, statfsSync, type StatsFs } from 'node:fs';
 import { join } from 'node:path';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import { clonedLabel } from '../../../proto/model/clone-steps.ts';
@@ -41,16 +40,14 @@ export class DiskMonitor {
   constructor(options: DiskMonitorOptions) {
     const { clock, log } = options;
     const onError = (error: unknown): void => log.warn({ err: error }, 'failed to check the disk space');
-    const common = { clock, onError, periodMs: checkPeriodMs };
     this.#options = options;
     this.#collectedMs = clock.now();
-    this.#checks = new Reconciler({ ...common, reconcile: () => this.#check() });
-    this.#collections = new Reconciler({ ...common, reconcile: (signal) => this.#collect(signal) });
+    this.#checks = new Reconciler({ clock, onError, periodMs: checkPeriodMs, reconcile: () => this.#check() });
+    this.#collections = new Reconciler({ clock, onError, reconcile: (signal) => this.#collect(signal) });
   }
 
   /** Resolves after the first check, so that a full node never announces itself as healthy. */
   start(): Promise<void> {
-    this.#collections.markDirty();
     return this.#checks.run();
   }
 
@@ -71,10 +68,11 @@ export class DiskMonitor {
     return fullestOf([...this.#spaces.values()]);
   }
 
-  async #check(): Promise<void> {
+  #check(): void {
     const { log, onChange, volumes } = this.#options;
     const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
-    const shortage = (await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)))).find(Boolean);
+    const shortage = taskDirectories.map((name) => this.#shortage(name, margin)).find(Boolean);
+    if (this.#isCollectionDue()) this.#collections.markDirty();
     const kept =
       volumes?.trash.isEmpty === false ? ' (the node keeps deleted volumes: see `tsctl volume ls --deleted`)' : '';
     const pressure = shortage && shortage + kept;
@@ -97,25 +95,41 @@ export class DiskMonitor {
 
   async #collect(signal: AbortSignal): Promise<void> {
     const { collector, log, clock } = this.#options;
-    const periodMs = (await this.#isLow()) ? collectPeriodMs.low : collectPeriodMs.normal;
-    // A clock that was set back must not postpone the collection.
-    if (Math.abs(clock.now() - this.#collectedMs) < periodMs) return;
-    await collector.collect({ nowMs: clock.now(), isLow: () => this.#isLow(), signal }).catch((error: unknown) => {
-      if (!signal.aborted) log.warn({ err: error }, 'failed to collect unused images');
-    });
+    // A check during the previous collection has asked for this one.
+    if (!this.#isCollectionDue()) return;
+    await collector
+      .collect({ nowMs: clock.now(), isLow: async () => this.#isLow(), signal })
+      .catch((error: unknown) => {
+        if (!signal.aborted) log.warn({ err: error }, 'failed to collect unused images');
+      });
     this.#collectedMs = clock.now();
   }
 
-  async #isLow(): Promise<boolean> {
-    return (await this.#shortage('images', margins.collection)) !== undefined;
+  #isCollectionDue(): boolean {
+    // A clock that was set back must not postpone the collection.
+    const elapsedMs = Math.abs(this.#options.clock.now() - this.#collectedMs);
+    return elapsedMs >= collectPeriodMs.normal || (elapsedMs >= collectPeriodMs.low && this.#isLow());
   }
 
-  async #shortage(name: string, margin: number): Promise<string | undefined> {
+  #isLow(): boolean {
+    return this.#shortage('images', margins.collection) !== undefined;
+  }
+
+  #shortage(name: string, margin: number): string | undefined {
     const path = join(this.#options.stateDirectory, name);
-    const space = await statfs(path).catch(() => undefined);
+    const space = readSpace(path);
     if (space === undefined) this.#spaces.delete(name);
     else this.#spaces.set(name, space);
     const shortage = space && shortageOf(space, this.#options.disk.minFree, margin);
     return shortage && `${path} is low on ${shortage}`;
+  }
+}
+
+/** Synchronous, because the call costs far less than waking a thread for it. A directory may not exist yet. */
+function readSpace(path: string): StatsFs | undefined {
+  try {
+    return existsSync(path) ? statfsSync(path) : undefined;
+  } catch {
+    return undefined;
   }
 }

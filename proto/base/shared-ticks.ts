@@ -1,0 +1,37 @@
+import type { Clock } from './clock.ts';
+
+const tickMs = 1000;
+
+/**
+ * Runs all polls whose delay is a whole number of seconds on one timer, because waking an idle process costs more than most polls do.
+ * Each tick starts the next, so a poll that starts itself again keeps its period, and notices when the process is late.
+ */
+export function withSharedTicks(clock: Clock): Clock {
+  const polls = new Set<{ ticksLeft: number; readonly callback: () => void }>();
+  let cancelTick: (() => void) | undefined;
+  const tick = (): void => {
+    cancelTick = undefined;
+    // A callback may add polls, which belong to later ticks, and cancel others.
+    for (const poll of Array.from(polls)) if (--poll.ticksLeft === 0 && polls.delete(poll)) poll.callback();
+    updateTimer();
+  };
+  const updateTimer = (): void => {
+    if (polls.size > 0) cancelTick ??= clock.after(tickMs, tick);
+    else {
+      cancelTick?.();
+      cancelTick = undefined;
+    }
+  };
+  return {
+    now: () => clock.now(),
+    after(delayMs, callback, kind) {
+      if (kind !== 'poll' || delayMs <= 0 || delayMs % tickMs !== 0) return clock.after(delayMs, callback);
+      const poll = { ticksLeft: delayMs / tickMs, callback };
+      polls.add(poll);
+      updateTimer();
+      return () => {
+        if (polls.delete(poll)) updateTimer();
+      };
+    },
+  };
+}
