@@ -206,7 +206,7 @@ async function openMembership(
       await discardIngress({ ...options, keyring });
       await discardAssignments({ ...options, directory });
     },
-    connect: () => connect('StateEncryption', { address: `unix:${membership.managerSocket}` }),
+    connect: () => connect('StateEncryption', { address: `unix:${membership.managerSocket}`, isDirect: true }),
   });
   return {
     membership,

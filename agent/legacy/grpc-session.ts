@@ -1,11 +1,14 @@
 import { AppError } from '../../proto/rpc/index.ts';
 
-/** A version 1 manager serves sessions only over gRPC. Its version is unknown before a session, so the direct one is tried first. */
-export async function withGrpcFallback(runSession: (isDirect: boolean) => Promise<void>): Promise<void> {
+/**
+ * A version 1 manager serves sessions only over gRPC, and one before version 4 takes logs only over gRPC. Its version is unknown
+ * before a call, so the direct one is tried first.
+ */
+export async function withGrpcFallback<T>(call: (isDirect: boolean) => Promise<T>): Promise<T> {
   try {
-    await runSession(true);
+    return await call(true);
   } catch (error) {
     if (!(error instanceof AppError) || error.code !== 'unsupported') throw error;
-    await runSession(false);
+    return call(false);
   }
 }

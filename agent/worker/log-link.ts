@@ -1,7 +1,10 @@
 import { Reconciler, sleep, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
+import type { AppendLogsRequestInput } from '../../proto/gen/tallship/v1/AppendLogsRequest.ts';
+import type { AppendLogsResponse } from '../../proto/gen/tallship/v1/AppendLogsResponse.ts';
 import type { LogBatchInput } from '../../proto/gen/tallship/v1/LogBatch.ts';
 import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
 import { connect, toAppError, type Client, type Credentials } from '../../proto/rpc/index.ts';
+import { withGrpcFallback } from '../legacy/grpc-session.ts';
 
 export interface LogLinkPorts {
   readonly credentials: () => Credentials;
@@ -35,6 +38,7 @@ export class LogLink {
   readonly #reconciler: Reconciler;
   #client: Client<'LogStore'> | undefined;
   #epoch: string | undefined;
+  #hasSent = false;
 
   /** `onRestart`: the manager's log store has restarted. It does not sync every write, so it may have lost acknowledged lines. */
   constructor(address: string, ports: LogLinkPorts, onRestart: () => void) {
@@ -75,6 +79,9 @@ export class LogLink {
   }
 
   async #send(onRestart: () => void, signal: AbortSignal): Promise<void> {
+    // A manager that has none of this node's lines cannot lose any.
+    if (this.#client !== undefined && !this.#hasSent && this.#queue.size === 0) return;
+    this.#hasSent ||= this.#queue.size > 0;
     const sent: Queued[] = [];
     let bytes = 0;
     for (const queued of this.#queue) {
@@ -82,14 +89,8 @@ export class LogLink {
       for (const { line = '' } of queued.batch.records ?? []) bytes += line.length + recordOverheadBytes;
       if (bytes >= requestBytesMax || sent.length >= requestBatchesMax) break;
     }
-    this.#client ??= connect('LogStore', { address: this.#address, credentials: this.#ports.credentials() });
     const request = { batches: sent.map(({ batch }) => batch) };
-    const { cursors, epoch } = await this.#client.append(request, { timeoutMs }).catch((error: unknown) => {
-      // The next connection picks up a renewed certificate.
-      this.#client?.close();
-      this.#client = undefined;
-      throw error;
-    });
+    const { cursors, epoch } = await withGrpcFallback((isDirect) => this.#call(request, isDirect, signal));
     if (epoch !== (this.#epoch ?? epoch)) onRestart();
     this.#epoch = epoch;
     this.isLegacy = false;
@@ -98,5 +99,17 @@ export class LogLink {
     // Requests for a cursor are followed by the lines that wait for it.
     if (bytes > 0 && bytes < backlogBytes) await sleep(this.#ports.clock, pauseMs, signal);
     if (this.#queue.size > 0) this.#reconciler.markDirty();
+  }
+
+  /** `isDirect` applies only to a new connection. */
+  async #call(request: AppendLogsRequestInput, isDirect: boolean, signal: AbortSignal): Promise<AppendLogsResponse> {
+    signal.throwIfAborted();
+    this.#client ??= connect('LogStore', { address: this.#address, credentials: this.#ports.credentials(), isDirect });
+    return this.#client.append(request, { timeoutMs, signal }).catch((error: unknown) => {
+      // The next connection picks up a renewed certificate.
+      this.#client?.close();
+      this.#client = undefined;
+      throw error;
+    });
   }
 }

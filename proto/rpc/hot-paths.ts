@@ -16,6 +16,8 @@ interface HotPath {
 export const hotPaths: Readonly<Partial<Record<string, HotPath>>> = {
   'RaftTransport/Stream': { benchmarks: ['raft'], direct: 'always' },
   'Dispatcher/Session': { benchmarks: ['scale'], direct: 'optional' },
+  'LogStore/Append': { benchmarks: ['idle'], direct: 'optional' },
+  'StateEncryption/GetKeySettings': { benchmarks: ['idle'], direct: 'optional' },
   'Control/Get': { benchmarks: ['control-api'] },
   'Control/List': { benchmarks: ['control-api', 'scale'] },
   'Control/Change': { benchmarks: ['control-api', 'scale'], direct: 'optional' },
