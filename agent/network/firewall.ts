@@ -58,6 +58,8 @@ export class Firewall {
   readonly #firewalld: Reconciler;
   /** The last ruleset generation that is known to contain no change by others. */
   #generation = -1;
+  /** The generation at which an audit last found all rules in place. */
+  #intactGeneration = -1;
   #isAuditDue = false;
   #auditMs: number = reconcileDelayMs.audit;
   #appliedAtMs = -Infinity;
@@ -201,8 +203,11 @@ export class Firewall {
     if (this.#appliedAtMs === -Infinity) return;
     const generation = await this.#readGeneration();
     if (!this.#isAuditDue && generation === this.#generation) return;
-    const intact = await Promise.all(families.map((family) => this.#isIntact(family)));
+    // The generation counts every change of nftables, but none of iptables-legacy.
+    const isUnchanged = generation === this.#intactGeneration && generation !== -1 && this.#auditMs !== legacyAuditMs;
+    const intact = isUnchanged ? [] : await Promise.all(families.map((family) => this.#isIntact(family)));
     this.#generation = generation;
+    this.#intactGeneration = intact.every(Boolean) ? generation : -1;
     this.#isAuditDue = false;
     this.#auditTimer.start(this.#auditMs);
     if (intact.every(Boolean)) return this.#verified.notify();

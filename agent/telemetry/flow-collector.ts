@@ -2,6 +2,7 @@ import type { Clock, Log } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { dnsFailuresPerReportMax, FlowTotals, type NodeReport } from '../../proto/model/telemetry.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
+import { TimeSlice } from '../host/index.ts';
 import type { HostNetwork } from '../network/index.ts';
 import { withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
 import { FlowNames, type LocalContainer, type NamedFlow, type NetworkView } from './flow-names.ts';
@@ -26,6 +27,8 @@ interface Watched extends LocalContainer {
 
 /** So that one container cannot crowd out the others. */
 const failedLookupsMax = dnsFailuresPerReportMax / 4;
+/** Other I/O waits about this long while the containers' counters are read. */
+const sliceMs = 5;
 const installRetryMs = 60_000;
 const noCounts = { connections: 0, bytesSent: 0, bytesReceived: 0, refused: 0, unanswered: 0, stalled: 0 };
 
@@ -93,6 +96,7 @@ export class FlowCollector {
   ): Promise<Pick<NodeReport, 'flows' | 'dnsFailures' | 'droppedRecords' | 'flowWarning'>> {
     const names = this.#names();
     this.#stopped = [];
+    const slice = new TimeSlice(sliceMs);
     for (const [containerId, watched] of Array.from(this.#watched)) {
       await this.#lock.run(containerId, () => this.#read(watched, names, false));
       if (
@@ -101,8 +105,7 @@ export class FlowCollector {
       )
         await this.sync(containerId);
       watched.failedLookups.clear();
-      // Lets other I/O run between containers.
-      await new Promise(setImmediate);
+      await slice.yieldIfOver();
     }
     const lost = await this.#mesh.collect(this.#options.view, names, unreachable).catch(() => undefined);
     for (const flow of lost ?? []) this.#totals.addFlow(flow);

@@ -91,6 +91,8 @@ export class FlowTable implements Disposable {
   async read(last: boolean = false): Promise<{ flows: CountedFlow[]; dropped: number }> {
     const dropped = this.#traffic.isIdle() && !last && !this.#hadFlows ? 0 : await this.#readSets();
     const flows: CountedFlow[] = [];
+    this.#hadFlows = false;
+    if (sides.every((side) => this.#entries[side].size === 0)) return { flows, dropped };
     for (const side of sides) {
       const incomplete = dropped > 0 && this.#mayHaveOverflowed(side);
       for (const entry of this.#entries[side].values()) {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { Reconciler } from '../../proto/base/index.ts';
-import type { Task } from '../../proto/model/index.ts';
+import { isEqual, type Task } from '../../proto/model/index.ts';
 import { publishLog, type BusLog, type BusLogPorts } from '../legacy/bus-logs.ts';
 import type { LogSource } from '../logs/index.ts';
 import type { Runtime } from '../runtime/index.ts';
@@ -45,6 +45,8 @@ export class LogShipper {
   readonly #startedMs: number;
   readonly #reviews: Reconciler;
   #destinations: readonly string[] = [];
+  /** A transfer has ended, or a manager has restarted, since the last review. */
+  #mayLackTransfers = false;
 
   constructor(ports: LogShipperPorts) {
     const { clock } = ports;
@@ -122,13 +124,17 @@ export class LogShipper {
     for (const address of managers.filter((one) => !this.#links.has(one))) {
       this.#links.set(address, new LogLink(address, this.#ports, () => this.#rewind(address)));
     }
+    const before = this.#destinations;
     this.#destinations = [...this.#links.values()].some(({ isLegacy }) => isLegacy) ? [...managers, bus] : managers;
-    for (const log of this.#logs.values()) this.#reconcile(log);
+    if (this.#mayLackTransfers || !isEqual(before, this.#destinations))
+      for (const log of this.#logs.values()) this.#reconcile(log);
+    this.#mayLackTransfers = false;
     this.#trimSpool();
   }
 
   /** Makes every task ask the manager for its cursor again. */
   #rewind(address: string): void {
+    this.#mayLackTransfers = true;
     for (const { complete, transfers } of this.#logs.values()) {
       complete.delete(address);
       transfers.get(address)?.abort.abort();
@@ -167,6 +173,7 @@ export class LogShipper {
       if (!signal.aborted) this.#ports.log.warn({ err: error, task: log.owner.taskId }, 'cannot read the task log');
     } finally {
       log.transfers.delete(destination);
+      this.#mayLackTransfers = true;
     }
   }
 }
