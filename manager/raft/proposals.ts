@@ -163,6 +163,8 @@ export class Proposals {
 
   /** Rejects the proposals after `index`, whose outcome can no longer be determined. */
   giveUp(index = 0): void {
+    // A follower calls this at every tick, and creating the error would be most of the tick's cost.
+    if (this.#inLog.size === 0) return;
     const error = new AppError(
       'unavailable',
       'leadership was lost before the write was confirmed; check whether it took effect before retrying',
