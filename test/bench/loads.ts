@@ -11,7 +11,7 @@ export const loads = {
   // Each writer replaces one file, so the disk does not fill.
   disk: times(4, forever('dd if=/dev/zero of=/load$n bs=1M count=128 conv=fsync 2>/dev/null')),
   // tail keeps a line that never ends. It grows gradually, like a leak, until the kernel kills it.
-  memory: forever('while dd if=/dev/zero bs=4M count=1 2>/dev/null; do sleep 0.02; done | tail'),
+  memory: forever('while dd if=/dev/zero bs=16M count=1 2>/dev/null; do sleep 0.02; done | tail'),
 } as const;
 
 /** Runs `work` while every host has `containersPerHost` containers that run `script`. */

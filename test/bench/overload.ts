@@ -3,6 +3,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exec, execResult, hostNames, limitMemory, until } from '../../deploy/lab/index.ts';
+import { agentSocket } from './bench-hosts.ts';
 import { countOption } from './comparison.ts';
 import { idleCommand } from './docker-client.ts';
 import { loads, underLoad } from './loads.ts';
@@ -36,7 +37,8 @@ const stack = {
   },
   volumes: { data: {} },
 };
-const build = `tsctl build -q --no-cache -t built /run/work && tsctl rmi built && tsctl builder prune -f`;
+const pruneCache = `curl -sSf --unix-socket ${agentSocket} -X POST http://localhost/build/prune`;
+const build = `tsctl build -q --no-cache -t built /run/work && tsctl rmi built && ${pruneCache}`;
 
 async function prepare({ lab }: System): Promise<void> {
   const script = `mkdir /run/work "$3"; cd /run/work; echo "$1" >compose.yaml; echo "$2" >Dockerfile
