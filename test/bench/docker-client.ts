@@ -2,6 +2,7 @@ import { request } from 'node:http';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../deploy/lab/index.ts';
 
 /** Exits at once on SIGTERM, so that no grace period is measured. */
 export const idleCommand: readonly string[] = ['sh', '-c', 'trap "exit 0" TERM; while :; do sleep 3600 & wait; done'];
@@ -47,6 +48,23 @@ export class DockerClient {
   async call<Answer>(method: string, path: string, body?: object): Promise<Answer> {
     const text = (await this.read(method, path, body)).toString('utf8');
     return (text.trim() === '' ? undefined : JSON.parse(text)) as Answer;
+  }
+
+  /** Creates or joins something, also if an overloaded machine causes an election. A conflict shows that an earlier attempt was applied. */
+  async callPatiently(method: string, path: string, body: object): Promise<void> {
+    let isRetry = false;
+    const attempt = async (): Promise<true | undefined> => {
+      try {
+        await this.call(method, path, body);
+        return true;
+      } catch (error) {
+        if (isRetry && /: 409 |already part of/.test(String(error))) return true;
+        if (!/: 50[34] /.test(String(error))) throw error;
+        isRetry = true;
+        return undefined;
+      }
+    };
+    await until(`${method} ${path} is accepted`, attempt, { timeoutMs: waitLimitMs, pauseMs: 1000 });
   }
 
   /**

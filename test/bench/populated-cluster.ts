@@ -1,4 +1,4 @@
-import { exec, until } from '../../deploy/lab/index.ts';
+import { until } from '../../deploy/lab/index.ts';
 import { boxImage, withSystem, type Layout, type System } from './two-systems.ts';
 
 /** The largest cluster that the manual promises: real daemons on every host, three managers, and ten web servers for each host. */
@@ -10,9 +10,7 @@ export interface PopulatedLayout extends Pick<Layout, 'name' | 'hostCount' | 'pr
 
 export const hostCountDefault = 20;
 
-/** Each service has as many replicas as there are hosts. The first on each network publishes a port. */
 const networks = ['shop', 'blog'];
-const servicesPerNetwork = 5;
 const firstPort = 8080;
 const webServer = ['sh', '-c', 'trap exit TERM; httpd -f -p 80 -h /etc & wait'];
 
@@ -21,24 +19,26 @@ export function withPopulatedCluster<T>(
   { isEncrypted, ...layout }: PopulatedLayout,
   measure: (system: System) => Promise<T>,
 ): Promise<T> {
-  return withSystem(name, { ...layout, managerCount: Math.min(3, layout.hostCount) }, async (system) => {
-    if (isEncrypted && name === 'Tallship')
-      await exec(system.lab, 'h1', ['tsctl', 'cluster', 'update', '--data-path-encryption=on']);
+  const clusterSpec = isEncrypted && name === 'Tallship' ? { DataPath: { Encryption: true } } : {};
+  return withSystem(name, { ...layout, clusterSpec, managerCount: Math.min(3, layout.hostCount) }, async (system) => {
     await populate(system, layout.hostCount);
     return measure(system);
   });
 }
 
 /** Starts one service at a time, because all hosts share this machine's cores. */
-async function populate(system: System, replicas: number): Promise<void> {
+async function populate(system: System, hostCount: number): Promise<void> {
+  // The smallest service of each network publishes a port, which most hosts forward through the routing mesh.
+  const [quarter, half] = [Math.ceil(hostCount / 4), Math.ceil(hostCount / 2)];
+  const sizes = [quarter, half, hostCount, 2 * hostCount - half, 2 * hostCount - quarter];
   const api = system.api('h1');
   const running = `/tasks?filters=${encodeURIComponent(JSON.stringify({ 'desired-state': ['running'] }))}`;
   let expected = 0;
   for (const [networkIndex, network] of networks.entries()) {
-    await api.call('POST', '/networks/create', { Name: network, Driver: 'overlay' });
-    for (let index = 0; index < servicesPerNetwork; index++) {
+    await api.callPatiently('POST', '/networks/create', { Name: network, Driver: 'overlay' });
+    for (const [index, replicas] of sizes.entries()) {
       const ports = index === 0 ? [{ TargetPort: 80, PublishedPort: firstPort + networkIndex }] : [];
-      await api.call('POST', '/services/create', {
+      await api.callPatiently('POST', '/services/create', {
         Name: `${network}_web${index + 1}`,
         TaskTemplate: { ContainerSpec: { Image: boxImage, Args: webServer }, Networks: [{ Target: network }] },
         Mode: { Replicated: { Replicas: replicas } },

@@ -92,7 +92,7 @@ async function formCluster(system: System, { managerCount, clusterSpec = {} }: L
   const { JoinTokens } = await first.call<{ JoinTokens: Record<string, string> }>('GET', '/swarm');
   const hosts = hostNames(system.lab.spec);
   for (const host of hosts.slice(1)) {
-    await system.api(host).call('POST', '/swarm/join', {
+    await system.api(host).callPatiently('POST', '/swarm/join', {
       ...addresses(host),
       RemoteAddrs: [`${mainAddress('h1')}:2377`],
       JoinToken: JoinTokens[hosts.indexOf(host) < managerCount ? 'Manager' : 'Worker'],
