@@ -90,6 +90,7 @@ describe(
       [{ services: 25, stacks: 1 }, [small], 'shop_api → shop_cache: 120 refused'],
       [{ services: 200, stacks: 0 }, [small], /^group .*cache.*: 1 fault/],
       [{ services: 25, hosts: 12, cuts: ['h2 h3'] }, [small], 'h2 ↔ h3: down'],
+      [{ services: 25, hosts: 20, cuts: ['h2 h15'] }, [small], 'h2 ↔ h15: down'],
     ] as const) {
       it(`is readable and shows the fault with ${JSON.stringify(options)}`, async () => {
         for (const size of sizes) {

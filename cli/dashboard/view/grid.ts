@@ -30,6 +30,9 @@ const pillHeight = 28;
 export const pillRowHeight = 82;
 const service = { widthMin: 140, widthMax: 184, height: 68, compactHeight: 42 };
 const gapMin: Size = { width: 26, height: 22 };
+export const fullSizeHostsMax = 12;
+/** In a smaller area, 20 boxes would overlap, so the map is scaled down instead. */
+const crowdedRingMin: Size = { width: 840, height: 500 };
 const roomyGapHeight = 28;
 const frameGap = 2 * framePadding.x;
 export const card = { widthMin: 148, widthMax: 264, heightMin: 66, headerHeight: 60, lineHeight: 20, linesMax: 10 };
@@ -73,6 +76,11 @@ function range(count: number, start = 0): number[] {
 
 /** Hosts form a full mesh, whose edges are all visible only on a ring. */
 function ringGrid(count: number, area: Size): Grid {
+  const slots = count > fullSizeHostsMax ? crowdedRing(count, area) : roomyRing(count, area);
+  return { slots: new Map([[zones.ring, slots]]), spare: new Map(), gap: gapMin };
+}
+
+function roomyRing(count: number, area: Size): Box[] {
   const size = count > 8 ? { width: 144, height: 62 } : { width: 164, height: 68 };
   const start = -Math.PI / 2 - (count % 2 === 0 ? Math.PI / count : 0);
   const points = range(count).map((index) => {
@@ -80,11 +88,30 @@ function ringGrid(count: number, area: Size): Grid {
     return { x: Math.cos(angle), y: Math.sin(angle), width: 0, height: 0 };
   });
   const extent = boundsOf(points);
-  const radius = Math.max(Math.min(count * 50, 230), count * 28);
+  const radius = Math.max(Math.min(count * 50, 230), count * 28, 130);
   const rx = Math.min(1.45 * radius, (area.width - size.width) / extent.width);
   const ry = Math.min(radius, (area.height - size.height) / extent.height);
-  const slots = points.map(({ x, y }) => ({ x: x * rx, y: y * ry, ...size }));
-  return { slots: new Map([[zones.ring, slots]]), spare: new Map(), gap: gapMin };
+  return points.map(({ x, y }) => ({ x: x * rx, y: y * ry, ...size }));
+}
+
+/** Compact boxes, at equal distances when measured in boxes: they stand side by side at the top, and above each other at the sides. */
+function crowdedRing(count: number, area: Size): Box[] {
+  const size = { width: 136, height: service.compactHeight };
+  const rx = (Math.max(area.width, crowdedRingMin.width) - size.width) / 2;
+  const ry = (Math.max(area.height, crowdedRingMin.height) - size.height) / 2;
+  const angles = range(720).map((step) => (step * Math.PI) / 360);
+  let length = 0;
+  const along = angles.map(
+    (angle) =>
+      (length += Math.max(
+        Math.abs((rx * Math.cos(angle)) / size.width),
+        Math.abs((ry * Math.sin(angle)) / size.height),
+      )),
+  );
+  return range(count).map((index) => {
+    const angle = angles[along.findIndex((covered) => covered >= (index * length) / count)] ?? 0;
+    return { x: rx * Math.sin(angle), y: -ry * Math.cos(angle), ...size };
+  });
 }
 
 function cardGrid({ nodes }: Graph, area: Size): Grid {

@@ -6,7 +6,7 @@ import type { Model } from './model.ts';
 import { byName } from './text.ts';
 
 /** Larger clusters are shown as groups, which open one at a time. */
-export const hostsShownMax = 12;
+export const hostsShownMax = 20;
 const rangeSizeMin = { hosts: 10, stacks: 6, services: 12 };
 
 export interface Group<Member> extends Named {

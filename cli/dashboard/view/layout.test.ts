@@ -55,13 +55,26 @@ test('clusters of any shape fit at full size, closed and opened', () => {
     }
 });
 
-test('up to 12 hosts fit on the ring, and a new one moves no other if a corner is free', () => {
+test('up to 20 hosts fit on the ring, and a new one moves no other if a corner is free', () => {
   const ring = (hosts: number, last?: Layout): Layout =>
     layOut(hostGraph(modelOf(demoCluster({ services: 1, hosts })), { stack: undefined, path: [] }), laptop, last);
-  for (let hosts = 1; hosts <= 12; hosts += 1) assertFits(ring(hosts), laptop, `${hosts} hosts`);
+  for (let hosts = 1; hosts <= 20; hosts += 1) assertFits(ring(hosts), laptop, `${hosts} hosts`);
   const [three, grown] = [ring(3), (last: Layout) => ring(4, last)];
   assertKept(three, grown(three));
   assertFits(grown(three), laptop, 'a fourth host');
+});
+
+test('of the links between 20 hosts, only those with traffic or a fault are drawn', () => {
+  const model = modelOf(demoCluster({ services: 25, hosts: 20, cuts: ['h2 h15'] }));
+  const layout = layOut(hostGraph(model, { stack: undefined, path: [] }), laptop);
+  const routes = route(layout);
+  const tangled = tangledRoutes(layout, routes);
+  const idle = routes.filter((one) => !tangled.has(one) && one.edge.bytesPerSecond === 0);
+  assert.deepEqual([layout.boxes.size, routes.length], [20, 190]);
+  assert.deepEqual(
+    idle.map(({ edge }) => edge.name),
+    ['h2 ↔ h15'],
+  );
 });
 
 test('the lines of an ordinary stack are all drawn, and cross nothing', () => {

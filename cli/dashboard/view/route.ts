@@ -1,5 +1,6 @@
 import { boundsOf, distance, overlap, touches, type Box, type Point, type Segment, type Size } from './geometry.ts';
 import type { MapEdge } from './graph.ts';
+import { fullSizeHostsMax } from './grid.ts';
 import { isFaulty, worstFirst } from './health.ts';
 import { frameBoxes, type Layout } from './layout.ts';
 
@@ -15,7 +16,7 @@ export interface Route {
 }
 
 const bends = {
-  hosts: [0, 70, -70, 150, -150, 240, -240, 340, -340],
+  hosts: [0, 70, -70, 150, -150, 240, -240, 340, -340, 480, -480],
   frames: [0, 36, -36, 80, -80],
   cards: [0, 36, -36],
 };
@@ -24,6 +25,8 @@ const stops = [0.5, 0.42, 0.58, 0.34, 0.66, 0.26, 0.74, 0.18, 0.82];
 const badge: Size = { width: 20, height: 18 };
 /** How far a label may stick out beside the map. */
 const overhang = 12;
+/** The links of a host that is cut off get only badges, because their labels would hide where they meet. */
+const labelledFaultsMax = 8;
 const tangle = { edgesMax: 45, detoursMax: 4 };
 
 /** Faults and denials are always drawn, and choose their labels' places first. */
@@ -33,9 +36,11 @@ export function isNotable(edge: MapEdge): boolean {
 
 /** The ordinary edges that would hide more than they tell. They are drawn only for the node that the user points at. */
 export function tangledRoutes({ graph }: Layout, routes: readonly Route[]): Set<Route> {
-  if (graph.view === 'hosts') return new Set();
+  if (graph.view === 'hosts' && graph.nodes.length <= fullSizeHostsMax) return new Set();
   const domains = new Set(graph.nodes.filter(({ kind }) => kind === 'domain').map(({ id }) => id));
   const ordinary = routes.filter(({ edge }) => !isNotable(edge) && !domains.has(edge.source));
+  const idle = ordinary.filter(({ edge }) => edge.bytesPerSecond === 0);
+  if (graph.view === 'hosts') return new Set(ordinary.length - idle.length > tangle.edgesMax ? ordinary : idle);
   const detours = ordinary.filter(({ corners }) => corners.length > 0);
   if (ordinary.length > tangle.edgesMax) return new Set(ordinary);
   if (detours.length <= tangle.detoursMax) return new Set();
@@ -60,6 +65,7 @@ export function route(layout: Layout): Route[] {
   const bounds = boundsOf([...boxes.values(), ...frames.values()]);
   const [left, right] = [bounds.x - bounds.width / 2 - overhang, bounds.x + bounds.width / 2 + overhang];
   const directions = new Set(graph.edges.map(({ source, target }) => `${source} ${target}`));
+  const hasOnlyBadges = isRing && graph.edges.filter(isFaulty).length > labelledFaultsMax;
   const routeOf = (edge: MapEdge): Route[] => {
     const [from, to] = [boxes.get(edge.source), boxes.get(edge.target)];
     if (from === undefined || to === undefined) return [];
@@ -73,7 +79,7 @@ export function route(layout: Layout): Route[] {
       places
         .map(({ x, y }) => ({ ...size, x: Math.max(left + size.width / 2, Math.min(x, right - size.width / 2)), y }))
         .find((box) => !overlap(box, to, gap) && !taken.some((other) => overlap(box, other, 1)));
-    const size = labelSize(edge, isRing);
+    const size = hasOnlyBadges ? badge : labelSize(edge, isRing);
     const choices = bends[isRing ? 'hosts' : frames.size > 0 ? 'frames' : 'cards']
       .filter((bend) => bend > 0 || !directions.has(`${edge.target} ${edge.source}`))
       .filter((bend) => isClear(curve(bend, [0.2, 0.4, 0.6, 0.8])));
@@ -89,7 +95,7 @@ export function route(layout: Layout): Route[] {
     const corners = choices.length === 0 && !isRing && !isLoop ? detour(from, to, grid.gap) : [];
     const onLine = corners.length > 0 ? segmentsOf(corners).map(middleOf) : curve(bend, stops);
     const places = isLoop ? [{ x: from.x - from.width / 4, y: from.y + from.height / 2 + 16 }] : onLine;
-    const full = edge.label === '' ? undefined : roomFor(size, places);
+    const full = edge.label === '' || hasOnlyBadges ? undefined : roomFor(size, places);
     const label = full ?? (isNotable(edge) ? roomFor(badge, places) : undefined);
     if (label !== undefined) taken.push(label);
     return [{ edge, bend, corners, label: label ?? places[0] ?? from, hasRoom: full !== undefined }];
