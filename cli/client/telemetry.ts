@@ -1,7 +1,9 @@
+import { inflateRawSync } from 'node:zlib';
 import { sleep, systemClock } from '../../proto/base/clock.ts';
 import type { ReportBatch } from '../../proto/gen/tallship/v1/ReportBatch.ts';
 import { reportPeriodMs } from '../../proto/model/telemetry.ts';
 import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '../../proto/model/telemetry.ts';
+import { decode } from '../../proto/rpc/protocol.ts';
 import { explainTelemetryError } from '../legacy/managers.ts';
 import type { Control } from './control.ts';
 import { isTransient } from './retry.ts';
@@ -25,7 +27,7 @@ export async function* streamReports(
   control: Control,
   kind: ReportKind,
   query: ReportQuery,
-): AsyncGenerator<ReportBatch> {
+): AsyncGenerator<Omit<ReportBatch, 'packedReports'>> {
   const { signal = control.signal, ...request } = query;
   const read = kind === 'flow' ? control.telemetry.readFlows : control.telemetry.readStats;
   const sequences = new Map<string, number>();
@@ -34,8 +36,11 @@ export async function* streamReports(
     const seen = new Map(sequences);
     const resumed: TimeRange = isCaughtUp ? { sinceMs: workedMs - 2 * reportPeriodMs } : {};
     try {
-      for await (const batch of read({ ...request, ...resumed }, { signal })) {
-        const reports = batch.reports.filter(({ runId, sequence }) => sequence > (seen.get(runId) ?? 0));
+      for await (const batch of read({ ...request, ...resumed, acceptsPacked: true }, { signal })) {
+        const unpacked = batch.packedReports.map((bytes) => decode('NodeReport', inflateRawSync(bytes)));
+        const reports = [...batch.reports, ...unpacked].filter(
+          ({ runId, sequence }) => sequence > (seen.get(runId) ?? 0),
+        );
         for (const { runId, sequence } of reports) sequences.set(runId, Math.max(sequence, sequences.get(runId) ?? 0));
         yield { reports, caughtUp: batch.caughtUp && !isCaughtUp };
         isCaughtUp ||= batch.caughtUp;

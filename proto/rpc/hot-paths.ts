@@ -29,5 +29,6 @@ export const hotPaths: Readonly<Partial<Record<string, HotPath>>> = {
   'Control/PlanVolumes': { benchmarks: ['remote'] },
   'Control/SubmitDeployment': { benchmarks: ['remote'] },
   'Control/WatchDeployment': { benchmarks: ['remote'] },
+  'Telemetry/ReadFlows': { benchmarks: ['diagnosis'] },
   'Dispatcher/AcceptTunnel': { benchmarks: ['transfer'] },
 } satisfies Partial<Record<RpcName, HotPath>>;

@@ -3,9 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { deflateRawSync } from 'node:zlib';
 import type { NodeReportInput } from '../../../proto/gen/tallship/v1/NodeReport.ts';
 import type { ReportBatchInput } from '../../../proto/gen/tallship/v1/ReportBatch.ts';
-import { serve } from '../../../proto/rpc/index.ts';
+import { encode, serve } from '../../../proto/rpc/index.ts';
 import { runTsctl } from '../../testing/run-tsctl.ts';
 import type { FlowRow } from './flow-rows.ts';
 
@@ -25,7 +26,8 @@ const server = await serve({
   services: {
     Telemetry: {
       async *ReadFlows({ sinceMs, follow }): AsyncGenerator<ReportBatchInput> {
-        yield { reports: [report(2, sinceMs + 5000), report(1, sinceMs)] };
+        const packedReports = [deflateRawSync(encode('NodeReport', report(1, sinceMs)))];
+        yield { reports: [report(2, sinceMs + 5000)], packedReports };
         yield { caughtUp: true };
         if (!follow) return;
         yield { reports: [report(4, sinceMs + 10_000)] };

@@ -20,6 +20,9 @@ export interface ReportLogOptions {
 
 const detailBytesMax = 16 * 1024 * 1024;
 const followerBacklogMax = 10_000;
+const batchBytes = 64 * 1024;
+
+type Batch = Omit<ReportBatch, 'packedReports'> & { packedReports?: Buffer[] };
 
 /** Receives one kind of report from all nodes, and answers queries from memory and the archive. */
 export class ReportLog {
@@ -52,15 +55,15 @@ export class ReportLog {
     }
   }
 
-  async *read({ sinceMs, untilMs, follow }: ReadReportsRequest, signal: AbortSignal): AsyncGenerator<ReportBatch> {
+  async *read(request: ReadReportsRequest, signal: AbortSignal): AsyncGenerator<Batch> {
+    const { sinceMs, untilMs, follow, acceptsPacked = false } = request;
     const range = { startMs: sinceMs, endMs: untilMs || Infinity };
     const live = new Readable({ objectMode: true, highWaterMark: followerBacklogMax, read: () => undefined, signal });
     live.on('error', () => this.#followers.delete(live));
     if (follow) this.#followers.add(live);
     try {
-      for await (const report of sinceMs === 0 ? this.latest(range) : this.#stored(range, signal)) {
-        yield { reports: [report], caughtUp: false };
-      }
+      if (sinceMs === 0) for (const report of this.latest(range)) yield { reports: [report], caughtUp: false };
+      else yield* this.#stored(range, acceptsPacked, signal);
       yield { reports: [], caughtUp: true };
       if (!follow) return;
       for await (const report of live as AsyncIterable<PackedReport>) {
@@ -98,14 +101,16 @@ export class ReportLog {
       .map(unpackReport);
   }
 
-  async *#stored(range: Interval, signal: AbortSignal): AsyncGenerator<NodeReport> {
+  async *#stored(range: Interval, acceptsPacked: boolean, signal: AbortSignal): AsyncGenerator<Batch> {
     const recent = [...this.#nodes.values()].flatMap(({ reports }) => reports.recent());
     const covered = new Set(recent.map(({ id }) => id));
     for await (const record of this.#options.archive.read(this.#options.kind, '*', range, signal)) {
       const report = decode('NodeReport', record.data());
-      if (!covered.has(reportId(report))) yield report;
+      if (!covered.has(reportId(report))) yield { reports: [report], caughtUp: false };
     }
-    for (const report of recent) if (overlaps(report, range)) yield unpackReport(report);
+    const wanted = recent.filter((report) => overlaps(report, range));
+    if (acceptsPacked) yield* packedBatches(wanted);
+    else for (const report of wanted) yield { reports: [unpackReport(report)], caughtUp: false };
   }
 
   /** Continues after the last archived report, so the node resends what an earlier process held only in memory. */
@@ -120,5 +125,17 @@ export class ReportLog {
       ),
       reports: new NodeReports((merged) => archive.write(kind, nodeId, merged, encode('NodeReport', merged))),
     });
+  }
+}
+
+/** Five minutes of 20 nodes are 1,200 reports. Decoding and encoding them here would delay Raft's heartbeats. */
+function* packedBatches(reports: readonly PackedReport[]): Generator<Batch> {
+  let [packedReports, bytes]: [Buffer[], number] = [[], 0];
+  for (const [index, { packed }] of reports.entries()) {
+    packedReports.push(Buffer.from(packed, 'latin1'));
+    bytes += packed.length;
+    if (bytes < batchBytes && index < reports.length - 1) continue;
+    yield { reports: [], packedReports, caughtUp: false };
+    [packedReports, bytes] = [[], 0];
   }
 }

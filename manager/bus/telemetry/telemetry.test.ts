@@ -5,6 +5,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { inflateRawSync } from 'node:zlib';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { connect, nanos } from 'nats';
@@ -111,6 +112,18 @@ test('reports made during a cut arrive once, also across a crash of the manager'
   assert.equal(connections(await second.read()), 201);
   assert.partialDeepStrictEqual(await second.read(70, 70), [{ startMs: at(60), endMs: at(120) }]);
   assert.equal(connections(await second.read(550, 550)), 12);
+});
+
+test('a client that accepts it gets the recent reports as they are kept, in one batch', async () => {
+  const { send, read, reports } = connectNode('packed');
+  await send(1);
+  await send(30);
+  const request = { sinceMs: at(0), untilMs: 0, follow: false, acceptsPacked: true };
+  const batches = (await Array.fromAsync(reports.read(request, signal))).filter(({ packedReports }) => packedReports);
+  assert.deepEqual(
+    batches.map(({ packedReports }) => packedReports?.map((bytes) => decode('NodeReport', inflateRawSync(bytes)))),
+    [await read()],
+  );
 });
 
 test('reports that the node had to discard are counted', async () => {

@@ -16,6 +16,10 @@ export interface ReadReportsRequestInput {
    */
   'untilMs'?: (number | string | Long);
   'follow'?: (boolean);
+  /**
+   * The client can read `packed_reports`.
+   */
+  'acceptsPacked'?: (boolean);
 }
 
 /**
@@ -31,4 +35,8 @@ export interface ReadReportsRequest {
    */
   'untilMs': (number);
   'follow': (boolean);
+  /**
+   * The client can read `packed_reports`.
+   */
+  'acceptsPacked'?: (boolean);
 }

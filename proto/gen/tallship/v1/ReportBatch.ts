@@ -12,6 +12,10 @@ export interface ReportBatchInput {
    * Set once, after the stored reports.
    */
   'caughtUp'?: (boolean);
+  /**
+   * Further stored reports as the manager keeps them: each is a NodeReport, compressed with raw DEFLATE.
+   */
+  'packedReports'?: (Buffer | Uint8Array | string)[];
 }
 
 export interface ReportBatch {
@@ -23,4 +27,8 @@ export interface ReportBatch {
    * Set once, after the stored reports.
    */
   'caughtUp': (boolean);
+  /**
+   * Further stored reports as the manager keeps them: each is a NodeReport, compressed with raw DEFLATE.
+   */
+  'packedReports': (Buffer)[];
 }
