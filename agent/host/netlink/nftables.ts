@@ -389,7 +389,7 @@ async function readElements(netlink: Netlink, table: NftTable, set: string) {
 
 async function dumpTable(netlink: Netlink, table: NftTable, type: number, filter: Attribute[]): Promise<Message[]> {
   try {
-    return await netlink.dump(type, messageBody(table, filter));
+    return await netlink.dump(type, messageBody(table, filter), { isLockFree: true });
   } catch (error) {
     if (error instanceof KernelError && error.errno === 'ENOENT') return [];
     throw error;

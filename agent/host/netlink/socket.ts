@@ -144,13 +144,21 @@ export class Netlink implements Disposable {
     });
   }
 
-  /** Lists all objects of a kind. Retries if they changed during the dump. */
-  dump(type: number, body: Buffer): Promise<Message[]> {
+  /**
+   * Lists all objects of a kind. Retries if they changed during the dump. If the kernel serves it without a lock, it starts on this
+   * thread, because passing a call to another costs more than a small dump.
+   */
+  dump(type: number, body: Buffer, { isLockFree = false } = {}): Promise<Message[]> {
     return this.#enqueue(async () => {
       for (let attempt = 0; attempt < 5; attempt++) {
         const sequence = this.#sequence++;
-        await this.#send(dumpRequest(type, sequence, body));
-        const { messages, interrupted } = await readDump(sequence, () => this.#receive());
+        const request = dumpRequest(type, sequence, body);
+        if (isLockFree) checked(send(this.#socket, request, request.length, 0), 'send a netlink message');
+        else await this.#send(request);
+        let inlineReads = isLockFree ? inlineReadsMax : 0;
+        const receiveNext = (): Message[] | Promise<Message[]> =>
+          inlineReads-- > 0 ? this.#receiveReply() : this.#receive();
+        const { messages, interrupted } = await readDump(sequence, receiveNext);
         if (!interrupted) return messages;
       }
       throw new AppError('unavailable', 'netlink dump was repeatedly interrupted by concurrent changes');
@@ -292,6 +300,8 @@ const spareBuffersMax = 8;
 /** The kernel sends dumps in datagrams of at most 32 KiB. */
 const inlineBuffer = Buffer.allocUnsafeSlow(64 << 10);
 const inlineMessagesMax = 128;
+/** A small dump has one datagram of data, and one that ends it. */
+const inlineReadsMax = 3;
 
 function dumpRequest(type: number, sequence: number, body: Buffer): Buffer {
   return encodeMessage({ type, flags: requestFlag.request | requestFlag.dump, sequence }, body);
