@@ -4,7 +4,7 @@ export interface BurstOptions {
   readonly count: number;
   /** Size of each probe, including its IP header. As small as possible when absent. */
   readonly bytes?: number;
-  /** How long to wait for replies after the last probe. */
+  /** How long to wait for replies after the last probe. The wait is repeated while replies are merely late. */
   readonly waitMs: number;
 }
 
@@ -17,14 +17,18 @@ export interface BurstResult {
 
 /** Probes are paced so that they do not overflow a queue and cause the loss that they measure. */
 const pacing = { probes: 10, pauseMs: 10 };
+/** A timer that is later than this shows a host short of CPU, where replies may still be queued in the kernel or in wireguard-go. */
+const stallMs = 100;
+const waitsMax = 4;
 
 /** Sends a series of probes and counts the replies. */
 export class Burst {
   readonly #options: BurstOptions;
-  readonly #complete = Promise.withResolvers<void>();
+  #onComplete: (() => void) | undefined;
   #received = 0;
   readonly #sentAt: number[] = [];
   #rttMs: number | undefined;
+  #repliedAt = -Infinity;
 
   constructor(options: BurstOptions) {
     this.#options = options;
@@ -34,8 +38,9 @@ export class Burst {
     // After a loss this pairs the reply with an earlier probe, which can only overestimate.
     const sentAt = this.#sentAt[this.#received];
     if (sentAt === undefined) return;
-    this.#rttMs = Math.min(this.#rttMs ?? Infinity, performance.now() - sentAt);
-    if (++this.#received >= this.#options.count) this.#complete.resolve();
+    this.#repliedAt = performance.now();
+    this.#rttMs = Math.min(this.#rttMs ?? Infinity, this.#repliedAt - sentAt);
+    if (++this.#received >= this.#options.count) this.#onComplete?.();
   }
 
   /** `drain` must call `countReply` for the replies that have arrived but are unread. */
@@ -47,11 +52,16 @@ export class Burst {
       send(sequence);
       drain();
     }
-    if (this.#received < count) {
-      const timer = setTimeout(this.#complete.resolve, waitMs);
-      await this.#complete.promise;
+    for (let wait = 0; wait < waitsMax && this.#received < count; wait++) {
+      const start = performance.now();
+      const ended = Promise.withResolvers<void>();
+      this.#onComplete = ended.resolve;
+      const timer = setTimeout(ended.resolve, waitMs);
+      await ended.promise;
       clearTimeout(timer);
       drain();
+      const areRepliesArriving = this.#repliedAt > start + waitMs / 2;
+      if (!areRepliesArriving && performance.now() - start < waitMs + stallMs) break;
     }
     const rttMs = this.#rttMs;
     return { sent: count, received: this.#received, ...(rttMs === undefined ? {} : { rttMs }) };
