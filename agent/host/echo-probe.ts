@@ -1,38 +1,44 @@
 import { randomInt } from 'node:crypto';
 import { probeEchoMark } from '../../proto/model/probe-marks.ts';
 import { Burst, type BurstOptions, type BurstResult } from './burst.ts';
-import { echoRequest, openRaw } from './echo.ts';
+import { echoRequest, markAsProbe, openRaw } from './echo.ts';
 import { attachFilter } from './packet-tap.ts';
 import { optionsOf, setDontFragment } from './path-mtu.ts';
 import { RawReader } from './raw-socket.ts';
-import { sendTo } from './socket-calls.ts';
+import { sendTo, setOption } from './socket-calls.ts';
 import { socketAddress } from './sockets.ts';
 
 const anyAddress = '0.0.0.0';
 const icmp = { protocol: 1, reply: 0 };
 /** Offsets in a reply, which starts with its IP header, and in an IPv4 socket address. */
 const offsets = { source: 12, type: 20, id: 24, serial: 27, socketAddress: 4 };
-/** Above those of `sendEchoes`. */
-const ids = { min: 0xe000, max: 0x1_0000 };
+/** Above those of `sendEchoes`, and below the tokens of traces. */
+const ids = { min: 0xe000, max: 61_000 };
+/**
+ * SO_SNDBUFFORCE and SO_RCVBUFFORCE. The buffers hold the requests that wait for a dead target's ARP reply, and the replies to all
+ * bursts while the agent stalls. If one were full, healthy targets would seem to lose packets.
+ */
+const buffers = { level: 1, options: [32, 33], bytes: 4 << 20 };
+
+const keyOf = (address: number, serial: number): number => address * 0x100 + serial;
 
 /**
- * Sends single ICMP echo requests over IPv4 from one socket, which keeps its network namespace alive. It is for periodic probes,
- * because the socket that `sendEchoes` opens costs several times as much as a packet.
+ * Sends ICMP echo requests over IPv4 from one socket, which keeps its network namespace alive. It is for periodic probes and for many
+ * targets, because the socket that `sendEchoes` opens costs several times as much as a packet.
  */
 export class EchoProbe implements Disposable {
   readonly #id = randomInt(ids.min, ids.max);
   readonly #socket: number;
   readonly #replies: RawReader;
-  /** By the target's address as a number. The serial number tells a late reply from the awaited one. */
-  readonly #pending = new Map<number, { readonly burst: Burst; readonly serial: number }>();
-  readonly #names = new Map<string, Buffer>();
-  #serial = 0;
+  /** By `keyOf`. A target's bursts are numbered, which tells a late reply from an awaited one. */
+  readonly #pending = new Map<number, Burst>();
+  readonly #targets = new Map<string, { readonly name: Buffer; serial: number }>();
+  #isClosed = false;
 
-  constructor(namespace: string) {
+  constructor(namespace: string | undefined) {
     this.#socket = openRaw(anyAddress, icmp.protocol, namespace);
     this.#replies = new RawReader(this.#socket, (packet) => {
-      const pending = this.#pending.get(packet.readUInt32BE(offsets.source));
-      if (pending !== undefined && pending.serial === packet[offsets.serial]) pending.burst.countReply();
+      this.#pending.get(keyOf(packet.readUInt32BE(offsets.source), packet.readUInt8(offsets.serial)))?.countReply();
     });
     attachFilter(this.#socket, [
       [
@@ -41,29 +47,34 @@ export class EchoProbe implements Disposable {
       ],
     ]);
     setDontFragment(this.#socket, anyAddress);
+    markAsProbe(this.#socket);
+    for (const option of buffers.options) setOption(this.#socket, buffers.level, option, buffers.bytes);
   }
 
-  /** Calls for one address must not overlap. Do not call it after disposal. */
-  async send(address: string, { bytes = 0, waitMs }: Omit<BurstOptions, 'count'>): Promise<BurstResult> {
-    const name = this.#names.get(address) ?? socketAddress(address, 0);
-    this.#names.set(address, name);
-    const serial = (this.#serial = (this.#serial + 1) & 0xff);
+  /** Throws if the socket is closed meanwhile. */
+  async send(address: string, options: BurstOptions): Promise<BurstResult> {
+    const target = this.#targets.get(address) ?? { name: socketAddress(address, 0), serial: 0 };
+    this.#targets.set(address, target);
+    const [{ name }, { bytes = 0 }] = [target, options];
+    const serial = (target.serial = (target.serial + 1) & 0xff);
     const request = echoRequest(address, this.#id, (probeEchoMark << 8) | serial);
     const packet =
       bytes === 0 ? request : Buffer.concat([request], bytes - optionsOf(address).headers + request.length);
-    const [key, burst] = [name.readUInt32BE(offsets.socketAddress), new Burst({ count: 1, waitMs })];
-    this.#pending.set(key, { burst, serial });
+    const [key, burst] = [keyOf(name.readUInt32BE(offsets.socketAddress), serial), new Burst(options)];
+    const send = (): void => {
+      if (this.#isClosed) throw new Error('the echo probe is closed');
+      sendTo(this.#socket, packet, packet.length, 0, name, name.length);
+    };
+    this.#pending.set(key, burst);
     try {
-      return await burst.run(
-        () => sendTo(this.#socket, packet, packet.length, 0, name, name.length),
-        () => this.#replies.drain(),
-      );
+      return await burst.run(send, () => this.#replies.drain());
     } finally {
       this.#pending.delete(key);
     }
   }
 
   [Symbol.dispose](): void {
+    this.#isClosed = true;
     this.#replies[Symbol.dispose]();
   }
 }

@@ -1,5 +1,6 @@
 import type { DegradedPath, PathHealth } from '../../proto/model/index.ts';
 import type { BaseContext } from './base-context.ts';
+import { mapPaced } from './map-paced.ts';
 import { PathMeter, lossSamples } from './path-meter.ts';
 import { PathSchedule } from './path-schedule.ts';
 import { PeerPaths } from './peer-paths.ts';
@@ -9,8 +10,9 @@ import type { WireguardReconciler } from './wireguard/reconciler.ts';
 const periodMs = 1000;
 /** Tasks move without a change of nodes, which changes the peers that matter most. */
 const roundsPerUpdate = 30;
-const quickSamples = 20;
-const concurrentPathsMax = 64;
+/** A refresh divides `total` among the paths. */
+const quickSamples = { min: 3, max: 20, total: 80 };
+const testPace = { limit: 4, holdMs: 300 };
 
 /** Continuously measures reachability, loss, round-trip time and MTU on the data path to other nodes, and repairs MTU black holes. */
 export class PathMonitor {
@@ -47,7 +49,10 @@ export class PathMonitor {
   /** Measures the watched paths now. */
   async refresh(): Promise<PathHealth[]> {
     this.#update();
-    await Promise.all(this.#schedule.watched.map((meter) => meter.refresh(quickSamples)));
+    const { watched } = this.#schedule;
+    const { min, max, total } = quickSamples;
+    const count = Math.min(max, Math.max(min, Math.floor(total / watched.length)));
+    await Promise.all(watched.map((meter) => meter.refresh(count)));
     return this.health();
   }
 
@@ -55,8 +60,7 @@ export class PathMonitor {
   async test(nodeIds: ReadonlySet<string>): Promise<PathHealth[]> {
     this.#update();
     const meters = [...this.#meters.values()].filter(({ path }) => nodeIds.has(path.nodeId));
-    for (let start = 0; start < meters.length; start += concurrentPathsMax)
-      await Promise.all(meters.slice(start, start + concurrentPathsMax).map((meter) => meter.refresh(lossSamples)));
+    await mapPaced(this.#context.clock, meters, testPace, (meter) => meter.refresh(lossSamples));
     return meters.map(({ health }) => health);
   }
 

@@ -100,15 +100,13 @@ export class PeerPaths implements Disposable {
       vtep: network.vtepAddress,
       encrypted: true,
       interfaceMtu,
-      send: (burst) =>
-        (burst.count === 1 ? this.#echoes?.probe.send(address, burst) : undefined) ??
-        sendEchoes(address, { ...burst, namespace }),
+      send: (burst) => this.#echoes?.probe.send(address, burst) ?? sendEchoes(address, { ...burst, namespace }),
       kernelMtu: () => pathMtu(address, namespace),
       lowerKernelMtu: (mtu) => notePathMtu(tunnelAddress, address, mtu, namespace),
     };
   }
 
-  /** Keeps the socket for single probes in the current WireGuard namespace. */
+  /** Keeps the probes' socket in the current WireGuard namespace. */
   #followNamespace(namespace: string | undefined): void {
     const inode = namespace === undefined ? undefined : statSync(namespace, { throwIfNoEntry: false })?.ino;
     if (inode === this.#echoes?.inode) return;

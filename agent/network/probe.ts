@@ -1,10 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Clock } from '../../proto/base/index.ts';
 import type { Listener, PathQuality, ProbeResult, ProbeTarget } from '../../proto/model/index.ts';
-import { inNamespace, markAsProbe, openSocket, pathMtu, sendEchoes } from '../host/index.ts';
+import { EchoProbe, inNamespace, markAsProbe, openSocket, pathMtu, sendEchoes } from '../host/index.ts';
 import { familyOf } from './ip.ts';
 import { isRelayPort } from './ipv6-fallback.ts';
+import { mapPaced } from './map-paced.ts';
 import { findMtu, type SendBurst } from './mtu-search.ts';
 
 /** Attempts to reach an address from a container or from the host. */
@@ -15,7 +17,11 @@ export interface ProbeRequest extends ProbeTarget {
 }
 
 const waitLimitMs = 2000;
+/** Lets the application accept each connection, so that a small listen queue does not overflow. */
+const connectionPauseMs = 20;
+const sampleWaitMs = 1000;
 const echoBytesMax = 9216;
+const pace = { limit: 16, holdMs: 300 };
 
 const outcomes: Readonly<Record<string, ProbeResult['outcome']>> = {
   ECONNREFUSED: 'refused',
@@ -23,6 +29,37 @@ const outcomes: Readonly<Record<string, ProbeResult['outcome']>> = {
   EHOSTUNREACH: 'unreachable',
   ENETUNREACH: 'unreachable',
 };
+
+/** `namespace` is as in `ProbeRequest`. */
+export async function probeAll(
+  clock: Clock,
+  namespace: string | undefined,
+  targets: readonly ProbeTarget[],
+): Promise<ProbeResult[]> {
+  // With a token, the first probe is captured and must differ from the samples.
+  const isOnlySampled = ({ address, port, token, count, samples }: ProbeTarget): boolean =>
+    port === 0 && samples !== undefined && (token ?? count) === undefined && familyOf(address) === 'ipv4';
+  using echoes = targets.some(isOnlySampled) ? new EchoProbe(namespace) : undefined;
+  return await mapPaced(clock, targets, pace, (target) =>
+    echoes && isOnlySampled(target) ? sample(echoes, { namespace, ...target }) : probe({ namespace, ...target }),
+  );
+}
+
+/** Takes the outcome from the samples. */
+async function sample(echoes: EchoProbe, request: ProbeRequest): Promise<ProbeResult> {
+  const { address, samples = 1 } = request;
+  const quality = await measurePath(
+    (burst) => echoes.send(address, burst),
+    () => echoBytesOf(request),
+    samples,
+  );
+  if (quality?.rttMs !== undefined) return { outcome: 'answered', tookMs: quality.rttMs, localPort: 0, quality };
+  const hasRoute = await Promise.try(echoBytesOf, request).then(
+    () => true,
+    () => false,
+  );
+  return { outcome: hasRoute ? 'silent' : 'unreachable', tookMs: hasRoute ? sampleWaitMs : 0, localPort: 0 };
+}
 
 export async function probe(request: ProbeRequest): Promise<ProbeResult> {
   const attempt = request.port === 0 ? echo(request) : connect(request);
@@ -39,9 +76,18 @@ async function echo({ namespace, address, token, count = 1 }: ProbeRequest): Pro
   return { outcome: sent === 0 ? 'unreachable' : 'silent', tookMs: sent === 0 ? 0 : waitLimitMs, localPort: 0 };
 }
 
-function measure({ namespace, address }: ProbeRequest, count: number): Promise<PathQuality | undefined> {
-  const assumed = (): number => Math.min(pathMtu(address, namespace), echoBytesMax);
-  return measurePath((burst) => sendEchoes(address, { ...burst, namespace }), assumed, count);
+function measure(request: ProbeRequest, count: number): Promise<PathQuality | undefined> {
+  const { namespace, address } = request;
+  return measurePath(
+    (burst) => sendEchoes(address, { ...burst, namespace }),
+    () => echoBytesOf(request),
+    count,
+  );
+}
+
+/** Throws if there is no route. */
+function echoBytesOf({ namespace, address }: ProbeRequest): number {
+  return Math.min(pathMtu(address, namespace), echoBytesMax);
 }
 
 /** `assumed` returns the size that the sender now believes it can use. Undefined if no probe is answered. */
@@ -50,7 +96,7 @@ export async function measurePath(
   assumed: () => number,
   count: number,
 ): Promise<PathQuality | undefined> {
-  const { sent, received, rttMs } = await send({ count, waitMs: 1000 });
+  const { sent, received, rttMs } = await send({ count, waitMs: sampleWaitMs });
   if (rttMs === undefined) return undefined;
   const quality = { sent, loss: (sent - received) / sent, rttMs };
   // The first large packets make both ends learn a reduced path MTU, as an application's would.
@@ -65,9 +111,13 @@ export async function measurePath(
 }
 
 async function connect(request: ProbeRequest): Promise<ProbeResult> {
-  const { socket, ...result } = await openConnection(request);
-  socket.destroy();
-  return result;
+  for (let connections = 1; ; connections++) {
+    const { socket, ...result } = await openConnection(request);
+    socket.destroy();
+    if (request.connections === undefined) return result;
+    if (result.outcome !== 'answered' || connections >= request.connections) return { ...result, connections };
+    await sleep(connectionPauseMs);
+  }
 }
 
 /** The caller destroys the socket, whatever the outcome. */

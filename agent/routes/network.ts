@@ -6,7 +6,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import { lookUp, testUpstream } from '../dns/index.ts';
 import { ownContainer, type Exchange, type OwnApi } from '../engine-api/index.ts';
 import type { TcpTest } from '../network/diagnostics/tcp-test.ts';
-import { listenersIn, probe, type HostNetwork } from '../network/index.ts';
+import { listenersIn, probeAll, type HostNetwork } from '../network/index.ts';
 import { route, scoped, type AgentRoute } from './route.ts';
 
 /** The routes behind `tsctl network topology`, `trace` and `check`, which combine the responses of all hosts. */
@@ -19,9 +19,17 @@ const watchEnd = z.object({ port });
 const probeRequest = z.object({
   /** Empty to probe from the host. */
   container: z.string(),
-  /** All are probed concurrently. */
   targets: z
-    .array(z.object({ address, port, token: port.optional(), count: count.optional(), samples: count.optional() }))
+    .array(
+      z.object({
+        address,
+        port,
+        token: port.optional(),
+        count: count.optional(),
+        samples: count.optional(),
+        connections: count.optional(),
+      }),
+    )
     .max(1000),
 });
 const tcpClientQuery = z.object({
@@ -48,7 +56,7 @@ export function networkRoutes(network: HostNetwork, clock: Clock, context: OwnAp
     route('admin', 'POST', '/tallship/network/probe', async (exchange) => {
       const { container, targets } = await exchange.json(probeRequest);
       const namespace = container === '' ? undefined : namespaceOf(network, container);
-      exchange.send(200, await Promise.all(targets.map((target) => probe({ namespace, ...target }))));
+      exchange.send(200, await probeAll(clock, namespace, targets));
     }),
     route('admin', 'POST', '/tallship/network/tcp-client', (exchange) => tcpClient(network, exchange)),
     route('admin', 'POST', '/tallship/network/tcp-server', (exchange) => tcpServer(network, exchange)),

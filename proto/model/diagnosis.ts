@@ -11,8 +11,10 @@ export interface ProbeTarget {
   readonly token?: number | undefined;
   /** The number of echo requests, if `port` is 0. */
   readonly count?: number | undefined;
-  /** Also measure loss, round-trip time and MTU, with this many further echo requests. */
+  /** Also measure loss, round-trip time and MTU, with this many echo requests. */
   readonly samples?: number | undefined;
+  /** Connect this many times, one after the other, or until a connection fails. The result is that of the last. */
+  readonly connections?: number | undefined;
 }
 
 /** The body of `…/tcp-client` and `…/tcp-server`, which starts the measurement. */

@@ -96,6 +96,8 @@ export interface ProbeResult {
   readonly localPort: number;
   /** Present if it was requested and the address answers ICMP echo requests. */
   readonly quality?: PathQuality;
+  /** How many were attempted, if the target asked for several. An older agent makes one, and omits this. */
+  readonly connections?: number;
 }
 
 export interface PathQuality extends Pick<PathHealth, 'sent' | 'loss' | 'rttMs'> {

@@ -6,10 +6,11 @@ import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { systemClock } from '../../../proto/base/index.ts';
 import type { PathQuality } from '../../../proto/model/index.ts';
 import { createNamespace, deleteNamespace, openSocket } from '../../host/index.ts';
 import { FlowTable } from '../../telemetry/flow-table.ts';
-import { probe } from '../probe.ts';
+import { probe, probeAll } from '../probe.ts';
 import { openTcpClient, openTcpServer } from './tcp-test.ts';
 
 /* Needs root. A client and a server, with a router between them that forwards port 8080 to the server's port 80. */
@@ -154,4 +155,28 @@ test('a connection that is reset or refused gives no result', async (t) => {
   for (const socket of sockets) socket.destroy();
   path.filter('reject with tcp reset');
   assert.deepEqual(await path.measure(), [undefined, undefined]);
+});
+
+test('targets that share a socket each get their own loss, packet size and silence', async (t) => {
+  const { target, shell, filter } = await openPath(t, 'ipv4');
+  shell('server', 'for host in 3 4 5; do ip addr add 10.9.2.$host/24 dev eth0; done');
+  shell('client', 'ip route add unreachable 10.9.3.0/24');
+  filter('ip daddr 10.9.2.3 meta length < 100 numgen inc mod 5 0 drop');
+  filter('ip daddr 10.9.2.4 meta length > 1499 drop');
+  filter('ip daddr 10.9.2.5 drop');
+  const addresses = ['10.9.2.2', '10.9.2.2', '10.9.2.3', '10.9.2.4', '10.9.2.5', '10.9.3.1'];
+  const targets = addresses.map((address) => ({ address, port: 0, samples: 10 }));
+  assert.deepEqual(
+    (await probeAll(systemClock, target.namespace, targets)).map(({ outcome, quality }) =>
+      [outcome, quality?.loss, quality?.mtu, quality?.droppedBytes].join(' ').trim(),
+    ),
+    ['answered 0 1500', 'answered 0 1500', 'answered 0.2 1500', 'answered 0 1499 1500', 'silent', 'unreachable'],
+  );
+});
+
+test('repeated connections end at the first that fails', async (t) => {
+  const { target, filter } = await openPath(t, 'ipv4');
+  assert.partialDeepStrictEqual(await probe({ ...target, connections: 5 }), { outcome: 'answered', connections: 5 });
+  filter('tcp flags == syn numgen inc mod 3 2 reject with tcp reset');
+  assert.partialDeepStrictEqual(await probe({ ...target, connections: 5 }), { outcome: 'refused', connections: 3 });
 });
