@@ -27,4 +27,10 @@ export class LiveLines {
     }
     this.#before = lines;
   }
+
+  /** Removes the lines from a terminal. */
+  erase(): void {
+    if (this.isLive && this.#before.length > 0) this.#io.stderr.write(`\u001B[${this.#before.length}A\r\u001B[J`);
+    this.#before = [];
+  }
 }

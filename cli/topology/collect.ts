@@ -1,15 +1,15 @@
 import type { Node, Observation } from '../../proto/model/index.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
-import { mapLimited } from '../../proto/base/map-limited.ts';
 import { isVersion1Observer } from '../legacy/observations.ts';
 import type { Host, Topology } from './model.ts';
+import { Schedule } from './schedule.ts';
 import { noWorkloads, type Workloads } from './workloads.ts';
 
 const concurrentHosts = 128;
 
 /** The network state in every node's kernel; outside a cluster, only the target host's. */
-export async function collectTopology(context: Context): Promise<Topology> {
+export async function collectTopology(context: Context, schedule: Schedule = new Schedule()): Promise<Topology> {
   if (!context.hasManager) return { hosts: [await observeHost(context, undefined)], services: {} };
   const control = await context.control();
   const [nodes, services] = await Promise.all([control.list('NODE'), control.list('SERVICE')]);
@@ -20,7 +20,7 @@ export async function collectTopology(context: Context): Promise<Topology> {
     ),
   );
   return {
-    hosts: await mapLimited(hosts, concurrentHosts, async (node) => ({
+    hosts: await schedule.runApart('reading nodes', hosts, concurrentHosts, async (node) => ({
       ...(await observeHost(context, node)),
       nodeId: node.id,
     })),

@@ -75,6 +75,12 @@ export function attachedNetworks(
   return networks.filter(({ id, name }) => !isGatewayName(name) && devices.some(({ networkId }) => networkId === id));
 }
 
+/** Such as `8080/tcp` and `127.0.0.1:53/udp`. */
+export function portLabelsOf(host: Host): string[] {
+  const ports = observationOf(host)?.publishedPorts ?? [];
+  return [...new Set(ports.map(({ protocol, hostIp, port }) => `${hostIp && `${hostIp}:`}${port}/${protocol}`))];
+}
+
 export function dataPathPortOf(hosts: readonly Host[]): number {
   return hosts.flatMap((host) => observationOf(host)?.vtepPort ?? [])[0] ?? defaultDataPathPort;
 }
@@ -132,4 +138,9 @@ const taskId = /\.[0-9a-z]{25}$/;
 /** `shop_web.1.<25 characters>` without the id of its task. */
 export function shortName(container: string): string {
   return container.replace(taskId, '');
+}
+
+/** `web.2` before `web.10`. */
+export function byNumber(one: string, other: string): number {
+  return one.localeCompare(other, 'en', { numeric: true });
 }

@@ -15,7 +15,7 @@ export interface Tunnel {
 export interface HostPath extends PathHealth, Tunnel {}
 
 /** The paths between hosts whose agents answered. */
-export function pathsOf({ hosts }: Topology): HostPath[] {
+export function pathsOf({ hosts }: Pick<Topology, 'hosts'>): HostPath[] {
   const reachable = hosts.flatMap(({ seen, ...host }) => ('error' in seen ? [] : [{ ...host, ...seen }]));
   // A worker knows its peers only by address.
   const isLocalView = hosts.length === 1 && hosts[0]?.nodeId === undefined;

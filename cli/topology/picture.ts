@@ -1,10 +1,11 @@
-import type { Observation } from '../../proto/model/index.ts';
-import { pad, visibleLength } from '../output/table.ts';
+import { pad, visibleLength, wrap } from '../output/table.ts';
 import type { Paint } from '../output/paint.ts';
 import {
+  byNumber,
   isEncrypted,
   networksOf,
   observationOf,
+  portLabelsOf,
   shortName,
   withoutPrefix,
   type ClusterNetwork,
@@ -13,31 +14,54 @@ import {
 } from './model.ts';
 import { pathsOf, summarizePaths } from './paths.ts';
 import { problemsOf, reducedMtuPathsOf } from './problems.ts';
+import { describeBackends, drawHostTable, drawProblemSummary } from './summary.ts';
+
+export interface PictureOptions {
+  readonly columns: number;
+  readonly paint: Paint;
+  readonly traffic: readonly string[];
+  /** Leaves nothing out, however many hosts there are. */
+  readonly isWide: boolean;
+}
+
+/** More boxes fill several screens, so a larger cluster is summarized. */
+const boxesMax = 8;
 
 /** Draws hosts as boxes joined by the underlay, followed by the networks, the lines of `traffic` and the problems. */
-export function drawTopology(
-  topology: Topology,
-  columns: number,
-  paint: Paint,
-  traffic: readonly string[] = [],
-): string[] {
+export function drawTopology(topology: Topology, { paint, traffic, isWide, ...options }: PictureOptions): string[] {
+  const columns = Math.max(40, options.columns || 80);
+  const layout = { columns, paint, isSummary: !isWide && topology.hosts.length > boxesMax };
   const networks = networksOf(topology);
   const problems = problemsOf(topology);
-  const boxes = topology.hosts.map((host) => {
-    const count = problems.filter((problem) => problem.host === host.name).length;
-    return drawHost(host, count, networks, paint);
-  });
-  return [
-    ...drawRows(boxes, Math.max(40, Math.min(columns, 160))),
-    ...networks.flatMap((network) => drawNetwork(network, topology, paint)),
-    ...(networks.length === 0 ? [] : ['']),
-    ...traffic,
+  const boxOf = (host: Host): Box =>
+    drawHost(host, problems.filter((problem) => problem.host === host.name).length, networks, paint);
+  const hosts = topology.hosts.toSorted((a, b) => byNumber(a.name, b.name));
+  const notes = [
     ...(topology.atMs === undefined ? drawPaths(topology) : []),
     ...reducedMtuPathsOf(topology).map((path) => `reduced path MTU  ${path}; reported to containers`),
+  ];
+  return [
+    ...(layout.isSummary
+      ? drawHostTable(hosts, problems, columns)
+      : drawRows(hosts.map(boxOf), Math.min(columns, 160))),
+    ...networks.flatMap((network) => drawNetwork(network, topology, layout)),
+    ...(networks.length === 0 ? [] : ['']),
+    ...traffic,
+    ...notes.flatMap((text) => hang(text, columns)),
     ...(topology.atMs !== undefined && problems.length === 0
       ? ['no outage was recorded for this time']
-      : drawProblems(problems, paint)),
+      : drawProblems(problems, layout)),
   ];
+}
+
+interface Layout extends Pick<PictureOptions, 'columns' | 'paint'> {
+  readonly isSummary: boolean;
+}
+
+/** Wraps between words, and indents the continuation lines. */
+function hang(text: string, columns: number): string[] {
+  if (visibleLength(text) <= columns) return [text];
+  return wrap(text, columns - 4).map((line, index) => (index === 0 ? line : `    ${line}`));
 }
 
 interface Box {
@@ -56,7 +80,8 @@ function drawHost(host: Host, problemCount: number, networks: readonly ClusterNe
     problemCount === 0
       ? []
       : [paint('red', `${problemCount} ${problemCount === 1 ? 'problem' : 'problems'}, see below`)];
-  const lines = [...own, ...loose, ...drawPorts(seen), ...broken];
+  const ports = portLabelsOf(host);
+  const lines = [...own, ...loose, ...(ports.length === 0 ? [] : [`ports ${ports.join(' ')}`]), ...broken];
   return { title, lines: lines.length === 0 ? ['no containers'] : lines };
 }
 
@@ -71,14 +96,6 @@ function drawAttachments({ name, attachments }: ClusterNetwork, host: string, pa
       return `${branch} ${up ? text : paint('red', `${text} down`)}`;
     }),
   ];
-}
-
-function drawPorts({ publishedPorts }: Observation): string[] {
-  if (publishedPorts.length === 0) return [];
-  const ports = publishedPorts.map(
-    ({ protocol, hostIp, port }) => `${hostIp === '' ? '' : `${hostIp}:`}${port}/${protocol}`,
-  );
-  return [`ports ${[...new Set(ports)].join(' ')}`];
 }
 
 const gap = 3;
@@ -126,14 +143,25 @@ function drawRow(boxes: readonly Box[], widths: readonly number[]): string[] {
   ];
 }
 
-function drawNetwork(network: ClusterNetwork, topology: Topology, paint: Paint): string[] {
+function drawNetwork(network: ClusterNetwork, topology: Topology, { columns, paint, isSummary }: Layout): string[] {
   const { services } = topology;
   const { name, driver, vni, subnets, attachments, virtualAddresses } = network;
   const owners = new Map(
-    attachments.flatMap(({ container, addresses }) =>
-      addresses.map((address) => [address, shortName(container)] as const),
-    ),
+    attachments.flatMap((attachment) => attachment.addresses.map((address) => [address, attachment] as const)),
   );
+  const describe = (backends: readonly string[]): string => {
+    if (backends.length === 0) return paint('yellow', 'no tasks');
+    const found = backends.map((backend) => owners.get(withoutPrefix(backend)) ?? { container: backend, host: '' });
+    if (isSummary)
+      return describeBackends(
+        found.length,
+        found.flatMap(({ host }) => host || []),
+      );
+    return found
+      .map(({ container }) => shortName(container))
+      .toSorted(byNumber)
+      .join(', ');
+  };
   // Bridges belong to one host each, and have the same names there.
   const owner = vni > 0 ? [] : [...new Set(attachments.map(({ host }) => `on ${host}`))];
   const facts = [
@@ -146,16 +174,12 @@ function drawNetwork(network: ClusterNetwork, topology: Topology, paint: Paint):
   ];
   return [
     `${paint('cyan', name)}  ${facts.join('  ')}`,
-    ...virtualAddresses.map(({ address, backends }) => {
+    ...virtualAddresses.flatMap(({ address, backends }) => {
       const plain = withoutPrefix(address);
-      const targets = backends.map((backend) => owners.get(withoutPrefix(backend)) ?? backend).toSorted(byNumber);
-      return `  ${services[plain] ?? 'service'} ${plain} → ${targets.length === 0 ? paint('yellow', 'no tasks') : targets.join(', ')}`;
+      return hang(`  ${services[plain] ?? 'service'} ${plain} → ${describe(backends)}`, columns);
     }),
   ];
 }
-
-/** `web.2` before `web.10`. */
-const byNumber = new Intl.Collator('en', { numeric: true }).compare;
 
 function drawPaths(topology: Topology): string[] {
   const summary = summarizePaths(topology, pathsOf(topology));
@@ -166,8 +190,10 @@ function drawPaths(topology: Topology): string[] {
   ];
 }
 
-function drawProblems(problems: ReturnType<typeof problemsOf>, paint: Paint): string[] {
+function drawProblems(problems: ReturnType<typeof problemsOf>, { columns, paint, isSummary }: Layout): string[] {
   if (problems.length === 0) return [paint('green', 'no problems found in kernel state or on the tested paths')];
-  const lines = problems.map(({ host, problem }) => paint('red', `  ✗ ${host}: ${problem}`));
+  const lines = isSummary
+    ? drawProblemSummary(problems, columns, paint)
+    : problems.map(({ host, problem }) => paint('red', `  ✗ ${host}: ${problem}`));
   return [paint('red', 'problems:'), ...lines];
 }

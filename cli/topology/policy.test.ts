@@ -11,6 +11,7 @@ import type { CheckContext, Section } from './check/section.ts';
 import { drawTrace } from './draw-trace.ts';
 import { follow } from './follow.ts';
 import type { Host } from './model.ts';
+import { Schedule } from './schedule.ts';
 import { FakeAgents } from './testing/fake-agents.ts';
 import { findContainers, hostEndpoint, pathTo } from './trace-path.ts';
 import { noWorkloads } from './workloads.ts';
@@ -67,7 +68,7 @@ function shop(policies: Policies, answers: boolean): CheckContext & { agents: Fa
   const workloads = { services, tasks, networks: [] };
   const agents = new FakeAgents([host('a', '192.0.2.1', 'job', 'web'), host('b', '192.0.2.2', 'db')], workloads);
   for (const name of answers ? [] : ['a', 'b']) agents.silent.add(name);
-  return { agents, workloads, hosts: ['a', 'b'] };
+  return { agents, schedule: new Schedule(), workloads, hosts: ['a', 'b'] };
 }
 
 /** The first line, and those about policies. */

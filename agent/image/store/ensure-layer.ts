@@ -1,7 +1,7 @@
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import type { Digest } from '../digest.ts';
 import type { Descriptor } from '../manifest.ts';
-import { Semaphore } from '../work/semaphore.ts';
+import { Semaphore } from '../../../proto/base/semaphore.ts';
 import type { RunOptions } from '../work/worker-pool.ts';
 import type { LayerJob, LayerSource } from '../work/layer.ts';
 import type { LayerRecord } from './layers.ts';

@@ -7,6 +7,7 @@ import { dotOf } from '../../topology/dot.ts';
 import { problemsOf } from '../../topology/problems.ts';
 import { drawTopology } from '../../topology/picture.ts';
 import { collectTopology } from '../../topology/collect.ts';
+import { Schedule } from '../../topology/schedule.ts';
 import { readPastTopology } from './past-topology.ts';
 import { drawTraffic, readTraffic } from './topology-traffic.ts';
 
@@ -14,25 +15,28 @@ export function topologyCommand(context: Context): Command {
   return new Command('topology')
     .description('Show hosts, networks and containers from kernel state, drift, and recent traffic')
     .addOption(
-      new Option('-o, --output <format>', 'output format')
-        .choices(['picture', 'json', 'yaml', 'dot'])
+      new Option('-o, --output <format>', 'output format; wide does not summarize a large cluster')
+        .choices(['picture', 'wide', 'json', 'yaml', 'dot'])
         .default('picture'),
     )
     .option('--at <time>', 'show the recorded state at a time such as 03:12, 10m or a timestamp')
     .action(async ({ output, at }: { output: string; at?: string }) => {
       const past = at === undefined ? undefined : await readPastTopology(context, at);
-      const [topology, traffic] = await Promise.all([
-        past?.topology ?? collectTopology(context),
-        readTraffic(context, past?.snapshot),
-      ]);
       const { io } = context;
+      const schedule = new Schedule(io);
+      const [topology, traffic] = await Promise.all([
+        past?.topology ?? collectTopology(context, schedule),
+        readTraffic(context, past?.snapshot),
+      ]).finally(() => schedule[Symbol.dispose]());
       if (output === 'json') print(io, JSON.stringify({ ...topology, traffic }, undefined, 2));
       else if (output === 'yaml') print(io, await yamlOf({ ...topology, traffic }));
       else if (output === 'dot') print(io, dotOf(topology, traffic));
       else {
         const columns = columnsOf(io.stdout);
         const lines = drawTraffic(traffic, past !== undefined, columns);
-        printDrawing(io, topology, (shown, paint) => drawTopology(shown, columns, paint, lines));
+        printDrawing(io, topology, (shown, paint) =>
+          drawTopology(shown, { columns, paint, traffic: lines, isWide: output === 'wide' }),
+        );
       }
       context.exitCode = problemsOf(topology).length === 0 ? 0 : 1;
     });

@@ -2,7 +2,6 @@ import type { PathQuality, ProbeResult } from '../../../proto/model/index.ts';
 import { isLossy } from '../../../proto/model/path-health.ts';
 import type { Agents } from '../agents.ts';
 import { follow } from '../follow.ts';
-import { mapLimited } from '../../../proto/base/map-limited.ts';
 import { shortName } from '../model.ts';
 import { percent } from '../paths.ts';
 import { nameRulings } from '../policy.ts';
@@ -10,7 +9,7 @@ import { listSome } from '../../output/units.ts';
 import { pathTo, type TraceEndpoint } from '../trace-path.ts';
 import { retirementTest } from '../workloads.ts';
 import { pairsOf, type Pair } from './pairs.ts';
-import { concurrentHosts, failedToTest, tracesMax, type CheckContext, type Finding } from './section.ts';
+import { failedToTest, tracesMax, tracing, type CheckContext, type Finding } from './section.ts';
 
 export interface PairResult extends Pair {
   /** Absent if nothing came back. */
@@ -29,6 +28,7 @@ const samples = { first: 10, again: 50 };
 /** Probes every container on an overlay network from each other host, with small and full-size packets. */
 export async function checkContainers({
   agents,
+  schedule,
   workloads,
 }: CheckContext): Promise<{ pairs: PairResult[]; denied: number; findings: Finding[] }> {
   const { batches: planned, denied } = pairsOf(agents.topology, retirementTest(workloads), agents.judge);
@@ -39,7 +39,7 @@ export async function checkContainers({
       return { level: 'denied', message: `ping from ${listSome([...ends], pairsListedMax)}: ${rules}` };
     },
   );
-  const batches = await mapLimited(planned, concurrentHosts, async ({ source, pairs }) => {
+  const batches = await schedule.run('testing container paths', planned, async ({ source, pairs }) => {
     try {
       const first = await probePairs(agents, source, pairs, samples.first);
       // A task that has just started may not have been known on every host.
@@ -64,7 +64,8 @@ export async function checkContainers({
     [network, from.host, to.host].toSorted().join(),
   );
   const examples = [...groups.values()].flatMap((group) => group.slice(0, 1)).slice(0, tracesMax);
-  findings.push(...(await Promise.all(examples.map((example) => investigate(agents, example)))).flat());
+  const traced = await schedule.runApart(tracing, examples, tracesMax, (example) => investigate(agents, example));
+  findings.push(...traced.flat());
   return { pairs: probed.map(({ result }) => result), denied: denied.length, findings };
 }
 

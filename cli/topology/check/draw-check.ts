@@ -7,6 +7,8 @@ import type { CheckReport } from './run-check.ts';
 import type { Finding, Section } from './section.ts';
 
 const matrixHostsMax = 10;
+/** One host that is cut off from a large cluster fails hundreds of pairs. */
+const pairsListedMax = 20;
 const sectionColumns: readonly Column<Section>[] = [
   { title: 'TEST', value: ({ name }) => name },
   { title: 'RESULT', value: ({ summary }) => summary },
@@ -53,7 +55,8 @@ function drawPairs({ pairs, passed, deniedPairs = 0 }: CheckReport, paint: Paint
     count === 0 ? [] : `${count} ${label}`,
   );
   return [
-    ...alignColumns(['NETWORK', 'FROM', 'TO', 'ADDRESS', 'RESULT'], rows),
+    ...alignColumns(['NETWORK', 'FROM', 'TO', 'ADDRESS', 'RESULT'], rows.slice(0, pairsListedMax)),
+    ...(rows.length > pairsListedMax ? [`and ${rows.length - pairsListedMax} more; see \`-o json\``] : []),
     '',
     paint('red', `${counts.join(' and ')} out of ${total}`),
   ];

@@ -1,7 +1,6 @@
 import { hasInactiveEncryption, inactiveEncryptionMessage } from '../../../proto/model/encryption.ts';
 import type { ResolverTest } from '../../../proto/model/index.ts';
 import { describeResolver } from '../explain-name.ts';
-import { mapLimited } from '../../../proto/base/map-limited.ts';
 import { observationOf, shortName } from '../model.ts';
 import { hostProblemsOf } from '../problems.ts';
 import { hostEndpoint } from '../trace-path.ts';
@@ -12,13 +11,13 @@ import { concurrentHosts, failedToTest, type CheckContext, type Finding, type Se
 const testName = 'localhost';
 
 /** Kernel state, duplicate addresses, conntrack and upstream DNS on each host. */
-export async function checkHosts({ agents, hosts }: CheckContext): Promise<Section[]> {
+export async function checkHosts({ agents, schedule, hosts }: CheckContext): Promise<Section[]> {
   const { topology } = agents;
   const findings = hostProblemsOf(topology).map(({ host, problem }): Finding => ({
     level: 'problem',
     message: `${host}: ${problem}`,
   }));
-  const audits = await mapLimited(hosts, concurrentHosts, async (host) => {
+  const audits = await schedule.runApart('examining nodes and DNS', hosts, concurrentHosts, async (host) => {
     try {
       const { problems, resolvers } = await agents.audit(hostEndpoint(host), testName);
       for (const problem of problems) findings.push({ level: 'problem', message: `${host}: ${problem}` });

@@ -1,7 +1,6 @@
 import { isIP } from 'node:net';
 import type { Node, ProbeTarget } from '../../../proto/model/index.ts';
 import { isLossy } from '../../../proto/model/path-health.ts';
-import { mapLimited } from '../../../proto/base/map-limited.ts';
 import type { Agents } from '../agents.ts';
 import type { Diagnosis } from '../causes.ts';
 import { explainUnknownName } from '../explain-name.ts';
@@ -12,15 +11,7 @@ import { describeLoss } from '../paths.ts';
 import { preferIpv4 } from '../resolve.ts';
 import { hostEndpoint, parseTarget, pathTo, type TraceEndpoint } from '../trace-path.ts';
 import { bandwidthLimitTest, retirementTest } from '../workloads.ts';
-import {
-  concurrentHosts,
-  denialOf,
-  failedToTest,
-  ruledOut,
-  type CheckContext,
-  type Finding,
-  type Section,
-} from './section.ts';
+import { denialOf, failedToTest, ruledOut, type CheckContext, type Finding, type Section } from './section.ts';
 import { repliesUntested, testTcpQuality } from './tcp-quality.ts';
 
 const qualityUntested = 'full-size packets and loss of outbound traffic';
@@ -54,21 +45,25 @@ export async function checkOutbound(
   const untested = new Set<string>();
   const subjectOf = ({ container, host }: TraceEndpoint): string =>
     `outbound traffic from ${shortName(container)} on ${host}`;
-  const verdicts = await mapLimited(sourcesOf(context), concurrentHosts, async (sources): Promise<Verdict> => {
-    const test = { agents: context.agents, sources, untested };
-    try {
-      const verdict = await (destination === undefined
-        ? testOtherNode(test, nodes)
-        : testDestination(test, context, destination));
-      const { source, finding } = verdict;
-      if (finding === undefined) return verdict;
-      const message = `${subjectOf(source)}: ${finding.message}`;
-      return { source, finding: { ...finding, message, containers: [source.container] } };
-    } catch (error) {
-      const [source] = sources;
-      return { source, finding: failedToTest(subjectOf(source), error, [source.container]) };
-    }
-  });
+  const verdicts = await context.schedule.run(
+    'testing outbound traffic',
+    sourcesOf(context),
+    async (sources): Promise<Verdict> => {
+      const test = { agents: context.agents, sources, untested };
+      try {
+        const verdict = await (destination === undefined
+          ? testOtherNode(test, nodes)
+          : testDestination(test, context, destination));
+        const { source, finding } = verdict;
+        if (finding === undefined) return verdict;
+        const message = `${subjectOf(source)}: ${finding.message}`;
+        return { source, finding: { ...finding, message, containers: [source.container] } };
+      } catch (error) {
+        const [source] = sources;
+        return { source, finding: failedToTest(subjectOf(source), error, [source.container]) };
+      }
+    },
+  );
   const findings = verdicts.flatMap(({ finding }) => finding ?? []);
   const tested = verdicts.length - findings.filter(({ level }) => level === 'untested' || level === 'denied').length;
   const measured = verdicts.filter(({ isMeasured }) => isMeasured).length;

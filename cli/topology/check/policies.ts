@@ -1,5 +1,4 @@
 import { partyOfService } from '../../../proto/model/policy.ts';
-import { mapLimited } from '../../../proto/base/map-limited.ts';
 import type { Agents } from '../agents.ts';
 import { shortName } from '../model.ts';
 import { explainPolicy, withOutcome, type ProbePath, type Ruling } from '../policy.ts';
@@ -9,12 +8,12 @@ import { concurrentHosts, failedToTest, type CheckContext, type Finding, type Se
 
 /** Sends echo requests that the policies deny, and finds those that pass. There is no section if no policy is enforced. */
 export async function checkPolicies(context: CheckContext): Promise<Section[]> {
-  const { agents, workloads } = context;
+  const { agents, schedule, workloads } = context;
   if (!workloads.services.some((service) => partyOfService(service).policy?.audit === false)) return [];
   const paths = deniedPaths(context);
   let blocked = 0;
   const bySource = [...Map.groupBy(paths, ({ from }) => from.container)];
-  const findings = await mapLimited(bySource, concurrentProbes, async ([container, own]) => {
+  const findings = await schedule.runApart('testing policies', bySource, concurrentProbes, async ([container, own]) => {
     try {
       const leaks = await leaksOf(agents, own);
       blocked += own.length - leaks.length;

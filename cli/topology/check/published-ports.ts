@@ -2,7 +2,6 @@ import type { ObservedPort } from '../../../proto/model/index.ts';
 import { partyOfService } from '../../../proto/model/policy.ts';
 import type { Trace } from '../draw-trace.ts';
 import { followAll } from '../follow.ts';
-import { mapLimited } from '../../../proto/base/map-limited.ts';
 import { hostNamed, localAddress } from '../model.ts';
 import { explainPolicy, type Ruling } from '../policy.ts';
 import { candidatesOf, type Candidate } from '../published-path.ts';
@@ -13,6 +12,7 @@ import {
   failedToTest,
   ruledOut,
   tracesMax,
+  tracing,
   type CheckContext,
   type Finding,
   type Section,
@@ -30,11 +30,11 @@ interface PortTest {
 
 /** A published port picks its backend at random. */
 const connections = { perBackend: 8, max: 24 };
-const measuring = { portsPerHostMax: 8, backendsMax: 8, concurrent: 8 };
+const measuring = { portsPerHostMax: 8, backendsMax: 8 };
 
 /** Connects to every published TCP port on every node. */
 export async function checkPublishedPorts(context: CheckContext): Promise<Section> {
-  const { agents, hosts } = context;
+  const { agents, schedule, hosts } = context;
   const findings: Finding[] = [];
   const portsOf = (host: string): readonly ObservedPort[] => hostNamed(agents.topology, host)?.publishedPorts ?? [];
   const all = hosts.flatMap((host, index) => {
@@ -54,13 +54,15 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
   const tests = objections.flatMap(({ test, finding }) => (finding === undefined ? test : []));
   const closed = objections.flatMap(({ test, finding }) => (finding === undefined ? [] : { test, finding }));
   findings.push(
-    ...(await mapLimited(closed, concurrentHosts, ({ test, finding }) => testClosed(context, test, finding))),
+    ...(await schedule.runApart('testing closed ports', closed, concurrentHosts, ({ test, finding }) =>
+      testClosed(context, test, finding),
+    )),
   );
   const denied = findings.filter(({ level }) => level === 'denied').length;
   const working = new Set<PortTest>();
-  const failures = await mapLimited(
+  const failures = await schedule.run(
+    'connecting to published ports',
     [...Map.groupBy(tests, ({ client }) => client)],
-    concurrentHosts,
     async ([client, own]) => {
       try {
         const failed = await failingTests(context, client, own);
@@ -72,7 +74,7 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
       }
     },
   );
-  const verdicts = await mapLimited([...failures.flat().entries()], concurrentHosts, ([index, test]) =>
+  const verdicts = await schedule.runApart(tracing, [...failures.flat().entries()], concurrentHosts, ([index, test]) =>
     investigate(context, test, index < tracesMax),
   );
   for (const [index, test] of failures.flat().entries()) if (verdicts[index] === undefined) working.add(test);
@@ -94,20 +96,25 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
   return { name: 'published ports', summary: summary.join(', ') || 'none to test', findings };
 }
 
-/** Connects in rounds, so that a small listen queue does not overflow. */
+/** An older agent connects only once for each request, and is asked again. */
 async function failingTests({ agents }: CheckContext, client: string, tests: readonly PortTest[]): Promise<PortTest[]> {
-  const failed = new Set<PortTest>();
-  for (let round = 0; round < connections.max; round++) {
-    const due = tests.filter(
-      (test) => !failed.has(test) && round <= Math.max(0, test.backends - 1) * connections.perBackend,
-    );
+  const failed: PortTest[] = [];
+  let due = tests.map((test) => ({
+    test,
+    left: Math.min(connections.max, 1 + Math.max(0, test.backends - 1) * connections.perBackend),
+  }));
+  while (due.length > 0) {
     const results = await agents.probeAll(
       hostEndpoint(client),
-      due.map(({ address, port }) => ({ address, port })),
+      due.map(({ test: { address, port }, left }) => ({ address, port, connections: left })),
     );
-    for (const [index, test] of due.entries()) if (results[index]?.outcome !== 'answered') failed.add(test);
+    due = due.flatMap(({ test, left }, index) => {
+      const { outcome, connections: made = 1 } = results[index] ?? {};
+      if (outcome !== 'answered') failed.push(test);
+      return outcome === 'answered' && made < left ? { test, left: left - made } : [];
+    });
   }
-  return [...failed];
+  return failed;
 }
 
 function candidatesFor(
@@ -160,29 +167,33 @@ async function measure(
     message: `full-size packets and loss through ${detail}`,
   });
   let faults = 0;
-  const verdicts = await mapLimited(chosen, measuring.concurrent, async (test): Promise<Finding | undefined> => {
-    const { client, host, address, port } = test;
-    if (faults >= tracesMax) return gap(`further published ports, after ${tracesMax} faults`);
-    const { candidates } = candidatesFor(context, test);
-    const servers = candidates
-      .slice(0, measuring.backendsMax)
-      .map(({ to, taskAddress }) => ({ ...to, address: taskAddress }));
-    try {
-      const route = { from: hostEndpoint(client), entry: host, address, port, servers };
-      const { fault, containers = [], untested } = await testTcpQuality(context.agents, route);
-      if (fault === undefined) return untested === undefined ? undefined : gap(`port ${port}: ${untested}`);
-      faults += 1;
-      const level = fault.cause === 'user-rule' ? 'warning' : 'problem';
-      return {
-        level,
-        message: `port ${port} on ${host}, from ${client}: ${fault.reason}`,
-        containers,
-        cause: fault.cause,
-      };
-    } catch (error) {
-      return failedToTest(`port ${port} on ${host}`, error);
-    }
-  });
+  const verdicts = await context.schedule.run(
+    'measuring published ports',
+    chosen,
+    async (test): Promise<Finding | undefined> => {
+      const { client, host, address, port } = test;
+      if (faults >= tracesMax) return gap(`further published ports, after ${tracesMax} faults`);
+      const { candidates } = candidatesFor(context, test);
+      const servers = candidates
+        .slice(0, measuring.backendsMax)
+        .map(({ to, taskAddress }) => ({ ...to, address: taskAddress }));
+      try {
+        const route = { from: hostEndpoint(client), entry: host, address, port, servers };
+        const { fault, containers = [], untested } = await testTcpQuality(context.agents, route);
+        if (fault === undefined) return untested === undefined ? undefined : gap(`port ${port}: ${untested}`);
+        faults += 1;
+        const level = fault.cause === 'user-rule' ? 'warning' : 'problem';
+        return {
+          level,
+          message: `port ${port} on ${host}, from ${client}: ${fault.reason}`,
+          containers,
+          cause: fault.cause,
+        };
+      } catch (error) {
+        return failedToTest(`port ${port} on ${host}`, error);
+      }
+    },
+  );
   const findings = verdicts.flatMap((verdict) => verdict ?? []);
   const measured = chosen.length - findings.length;
   if (chosen.length < working.length) findings.push(gap(`more than ${measuring.portsPerHostMax} ports of a node`));
@@ -190,11 +201,8 @@ async function measure(
 }
 
 /** Undefined if the port works after all. */
-async function investigate(
-  context: CheckContext,
-  { host, client, address, port }: PortTest,
-  shouldTrace: boolean,
-): Promise<Finding | undefined> {
+async function investigate(context: CheckContext, test: PortTest, shouldTrace: boolean): Promise<Finding | undefined> {
+  const { host, client, address, port } = test;
   const { agents, workloads } = context;
   const subject = `port ${port} on ${host}`;
   const service = workloads.services.find(({ ports }) =>
@@ -210,6 +218,8 @@ async function investigate(
     );
   try {
     if (!shouldTrace) {
+      // A busy host may only have answered late.
+      if ((await failingTests(context, client, [test])).length === 0) return undefined;
       const message = `${subject} does not answer ${client}; run \`tsctl network trace ${client} ${host}:${port}\``;
       return { level: (await worksLocally()) ? 'warning' : 'problem', message, ...about };
     }

@@ -3,6 +3,7 @@ import { Agents } from '../agents.ts';
 import { collectTopology, collectWorkloads } from '../collect.ts';
 import { hostNamed, observationOf, supportsDiagnosis, type Topology } from '../model.ts';
 import type { HostPath } from '../paths.ts';
+import { Schedule } from '../schedule.ts';
 import { bandwidthLimitTest, isChanging, retirementTest, startingTaskIds, type Workloads } from '../workloads.ts';
 import { isConfirmed } from './confirm.ts';
 import { checkContainers, symptomOf, type PairResult } from './containers.ts';
@@ -26,10 +27,11 @@ const runsMax = 3;
 
 /** Tests the whole cluster. `outbound` is a `host[:port]` that containers should be able to reach. */
 export async function runCheck(context: Context, outbound: string | undefined): Promise<CheckReport> {
-  let before = await collectTopology(context);
+  using schedule = new Schedule(context.io);
+  let before = await collectTopology(context, schedule);
   let previous: readonly Section[] = [];
   for (let run = 1; ; run++) {
-    const { remaining: after, ...report } = await checkOnce(context, before, outbound);
+    const { remaining: after, ...report } = await checkOnce(context, schedule, before, outbound);
     const { passed, sections } = report;
     if (passed || run === runsMax || isConfirmed({ sections, before, after }, previous)) return report;
     [before, previous] = [after, sections];
@@ -39,6 +41,7 @@ export async function runCheck(context: Context, outbound: string | undefined): 
 /** If a test fails, `remaining` is the topology as read again afterwards. */
 async function checkOnce(
   context: Context,
+  schedule: Schedule,
   topology: Topology,
   outbound: string | undefined,
 ): Promise<CheckReport & { remaining: Topology }> {
@@ -46,7 +49,7 @@ async function checkOnce(
   const nodes = context.hasManager ? await (await context.control()).list('NODE') : [];
   const startedAtMs = Date.now();
   const hosts = topology.hosts.map(({ name }) => name).filter((name) => supportsDiagnosis(topology, name));
-  const check = { agents: new Agents(context, topology, workloads), workloads, hosts };
+  const check = { agents: new Agents(context, topology, workloads), schedule, workloads, hosts };
   const [{ paths, ...nodePaths }, containers, ...others] = await Promise.all([
     checkNodePaths(check),
     checkContainers(check),
@@ -57,7 +60,7 @@ async function checkOnce(
   ]);
   const isFaulty = (pair: PairResult): boolean => symptomOf(pair) !== undefined;
   const hasFailed = containers.pairs.some(isFaulty) || [nodePaths, containers, ...others.flat()].some(hasProblem);
-  const remaining = hasFailed ? await collectTopology(context) : topology;
+  const remaining = hasFailed ? await collectTopology(context, schedule) : topology;
   const after = await collectWorkloads(context);
   const hasLeft = departureTest(topology, remaining, after);
   const starting = startingTaskIds(workloads, startedAtMs);

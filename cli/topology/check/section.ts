@@ -3,6 +3,7 @@ import type { Agents } from '../agents.ts';
 import { deniedByPolicy, type Diagnosis } from '../causes.ts';
 import { shortName } from '../model.ts';
 import { nameRulings, withOutcome, type Ruling } from '../policy.ts';
+import type { Schedule } from '../schedule.ts';
 import type { Workloads } from '../workloads.ts';
 
 export interface Finding {
@@ -25,14 +26,18 @@ export interface Section {
 
 export interface CheckContext {
   readonly agents: Agents;
+  readonly schedule: Schedule;
   readonly workloads: Workloads;
   /** The hosts whose agents support all tests. */
   readonly hosts: readonly string[];
 }
 
+/** The limit for tests that mostly wait for a timeout. */
 export const concurrentHosts = 16;
 /** Each section traces this many of its failures to their cause, and lists the rest. */
 export const tracesMax = 6;
+/** That step, in the progress. */
+export const tracing = 'tracing failures';
 
 /** Why a connection is no test of the network. In audit mode it would pass, but be reported as if an application had made it. */
 export function ruledOut(rulings: readonly Ruling[]): Finding | undefined {

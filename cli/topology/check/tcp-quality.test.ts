@@ -5,6 +5,7 @@ import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import type { TcpResult, TcpRoute } from '../agents.ts';
 import type { TraceEndpoint } from '../trace-path.ts';
 import { FakeAgents, fakeHost } from '../testing/fake-agents.ts';
+import { Schedule } from '../schedule.ts';
 import { checkOutbound } from './outbound.ts';
 import { checkPublishedPorts } from './published-ports.ts';
 import { excuseBandwidthLimit, type CheckContext, type Section } from './section.ts';
@@ -12,6 +13,7 @@ import { excuseBandwidthLimit, type CheckContext, type Section } from './section
 const context: CheckContext = {
   agents: new FakeAgents([fakeHost('a', 'web.1')]),
   workloads: { services: [], tasks: [], networks: [] },
+  schedule: new Schedule(),
   hosts: ['a'],
 };
 const lines = ({ summary, findings }: Section): string[] => [

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { PathHealth } from '../../proto/model/index.ts';
+import type { Host } from './model.ts';
+import { drawTopology } from './picture.ts';
+
+const numbers = Array.from({ length: 20 }, (_, index) => index + 1);
+const backends = numbers.map((number) => `10.0.1.${number}`);
+const overlay = { id: 'shop', name: 'shop', driver: 'overlay', vni: 4097, subnets: [], ports: [], remote: [] };
+
+/** Runs one task of `shop_web`. No path to or from the host `cut` works. */
+function hostOf(number: number, cut: number): Host {
+  const pathTo = (peer: number): PathHealth => {
+    const state = [number, peer].includes(cut) ? 'down' : 'up';
+    return { nodeId: `n${peer}`, vtep: `192.0.2.${peer}`, encrypted: false, state, sinceMs: 0, sent: 20, loss: 0 };
+  };
+  const devices = [{ name: 'eth0', networkId: 'shop', mac: '', up: true, addresses: [`10.0.1.${number}/24`] }];
+  const seen = {
+    nodeId: `n${number}`,
+    vtep: `192.0.2.${number}`,
+    networks: [{ ...overlay, virtualAddresses: [{ address: '10.0.1.200', backends }] }],
+    containers: [{ id: `c${number}`, name: `shop_web.${number}`, devices }],
+    publishedPorts: [80, 443, 8080, 8081].map((port) => ({ protocol: 'tcp', hostIp: '', port, targets: [] })),
+    differences: [],
+    paths: numbers.filter((peer) => peer !== number).map(pathTo),
+  };
+  return { name: `h${number}`, nodeId: seen.nodeId, address: seen.vtep, seen };
+}
+
+function draw({ cut = 0, isWide = false }): string {
+  const hosts = numbers.map((number) => hostOf(number, cut)).toSorted((a, b) => a.name.localeCompare(b.name));
+  const topology = { hosts, services: { '10.0.1.200': 'shop_web' } };
+  const lines = drawTopology(topology, { columns: 80, paint: (_color, text) => text, traffic: [], isWide });
+  assert.deepEqual(
+    lines.filter(({ length }) => length > 80),
+    [],
+  );
+  return lines.join('\n');
+}
+
+test('each of 20 hosts takes one line of 80 columns, in the order of their numbers', () => {
+  const text = draw({});
+  assert.match(
+    text,
+    /^HOST +ADDRESS +CONTAINERS +PATHS UP +PORTS\nh1 .*\nh2 +192.0.2.2 +1 +19 of 19 +80\/tcp.*1 more\n/,
+  );
+  assert.match(text, /\n {2}shop_web 10.0.1.200 → 20 tasks on h1, h2, h3 and 17 more\n/);
+  assert.ok(text.split('\n').length <= 32);
+});
+
+test('a host that is cut off fills a few lines', () => {
+  const text = draw({ cut: 7 });
+  assert.match(text, /\nh6 .* 18 of 19 .*\n✗ h7 +192.0.2.7 +1 +0 of 19/);
+  assert.deepEqual(text.split('problems:\n')[1]?.split('\n'), [
+    '  ✗ h1, h2, h3 and 16 more: no reply from h7 over VXLAN',
+    '  ✗ h7: no reply from h1 over VXLAN',
+    '  ✗ h7: no reply from h2 over VXLAN',
+    '  ✗ h7: no reply from h3 over VXLAN',
+    '  ✗ h7: and 16 more',
+  ]);
+});
+
+test('the wide picture has every container and problem', () => {
+  const text = draw({ cut: 7, isWide: true });
+  assert.equal(text.match(/└ shop_web\.\d+ 10\.0\.1\.\d+/g)?.length, 20);
+  assert.equal(text.match(/no reply from/g)?.length, 38);
+  assert.match(text, /→ shop_web.1, shop_web.2, .*\n {4}shop_web/);
+});
