@@ -6,7 +6,7 @@ import { pushImage } from '../../deploy/stacks/push-image.ts';
 import type { VolumeProtection } from '../../proto/gen/tallship/v1/VolumeProtection.ts';
 import { volumeOptionsOf } from '../../proto/model/replication-options.ts';
 import { connect, type Client } from '../../proto/rpc/index.ts';
-import { audit, deployBank, volume, writesAfter } from '../e2e/bank.ts';
+import { audit, deployBank, inClient, volume, writesAfter } from '../e2e/bank.ts';
 import { converged, eventually, listNodes, managers, openOwnCluster, tsctl, type Cluster } from '../e2e/cluster.ts';
 import { pgbenchImage } from '../e2e/pgbench-image.ts';
 import { bundleDirectory, rootOf } from './bench-hosts.ts';
@@ -65,6 +65,8 @@ async function loseOwner(cluster: Cluster, role: string, add: (row: string, ms: 
   const owner = await place(cluster, role);
   const witness = managers.find((host) => host !== owner) ?? assert.fail();
   const [before] = await converged(cluster, 'bank_db', 1);
+  // Otherwise the first side would also replay the WAL of pgbench's initialization.
+  await inClient(cluster, 'psql', '-c', 'checkpoint');
   add('oldest copy under load', await withControl(cluster, witness, untilCopyIsDue));
   const [after] = await converged(cluster, 'bank_db', 1);
   assert.equal(after?.task.id, before?.task.id, 'the database was restarted before the power cut');

@@ -6,13 +6,14 @@ import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { mountInfo, unmount } from '../../agent/host/index.ts';
 import { data, signal, TestNode } from '../../agent/worker/replica/testing/test-node.ts';
+import { countOption } from './comparison.ts';
 
-export const options: readonly string[] = ['clients'];
+export const options: readonly string[] = ['clients', 'interval'];
 
 const rounds = 5;
 const roundSeconds = 10;
 /** Six times the default rate, so that every round has snapshots. */
-const intervalMs = 5000;
+const intervalSeconds = 5;
 const scale = 20;
 
 async function postgres(program: string, ...args: string[]): Promise<string> {
@@ -44,7 +45,12 @@ async function replicate(node: TestNode, id: string): Promise<void> {
   await node.run({ type: 'prune', volume: data, keep: [snapshot] });
 }
 
-async function withSnapshots(node: TestNode, round: number, work: Promise<number>): Promise<number> {
+async function withSnapshots(
+  node: TestNode,
+  round: number,
+  intervalMs: number,
+  work: Promise<number>,
+): Promise<number> {
   for (let count = 0; count < (roundSeconds * 1000) / intervalMs; count += 1)
     await Promise.all([replicate(node, `s${round}-${count}`), setTimeout(intervalMs)]);
   return work;
@@ -52,6 +58,7 @@ async function withSnapshots(node: TestNode, round: number, work: Promise<number
 
 export async function run(_parts: readonly string[], chosen: ReadonlyMap<string, string>): Promise<object[]> {
   const clients = chosen.get('clients') ?? '4';
+  const intervalMs = 1000 * countOption(chosen, 'interval', intervalSeconds);
   const directory = mkdtempSync('/var/tmp/tallship-bench-');
   chmodSync(directory, 0o701);
   const node = await TestNode.open(directory);
@@ -69,7 +76,7 @@ export async function run(_parts: readonly string[], chosen: ReadonlyMap<string,
     for (let round = 0; round < rounds; round += 1)
       samples.push({
         plain: await transactionsPerSecond(plain, clients),
-        pooled: await withSnapshots(node, round, transactionsPerSecond(pooled, clients)),
+        pooled: await withSnapshots(node, round, intervalMs, transactionsPerSecond(pooled, clients)),
       });
     const ratios = samples.map((sample) => sample.pooled / sample.plain).toSorted((a, b) => a - b);
     const type = execFileSync('findmnt', ['-no', 'FSTYPE', '-T', directory], { encoding: 'utf8' }).trim();
