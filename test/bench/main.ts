@@ -52,8 +52,9 @@ async function parseSelections(words: readonly string[]): Promise<Selection[]> {
     const bench = await benches[word]?.();
     const last = selections.at(-1);
     const [, option = '', value = ''] = /^(\w+)=(.*)$/.exec(word) ?? [];
-    if (bench !== undefined) selections.push({ name: word, bench, parts: [], options: new Map() });
-    else if (last?.bench.parts?.includes(word) === true) last.parts.push(word);
+    // A part may have the name of another benchmark.
+    if (last?.bench.parts?.includes(word) === true) last.parts.push(word);
+    else if (bench !== undefined) selections.push({ name: word, bench, parts: [], options: new Map() });
     else if (last?.bench.options?.includes(option) === true) last.options.set(option, value);
     else {
       const parts = last?.bench.parts === undefined ? '' : `; parts of ${last.name} are ${last.bench.parts.join(', ')}`;
@@ -64,9 +65,8 @@ async function parseSelections(words: readonly string[]): Promise<Selection[]> {
   return selections;
 }
 
-for (const { name, bench, parts, options } of await parseSelections(
-  process.argv.length > 2 ? process.argv.slice(2) : Object.keys(benches),
-)) {
+const commandLines = process.argv.length > 2 ? [process.argv.slice(2)] : Object.keys(benches).map((name) => [name]);
+for (const { name, bench, parts, options } of (await Promise.all(commandLines.map(parseSelections))).flat()) {
   console.log(`\n${name}`);
   const results = await bench.run(parts, options);
   // Small benchmarks return their results instead of printing them.
