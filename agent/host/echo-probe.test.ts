@@ -22,7 +22,9 @@ after(() => {
 test('concurrent probes open no socket, and each counts only its own reply', async () => {
   using probe = new EchoProbe(namespace);
   const descriptors = readdirSync('/proc/self/fd');
-  const results = ['192.0.2.1', '127.0.0.2', '127.0.0.3'].map((address) => probe.send(address, { waitMs: 100 }));
+  const results = ['192.0.2.1', '127.0.0.2', '127.0.0.3'].map((address) =>
+    probe.send(address, { count: 1, waitMs: 100 }),
+  );
   assert.deepEqual(readdirSync('/proc/self/fd'), descriptors);
   assert.deepEqual(
     (await Promise.all(results)).map(({ received }) => received),
@@ -32,6 +34,6 @@ test('concurrent probes open no socket, and each counts only its own reply', asy
 
 test('a probe has exactly the requested size, and is not fragmented', async () => {
   using probe = new EchoProbe(namespace);
-  assert.equal((await probe.send('127.0.0.2', { bytes: 1400, waitMs: 100 })).received, 1);
-  assert.equal((await probe.send('127.0.0.2', { bytes: 1401, waitMs: 100 })).received, 0);
+  assert.equal((await probe.send('127.0.0.2', { count: 1, bytes: 1400, waitMs: 100 })).received, 1);
+  assert.equal((await probe.send('127.0.0.2', { count: 1, bytes: 1401, waitMs: 100 })).received, 0);
 });
