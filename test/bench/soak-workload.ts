@@ -35,11 +35,15 @@ function site(image: string, release: number): object {
   return { services: { web, store, client }, volumes: { data: {} } };
 }
 
-/** A stack whose names never return, which shows what is kept for each name. */
+/** A stack whose names never return, which shows what is kept for each name. Its config fills a segment of the Raft log in a few rounds. */
 function preview(image: string): object {
   const app = { image, command: webServer, volumes: ['files:/www'], configs: ['settings'] };
   const worker = { image, command: untilStopped('while sleep 1; do wget -qO- -T2 http://app/; done'), scale: 4 };
-  return { services: { app, worker }, volumes: { files: {} }, configs: { settings: { content: 'debug' } } };
+  return {
+    services: { app, worker },
+    volumes: { files: {} },
+    configs: { settings: { content: 'debug\n'.repeat(150_000) } },
+  };
 }
 
 export async function deploySite(cluster: Cluster): Promise<void> {

@@ -1,6 +1,6 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { hostNames } from '../../deploy/lab/index.ts';
+import { exec, hostNames } from '../../deploy/lab/index.ts';
 import { tolerateStalls, type Cluster } from '../e2e/cluster.ts';
 import { countOption } from './comparison.ts';
 import { quantile } from './samples.ts';
@@ -8,11 +8,15 @@ import { usageOf, type HostUsage } from './soak-usage.ts';
 import { deploySite, operate, visit } from './soak-workload.ts';
 import { boxImage, withSystem, type System } from './two-systems.ts';
 
-/** Deploys, scaling and traffic on five hosts for an hour. After each round it records what the hosts hold, which must stop growing. */
+/**
+ * Deploys, scaling and traffic on five hosts. After each round it records what the hosts hold, which must stop growing. The Raft log and
+ * the history are kept so briefly that they reach their limits early in the run.
+ */
 
 export const options: readonly string[] = ['minutes'];
 
-const layout = { name: 'soak', hostCount: 5, managerCount: 3 };
+const clusterSpec = { Raft: { SnapshotInterval: 500, LogEntriesForSlowFollowers: 250 } };
+const layout = { name: 'soak', hostCount: 5, managerCount: 3, clusterSpec };
 const roundSeconds = 45;
 const periodCount = 6;
 const logDirectory = join(import.meta.dirname, '../../dist/soak-logs');
@@ -49,6 +53,8 @@ async function soak(system: System, minutes: number): Promise<void> {
   const cluster: Cluster = { lab: system.lab, image: boxImage, hosts: hostNames(system.lab.spec) };
   await tolerateStalls(cluster);
   await deploySite(cluster);
+  const shorten = [process.execPath, join(import.meta.dirname, 'soak-retention.ts'), String(minutes / periodCount)];
+  for (const host of cluster.hosts.slice(0, layout.managerCount)) await exec(system.lab, host, shorten);
   const rounds: Round[] = [];
   const answers: Record<string, number> = {};
   const start = performance.now();
