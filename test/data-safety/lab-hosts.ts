@@ -78,9 +78,8 @@ export class LabHosts {
     await this.shell(`cd ${this.#work}; tsctl cluster snapshot new.snapshot; mv new.snapshot cluster.snapshot`);
   }
 
-  /** The manager's host starts over from the latest snapshot with a new node ID, so its former node is removed. */
+  /** The only manager's host starts over from the latest snapshot with a new node ID, so its former node is removed. */
   async restore(): Promise<undefined> {
-    await this.setManagers(1);
     await this.shell(`tsctl cluster leave --force; tsctl cluster restore ${this.#work}/cluster.snapshot`);
     for (const { id, description, spec } of await listNodes(this.#cluster))
       if (description.hostname === 'h1' && spec.role === 'WORKER')

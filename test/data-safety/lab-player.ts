@@ -151,7 +151,7 @@ export class LabPlayer implements Player {
       case 'snapshot':
         return this.#hosts.snapshot();
       case 'restore':
-        return this.#hosts.restore();
+        return this.#restoreCluster();
       case 'reboot':
         return this.#hosts.reboot(host);
       case 'power-cycle':
@@ -201,7 +201,7 @@ export class LabPlayer implements Player {
         const details = [...refusals, tasks, await tsctl(this.#cluster, ['volume', 'ls', '--cluster'])].join('\n');
         throw new lab.TimeoutError(`${[...unchecked].join(' and ')} did not resume\n${details}`);
       }
-      if (await this.#judge()) await this.#cli.tryFor(longTimeoutSeconds, 'backup', 'restore', '--wait');
+      await this.#awaitRestore();
       refusals.add(await this.#resolveWaits(round));
       await Promise.all([...unchecked].map(async (one) => (await this.#check(one)) && unchecked.delete(one)));
     }
@@ -214,6 +214,18 @@ export class LabPlayer implements Player {
     const restore = await this.#reports?.collect();
     for (const database of databases) this.ledgers[database].judge(untilMs);
     return restore?.isSettled === false;
+  }
+
+  async #awaitRestore(): Promise<void> {
+    if (await this.#judge()) await this.#cli.tryFor(longTimeoutSeconds, 'backup', 'restore', '--wait');
+  }
+
+  /** A cluster restore erases the reports of failovers and restores, so the ledgers must have them first. */
+  async #restoreCluster(): Promise<undefined> {
+    await this.#hosts.setManagers(1);
+    await this.#awaitRestore();
+    await this.#judge();
+    return this.#hosts.restore();
   }
 
   async #setUp(): Promise<void> {
