@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import fs, { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -96,4 +97,38 @@ test('a low disk has its images collected every 15 seconds, and another every te
     return collect.mock.callCount();
   };
   assert.deepEqual([await collectionsIn(1, '1000000g'), await collectionsIn(21, '0')], [3, 2]);
+});
+
+test('only a local file system is checked synchronously again and again', async (t) => {
+  const stateDirectory = mkdtempSync(join(tmpdir(), 'ts-disk-'));
+  const space = statfsSync(stateDirectory);
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+    rmSync(stateDirectory, { recursive: true });
+  });
+  /** The numbers of synchronous and asynchronous calls in five checks. */
+  const callsFor = async (type: number): Promise<number[]> => {
+    const calls = [
+      t.mock.method(fs, 'statfsSync', () => Object.assign(space, { type })),
+      t.mock.method(fs.promises, 'statfs', async () => Object.assign(space, { type })),
+    ];
+    syncBuiltinESMExports();
+    const monitor = new DiskMonitor({
+      stateDirectory,
+      disk: { minFree: '0', collectImages: false, unusedImageHours: 1 },
+      collector: { collect: () => assert.fail() },
+      onChange: () => undefined,
+      clock: new VirtualClock(),
+      log: createLog({ component: 'test', level: 'silent' }),
+    });
+    for (let check = 0; check < 5; check++) await monitor.start();
+    await monitor.stop();
+    const counts = calls.map(({ mock }) => mock.callCount());
+    t.mock.restoreAll();
+    return counts;
+  };
+  const [ext4, nfs] = [0xef53, 0x6969];
+  assert.deepEqual(await callsFor(ext4), [5, 0]);
+  assert.deepEqual(await callsFor(nfs), [1, 4]);
 });

@@ -1,4 +1,5 @@
 import { existsSync, statfsSync, type StatsFs } from 'node:fs';
+import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import { clonedLabel } from '../../../proto/model/clone-steps.ts';
@@ -25,6 +26,8 @@ export const taskDirectories: readonly string[] = ['', 'images', 'containers', '
 const poolIsFull = 'the pool of replicated volumes is almost full, and cannot grow';
 const checkPeriodMs = 2000;
 const collectPeriodMs = { normal: 10 * 60_000, low: 15_000 } as const;
+/** statfs(2) types of ext4, XFS, Btrfs, tmpfs and overlayfs, which answer from memory. */
+const localTypes = new Set([0xef53, 0x5846_5342, 0x9123_683e, 0x0102_1994, 0x794c_7630]);
 
 /** Detects disk pressure, and decides when images are collected. */
 export class DiskMonitor {
@@ -36,6 +39,8 @@ export class DiskMonitor {
   #collectedMs: number;
   /** By task directory, from the last check. */
   readonly #spaces = new Map<string, StatsFs>();
+  /** The paths that were last seen on a file system that is not in `localTypes`. */
+  readonly #slowPaths = new Set<string>();
 
   constructor(options: DiskMonitorOptions) {
     const { clock, log } = options;
@@ -68,11 +73,11 @@ export class DiskMonitor {
     return fullestOf([...this.#spaces.values()]);
   }
 
-  #check(): void {
+  async #check(): Promise<void> {
     const { log, onChange, volumes } = this.#options;
     const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
-    const shortage = taskDirectories.map((name) => this.#shortage(name, margin)).find(Boolean);
-    if (this.#isCollectionDue()) this.#collections.markDirty();
+    const shortage = (await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)))).find(Boolean);
+    if (await this.#isCollectionDue()) this.#collections.markDirty();
     const kept =
       volumes?.trash.isEmpty === false ? ' (the node keeps deleted volumes: see `tsctl volume ls --deleted`)' : '';
     const pressure = shortage && shortage + kept;
@@ -95,41 +100,43 @@ export class DiskMonitor {
 
   async #collect(signal: AbortSignal): Promise<void> {
     const { collector, log, clock } = this.#options;
-    // A check during the previous collection has asked for this one.
-    if (!this.#isCollectionDue()) return;
-    await collector
-      .collect({ nowMs: clock.now(), isLow: async () => this.#isLow(), signal })
-      .catch((error: unknown) => {
-        if (!signal.aborted) log.warn({ err: error }, 'failed to collect unused images');
-      });
+    // A check may have asked for this collection while the previous one was still running.
+    if (!(await this.#isCollectionDue())) return;
+    await collector.collect({ nowMs: clock.now(), isLow: () => this.#isLow(), signal }).catch((error: unknown) => {
+      if (!signal.aborted) log.warn({ err: error }, 'failed to collect unused images');
+    });
     this.#collectedMs = clock.now();
   }
 
-  #isCollectionDue(): boolean {
+  async #isCollectionDue(): Promise<boolean> {
     // A clock that was set back must not postpone the collection.
     const elapsedMs = Math.abs(this.#options.clock.now() - this.#collectedMs);
-    return elapsedMs >= collectPeriodMs.normal || (elapsedMs >= collectPeriodMs.low && this.#isLow());
+    return elapsedMs >= collectPeriodMs.normal || (elapsedMs >= collectPeriodMs.low && (await this.#isLow()));
   }
 
-  #isLow(): boolean {
-    return this.#shortage('images', margins.collection) !== undefined;
+  async #isLow(): Promise<boolean> {
+    return (await this.#shortage('images', margins.collection)) !== undefined;
   }
 
-  #shortage(name: string, margin: number): string | undefined {
+  async #shortage(name: string, margin: number): Promise<string | undefined> {
     const path = join(this.#options.stateDirectory, name);
-    const space = readSpace(path);
+    const space = await this.#readSpace(path).catch(() => undefined);
     if (space === undefined) this.#spaces.delete(name);
     else this.#spaces.set(name, space);
     const shortage = space && shortageOf(space, this.#options.disk.minFree, margin);
     return shortage && `${path} is low on ${shortage}`;
   }
-}
 
-/** Synchronous, because the call costs far less than waking a thread for it. A directory may not exist yet. */
-function readSpace(path: string): StatsFs | undefined {
-  try {
-    return existsSync(path) ? statfsSync(path) : undefined;
-  } catch {
-    return undefined;
+  /**
+   * A local file system is read synchronously, which costs far less than waking a thread. Any other, such as NFS, may wait for its
+   * server, and must not block the agent meanwhile. A directory may not exist yet.
+   */
+  async #readSpace(path: string): Promise<StatsFs | undefined> {
+    const isSlow = this.#slowPaths.has(path);
+    if (!isSlow && !existsSync(path)) return undefined;
+    const space = isSlow ? await statfs(path) : statfsSync(path);
+    if (localTypes.has(space.type >>> 0)) this.#slowPaths.delete(path);
+    else this.#slowPaths.add(path);
+    return space;
   }
 }
