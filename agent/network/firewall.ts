@@ -61,7 +61,7 @@ export class Firewall {
   /** The generation at which an audit last found all rules in place. */
   #intactGeneration = -1;
   #isAuditDue = false;
-  #auditMs: number = reconcileDelayMs.audit;
+  #isLegacy = false;
   #appliedAtMs = -Infinity;
   #datagramRoutes: DatagramRoutes = new Map();
 
@@ -107,6 +107,10 @@ export class Firewall {
   async stop(): Promise<void> {
     await Promise.all([this.#rules.stop(), this.#audit.stop(), this.#firewalld.stop()]);
     this.#netlink.close();
+  }
+
+  get #auditMs(): number {
+    return this.#isLegacy ? legacyAuditMs : reconcileDelayMs.audit;
   }
 
   async #reconcile(signal: AbortSignal): Promise<void> {
@@ -194,7 +198,7 @@ export class Firewall {
 
   async #read(family: Family): Promise<SavedRules> {
     const saved = await save(family);
-    if (!saved.includes('(nf_tables)')) this.#auditMs = legacyAuditMs;
+    this.#isLegacy ||= !saved.includes('(nf_tables)');
     return readSaved(saved);
   }
 
@@ -204,7 +208,7 @@ export class Firewall {
     const generation = await this.#readGeneration();
     if (!this.#isAuditDue && generation === this.#generation) return;
     // The generation counts every change of nftables, but none of iptables-legacy.
-    const isUnchanged = generation === this.#intactGeneration && generation !== -1 && this.#auditMs !== legacyAuditMs;
+    const isUnchanged = generation === this.#intactGeneration && generation !== -1 && !this.#isLegacy;
     const intact = isUnchanged ? [] : await Promise.all(families.map((family) => this.#isIntact(family)));
     this.#generation = generation;
     this.#intactGeneration = intact.every(Boolean) ? generation : -1;
