@@ -54,7 +54,7 @@ const signalSetBytes = 128;
 const spawnFlags = { setProcessGroup: 0x02, setSignalDefaults: 0x04, setSignalMask: 0x08, setSession: 0x80 };
 const duplicateCloseOnExec = 1030;
 const doNotWait = 1;
-/** SIGCHLD reports exits. This poll only covers a lost signal. */
+/** SIGCHLD reports exits. This poll only covers a lost signal, and is rare while all children are detached. */
 const reapPeriodMs = { awaited: 1000, detached: 30_000 };
 
 export interface SpawnOptions extends Priority {

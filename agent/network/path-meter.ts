@@ -16,7 +16,10 @@ export interface PeerPath extends Pick<PathHealth, 'nodeId' | 'vtep' | 'encrypte
 
 export const lossSamples = 100;
 const waitMs = 1000;
-/** Plus two round trips. Giving up on a single probe only starts a sample, which makes up for rounds that skip a path. */
+/**
+ * A single probe waits this long plus two round trips. The short wait shows a cut sooner, and is safe because a late reply only starts
+ * a sample.
+ */
 const singleWaitMs = 500;
 /** A new peer cannot reply before it has heard of this node. */
 const graceMs = 8000;
@@ -90,7 +93,7 @@ export class PathMeter {
     if (this.#isDue(this.#sizedAtMs, mtuPeriodMs)) await this.#measureMtu();
   }
 
-  /** When the MTU is due, a reply to a probe of full size also confirms that. */
+  /** When the MTU check is due, the probe has full size, so that its reply confirms the MTU as well. */
   async #sendSingle(): Promise<BurstResult> {
     const bytes = this.path.interfaceMtu;
     const isFullSize = this.#size.mtu === bytes && this.#isDue(this.#sizedAtMs, mtuPeriodMs);

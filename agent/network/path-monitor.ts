@@ -10,7 +10,7 @@ import type { WireguardReconciler } from './wireguard/reconciler.ts';
 const periodMs = 1000;
 /** Tasks move without a change of nodes, which changes the peers that matter most. */
 const roundsPerUpdate = 30;
-/** A refresh divides `total` among the paths. */
+/** A refresh divides `total` probes among the paths, and gives each between `min` and `max`. */
 const quickSamples = { min: 3, max: 20, total: 80 };
 const testPace = { limit: 4, holdMs: 300 };
 

@@ -45,7 +45,7 @@ export async function probeAll(
   );
 }
 
-/** Takes the outcome from the samples. */
+/** Like `probe`, but without a separate first echo request: the target has answered if any sample was answered. */
 async function sample(echoes: EchoProbe, request: ProbeRequest): Promise<ProbeResult> {
   const { address, samples = 1 } = request;
   const quality = await measurePath(

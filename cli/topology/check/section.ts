@@ -36,7 +36,7 @@ export interface CheckContext {
 export const concurrentHosts = 16;
 /** Each section traces this many of its failures to their cause, and lists the rest. */
 export const tracesMax = 6;
-/** That step, in the progress. */
+/** The name of the tracing step in the progress display. */
 export const tracing = 'tracing failures';
 
 /** Why a connection is no test of the network. In audit mode it would pass, but be reported as if an application had made it. */
