@@ -11,7 +11,7 @@ import { openEngineApi, type TlsIdentity } from './engine-api/index.ts';
 import { taskSocketRoutes } from './engine-api/task-socket/routes.ts';
 import { requestHandOver, serveHandOver } from './hand-over-socket.ts';
 import { describeHost } from './host-description.ts';
-import { returnFreeMemory, useBackgroundCgroup } from './host/index.ts';
+import { lockCodeInMemory, returnFreeMemory, useBackgroundCgroup } from './host/index.ts';
 import { clusterRoutes } from './routes/index.ts';
 import { scheduleSnapshots } from './scheduled-snapshots.ts';
 import { stopContainers } from './shutdown.ts';
@@ -93,6 +93,7 @@ for (const [name, value] of Object.entries(config.proxies)) {
   process.env[`${name}_proxy`] = value;
 }
 useBackgroundCgroup('tallship-background');
+lockCodeInMemory();
 const { agent: socketPath, tasks: taskSocketPath } = socketPaths(config);
 const checkStateDisks = watchStateDisks(config.stateDirectory, clock, fail);
 const agent = await openAgent(config, socketPath, clock, log).catch(fail);

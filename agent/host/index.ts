@@ -59,7 +59,7 @@ export { boundPort, openSocket } from './sockets.ts';
 export type { BoundSocket, SocketOptions } from './sockets.ts';
 export * from './netlink/index.ts';
 export { prepareCgroupMove } from './cgroup-lock.ts';
-export { useBackgroundCgroup } from './priority.ts';
+export { lockCodeInMemory, useBackgroundCgroup } from './priority.ts';
 export { errorCodeOf, hasErrorCode } from './errors.ts';
 export { TimeSlice } from './time-slice.ts';
 export { pollUntil, settlesWithin } from './wait.ts';

@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { libc } from './libc.ts';
 
 /*
  * `tsagent.service` puts the agent ahead of containers, and every child inherits that. Bulk work must not: it would take the daemons'
@@ -41,7 +42,17 @@ export function withPriority(
   if (oomScoreAdj === undefined) return command;
   // An init system may have removed the cgroup while it was empty.
   const moves = background ? memberFiles.filter(ensureCgroup).flatMap((file) => [file, '0']) : [];
-  return ['/bin/sh', '-c', script, 'tsagent', ...moves, '/proc/self/oom_score_adj', String(oomScoreAdj), '--', ...command];
+  return [
+    '/bin/sh',
+    '-c',
+    script,
+    'tsagent',
+    ...moves,
+    '/proc/self/oom_score_adj',
+    String(oomScoreAdj),
+    '--',
+    ...command,
+  ];
 }
 
 /** False if the file's cgroup cannot be created. The work then runs without it. */
@@ -51,5 +62,24 @@ function ensureCgroup(memberFile: string): boolean {
     return true;
   } catch {
     return false;
+  }
+}
+
+const mlock2: (address: bigint, bytes: bigint, flags: number) => number = libc.func(
+  'int mlock2(uintptr_t address, size_t bytes, uint flags)',
+);
+/** MLOCK_ONFAULT: a page is locked once it has been used. */
+const lockOnFault = 1;
+
+/**
+ * Keeps the kernel from evicting the code of Node.js and its libraries, which the manager shares with this process. A container that
+ * leaks memory would otherwise make both wait for the disk until the kernel kills it. cgroup v1 has no memory protection against that.
+ * The agent works as well if the kernel refuses.
+ */
+export function lockCodeInMemory(): void {
+  const readOnlyFile = /^([\da-f]+)-([\da-f]+) r-.p \S+ \S+ [1-9]/gm;
+  for (const [, start, end] of readFileSync('/proc/self/maps', 'utf8').matchAll(readOnlyFile)) {
+    const address = BigInt(`0x${start}`);
+    mlock2(address, BigInt(`0x${end}`) - address, lockOnFault);
   }
 }

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
 import { inOwnMounts } from '../../proto/testing/own-mounts.ts';
-import { hostFacts, run, runStreaming, useBackgroundCgroup } from '../host/index.ts';
+import { hostFacts, lockCodeInMemory, run, runStreaming, useBackgroundCgroup } from '../host/index.ts';
 import { makeTestHost, removeGroups } from './testing/test-host.ts';
 
 const score = ['cat', '/proc/self/oom_score_adj'];
@@ -36,6 +36,18 @@ if (inOwnMounts(import.meta.filename)) {
     assert.deepEqual(result, { code: 3, stderr: '' });
     assert.match(output, /^0\n/);
     assert.deepEqual(backgroundControllers(output), allControllers);
+  });
+
+  test('the used code of Node.js is locked in memory, and the heap is not', () => {
+    lockCodeInMemory();
+    const mappings = readFileSync('/proc/self/smaps', 'utf8').split(/^(?=[\da-f]+-)/m);
+    const isLocked = (mapping: string): boolean => /^VmFlags:.* lo .*lf /m.test(mapping);
+    const code = mappings.filter((mapping) => / r-xp /.test(mapping) && mapping.includes(`${process.execPath}\n`));
+    assert.deepEqual([...new Set(code.map(isLocked))], [true]);
+    assert.deepEqual(
+      mappings.filter((mapping) => / rw.p /.test(mapping) && isLocked(mapping)),
+      [],
+    );
   });
 
   test("other programs keep the agent's cgroup and score", async () => {
