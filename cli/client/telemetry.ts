@@ -37,10 +37,7 @@ export async function* streamReports(
     const resumed: TimeRange = isCaughtUp ? { sinceMs: workedMs - 2 * reportPeriodMs } : {};
     try {
       for await (const batch of read({ ...request, ...resumed, acceptsPacked: true }, { signal })) {
-        const unpacked = batch.packedReports.map((bytes) => decode('NodeReport', inflateRawSync(bytes)));
-        const reports = [...batch.reports, ...unpacked].filter(
-          ({ runId, sequence }) => sequence > (seen.get(runId) ?? 0),
-        );
+        const reports = reportsIn(batch).filter(({ runId, sequence }) => sequence > (seen.get(runId) ?? 0));
         for (const { runId, sequence } of reports) sequences.set(runId, Math.max(sequence, sequences.get(runId) ?? 0));
         yield { reports, caughtUp: batch.caughtUp && !isCaughtUp };
         isCaughtUp ||= batch.caughtUp;
@@ -78,4 +75,9 @@ export function topologyAt(control: Control, atMs: number): Promise<TopologySnap
 export async function listOutages(control: Control, range: TimeRange = {}): Promise<NetworkOutage[]> {
   const list = control.call((_, options) => control.telemetry.listOutages(range, options));
   return (await list.catch((error: unknown) => explainTelemetryError(control, error))).outages;
+}
+
+/** For a request with `acceptsPacked`, which spares the manager from decoding them. */
+export function reportsIn({ reports, packedReports }: ReportBatch): NodeReport[] {
+  return [...reports, ...packedReports.map((bytes) => decode('NodeReport', inflateRawSync(bytes)))];
 }

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import type { Context } from '../../context.ts';
-import { columnsOf, print } from '../../base/io.ts';
+import { columnsOf, isTerminal, print } from '../../base/io.ts';
 import { yamlOf } from '../../output/list.ts';
 import { printDrawing } from '../../output/paint.ts';
 import { dotOf } from '../../topology/dot.ts';
@@ -15,7 +15,10 @@ export function topologyCommand(context: Context): Command {
   return new Command('topology')
     .description('Show hosts, networks and containers from kernel state, drift, and recent traffic')
     .addOption(
-      new Option('-o, --output <format>', 'output format; wide does not summarize a large cluster')
+      new Option(
+        '-o, --output <format>',
+        'output format; on a terminal, a large cluster is summarized unless this is wide',
+      )
         .choices(['picture', 'wide', 'json', 'yaml', 'dot'])
         .default('picture'),
     )
@@ -35,7 +38,7 @@ export function topologyCommand(context: Context): Command {
         const columns = columnsOf(io.stdout);
         const lines = drawTraffic(traffic, past !== undefined, columns);
         printDrawing(io, topology, (shown, paint) =>
-          drawTopology(shown, { columns, paint, traffic: lines, isWide: output === 'wide' }),
+          drawTopology(shown, { columns, paint, traffic: lines, isWide: output === 'wide' || !isTerminal(io.stdout) }),
         );
       }
       context.exitCode = problemsOf(topology).length === 0 ? 0 : 1;

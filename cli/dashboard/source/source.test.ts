@@ -141,7 +141,7 @@ test('a node that reports every 15 seconds stays on the map and in the charts be
   const stored = [slow, report('fast', 94_000, {}), report('silent', 70_000, {})];
   const telemetry = {
     async *readFlows({ sinceMs }: { sinceMs: number }): AsyncGenerator<object> {
-      yield { reports: stored.filter(({ endMs }) => endMs >= sinceMs), caughtUp: true };
+      yield { reports: stored.filter(({ endMs }) => endMs >= sinceMs), packedReports: [], caughtUp: true };
     },
   } as unknown as Control['telemetry'];
   const window = { endMs: 100_000, spanMs: 13_000, follow: true };

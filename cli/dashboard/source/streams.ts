@@ -2,6 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type { LogsRequestInput } from '../../../proto/gen/tallship/v1/LogsRequest.ts';
 import type { NodeReport, ReportKind } from '../../../proto/model/telemetry.ts';
 import type { Control } from '../../client/control.ts';
+import { reportsIn } from '../../client/telemetry.ts';
 import { shorten, shortId } from '../../output/units.ts';
 import type { LogLine } from '../api.ts';
 import { periodMsMax, periodOf } from './report-period.ts';
@@ -31,8 +32,8 @@ export async function* recentReports(
   const read = kind === 'flow' ? control.telemetry.readFlows : control.telemetry.readStats;
   const sinceMs = endMs - (follow ? Math.max(spanMs, silentPeriods * periodMsMax) : spanMs);
   let isLive = false;
-  for await (const batch of read({ sinceMs, untilMs: follow ? 0 : endMs, follow }, { signal })) {
-    for (const report of batch.reports) {
+  for await (const batch of read({ sinceMs, untilMs: follow ? 0 : endMs, follow, acceptsPacked: true }, { signal })) {
+    for (const report of reportsIn(batch)) {
       const all = [...(nodes.get(report.nodeId)?.reports ?? []), report].sort((a, b) => a.endMs - b.endMs);
       const last = all.at(-1) ?? report;
       const heardMs = Date.now() - (isLive ? 0 : Math.max(0, endMs - last.endMs));

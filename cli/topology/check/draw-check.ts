@@ -7,7 +7,7 @@ import type { CheckReport } from './run-check.ts';
 import type { Finding, Section } from './section.ts';
 
 const matrixHostsMax = 10;
-/** One host that is cut off from a large cluster fails hundreds of pairs. */
+/** One host that is cut off from a large cluster fails hundreds of pairs, which would flood a terminal. */
 const pairsListedMax = 20;
 const sectionColumns: readonly Column<Section>[] = [
   { title: 'TEST', value: ({ name }) => name },
@@ -16,7 +16,7 @@ const sectionColumns: readonly Column<Section>[] = [
 
 export function drawCheck(report: CheckReport, paint: Paint, width = Infinity): string[] {
   const blocks = [
-    drawPairs(report, paint),
+    drawPairs(report, paint, Number.isFinite(width) ? pairsListedMax : Infinity),
     drawMatrix(report.paths, false, paint),
     drawMatrix(report.paths, true, paint),
     fitTable(sectionColumns, report.sections, width || 80),
@@ -39,7 +39,7 @@ export function drawFindings({ sections }: CheckReport, paint: Paint): string[] 
   ];
 }
 
-function drawPairs({ pairs, passed, deniedPairs = 0 }: CheckReport, paint: Paint): string[] {
+function drawPairs({ pairs, passed, deniedPairs = 0 }: CheckReport, paint: Paint, rowsMax: number): string[] {
   if (pairs.length === 0)
     return passed && deniedPairs === 0 ? ['no overlay network has containers on more than one host'] : [];
   const networks = new Set(pairs.map(({ network }) => network)).size;
@@ -55,8 +55,8 @@ function drawPairs({ pairs, passed, deniedPairs = 0 }: CheckReport, paint: Paint
     count === 0 ? [] : `${count} ${label}`,
   );
   return [
-    ...alignColumns(['NETWORK', 'FROM', 'TO', 'ADDRESS', 'RESULT'], rows.slice(0, pairsListedMax)),
-    ...(rows.length > pairsListedMax ? [`and ${rows.length - pairsListedMax} more; see \`-o json\``] : []),
+    ...alignColumns(['NETWORK', 'FROM', 'TO', 'ADDRESS', 'RESULT'], rows.slice(0, rowsMax)),
+    ...(rows.length > rowsMax ? [`and ${rows.length - rowsMax} more; see \`-o json\``] : []),
     '',
     paint('red', `${counts.join(' and ')} out of ${total}`),
   ];
