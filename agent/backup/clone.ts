@@ -180,7 +180,10 @@ export class CloneSteps {
     const guard = new SpaceGuard(driver, dirname(to), space && minimumOf(space, disk?.minFree));
     guard.require(await driver.measure(from, { signal }));
     await guard.watch({ signal }, clock, (guarded) =>
-      runOrThrow('cp', ['-aT', '--preserve=xattr', '--reflink=auto', from, to], { signal: guarded.signal, background: true }),
+      runOrThrow('cp', ['-aT', '--preserve=xattr', '--reflink=auto', from, to], {
+        signal: guarded.signal,
+        background: true,
+      }),
     );
   }
 

@@ -86,7 +86,10 @@ export async function scan(tree: Tree, pass: CopyPass, streams: ByteStreams): Pr
   // The daemon serves only directories, so a single file is sent from a snapshot.
   const snapshot = join(tree.work, 'snapshot', singleFileName);
   await mkdir(dirname(snapshot), { recursive: true });
-  await runOrThrow('cp', ['-a', '--reflink=auto', '--remove-destination', tree.root, snapshot], { signal, background: true });
+  await runOrThrow('cp', ['-a', '--reflink=auto', '--remove-destination', tree.root, snapshot], {
+    signal,
+    background: true,
+  });
   await streams.write?.(Buffer.from(`\0${singleFileName}\0${endOfScan}\0`));
 }
 
