@@ -21,10 +21,12 @@ const families = {
 } as const;
 type Place = 'client' | 'router' | 'server';
 
+/** `prepareClient` runs before the first connection. */
 async function openPath(
   t: TestContext,
   family: keyof typeof families,
   serve: (socket: Socket) => void = () => undefined,
+  prepareClient?: (namespace: string) => Promise<void>,
 ) {
   const addresses = families[family];
   const directory = mkdtempSync(join(tmpdir(), 'ts-tcp-'));
@@ -69,6 +71,7 @@ async function openPath(
     rmSync(directory, { recursive: true });
   });
   const target = { namespace: pathOf('client'), address: addresses.router, port: 8080 };
+  await prepareClient?.(target.namespace);
   // Neighbour discovery may have to be repeated on links that have just come up.
   for (let attempt = 0; attempt < 10 && (await probe(target)).outcome !== 'answered'; attempt++);
   let token = 61_000;
@@ -118,9 +121,13 @@ for (const family of ['ipv4', 'ipv6'] as const) {
   });
 
   test(`${family} probes from a container are not among its flows`, async (t) => {
-    const path = await openPath(t, family);
-    using table = new FlowTable(path.target.namespace, family);
-    await table.install();
+    let table!: FlowTable;
+    // The table must see every connection from its start, as in a container. It would count the server's late FIN as a new flow.
+    const path = await openPath(t, family, undefined, (namespace) => {
+      table = new FlowTable(namespace, family);
+      return table.install();
+    });
+    using _ = table;
     await path.measure();
     for (const port of [0, 8080, 81]) await probe({ ...path.target, port, samples: 10 });
     assert.deepEqual((await table.read()).flows, []);
