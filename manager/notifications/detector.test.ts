@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BackupRunState } from '../../proto/gen/tallship/v1/BackupRunState.ts';
 import type { ReplicationInput } from '../../proto/gen/tallship/v1/Replication.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { problemsMax } from './problems.ts';
 import { removeTarget } from './targets.ts';
@@ -239,6 +240,27 @@ test('a problem is listed before targets are told, leaves the list at once, and 
   await setNode(notified, 'b', 'DOWN');
   await notified.expectListed(0, ['node-down b']);
   assert.deepEqual([notified.problems('shop'), notified.payloads()], [[], []]);
+});
+
+test("a stack's list has the problems of the nodes that run its tasks", async (t) => {
+  const notified = await startWithNodes(t);
+  await notified.store.update((tx) => {
+    for (const [stack, nodeId, desiredState] of [
+      ['shop', 'a', 'RUNNING'],
+      ['blog', 'c', 'RUNNING'],
+      ['wiki', 'b', 'SHUTDOWN'],
+    ] as const) {
+      const spec = { name: `${stack}_web`, labels: { [stackLabel]: stack } };
+      const { id: serviceId } = tx.create('SERVICE', { spec });
+      tx.create('TASK', { serviceId, slot: 1, nodeId, desiredState, status: { state: desiredState, healthy: true } });
+    }
+  });
+  await setNode(notified, 'c', 'READY', 'the disk is full');
+  await probe(notified, 15, ['ab']);
+  assert.deepEqual(
+    ['shop', 'blog', 'wiki'].map((stack) => notified.problems(stack).map(({ kind, object }) => `${kind} ${object}`)),
+    [['link-down a,b'], ['disk-low c'], []],
+  );
 });
 
 test('a link that loses probes or large packets is degraded', async (t) => {

@@ -61,7 +61,7 @@ export class ProblemList {
     this.#isFirstPass = false;
   }
 
-  /** Causes come before their effects, in the order of `checks`. */
+  /** Causes come before their effects, in the order of `checks`. A stack's list includes the problems of the nodes that run its tasks. */
   list(view: View, checks: readonly Check[], { stack, nowMs }: { stack: string; nowMs: number }): OpenProblem[] {
     const listed = [...this.#entries].filter(([id]) => this.has(id, nowMs));
     listed.sort(([, a], [, b]) => checks.indexOf(a.check) - checks.indexOf(b.check) || a.sinceMs - b.sinceMs);
@@ -69,13 +69,22 @@ export class ProblemList {
       const { serviceIds = [], nodeIds = [], isCritical = false } = description;
       const ofServices = serviceIds.flatMap((one) => stackOf(view.get('SERVICE', one)?.spec ?? { labels: {} }) ?? []);
       const stacks = description.stack === undefined ? ofServices : [description.stack];
-      if (stack !== '' && !stacks.includes(stack)) return [];
-      const scope = { stack: stack || (stacks[0] ?? ''), serviceIds: [...serviceIds], nodeIds: [...nodeIds] };
+      const isOwn = stacks.includes(stack);
+      const isOfNodes = description.stack === undefined && description.serviceIds === undefined;
+      if (stack !== '' && !isOwn && !(isOfNodes && nodeIds.some((nodeId) => runsStack(view, nodeId, stack)))) return [];
+      const scope = { stack: isOwn ? stack : (stacks[0] ?? ''), serviceIds: [...serviceIds], nodeIds: [...nodeIds] };
       const severity = isCritical ? 'critical' : 'warning';
       const cause = description.cause + laterText(starts, sinceMs);
       return [{ id, kind: check.kind, severity, ...asText({ ...description, cause }), ...scope, sinceMs }];
     });
   }
+}
+
+function runsStack(view: View, nodeId: string, stack: string): boolean {
+  return view.tasksOfNode(nodeId).some(({ serviceId, desiredState }) => {
+    const service = view.get('SERVICE', serviceId);
+    return desiredState === 'RUNNING' && service !== undefined && stackOf(service.spec) === stack;
+  });
 }
 
 /** A problem is as old as its oldest part, so the newest is named if it is clearly younger. */
