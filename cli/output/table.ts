@@ -85,6 +85,12 @@ export function wrap(text: string, width: number): string[] {
   return [...lines, line.trimEnd()];
 }
 
+/** Wraps between words, and indents the continuation lines. */
+export function hang(text: string, columns: number): string[] {
+  if (visibleLength(text) <= columns) return [text];
+  return wrap(text, Math.max(cellWidthMin, columns - 4)).map((line, index) => (index === 0 ? line : `    ${line}`));
+}
+
 /** A cell stays on its line and in its column. */
 export function printableCell(text: string): string {
   return printable(text).replaceAll(/[\n\t]+/g, ' ');

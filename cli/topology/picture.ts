@@ -1,4 +1,4 @@
-import { pad, visibleLength, wrap } from '../output/table.ts';
+import { hang, pad, visibleLength } from '../output/table.ts';
 import type { Paint } from '../output/paint.ts';
 import {
   byNumber,
@@ -56,12 +56,6 @@ export function drawTopology(topology: Topology, { paint, traffic, isWide, ...op
 
 interface Layout extends Pick<PictureOptions, 'columns' | 'paint'> {
   readonly isSummary: boolean;
-}
-
-/** Wraps between words, and indents the continuation lines. */
-function hang(text: string, columns: number): string[] {
-  if (visibleLength(text) <= columns) return [text];
-  return wrap(text, columns - 4).map((line, index) => (index === 0 ? line : `    ${line}`));
 }
 
 interface Box {

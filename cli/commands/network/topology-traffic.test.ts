@@ -106,3 +106,13 @@ test("a trace from a service's short name suggests its full name", async (t) => 
   manager.put('SERVICE', { id: 's', spec: { name: 'shop_web' } });
   assert.match((await runTsctl('network trace web db:5432', { env: manager.env })).err, /did you mean "shop_web"/);
 });
+
+test('a large cluster is summarized only on a terminal, and not with -o wide', async (t) => {
+  const manager = await FakeManager.start();
+  t.after(() => manager.stop());
+  for (let number = 1; number <= 9; number++)
+    manager.put('NODE', { description: { hostname: `h${number}` }, status: { state: 'DOWN' } });
+  const boxes = async (flags: string, terminal: boolean): Promise<number> =>
+    (await runTsctl(`network topology${flags}`, { env: manager.env, terminal })).out.split('┌').length - 1;
+  assert.deepEqual([await boxes('', true), await boxes('', false), await boxes(' -o wide', true)], [0, 9, 9]);
+});

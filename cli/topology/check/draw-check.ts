@@ -1,5 +1,5 @@
 import type { Paint } from '../../output/paint.ts';
-import { alignColumns, fitTable, type Column } from '../../output/table.ts';
+import { alignColumns, fitTable, hang, type Column } from '../../output/table.ts';
 import { shortName } from '../model.ts';
 import { percent, type HostPath } from '../paths.ts';
 import { symptomOf } from './containers.ts';
@@ -14,32 +14,35 @@ const sectionColumns: readonly Column<Section>[] = [
   { title: 'RESULT', value: ({ summary }) => summary },
 ];
 
-export function drawCheck(report: CheckReport, paint: Paint, width = Infinity): string[] {
+export function drawCheck(report: CheckReport, paint: Paint, columns = Infinity): string[] {
+  const width = columns || 80;
   const blocks = [
-    drawPairs(report, paint, Number.isFinite(width) ? pairsListedMax : Infinity),
+    drawPairs(report, paint, width),
     drawMatrix(report.paths, false, paint),
     drawMatrix(report.paths, true, paint),
-    fitTable(sectionColumns, report.sections, width || 80),
-    drawFindings(report, paint),
+    fitTable(sectionColumns, report.sections, width),
+    drawFindings(report, paint, width),
   ];
   return blocks.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1);
 }
 
 /** Problems come last, where they stay on the screen. */
-export function drawFindings({ sections }: CheckReport, paint: Paint): string[] {
+export function drawFindings({ sections }: CheckReport, paint: Paint, width = Infinity): string[] {
   const all = sections.flatMap(({ findings }) => findings);
-  const messages = (wanted: Finding['level']): string[] => [
-    ...new Set(all.filter(({ level }) => level === wanted).map(({ message }) => message)),
-  ];
+  const lines = (wanted: Finding['level'], prefix: string): string[] =>
+    [...new Set(all.filter(({ level }) => level === wanted).map(({ message }) => message))].flatMap((message) =>
+      hang(`${prefix} ${message}`, width),
+    );
   return [
-    ...messages('denied').map((message) => `denied by policy: ${message}`),
-    ...messages('untested').map((message) => `not tested: ${message}`),
-    ...messages('warning').map((message) => paint('yellow', `warning: ${message}`)),
-    ...messages('problem').map((message) => paint('red', `✗ ${message}`)),
+    ...lines('denied', 'denied by policy:'),
+    ...lines('untested', 'not tested:'),
+    ...lines('warning', 'warning:').map((line) => paint('yellow', line)),
+    ...lines('problem', '✗').map((line) => paint('red', line)),
   ];
 }
 
-function drawPairs({ pairs, passed, deniedPairs = 0 }: CheckReport, paint: Paint, rowsMax: number): string[] {
+function drawPairs({ pairs, passed, deniedPairs = 0 }: CheckReport, paint: Paint, width: number): string[] {
+  const rowsMax = Number.isFinite(width) ? pairsListedMax : Infinity;
   if (pairs.length === 0)
     return passed && deniedPairs === 0 ? ['no overlay network has containers on more than one host'] : [];
   const networks = new Set(pairs.map(({ network }) => network)).size;
@@ -58,7 +61,7 @@ function drawPairs({ pairs, passed, deniedPairs = 0 }: CheckReport, paint: Paint
     ...alignColumns(['NETWORK', 'FROM', 'TO', 'ADDRESS', 'RESULT'], rows.slice(0, rowsMax)),
     ...(rows.length > rowsMax ? [`and ${rows.length - rowsMax} more; see \`-o json\``] : []),
     '',
-    paint('red', `${counts.join(' and ')} out of ${total}`),
+    ...hang(`${counts.join(' and ')} out of ${total}`, width).map((line) => paint('red', line)),
   ];
 }
 
