@@ -118,3 +118,12 @@ test('resolves interfaces and subnets, and accepts a NAT address', () => {
   assert.deepEqual(['eth1', '10.8.0.0/16', '203.0.113.7'].map(resolve), ['10.8.0.5', '10.8.0.5', '203.0.113.7']);
   assert.throws(() => resolve('eth7'), /"eth7" matches none .*10\.8\.0\.5 on eth1/);
 });
+
+test('a member that has probed nobody claims to be alone only if it is', () => {
+  const base = { facts: factsWith(member), link: undefined, isManager: true, dataPathPort: 4789, ranges: [] };
+  const detailWith = (nodes: object[]): string | undefined =>
+    runChecks({ ...base, nodes, probes: [], dropsLargePackets: false }).find(({ check }) => check === 'reachability')
+      ?.detail;
+  assert.equal(detailWith([{}]), 'no other nodes');
+  for (const nodes of [[], [{}, {}]]) assert.match(detailWith(nodes) ?? '', /^not tested/);
+});

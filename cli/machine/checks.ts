@@ -30,6 +30,8 @@ export interface Subject {
   readonly isManager: boolean;
   /** False only if the ingress constraints are known to exclude the host. */
   readonly mayServeDomains?: boolean;
+  /** Empty if no manager could list them. */
+  readonly nodes?: readonly unknown[];
   readonly dataPathPort: number;
   /** Which overlay networks are encrypted. `all` includes the routing mesh. */
   readonly encryption?: 'none' | 'some' | 'all';
@@ -179,7 +181,7 @@ export function isContainerDevice(device: string): boolean {
   return /^(ts|docker|br-|veth|cni|virbr)/.test(device);
 }
 
-function checkReachability({ probes, inbound, dataPathPort, encryption }: Subject): Verdict {
+function checkReachability({ facts, nodes = [], probes, inbound, dataPathPort, encryption }: Subject): Verdict {
   const [tunnel, tunnelPort] =
     encryption === 'all' ? ['WireGuard', wireguardPortOf(dataPathPort)] : ['VXLAN', dataPathPort];
   const problems = probes.flatMap(({ kind, state, hostname, address, port }) => {
@@ -191,7 +193,9 @@ function checkReachability({ probes, inbound, dataPathPort, encryption }: Subjec
     return kind === 'liveness' ? warning(`${detail}, so a slow agent restart counts as a failure`) : error(detail);
   });
   if (inbound !== undefined) problems.unshift(...inboundProblems(inbound));
-  return combine(problems, probes.length === 0 ? 'no other nodes' : 'all probes were answered');
+  const isAlone = !isMember(facts) || nodes.length === 1;
+  const untested = isAlone ? 'no other nodes' : 'not tested: no other node is known to be ready';
+  return combine(problems, probes.length === 0 ? untested : 'all probes were answered');
 }
 
 function inboundProblems({ from, address, blockedPorts, failure }: InboundResult): Verdict[] {
