@@ -12,7 +12,8 @@ export function describeLeaderless({ members, silentVoters }: Pick<RaftStatus, '
   }
   return (
     `the managers have no quorum: no answer from ${silentVoters.map(({ address }) => address).join(', ')}. ` +
-    "If this host's address changed, run `tsctl cluster move`. " +
+    'Start them, and the cluster resumes by itself. ' +
+    "If a manager's address changed, run `tsctl cluster move` on it. " +
     'If a majority of managers is permanently lost, run `tsctl cluster recover` on a remaining one'
   );
 }

@@ -4,12 +4,16 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import { after, test } from 'node:test';
 import { joinStreams } from '../../../proto/base/join-streams.ts';
 import { lockedFileName } from '../../../proto/model/autolock.ts';
+import type { Io } from '../../base/io.ts';
 import { FakeEngine } from '../../testing/fake-engine.ts';
 import { FakeManager } from '../../testing/fake-manager.ts';
 import { runTsctl } from '../../testing/run-tsctl.ts';
+import { parseEndpoint } from '../endpoint.ts';
+import { Remote } from './remote.ts';
 
 const manager = await FakeManager.start();
 const engine = await FakeEngine.start(
@@ -60,4 +64,16 @@ test('a single host without a manager gets a local network', async () => {
 
 test('a command that opens a second connection stays with its manager', async () => {
   assert.doesNotMatch((await runTsctl(`-H ${working},${worker} network topology`)).err, /not a manager/);
+});
+
+test('an endpoint that fails again and again is reported once', async (t) => {
+  const stderr = new PassThrough();
+  const io = { stderr, env: {}, signal: t.signal };
+  const remote = new Remote(
+    { name: undefined, endpoints: [worker, working].map((url) => parseEndpoint(url)) },
+    io as unknown as Io,
+  );
+  t.after(() => remote.close());
+  for (let attempt = 0; attempt < 3; attempt++) (await remote.dialManager()).destroy();
+  assert.match(String(stderr.read()), /^warning: [^\n]*not a manager[^\n]*\n$/);
 });

@@ -37,6 +37,8 @@ export class Remote {
   readonly #closing = new AbortController();
   readonly #sshStarted = Promise.withResolvers<void>();
   readonly #links = new Map<Endpoint, Promise<Link>>();
+  /** A command that waits for a leader passes over the same endpoints many times. */
+  readonly #reported = new Set<string>();
   /** Position of the endpoint that answered last. */
   #position = 0;
   #hasDialedManager = false;
@@ -118,7 +120,10 @@ export class Remote {
         if (known !== undefined && endpoint === this.#target.endpoints[0]) throw known;
         const result = await attempt(endpoint);
         this.#position = endpoints.indexOf(endpoint);
-        for (const { message } of failures) note(this.#io, `warning: ${message}; using ${formatEndpoint(endpoint)}`);
+        for (const { message } of failures) {
+          if (!this.#reported.has(message)) note(this.#io, `warning: ${message}; using ${formatEndpoint(endpoint)}`);
+          this.#reported.add(message);
+        }
         return result;
       } catch (error) {
         this.#io.signal.throwIfAborted();
