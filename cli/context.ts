@@ -174,6 +174,7 @@ export class Context {
     const [Client, failover, watch] = await Promise.all([load(), this.#openFailover(), this.#openWatch()]);
     const control = new Client(this.io, actor, {
       relay: await openRelay(first, (isAdditional) => remote.dialManager({ isAdditional })),
+      isOverSsh: this.target.endpoints.some(({ kind }) => kind === 'ssh'),
       observer: failover && {
         wantsNodes: failover.wantsNodes,
         onNodes: (nodes) => failover.learn(remote.clusterId, nodes),

@@ -46,6 +46,7 @@ export interface NodeObserver {
 
 export interface ControlOptions {
   readonly relay?: Relay;
+  readonly isOverSsh?: boolean;
   readonly observer?: NodeObserver | undefined;
   readonly watch?: ShortfallWatch | undefined;
 }
@@ -66,13 +67,13 @@ export class Control {
   readonly #noted = new Set<'waiting' | 'lostMajority'>();
 
   /** Without a relay, connects to the local manager or to TALLSHIP_MANAGER. */
-  constructor(io: Io, actor: string, { relay, observer, watch }: ControlOptions = {}) {
+  constructor(io: Io, actor: string, { relay, isOverSsh = false, observer, watch }: ControlOptions = {}) {
     this.#watch = watch;
     this.#observer = observer;
     this.#isNodeListDue = observer?.wantsNodes === true;
     this.#relay = relay;
     this.#io = io;
-    const destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address };
+    const destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address, isOverSsh };
     this.#destination = { ...destination, actor: () => actor };
     this.api = this.#connect('Control');
   }

@@ -6,7 +6,7 @@ import { actorHeader } from './actor.ts';
 import { callDirectly, responseOf, type DirectCall, type DirectTarget } from './direct-client.ts';
 import { DirectPool } from './direct-pool.ts';
 import { AppError } from './error.ts';
-import { flowWindowBytes } from './flow-window.ts';
+import { flowWindowBytes, sshKeepaliveTimeoutMs } from './flow-window.ts';
 import { serverName, type Credentials } from './identity.ts';
 import { messagesOf, type Messages } from './messages.ts';
 import {
@@ -69,6 +69,8 @@ export interface ConnectOptions {
   readonly actor?: () => string;
   /** Makes direct calls (`direct.ts`) of the methods that allow them. A server that is too old responds with `unsupported`. */
   readonly isDirect?: boolean;
+  /** The socket at `address` leads to the server through SSH. */
+  readonly isOverSsh?: boolean;
 }
 
 function channelCredentials({ credentials, root }: ConnectOptions): grpc.ChannelCredentials {
@@ -114,7 +116,7 @@ function createClient(options: ConnectOptions): grpc.Client {
     'grpc.max_send_message_length': messageBytesMax,
     'grpc-node.flow_control_window': flowWindowBytes,
     'grpc.keepalive_time_ms': 10_000,
-    'grpc.keepalive_timeout_ms': 5000,
+    'grpc.keepalive_timeout_ms': options.isOverSsh === true ? sshKeepaliveTimeoutMs : 5000,
     'grpc.initial_reconnect_backoff_ms': 100,
     'grpc.max_reconnect_backoff_ms': 2000,
     'grpc.use_local_subchannel_pool': 1,

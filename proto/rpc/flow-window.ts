@@ -4,6 +4,12 @@ import type * as grpc from '@grpc/grpc-js';
 /** What a gRPC peer may send before it hears back. HTTP/2's default of 64 KiB allows 3 MiB/s at a round trip of 20 ms. */
 export const flowWindowBytes = 4 << 20;
 
+/**
+ * How long a keepalive may take on a connection through SSH. It waits behind the megabytes of a transfer that SSH buffers, which at
+ * 256 kbit/s takes more than a minute. SSH itself notices a lost network.
+ */
+export const sshKeepaliveTimeoutMs = 120_000;
+
 /** grpc-js has an option for clients only, so this reaches for the HTTP/2 servers that it has created so far. */
 export function widenFlowWindow(server: grpc.Server): void {
   const http2Servers: ReadonlyMap<Http2Server, unknown> = Reflect.get(server, 'http2Servers');

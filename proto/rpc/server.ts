@@ -9,7 +9,7 @@ import type { MethodRole } from '../model/rights.ts';
 import { directProtocol } from './direct.ts';
 import { serveDirectly, type DirectService } from './direct-server.ts';
 import { AppError } from './error.ts';
-import { widenFlowWindow } from './flow-window.ts';
+import { sshKeepaliveTimeoutMs, widenFlowWindow } from './flow-window.ts';
 import { toGrpcHandler, type AnyCall } from './grpc-handler.ts';
 import { type Identity, identityOf } from './identity.ts';
 import type { TlsListener } from './listener.ts';
@@ -158,7 +158,8 @@ export async function serve(options: ServerOptions): Promise<RpcServer> {
 
 async function serveLocally(options: ServerOptions): Promise<RpcServer> {
   const handlers = handlersOf(options.services);
-  const server = createServer(handlers, options);
+  // Clients that log in with SSH arrive on this socket.
+  const server = createServer(handlers, options, { 'grpc.keepalive_timeout_ms': sshKeepaliveTimeoutMs });
   const connections = server.createConnectionInjector(grpc.ServerCredentials.createInsecure());
   widenFlowWindow(server);
   const listener = new LocalListener();

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { powerOff } from '../../deploy/lab/index.ts';
+import { mainAddress, powerOff, routerName } from '../../deploy/lab/index.ts';
+import { transferPort } from '../../proto/model/transfer.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { allReady, closeCluster, eventually, listNodes, openCluster, type Cluster } from './cluster.ts';
+import { allReady, closeCluster, eventually, listNodes, onHost, openCluster, type Cluster } from './cluster.ts';
 import { asUser, endSshMasters, listSshMasters, setUpSsh } from './ssh-access.ts';
 
 let cluster: Cluster;
@@ -115,6 +116,19 @@ END
 
   test('streams standard input and output of a container on the SSH host', async () => {
     await succeeds(`head -c 8000000 /dev/urandom >data; tsctl run --rm -i ${cluster.image} cat <data | cmp - data`);
+  });
+
+  test('an upload to another node survives an uplink on which SSH holds many seconds of data', async (t) => {
+    const onUplink = (script: string): Promise<string> => {
+      const device = `device=$(ip route get ${mainAddress('h1')} | grep -oP 'dev \\K\\S+')`;
+      return onHost(cluster, routerName, ['sh', '-ec', `${device}; ${script}`]);
+    };
+    // The port for direct transfers is closed, as it is from outside most networks.
+    await onUplink(`tc qdisc add dev $device root tbf rate 1200kbit burst 32k latency 200ms
+      nft 'table inet slow { chain out { type filter hook output priority 0; tcp dport ${transferPort} reject; }; }'`);
+    t.after(() => onUplink('tc qdisc del dev $device root; nft delete table inet slow'));
+    const count = await succeeds(`head -c 4500000 /dev/urandom | tsctl --node h4 run --rm -i ${cluster.image} wc -c`);
+    assert.equal(count.trim(), '4500000');
   });
 
   test('docker -H ssh:// works although the host has no Docker CLI', needs('docker'), async () => {
