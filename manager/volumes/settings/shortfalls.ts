@@ -161,9 +161,10 @@ function lackOfManagers(name: string, { view, leavingId, labelsOf }: ShortfallCo
   const isFailingOver = owner?.status.state === 'DOWN' && view.get('REPLICATION', name)?.failoverError === '';
   if (up >= needed || isFailingOver) return [];
   const cause = `the cluster has ${up}${up < managers.length ? ' in working order' : ''}`;
-  return [
-    `${describeFailoverLabel(labelsOf(name))} needs ${needed} managers, but ${cause}; until then, failover is manual`,
-  ];
+  // Managers that are only down leave the fence in place, so the volume still fails over while the quorum lasts.
+  const effect =
+    managers.length < managersMin ? 'failover is manual' : 'losing another manager kills its tasks, without a failover';
+  return [`${describeFailoverLabel(labelsOf(name))} needs ${needed} managers, but ${cause}; until then, ${effect}`];
 }
 
 function partialFailover(name: string, view: View): string[] {

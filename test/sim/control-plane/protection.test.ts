@@ -47,7 +47,7 @@ describe('a command that lowers protection says so', { concurrency: true }, () =
     const cluster = await withFailover(t);
     assert.match(
       await warnings(cluster, 'node demote -f node3'),
-      /^volume data: .*auto needs 3 managers, but .* 2;.*$/,
+      /^volume data: .*auto needs 3 managers, but .* 2; until then, failover is manual$/,
     );
     assert.equal(await warnings(cluster, 'node update --label-add a=b node3'), '');
     assert.equal(await warnings(cluster, 'node promote node3'), '');
@@ -87,7 +87,10 @@ describe('a command that lowers protection says so', { concurrency: true }, () =
   it('a node that is about to leave learns what it takes away', async (t) => {
     const view = (await withFailover(t)).sim.store.view();
     assert.match(shortfallsOfLeaving(view, 'node2').join('\n'), /^.*1 of 2 usable copies.*\n.*2 in working order.*$/);
-    assert.match(shortfallsOfLeaving(view, 'node3').join('\n'), /^.*2 in working order.*$/);
+    assert.match(
+      shortfallsOfLeaving(view, 'node3').join('\n'),
+      /^.*2 in working order; .*another manager kills its tasks.*$/,
+    );
   });
 
   it('a service update, once, although its response predicts the same', async (t) => {
