@@ -196,7 +196,8 @@ export class Control {
     const shouldRetry = (error: AppError, attempt: number): boolean => {
       if (error.code !== 'conflict' && !isTransient(error, this.signal)) return false;
       this.reportFailure(error);
-      if (attempt === 3) this.#noteOnce('waiting', `waiting for a manager: ${error.message}`);
+      // The remedies after the first line are left for the final error: this manager may be the only one that is cut off.
+      if (attempt === 3) this.#noteOnce('waiting', `waiting for a manager: ${error.message.split('\n')[0]}`);
       return true;
     };
     this.#callCount += 1;

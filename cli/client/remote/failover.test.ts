@@ -8,6 +8,7 @@ import { PassThrough } from 'node:stream';
 import { after, test } from 'node:test';
 import { joinStreams } from '../../../proto/base/join-streams.ts';
 import { lockedFileName } from '../../../proto/model/autolock.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
 import type { Io } from '../../base/io.ts';
 import { FakeEngine } from '../../testing/fake-engine.ts';
 import { FakeManager } from '../../testing/fake-manager.ts';
@@ -76,4 +77,16 @@ test('an endpoint that fails again and again is reported once', async (t) => {
   t.after(() => remote.close());
   for (let attempt = 0; attempt < 3; attempt++) (await remote.dialManager()).destroy();
   assert.match(String(stderr.read()), /^warning: [^\n]*not a manager[^\n]*\n$/);
+});
+
+test('a command that finds a leader after all has suggested no remedy', async (t) => {
+  let refusals = 5;
+  const isolated = await FakeManager.start({
+    beforeCall() {
+      if (refusals-- > 0) throw new AppError('noLeader', 'the managers have no quorum\nRun `tsctl cluster recover`');
+    },
+  });
+  t.after(() => isolated.stop());
+  const { code, err } = await runTsctl('secret ls', { env: isolated.env });
+  assert.deepEqual([code, err], [0, 'waiting for a manager: the managers have no quorum\n']);
 });
