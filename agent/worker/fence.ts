@@ -25,6 +25,8 @@ const retryMs = 500;
 /** A lease with no more than this left could expire before the session has found a new leader. */
 const urgentMs = 6000;
 const urgentRetryMs = 250;
+/** How long a busy host may take to end a killed container and report its exit. */
+const exitReportMsMax = 15_000;
 
 /** Maintains the lease file of one fenced task, which the watchdogs of its containers read. */
 export class Fence {
@@ -32,6 +34,8 @@ export class Fence {
   readonly #taskId: string;
   readonly #options: FenceOptions;
   #renewals: Reconciler | undefined;
+  /** When the lease was last renewed after its deadline. */
+  #lateRenewalMs = -Infinity;
 
   constructor(taskId: string, options: FenceOptions) {
     this.leaseFile = join(options.runDirectory, 'leases', taskId);
@@ -39,7 +43,12 @@ export class Fence {
     this.#options = options;
   }
 
-  get hasExpired(): boolean {
+  /** Whether the lease explains a kill that is reported now. A late renewal can arrive between the kill and that report. */
+  get hasLapsed(): boolean {
+    return this.#isExpired() || uptimeMs() < this.#lateRenewalMs + exitReportMsMax;
+  }
+
+  #isExpired(): boolean {
     const deadlineMs = readDeadline(this.leaseFile);
     return deadlineMs > 0 && deadlineMs <= uptimeMs();
   }
@@ -82,6 +91,7 @@ export class Fence {
     const { durationMs, refusal } = response;
     signal.throwIfAborted();
     if (durationMs <= 0) throw new Error(refusal);
+    if (this.#isExpired()) this.#lateRenewalMs = uptimeMs();
     // The leader counts from a later moment, so a delayed response cannot stretch the lease.
     writeDeadline(this.leaseFile, sentMs + durationMs);
     return durationMs;

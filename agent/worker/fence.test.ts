@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { systemClock } from '../../proto/base/index.ts';
+import { uptimeMs, writeDeadline } from '../runtime/index.ts';
+import { Fence } from './fence.ts';
+
+for (const [name, remainingMs, hasLapsed] of [
+  ['a renewal after the deadline does not hide why the container was killed', -100, true],
+  ['a lease that is renewed in time explains no kill', 60_000, false],
+] as const) {
+  test(name, async (t) => {
+    const runDirectory = mkdtempSync(join(tmpdir(), 'ts-fence-'));
+    t.after(() => rmSync(runDirectory, { recursive: true }));
+    const leader = { renewLease: async () => ({ durationMs: 600_000, refusal: '' }) };
+    const fence = new Fence('t', { runDirectory, leader: () => leader, managerClients: () => [], clock: systemClock });
+    writeDeadline(fence.leaseFile, uptimeMs() + remainingMs);
+    await fence.hold(assert.fail);
+    fence.leave();
+    assert.ok(fence.remainingMs > 60_000);
+    assert.equal(fence.hasLapsed, hasLapsed);
+  });
+}
