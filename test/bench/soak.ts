@@ -52,9 +52,9 @@ function printMedians(rounds: readonly Round[], minutes: number): void {
 async function soak(system: System, minutes: number): Promise<void> {
   const cluster: Cluster = { lab: system.lab, image: boxImage, hosts: hostNames(system.lab.spec) };
   await tolerateStalls(cluster);
-  await deploySite(cluster);
   const shorten = [process.execPath, join(import.meta.dirname, 'soak-retention.ts'), String(minutes / periodCount)];
   for (const host of cluster.hosts.slice(0, layout.managerCount)) await exec(system.lab, host, shorten);
+  await deploySite(cluster);
   const rounds: Round[] = [];
   const answers: Record<string, number> = {};
   const start = performance.now();
