@@ -7,7 +7,7 @@ export { run, runOrThrow } from './run.ts';
 export type { RunOptions, RunResult } from './run.ts';
 export { hooksIn, runDnsHook, type Hooks } from './hooks.ts';
 export { followLinks, requestMountFor } from './late-mounts.ts';
-export { mount, mountFlags, mountInfo, unmount } from './mount.ts';
+export { mount, mountFlags, mountInfo, unmount, unmountDisk } from './mount.ts';
 export type { MountEntry, UnmountOptions } from './mount.ts';
 export {
   fsyncPath,

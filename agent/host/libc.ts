@@ -21,6 +21,11 @@ export const libc = {
   },
 };
 
+export interface Asynchronous<Arguments extends unknown[]> {
+  (...args: Arguments): number;
+  async: (...args: [...Arguments, (error: unknown, result: number) => void]) => void;
+}
+
 /** O_CLOEXEC, which has the same value in the flags of every call. */
 export const closeOnExec = 0o2000000;
 

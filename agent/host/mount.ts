@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
+import { SerialQueue } from '../../proto/base/index.ts';
 import { Descriptor } from './descriptors.ts';
-import { checked, closeOnExec, KernelError, lastErrno, libc } from './libc.ts';
+import { checked, closeOnExec, KernelError, lastErrno, libc, type Asynchronous } from './libc.ts';
 
 const mountCall: (source: string, target: string, type: string | null, flags: number, data: string | null) => number =
   libc.func('int mount(const char *source, const char *target, const char *type, ulong flags, const char *data)');
-const umount2: (target: string, flags: number) => number = libc.func('int umount2(const char *target, int flags)');
+const umount2: Asynchronous<[string, number]> = libc.func('int umount2(const char *target, int flags)');
 
 /** The kernel's mount flags (mount(2)), to be combined with `|`. */
 export const mountFlags = { noSuid: 2, noDevices: 4, noExec: 8, bind: 4096, recursive: 16384 } as const;
@@ -48,13 +49,33 @@ export interface UnmountOptions {
   readonly missingOk?: boolean;
 }
 
+const unmountFlags = { detach: 2, noFollow: 8 } as const;
+
+/** Blocks this thread, so it suits bind mounts and file systems in memory. Use `unmountDisk` for the others. */
 export function unmount(target: string, options: UnmountOptions = {}): void {
-  const detach = 2;
-  const noFollow = 8;
-  if (umount2(target, noFollow | (options.lazy === true ? detach : 0)) === 0) return;
+  if (umount2(target, unmountFlags.noFollow | (options.lazy === true ? unmountFlags.detach : 0)) === 0) return;
   const error = new KernelError(`unmount ${target}`, lastErrno());
   const missing = error.errno === 'EINVAL' || error.errno === 'ENOENT';
   if (!(missing && options.missingOk === true)) throw error;
+}
+
+/** They share one thread of the pool, so that many containers that stop together leave the others free. */
+const diskUnmounts = new SerialQueue();
+
+/**
+ * Unmounts on another thread, because the kernel first writes back the file system, which takes seconds on a busy disk. For an overlay,
+ * that is the whole file system of its upper directory. The unmount is lazy, and does nothing if nothing is mounted.
+ */
+export function unmountDisk(target: string): Promise<void> {
+  return diskUnmounts.run(async () => {
+    const hasSucceeded = await new Promise<boolean>((resolve) =>
+      umount2.async(target, unmountFlags.noFollow | unmountFlags.detach, (error, result) =>
+        resolve(error === null && result === 0),
+      ),
+    );
+    // Another thread's errno cannot be read, so this finds the cause.
+    if (!hasSucceeded) unmount(target, { lazy: true, missingOk: true });
+  });
 }
 
 /** One line of /proc/PID/mountinfo (proc_pid_mountinfo(5)). */

@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { AppError } from '../../proto/rpc/error.ts';
-import { mountInfo, run, unmount } from '../host/index.ts';
+import { mountInfo, run } from '../host/index.ts';
 import type { VolumeDevice } from './options.ts';
 
 const mountMsMax = 60_000;
@@ -35,9 +35,4 @@ async function withAddress(option: string): Promise<string> {
 
 export function isMounted(path: string): boolean {
   return mountInfo().some(({ mountPoint }) => mountPoint === path);
-}
-
-/** Unmounts lazily, because an exiting process may still use the file system. */
-export function unmountDevice(path: string): void {
-  unmount(path, { lazy: true, missingOk: true });
 }

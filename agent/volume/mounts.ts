@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { readJsonIfValid, writeFileAtomic } from '../host/index.ts';
-import { isMounted, mountDevice, unmountDevice } from './device.ts';
+import { readJsonIfValid, unmountDisk, writeFileAtomic } from '../host/index.ts';
+import { isMounted, mountDevice } from './device.ts';
 import { deviceOf } from './options.ts';
 import type { Volume } from './types.ts';
 
@@ -52,7 +52,7 @@ export class VolumeMounts {
       const users = new Set(this.usersOf(volume.name));
       users.delete(containerId);
       if (deviceOf(volume) !== undefined) {
-        if (users.size === 0) unmountDevice(volume.path);
+        if (users.size === 0) await unmountDisk(volume.path);
         await writeUsers(directory, users);
       }
       if (users.size === 0) this.#users.delete(volume.name);

@@ -6,9 +6,8 @@ import { checkLabel, errorsOf } from '../../proto/model/labels/check.ts';
 import { label } from '../../proto/model/labels/table.ts';
 import { obstacleToCopies, volumeOptionsOf } from '../../proto/model/replication-options.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { fsyncPath, makeDiskFile } from '../host/index.ts';
+import { fsyncPath, makeDiskFile, unmount } from '../host/index.ts';
 import { databaseIn } from './databases.ts';
-import { unmountDevice } from './device.ts';
 import { directoryDriver } from './directory-driver.ts';
 import type { StorageDriver } from './driver.ts';
 import { archiveUserPrefix, backupUserPrefix, VolumeMounts } from './mounts.ts';
@@ -201,7 +200,7 @@ class LocalVolumes implements VolumeStore {
       }
       const volume = this.inspect(name);
       // If the device is unexpectedly still mounted, its data must not be deleted.
-      if (deviceOf(volume) !== undefined) unmountDevice(volume.path);
+      if (deviceOf(volume) !== undefined) unmount(volume.path, { lazy: true, missingOk: true });
       const removal = isKept ? this.trash.add(name, keepFor) : this.#staging.discard(this.#directory(name));
       this.#forget(volume);
       await removal;

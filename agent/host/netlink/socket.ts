@@ -3,16 +3,11 @@ import { promisify } from 'node:util';
 import { SerialQueue } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { Descriptor } from '../descriptors.ts';
-import { KernelError, checked, lastErrno, libc } from '../libc.ts';
+import { KernelError, checked, lastErrno, libc, type Asynchronous } from '../libc.ts';
 import { inNamespace } from '../namespace.ts';
 import { decodeAttributes, decodeMessages, encodeMessage, readText } from './wire.ts';
 import type { Message } from './wire.ts';
 import { bind, doNotWait, setOption, setsockopt, socketCall } from '../socket-calls.ts';
-
-interface Asynchronous<Arguments extends unknown[]> {
-  (...args: Arguments): number;
-  async: (...args: [...Arguments, (error: unknown, result: number) => void]) => void;
-}
 
 const send: Asynchronous<[number, Buffer, number, number]> = libc.func(
   'long send(int fd, const void *data, size_t size, int flags)',

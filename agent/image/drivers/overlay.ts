@@ -23,6 +23,7 @@ import {
   openUserNamespace,
   runOrThrow,
   unmount,
+  unmountDisk,
 } from '../../host/index.ts';
 import type { RootDriver, RootLocation } from './driver.ts';
 
@@ -153,13 +154,13 @@ function isMountPoint(path: string): boolean {
 
 async function release(location: RootLocation): Promise<void> {
   const path = rootPath(location);
-  // Lazily, because an exiting process may still use the mount.
-  if (isMountPoint(path)) unmount(path, { lazy: true, missingOk: true });
+  if (isMountPoint(path)) await unmountDisk(path);
 }
 
 async function remove(location: RootLocation): Promise<void> {
   await release(location);
-  unmount(join(location.directory, 'disk'), { lazy: true, missingOk: true });
+  const disk = join(location.directory, 'disk');
+  if (existsSync(disk)) await unmountDisk(disk);
   dropMappedLayers(location.directory);
   // Overlayfs leaves a directory with mode 0 in `work`, which root can still delete.
   const parts = ['root', 'work', 'upper', 'upper.new', 'empty', 'mapped', 'disk', 'disk.img'];
