@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { getAttribute, listAttributes, makeNode, setAttribute, writeFileAtomic } from './files.ts';
+import { getAttribute, listAttributes, makeNode, setAttribute, unlinkNow, writeFileAtomic } from './files.ts';
 import { mount, mountFlags, mountInfo, parseMountInfo, unmount } from './mount.ts';
 import { cgroupControllers, hostFacts } from './facts.ts';
 
@@ -96,4 +96,14 @@ test('the cgroup controllers are the mounted hierarchies of v1, or those that v2
   assert.deepEqual(cgroupControllers(root), ['cpu', 'io']);
   writeFileSync(join(root, 'cgroup.controllers'), 'cpuset io pids\n');
   assert.deepEqual(cgroupControllers(root), ['cpuset', 'pids', 'io']);
+});
+
+test('unlinkNow frees the name before it returns, and leaves a new file of that name alone', async () => {
+  const path = join(directory, 'record');
+  await unlinkNow(path);
+  writeFileSync(path, 'old');
+  const freed = unlinkNow(path);
+  writeFileSync(path, 'new', { flag: 'wx' });
+  await freed;
+  assert.equal(readFileSync(path, 'utf8'), 'new');
 });

@@ -1,6 +1,17 @@
-import { constants, openSync, readFileSync, renameSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import {
+  close,
+  constants,
+  existsSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { promisify } from 'node:util';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { Descriptor } from './descriptors.ts';
 import { KernelError, checked, lastErrno, libc } from './libc.ts';
@@ -119,6 +130,22 @@ export function writeFully(descriptor: number, data: Uint8Array, position?: numb
 export async function fsyncPath(path: string): Promise<void> {
   await using file = await open(path, 'r');
   await file.sync();
+}
+
+/**
+ * Removes a file's name before it returns, if the file exists. Freeing the blocks can wait a second for a busy disk, so an open
+ * descriptor defers that to its close on another thread.
+ */
+export function unlinkNow(path: string): Promise<void> {
+  if (!existsSync(path)) return Promise.resolve();
+  const descriptor = openSync(path, 'r');
+  try {
+    rmSync(path);
+  } catch (error) {
+    close(descriptor);
+    throw error;
+  }
+  return promisify(close)(descriptor);
 }
 
 /** Writes to a FIFO without waiting for a reader. False if it has none, or does not exist. */

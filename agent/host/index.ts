@@ -20,6 +20,7 @@ export {
   replaceFileSync,
   setAttribute,
   splitDevice,
+  unlinkNow,
   writeFileAtomic,
   writeFully,
   writeToFifo,

@@ -140,7 +140,7 @@ async function deleteImage(
     throw error;
   }
   await untag(store, namesOf(image), removed);
-  store.catalog.remove(id);
+  await store.catalog.remove(id);
   removed.push({ deleted: id });
   const left = new Set(store.catalog.all().flatMap(({ layers }) => layers.map(({ chainId }) => chainId)));
   for (const { top } of store.roots.all()) for (const { chainId } of store.layers.stack(top)) left.add(chainId);

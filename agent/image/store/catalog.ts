@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '../../../proto/base/index.ts';
-import { readJsonIfValid, replaceFileSync, writeFileAtomic } from '../../host/index.ts';
+import { readJsonIfValid, replaceFileSync, unlinkNow, writeFileAtomic } from '../../host/index.ts';
 import { chainIds, hexOf } from '../digest.ts';
 import type { Digest } from '../digest.ts';
 import { parseConfig } from '../manifest.ts';
@@ -162,11 +162,12 @@ export class Catalog {
     });
   }
 
-  remove(id: Digest): void {
-    rmSync(join(this.#directory, `${hexOf(id)}.json`), { force: true });
+  async remove(id: Digest): Promise<void> {
+    const freed = unlinkNow(join(this.#directory, `${hexOf(id)}.json`));
     this.#records.delete(id);
     this.#configs.delete(id);
     this.#images = undefined;
+    await freed;
   }
 
   #table(name: string): Record<string, Digest> {

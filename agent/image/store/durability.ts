@@ -1,7 +1,7 @@
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '../../../proto/base/index.ts';
-import { readBootId, runOrThrow } from '../../host/index.ts';
+import { readBootId, runOrThrow, unlinkNow } from '../../host/index.ts';
 import type { ImageLog } from '../types.ts';
 
 /** A sync covers the whole file system, so operations are batched. */
@@ -70,7 +70,7 @@ export class Durability {
     try {
       await runOrThrow('sync', ['-f', this.#root]);
       // A write during the sync has scheduled another one.
-      if (this.#running === 0 && this.#generation === generation) rmSync(this.#marker, { force: true });
+      if (this.#running === 0 && this.#generation === generation) await unlinkNow(this.#marker);
     } catch (error) {
       this.#log.warn({ error }, 'cannot sync the image store to disk');
     }

@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert } from '../../../proto/base/assert.ts';
-import { readJsonIfValid, replaceFileSync } from '../../host/index.ts';
+import { readJsonIfValid, replaceFileSync, unlinkNow } from '../../host/index.ts';
 import { hexOf } from '../digest.ts';
 import type { Digest } from '../digest.ts';
 import type { Descriptor } from '../manifest.ts';
@@ -104,7 +104,7 @@ export class LayerStore {
     if (layer === undefined) return 0;
     this.#layers.delete(chainId);
     // The record is removed synchronously, because the layer may be unpacked again while the old directory is being deleted.
-    rmSync(this.#recordPath(chainId), { force: true });
+    await unlinkNow(this.#recordPath(chainId));
     await this.discard(layer.folder);
     return layer.bytes;
   }
