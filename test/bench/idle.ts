@@ -55,26 +55,22 @@ async function runningTasks({ system }: Side): Promise<string[]> {
   return tasks.flatMap(({ ID, Status }) => (Status.State === 'running' ? ID : [])).toSorted();
 }
 
-/** All sides are measured during the same seconds. */
-async function compare(own: Side, peers: readonly Side[], settleSeconds: number, seconds: number): Promise<void> {
-  const sides = [own, ...peers];
-  const tables = peers.map((peer) => new Results([own, peer]));
-  const tasks = await Promise.all(sides.map(runningTasks));
+/** The percent of a core for each host, by role and round. */
+async function measure(side: Side, settleSeconds: number, seconds: number): Promise<[string, number][]> {
+  const tasks = await runningTasks(side);
   await sleep(settleSeconds * 1000);
   const rounds = Math.ceil(seconds / roundSecondsMax);
+  const samples: [string, number][] = [];
   for (let round = 0; round < rounds; round++) {
-    const starts = sides.map((side) => ({ side, before: readCpu(side) }));
+    const before = readCpu(side);
     await sleep((seconds * 1000) / rounds);
-    for (const { side, before } of starts) {
-      const after = readCpu(side);
-      for (const [role, percent] of percentsOfCore(before, after, 'byRole'))
-        for (const table of tables) table.add(side, `${role}: % of a core for each`, percent);
-      const programs = percentsOfCore(before, after, 'byProgram').filter(([, percent]) => percent >= listedPercentMin);
-      console.log(`${side.name}: ${programs.map(([name, percent]) => `${name} ${percent.toFixed(2)}`).join(', ')}`);
-    }
+    const after = readCpu(side);
+    samples.push(...percentsOfCore(before, after, 'byRole'));
+    const programs = percentsOfCore(before, after, 'byProgram').filter(([, percent]) => percent >= listedPercentMin);
+    console.log(`${side.name}: ${programs.map(([name, percent]) => `${name} ${percent.toFixed(2)}`).join(', ')}`);
   }
-  for (const table of tables) table.print();
-  assert.deepEqual(await Promise.all(sides.map(runningTasks)), tasks, 'tasks were replaced, so a cluster was not idle');
+  assert.deepEqual(await runningTasks(side), tasks, `tasks were replaced, so ${side.name} was not idle`);
+  return samples;
 }
 
 export async function run(_: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
@@ -84,16 +80,18 @@ export async function run(_: readonly string[], given: ReadonlyMap<string, strin
   const [settleSeconds, seconds] = [countOption(given, 'settle', 120), countOption(given, 'seconds', 180)];
   const layout = { name: 'idle-cpu', hostCount, isEncrypted: encryption === 'on' };
   const release = { ...layout, name: 'idle-release', programs: await releasePrograms(baseline) };
-  // The working tree comes last, so it has the least time to settle.
-  return withPopulatedCluster('Swarm', layout, (swarm) =>
-    withPopulatedCluster('Tallship', release, (earlier) =>
-      withPopulatedCluster('Tallship', layout, (system) => {
-        const peers = [
-          { name: baseline, system: earlier },
-          { name: 'Swarm', system: swarm },
-        ];
-        return compare({ name: 'working tree', system }, peers, settleSeconds, seconds);
-      }),
-    ),
-  );
+  // One cluster at a time: three together overload a small machine.
+  const alone = (name: string, kind: System['name'], own: typeof layout) =>
+    withPopulatedCluster(kind, own, async (system) => ({
+      name,
+      samples: await measure({ name, system }, settleSeconds, seconds),
+    }));
+  const own = await alone('working tree', 'Tallship', layout);
+  for (const start of [() => alone(baseline, 'Tallship', release), () => alone('Swarm', 'Swarm', layout)]) {
+    const sides = [own, await start()];
+    const table = new Results(sides);
+    for (const side of sides)
+      for (const [role, percent] of side.samples) table.add(side, `${role}: % of a core for each`, percent);
+    table.print();
+  }
 }
