@@ -23,6 +23,10 @@ export function closeSync(): void {
   // Nothing was opened.
 }
 
+export function close(_file: Inode, done?: (error: null) => void): void {
+  done?.(null);
+}
+
 export { constants } from 'node:fs';
 
 export function writeSync(): never {
