@@ -261,6 +261,12 @@ test("a stack's list has the problems of the nodes that run its tasks", async (t
     ['shop', 'blog', 'wiki'].map((stack) => notified.problems(stack).map(({ kind, object }) => `${kind} ${object}`)),
     [['link-down a,b'], ['disk-low c'], []],
   );
+  await setNode(notified, 'c', 'DOWN');
+  await notified.store.update((tx) => {
+    for (const { id } of tx.view.tasksOfNode('c')) tx.patch('TASK', id, { desiredState: 'SHUTDOWN' });
+  });
+  await notified.clock.advance(1000);
+  assert.equal(notified.problems('blog')[0]?.title, 'node c is down');
 });
 
 test('a link that loses probes or large packets is degraded', async (t) => {

@@ -1,4 +1,5 @@
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
+import { isFinal } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stack.ts';
 import type { View } from '../store/index.ts';
 import { asText, delayMsOf, durationText, type Check, type Description, type Verdict } from './check.ts';
@@ -80,10 +81,11 @@ export class ProblemList {
   }
 }
 
+/** A node that is down keeps its tasks' last states, also after they were replaced elsewhere. */
 function runsStack(view: View, nodeId: string, stack: string): boolean {
-  return view.tasksOfNode(nodeId).some(({ serviceId, desiredState }) => {
+  return view.tasksOfNode(nodeId).some(({ serviceId, status }) => {
     const service = view.get('SERVICE', serviceId);
-    return desiredState === 'RUNNING' && service !== undefined && stackOf(service.spec) === stack;
+    return !isFinal(status.state) && service !== undefined && stackOf(service.spec) === stack;
   });
 }
 
