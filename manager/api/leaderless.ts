@@ -14,7 +14,7 @@ export function describeLeaderless({ members, silentVoters }: Pick<RaftStatus, '
     );
   }
   return (
-    `the managers have no quorum: no answer from ${silentVoters.map(({ address }) => address).join(', ')}\n` +
+    `the managers have no quorum: no answer from ${silentVoters.map(({ address }) => address).join(', ')}.\n` +
     'Start them or repair the network, and the cluster resumes by itself. ' +
     "If a manager's address changed, run `tsctl cluster move` on it. " +
     'If a majority of managers is permanently lost, run `tsctl cluster recover` on a remaining one'

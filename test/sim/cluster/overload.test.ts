@@ -153,5 +153,5 @@ it('`cluster recover` is suggested only while a majority of managers is silent',
   managers.keepDown(other, Infinity);
   other.machine.powerOff();
   await cluster.world.run(16_000);
-  assert.match(advice(), /no answer from 10\.0\.0\.\d:2377, 10\.0\.0\.\d:2377\nStart them.*`tsctl cluster recover`/);
+  assert.match(advice(), /no answer from 10\.0\.0\.\d:2377, 10\.0\.0\.\d:2377\.\nStart them.*`tsctl cluster recover`/);
 });
