@@ -9,6 +9,7 @@ import { Schedule } from '../schedule.ts';
 import { checkOutbound } from './outbound.ts';
 import { checkPublishedPorts } from './published-ports.ts';
 import { excuseBandwidthLimit, type CheckContext, type Section } from './section.ts';
+import { repliesUntested, testTcpQuality } from './tcp-quality.ts';
 
 const context: CheckContext = {
   agents: new FakeAgents([fakeHost('a', 'web.1')]),
@@ -56,6 +57,14 @@ test('loss and a black hole count only if a second connection shows them too', a
   assert.deepEqual(await portFindings({ ...working, replies: lossy }, working), []);
   assert.deepEqual(await portFindings({ ...working, requests: blackHole }, working), []);
   assert.deepEqual(await portFindings({ ...working, replies: { ...clean, loss: 0.01 } }), []);
+});
+
+test('a server that missed the first connection gets a second', async () => {
+  const address = '192.0.2.1';
+  const route = { from: backend('client'), address, port: 80, servers: [{ ...backend('web.1'), address }] };
+  const after = (second: TcpResult) => testTcpQuality(measuring({ requests: clean }, second).agents, route);
+  assert.equal((await after({ ...working, replies: blackHole })).fault?.cause, 'mtu');
+  assert.deepEqual(await after({}), { untested: repliesUntested });
 });
 
 test('a healthy backend does not clear the one that failed', async () => {

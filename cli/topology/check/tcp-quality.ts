@@ -29,8 +29,10 @@ export async function testTcpQuality(agents: Agents, route: TcpRoute): Promise<T
     agents.measureTcp(route, { token, samples: count, isEnough: hasFault });
   try {
     let first: TcpResult = {};
-    for (let count = 0; count < connectionsMax.first && !(first.requests ?? first.replies); count++)
-      first = await measure();
+    for (let count = 0; count < connectionsMax.first && !isConclusive(first, route); count++) {
+      const next = await measure();
+      if (next.requests ?? next.replies) first = next;
+    }
     const suspected = faultOf(first);
     if (suspected === undefined) return gapsOf(first);
     for (let count = 0; count < connectionsMax.confirming; count++) {
@@ -56,6 +58,11 @@ export async function testTcpQuality(agents: Agents, route: TcpRoute): Promise<T
     if (toAppError(error).code !== 'notFound') throw error;
     return { untested: 'an agent is too old, or the container has stopped' };
   }
+}
+
+/** A server can miss one connection, for example because NAT changed the client's port. */
+function isConclusive({ requests, replies }: TcpResult, { servers }: TcpRoute): boolean {
+  return replies !== undefined || hasFault(requests) || (requests !== undefined && servers.length === 0);
 }
 
 function faultOf({ requests, replies, server }: TcpResult): Diagnosis | undefined {
