@@ -20,6 +20,9 @@ for (const [name, remainingMs, hasLapsed] of [
     await fence.hold(assert.fail);
     fence.leave();
     assert.ok(fence.remainingMs > 60_000);
-    assert.equal(fence.hasLapsed, hasLapsed);
+    assert.deepEqual(
+      [137, 143, 1, 0].map((code) => fence.explains(code)),
+      [hasLapsed, false, false, false],
+    );
   });
 }

@@ -27,6 +27,8 @@ const urgentMs = 6000;
 const urgentRetryMs = 250;
 /** How long a busy host may take to end a killed container and report its exit. */
 const exitReportMsMax = 15_000;
+/** 128 + SIGKILL. */
+const killedExitCode = 137;
 
 /** Maintains the lease file of one fenced task, which the watchdogs of its containers read. */
 export class Fence {
@@ -43,9 +45,10 @@ export class Fence {
     this.#options = options;
   }
 
-  /** Whether the lease explains a kill that is reported now. A late renewal can arrive between the kill and that report. */
-  get hasLapsed(): boolean {
-    return this.#isExpired() || uptimeMs() < this.#lateRenewalMs + exitReportMsMax;
+  /** Whether the lease explains an exit that is reported now. A late renewal can arrive between the watchdog's kill and that report. */
+  explains(exitCode: number): boolean {
+    if (exitCode === killedExitCode && uptimeMs() < this.#lateRenewalMs + exitReportMsMax) return true;
+    return exitCode !== 0 && this.#isExpired();
   }
 
   #isExpired(): boolean {

@@ -47,7 +47,7 @@ export interface TaskPorts {
   /** Saves and reports a new status. */
   readonly onStatus: (task: Task) => void;
   /** Only for fenced tasks. Their final status frees the lease, so it must not be reported while the container runs. */
-  readonly fence?: Pick<Fence, 'leaseFile' | 'hasLapsed' | 'hold' | 'leave' | 'release'> | undefined;
+  readonly fence?: Pick<Fence, 'leaseFile' | 'explains' | 'hold' | 'leave' | 'release'> | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -388,7 +388,7 @@ export class TaskRunner {
     ended.abort();
     signal.removeEventListener('abort', stop);
     const wanted = compareTaskStates(this.#task.desiredState, 'RUNNING') > 0 || signal.aborted;
-    if (exitCode !== 0 && this.#ports.fence?.hasLapsed === true) this.#failure ??= 'fenced: its lease expired';
+    if (this.#ports.fence?.explains(exitCode) === true) this.#failure ??= 'fenced: its lease expired';
     const { status } = this.#task;
     const exit = error || (exitCode === 0 ? '' : `task: non-zero exit (${exitCode})`);
     const isOutOfMemory = runtime.find(container.id)?.oomKilled === true;
