@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { formatVersion, newerFormatMessage } from '../../proto/model/cluster/format-version.ts';
 import { newId } from '../../proto/base/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/index.ts';
@@ -35,6 +36,10 @@ interface Pending {
   outcome: { version: number } | { error: AppError } | undefined;
 }
 
+interface Precondition {
+  check: ((view: View) => void) | undefined;
+}
+
 /** The replicated state: reads are local and immediate, writes go through the proposer. */
 export class Store {
   readonly #proposer: Proposer;
@@ -43,6 +48,7 @@ export class Store {
   readonly #watchers = new Set<Watcher>();
   /** This manager's own proposals that have not been applied yet, by transaction ID. */
   readonly #pending = new Map<string, Pending>();
+  readonly #precondition = new AsyncLocalStorage<Precondition | undefined>();
   #view = View.empty();
 
   constructor({ proposer, pace, now = Date.now, newId: makeId = newId }: StoreOptions) {
@@ -76,6 +82,19 @@ export class Store {
   }
 
   /**
+   * Runs `work`, and calls `check` at the start of every transaction that it builds, with the state that the transaction sees. An error
+   * from `check` aborts the transaction. Background work that outlasts `work` is not checked.
+   */
+  async withPrecondition<Result>(check: (view: View) => void, work: () => Result): Promise<Awaited<Result>> {
+    const precondition: Precondition = { check };
+    try {
+      return await this.#precondition.run(precondition, work);
+    } finally {
+      precondition.check = undefined;
+    }
+  }
+
+  /**
    * Atomically stores the changes that `build` makes, and returns the store's version after them. After a conflict with another writer,
    * `build` runs again on the newer state, so it must have no side effects outside the transaction. An error that it throws is passed to
    * the caller. `actor` is the user who requested the change, and is recorded in its events.
@@ -83,6 +102,7 @@ export class Store {
   async update(build: (tx: Transaction) => void, actor?: string): Promise<number> {
     for (let attempt = 1; ; attempt += 1) {
       const tx = new Transaction(this.#view, this.#context);
+      this.#precondition.getStore()?.check?.(tx.view);
       build(tx);
       if (tx.size === 0) return this.#view.version;
       try {
@@ -128,7 +148,8 @@ export class Store {
     const pending: Pending = { outcome: undefined };
     this.#pending.set(id, pending);
     try {
-      await this.#proposer.propose(tx.encode(id, actor));
+      // Leave the caller's precondition behind, because the work that a proposal sets off in Raft serves all writers.
+      await this.#precondition.run(undefined, () => this.#proposer.propose(tx.encode(id, actor)));
     } finally {
       this.#pending.delete(id);
     }

@@ -9,7 +9,6 @@ import {
   type ScopedCredential,
 } from '../../../proto/model/rights/rights.ts';
 import { AppError, type CallContext, type Implementations, type ServiceName } from '../../../proto/rpc/index.ts';
-import { isCredentialValid } from '../../ca/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
 import type { Store, View } from '../../store/index.ts';
 import { requireOperator } from './require-operator.ts';
@@ -18,6 +17,7 @@ import type { AuditLog } from '../audit/audit-log.ts';
 import { requireUpgraded } from '../cluster/feature-gate.ts';
 import { credentialKey, type LeaderClient } from '../leader-client.ts';
 import { describeLeaderless } from '../cluster/leaderless.ts';
+import { authorizeCall, currentCredential } from './authorize-call.ts';
 import { forward } from './forward.ts';
 import { intercept, type AnyMethod, type Call } from './intercept.ts';
 import { redactions } from './redactions.ts';
@@ -56,23 +56,27 @@ async function guard(call: Call, own: AnyMethod, options: GuardOptions): Promise
   const { store, raft, leader } = options;
   const { service, name, method, input } = call;
   const isDirect = call.context.credential !== undefined;
-  const context = isDirect ? call.context : withForwardedCredential(call.context, store.view());
-  const { credential } = context;
-  requireRole(context, method.role, store.view());
+  const claimed = isDirect ? call.context : withForwardedCredential(call.context, store.view());
+  requireRole(claimed, method.role, store.view());
   // Catch up with the leader first, so that a follower that lags behind does not accept a revoked credential.
-  if (isDirect) await catchUp(raft, context.signal);
+  if (isDirect) await catchUp(raft, claimed.signal);
   const isAnsweredHere = !method.isForwarded || leader.isLeading;
   if (!isDirect && method.isForwarded && isAnsweredHere && needsConfirmation(call, raft))
-    await raft.linearizableRead(context.signal);
-  if (credential !== undefined && !isCredentialValid(store.view(), credential, Date.now())) throw revoked(credential);
+    await raft.linearizableRead(claimed.signal);
+  // Use the stored credential, because its scope may have changed since the client connected.
+  const credential = claimed.credential && currentCredential(store.view(), claimed.credential);
+  const context = credential ? { ...claimed, credential } : claimed;
   if (name === 'Change') requireUpgraded(store.view(), (input as ChangeRequest).changes);
 
   const answer = (request: unknown): unknown => {
-    if (!isAnsweredHere) return forward({ ...call, input: request, context }, leader, store.view());
-    if (!isScoped(credential)) return own(request, context);
+    const onward = { ...call, input: request, context };
+    if (!isAnsweredHere) return forward(onward, leader, store.view());
+    if (credential === undefined) return own(request, context);
+    if (!isScoped(credential)) return authorizeCall(onward, credential, store, (checked) => own(checked, context));
     const rule = scopeRuleOf(service, name);
     if (rule === undefined) throw denied(credential, `is limited to the stacks ${credential.scope.stacks.join(', ')}`);
-    return rule(request, { next: (checked) => own(checked, context), credential, context, store });
+    const ruleCall = { next: (checked: unknown) => own(checked, context), credential, context, store };
+    return authorizeCall(onward, credential, store, (checked) => rule(checked, ruleCall));
   };
   // Redact the response on the manager that accepted the client's connection, because the leader may run an older version that has no
   // roles.
@@ -124,8 +128,4 @@ function needsConfirmation({ name, input }: Call, raft: GuardOptions['raft']): b
   if (readTerm === undefined) return true;
   const { leading, term } = raft.status();
   return !leading || term !== readTerm;
-}
-
-function revoked({ name }: ClientCredential): AppError {
-  return new AppError('unauthenticated', `credential ${name} is revoked or has expired`);
 }

@@ -1,7 +1,7 @@
 import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
 import { hasStack, type ScopedCredential } from '../../../proto/model/rights/rights.ts';
 import { AppError, type CallContext, type Implementation, type ServiceName } from '../../../proto/rpc/index.ts';
-import type { Store } from '../../store/index.ts';
+import type { Store, View } from '../../store/index.ts';
 
 export interface RuleCall<Input, Output, Credential = ScopedCredential> {
   /** Runs the method that the rule guards. */
@@ -31,6 +31,20 @@ export function ruleOf<Credential>(
 ): AnyRule<Credential> | undefined {
   return Reflect.get(rules[service] ?? {}, method);
 }
+
+/**
+ * Throws unless the credential may make the request in the state `view`. It may return a request to use instead, which must pass the same
+ * check.
+ */
+export type Check<Request> = (view: View, credential: ScopedCredential, request: Request) => Request | void;
+
+type RequestOf<Method> = Method extends (input: infer Input, context: CallContext) => unknown ? Input : never;
+
+export type Checks = {
+  readonly [Name in ServiceName]?: {
+    readonly [Method in keyof Implementation<Name>]?: Check<RequestOf<Implementation<Name>[Method]>>;
+  };
+};
 
 /** A "permission denied" error. `reason` completes a sentence about the credential, such as `cannot use secret db`. */
 export function denied({ name }: ClientCredential, reason: string): AppError {

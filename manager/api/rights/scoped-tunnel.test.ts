@@ -37,7 +37,10 @@ await store.update((tx) => {
 });
 
 /** What reaches the agent from a client that asks for a bypass. */
-async function forwarded(data: string, { node = 'new', address = '', role = 'deployer' } = {}): Promise<string> {
+async function forwarded(
+  data: string,
+  { node = 'new', address = '', role = 'deployer', beforeRequest = async (): Promise<unknown> => undefined } = {},
+): Promise<string> {
   const scope = { stacks: ['shop'], domains: [], grants: [] };
   const credential = { name: 'ci', role, scope, fingerprint: '', createdAtMs: 0, expiresAtMs: 0, createdBy: '' };
   const empty = { data: Buffer.alloc(0), end: false, error: '' };
@@ -45,12 +48,13 @@ async function forwarded(data: string, { node = 'new', address = '', role = 'dep
     write: () => assert.fail('nothing is sent to the client'),
     async *[Symbol.asyncIterator]() {
       yield { ...empty, target: { node, address }, wantsBypass: true };
+      await beforeRequest();
       for (const part of data.split('|'))
         yield { ...empty, data: Buffer.from(part), bypass: { offer: true, switchTo: '' } };
     },
   };
   let text = '';
-  for await (const frame of await limitTunnel(client, credential, store.view())) {
+  for await (const frame of await limitTunnel(client, credential, () => store.view())) {
     assert.deepEqual([frame.wantsBypass, frame.bypass], [undefined, undefined]);
     text += Buffer.from(frame.data).toString();
   }
@@ -104,4 +108,18 @@ test("connects a deployer to the ports of its confined tasks, and to none of a n
 
 test('refuses a node whose agent would ignore the scope', async () => {
   await assert.rejects(forwarded('GET /_ping HTTP/1.1\r\n\r\n', { node: 'old' }), /node h9 does not support.*upgrade/);
+});
+
+test('a request is limited by the state in which it arrives, however long its tunnel has been open', async () => {
+  const labels = { [stackLabel]: 'shop' };
+  await store.update((tx) => void tx.create('TASK', { id: 'handed', nodeId: 'new', labels }));
+  const tasksIn = (text: string): string[] | undefined => {
+    const header = new RegExp(`${scopeHeader}: (.*)\r\n`).exec(text)?.[1];
+    return scopeOf({ [scopeHeader]: header })?.tasks.map(({ id }) => id);
+  };
+  const line = 'GET /containers/json HTTP/1.1\r\n\r\n';
+  assert.ok(tasksIn(await forwarded(line))?.includes('handed'));
+  const handOver = (): Promise<unknown> =>
+    store.update((tx) => void tx.patch('TASK', 'handed', { labels: { [stackLabel]: 'blog' } }));
+  assert.deepEqual(tasksIn(await forwarded(line, { beforeRequest: handOver })), ['probe', 'web']);
 });

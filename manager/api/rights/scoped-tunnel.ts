@@ -1,3 +1,4 @@
+import type { TunnelTarget } from '../../../proto/gen/tallship/v1/TunnelTarget.ts';
 import { foreignImagesOf } from '../../../proto/model/rights/image-rights.ts';
 import { contentOf, imageContentOf, imagesOf } from '../../../proto/model/images/content.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
@@ -19,7 +20,8 @@ import { requireRequestLine, TunnelRequest, type Frames, type RequestLine } from
 /** The rule for tunnels to nodes that are opened by a credential that is limited to stacks. */
 export const scopedTunnel: Rules = {
   Control: {
-    Tunnel: async (stream, { next, credential, store }) => next(await limitTunnel(stream, credential, store.view())),
+    Tunnel: async (stream, { next, credential, store }) =>
+      next(await limitTunnel(stream, credential, () => store.view())),
   },
 };
 
@@ -34,16 +36,22 @@ const keptHeader =
  * Limits a tunnel to a port of one of the scope's tasks, or to one HTTP request, to which the credential's scope is attached. The agent
  * checks that request against the scope, and serves no other request on the connection.
  */
-export async function limitTunnel(client: Frames, credential: ScopedCredential, view: View): Promise<Frames> {
+export async function limitTunnel(client: Frames, credential: ScopedCredential, readView: () => View): Promise<Frames> {
   const request = new TunnelRequest(client);
   const { node: reference, address } = await request.readTarget();
-  const node = find(view, 'NODE', reference);
-  requireScopes(node);
-  const target = { node: node.id, address };
-  const tasks = view.tasksOfNode(node.id).filter((task) => isOwn(view, credential, task));
-  if (address !== '') requireTaskAddress(view, credential, tasks, address);
-  if (address.startsWith('task:')) return request.rebuild(target, '', 'keep');
+  const authorizeTarget = (view: View): { target: TunnelTarget; tasks: Task[] } => {
+    const node = find(view, 'NODE', reference);
+    requireScopes(node);
+    const tasks = view.tasksOfNode(node.id).filter((task) => isOwn(view, credential, task));
+    if (address !== '') requireTaskAddress(view, credential, tasks, address);
+    return { target: { node: node.id, address }, tasks };
+  };
+  const first = authorizeTarget(readView());
+  if (address.startsWith('task:')) return request.rebuild(first.target, '', 'keep');
   const head = await request.readHead();
+  // Read the state again, because the client decides how long its request takes to arrive.
+  const view = readView();
+  const { target, tasks } = authorizeTarget(view);
   const scope = scopeFor(view, credential, tasks, requireRequestLine(head));
   return request.rebuild(target, scopedRequest(head, scope), 'keep');
 }

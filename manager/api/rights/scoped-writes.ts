@@ -1,114 +1,48 @@
-import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
-import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
-import type { RemovalPlan } from '../../../proto/gen/tallship/v1/RemovalPlan.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { domainOptionsOf } from '../../../proto/model/routes/domain-labels.ts';
-import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
-import { fieldOfKind } from '../../../proto/model/index.ts';
-import { createdForLabel } from '../../../proto/model/labels/table.ts';
-import { chooseRevision, lastWorking } from '../../../proto/model/stacks/revisions.ts';
-import { hasDomain, type ScopedCredential } from '../../../proto/model/rights/rights.ts';
-import { isStackName } from '../../../proto/model/rights/validate-scope.ts';
-import { find } from '../../../proto/rpc/objects/find.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { planRemoval } from '../../deployments/index.ts';
-import type { View } from '../../store/index.ts';
-import { deploymentsOf, historyAtSubmission } from '../stacks/deployments.ts';
-import { parseChange } from '../objects/object-change.ts';
-import { listRevisions } from '../stacks/stack-history.ts';
+import { statusOf } from '../../deployments/index.ts';
 import { conceal, concealText } from './conceal.ts';
-import { owns, stackOfName } from './name-refusals.ts';
-import { ownerOfSpec } from './ownership.ts';
-import { requirePreviewRights } from './previews.ts';
-import { describeRefusal, type Refusal } from './refusal.ts';
-import { changeRefusals, deployedServiceRefusals, deployRefusals, revisionRefusals } from './request-refusals.ts';
-import { denied, requireStackInScope, type RuleCall, type Rules } from './rule.ts';
-import { visibleIndex } from './visibility.ts';
+import type { RuleCall, Rules } from './rule.ts';
+import { storedSubmission } from './write-checks.ts';
 
-/** The rules for a credential that is limited to stacks: what it can change as a deployer, and which dry runs it can request. */
+/**
+ * The writes and dry runs that a credential that is limited to stacks may call. `write-checks.ts` authorizes each request, and these rules
+ * conceal other stacks in the response.
+ */
 export const scopedWrites: Rules = {
   Control: {
     async Change(request, call) {
-      const { credential } = call;
       const view = call.store.view();
-      const changes = request.changes.map((change) =>
-        withOwner(view, credential, withOwnTarget(view, credential, change)),
-      );
-      refuseAll(
-        credential,
-        changes.flatMap((change) => changeRefusals(view, credential.scope, change)),
-      );
-      const specs = changes.flatMap(({ object }) => object.service?.spec ?? []);
-      const response = await concealingErrors(call, { ...request, changes }, specs);
-      return { ...response, warnings: conceal(view, credential.scope, response.warnings ?? []) };
+      const specs = request.changes.flatMap(({ object }) => object.service?.spec ?? []);
+      const response = await concealingErrors(call, request, specs);
+      return { ...response, warnings: conceal(view, call.credential.scope, response.warnings ?? []) };
     },
     async SubmitDeployment(request, call) {
-      const { credential } = call;
       const view = call.store.view();
-      requireStack(credential, request.stack);
-      // A retry of a stored submission needs no check, because it changes nothing.
-      const isRetry = deploymentsOf(view, request.stack).some(({ requestId }) => requestId === request.requestId);
-      const checked = isRetry ? request : checkSubmission(view, credential, request);
-      const status = await concealingErrors(call, checked, request.desired?.services);
-      return conceal(view, credential.scope, status);
+      // Answer a retry here, because its specs were not checked, and so the leader must not even probe the hosts for them.
+      const stored = storedSubmission(view, request);
+      const status = stored ? statusOf(view, stored) : await concealingErrors(call, request, request.desired?.services);
+      return conceal(view, call.credential.scope, status);
     },
-    async PlanDeployment(request, call) {
-      const view = call.store.view();
-      requireStack(call.credential, request.stack);
-      checkDesired(view, call.credential, request.stack, request.desired);
-      return conceal(view, call.credential.scope, await concealingErrors(call, request, request.desired.services));
-    },
-    async PlanVolumes(request, call) {
-      const { credential } = call;
-      const view = call.store.view();
-      if (!request.dryRun) requireStack(credential, request.stack);
-      refuseAll(credential, deployedServiceRefusals(view, credential.scope, request.services));
-      return conceal(view, credential.scope, await concealingErrors(call, request));
-    },
+    PlanDeployment: async (request, call) =>
+      conceal(
+        call.store.view(),
+        call.credential.scope,
+        await concealingErrors(call, request, request.desired.services),
+      ),
+    PlanVolumes: async (request, call) =>
+      conceal(call.store.view(), call.credential.scope, await concealingErrors(call, request)),
     async PlanRemoval(request, { next, credential, store }) {
-      requireStack(credential, request.stack);
       const plan = await next(request);
       return { ...plan, kept: conceal(store.view(), credential.scope, plan.kept ?? []) };
     },
-    UpdateStackVariables(request, { next, credential }) {
-      requireStack(credential, request.stack);
-      return next(request);
-    },
+    UpdateStackVariables: (request, { next }) => next(request),
   },
   Ingress: {
-    SetMaintenance(request, call) {
-      const { scope } = call.credential;
-      const view = call.store.view();
-      for (const domain of request.domains) {
-        const services = view.routedServices(domain.host);
-        // The credential must own every service on the domain. If the domain has no service, it must be among the credential's domains
-        // instead, because a maintenance page can outlast its route.
-        if (services.length === 0 ? hasDomain(scope, domain.host) : services.every((one) => owns({ view, scope }, one)))
-          continue;
-        throw new AppError('notFound', `no service has the domain ${formatRoute(domain)}; see \`tsctl ingress ls\``);
-      }
-      return concealingErrors(call, request);
-    },
+    SetMaintenance: (request, call) => concealingErrors(call, request),
   },
 };
-
-function requireStack(credential: ScopedCredential, stack: string): void {
-  requireStackInScope(credential, stack);
-  if (!isStackName(stack)) throw denied(credential, 'needs a stack name of letters, digits, _, . and -');
-}
-
-/**
- * Throws one `forbidden` error that lists the refusals. A read-only credential can only plan, so it is refused only what would show it data
- * outside its scope.
- */
-function refuseAll(credential: ScopedCredential, refusals: readonly Refusal[]): void {
-  const relevant = refusals.filter(
-    ({ grant = '' }) => credential.role !== 'read-only' || !/^(key|port|domain|image):/.test(grant),
-  );
-  const lines = [...new Set(relevant.map(describeRefusal))];
-  if (lines.length > 0) throw denied(credential, `cannot make this change:\n${lines.join('\n')}`);
-}
 
 /**
  * Runs the call, and conceals other stacks' names in its error message. The domains of the `written` specs stay readable, because the
@@ -127,81 +61,4 @@ async function concealingErrors<Input, Output>(
     const message = concealText(call.store.view(), call.credential.scope, error.message, hosts);
     throw new AppError(error.reason ?? error.code, message, error);
   }
-}
-
-/**
- * Checks that the scope owns the object of a change, and rewrites the change to name it by ID, so that the leader changes the object that
- * was checked.
- */
-function withOwnTarget(view: View, credential: ScopedCredential, change: Change): Change {
-  const { kind, action, object } = parseChange(change);
-  if (kind !== 'SERVICE' && kind !== 'NETWORK' && kind !== 'SECRET' && kind !== 'CONFIG')
-    throw denied(credential, `cannot change a ${kind.toLowerCase()}`);
-  if (action === 'CREATE') return change;
-  const { scope } = credential;
-  const stored = find(visibleIndex(view, scope), kind, object.id);
-  if (!owns({ view, scope }, stored))
-    throw denied(credential, `can use ${kind.toLowerCase()} ${stored.spec.name}, but cannot change it`);
-  // If the request has no version, require the version of the service that was checked. The spec may be allowed only because it equals the
-  // stored spec, so it must not undo a concurrent change.
-  const version = object.version || (kind === 'SERVICE' ? stored.version : 0);
-  return { ...change, object: { [fieldOfKind[kind]]: { ...object, id: stored.id, version } } };
-}
-
-/** Labels a network, secret or config that is created outside a deploy with the stack that owns it. An update keeps that label. */
-function withOwner(view: View, { scope }: ScopedCredential, change: Change): Change {
-  const { kind, action, object } = parseChange(change);
-  if (kind !== 'NETWORK' && kind !== 'SECRET' && kind !== 'CONFIG') return change;
-  if ((action !== 'CREATE' && action !== 'UPDATE') || ownerOfSpec(object.spec) !== undefined) return change;
-  const stack =
-    action === 'CREATE'
-      ? stackOfName({ view, scope }, object.spec.name)
-      : view.get(kind, object.id)?.spec.labels[createdForLabel];
-  if (stack === undefined) return change;
-  const spec = { ...object.spec, labels: { ...object.spec.labels, [createdForLabel]: stack } };
-  return { ...change, object: { [fieldOfKind[kind]]: { ...object, spec } } };
-}
-
-function checkDesired(view: View, credential: ScopedCredential, stack: string, desired: DesiredStack): void {
-  requirePreviewRights(view, credential, stack, desired);
-  refuseAll(credential, deployRefusals(view, credential.scope, stack, desired));
-}
-
-/**
- * Authorizes a submission. For a rollback, the returned request names the exact revision that was checked, so that the leader cannot choose
- * another.
- */
-function checkSubmission(
-  view: View,
-  credential: ScopedCredential,
-  request: SubmitDeploymentRequest,
-): SubmitDeploymentRequest {
-  const { stack, desired, rollbackTo, removal, options } = request;
-  if (desired !== undefined) checkDesired(view, credential, stack, desired);
-  if (removal?.confirmed !== undefined) checkRemoval(view, credential, stack, removal.confirmed);
-  if (rollbackTo === undefined && !options.rollbackOnFailure) return request;
-  const history = historyAtSubmission(view, stack, rollbackTo ?? 0);
-  const { revisions } = listRevisions(view, stack, history);
-  const choice =
-    rollbackTo === undefined ? { target: lastWorking(revisions) } : chooseRevision(stack, revisions, rollbackTo);
-  if ('code' in choice) throw new AppError(choice.code, choice.message);
-  const target = history.find(({ summary }) => summary.revision === choice.target?.revision);
-  if (target === undefined) return request;
-  refuseAll(credential, revisionRefusals(view, credential.scope, target));
-  return rollbackTo === undefined ? request : { ...request, rollbackTo: target.summary.revision };
-}
-
-/**
- * Refuses a stack removal that confirms volumes outside the stack. The leader deletes every confirmed copy, even if no label ties it to the
- * stack.
- */
-function checkRemoval(view: View, credential: ScopedCredential, stack: string, confirmed: RemovalPlan): void {
-  const plan = planRemoval(view, stack, []);
-  const foreign = [...confirmed.volumes, ...confirmed.copies.map(({ source }) => source)].filter(
-    (source) => !plan.volumes.includes(source),
-  );
-  refuseAll(
-    credential,
-    foreign.map((source) => ({ problem: `volumes: volume ${source} is not part of the stack` })),
-  );
 }

@@ -39,6 +39,12 @@ export function isGranted({ grants }: CredentialScope, kind: string, name: strin
   return grants.includes(`${kind}:${name}`);
 }
 
+/** Whether `after` lacks a stack, domain or grant of `before`. Patterns are compared as text. */
+export function isNarrowed(before: CredentialScope, after: CredentialScope): boolean {
+  const fields = ['stacks', 'domains', 'grants'] as const;
+  return before !== after && fields.some((field) => before[field].some((entry) => !after[field].includes(entry)));
+}
+
 function matches(pattern: string, text: string): boolean {
   const [first = '', ...rest] = pattern.split('*');
   const last = rest.pop();

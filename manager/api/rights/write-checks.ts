@@ -1,0 +1,157 @@
+/**
+ * Decides which writes and dry runs a credential that is limited to stacks may request. `authorizeCall` runs a check when the call arrives,
+ * and again in each of the call's transactions, so a check must depend only on its arguments.
+ */
+import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
+import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { RemovalPlan } from '../../../proto/gen/tallship/v1/RemovalPlan.ts';
+import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
+import { fieldOfKind, type Deployment } from '../../../proto/model/index.ts';
+import { createdForLabel } from '../../../proto/model/labels/table.ts';
+import { chooseRevision, lastWorking } from '../../../proto/model/stacks/revisions.ts';
+import { hasDomain, type ScopedCredential } from '../../../proto/model/rights/rights.ts';
+import { isStackName } from '../../../proto/model/rights/validate-scope.ts';
+import { find } from '../../../proto/rpc/objects/find.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import { planRemoval } from '../../deployments/index.ts';
+import type { View } from '../../store/index.ts';
+import { deploymentsOf, historyAtSubmission } from '../stacks/deployments.ts';
+import { parseChange } from '../objects/object-change.ts';
+import { listRevisions } from '../stacks/stack-history.ts';
+import { owns, stackOfName } from './name-refusals.ts';
+import { ownerOfSpec } from './ownership.ts';
+import { requirePreviewRights } from './previews.ts';
+import { describeRefusal, type Refusal } from './refusal.ts';
+import { changeRefusals, deployedServiceRefusals, deployRefusals, revisionRefusals } from './request-refusals.ts';
+import { denied, requireStackInScope, type Checks } from './rule.ts';
+import { visibleIndex } from './visibility.ts';
+
+export const writeChecks: Checks = {
+  Control: {
+    Change(view, credential, request) {
+      const changes = request.changes.map((change) =>
+        withOwner(view, credential, withOwnTarget(view, credential, change)),
+      );
+      refuseAll(
+        credential,
+        changes.flatMap((change) => changeRefusals(view, credential.scope, change)),
+      );
+      return { ...request, changes };
+    },
+    SubmitDeployment(view, credential, request) {
+      requireStack(credential, request.stack);
+      // A transaction that finds the submission already stored changes nothing.
+      if (storedSubmission(view, request) === undefined) checkSubmission(view, credential, request);
+    },
+    PlanDeployment(view, credential, { stack, desired }) {
+      requireStack(credential, stack);
+      checkDesired(view, credential, stack, desired);
+    },
+    PlanVolumes(view, credential, { stack, services, dryRun }) {
+      if (!dryRun) requireStack(credential, stack);
+      refuseAll(credential, deployedServiceRefusals(view, credential.scope, services));
+    },
+    PlanRemoval: (_, credential, { stack }) => requireStack(credential, stack),
+    UpdateStackVariables: (_, credential, { stack }) => requireStack(credential, stack),
+  },
+  Ingress: {
+    SetMaintenance(view, { scope }, { domains }) {
+      for (const domain of domains) {
+        const services = view.routedServices(domain.host);
+        // The credential must own every service on the domain. If the domain has no service, it must be among the credential's domains
+        // instead, because a maintenance page can outlast its route.
+        if (services.length === 0 ? hasDomain(scope, domain.host) : services.every((one) => owns({ view, scope }, one)))
+          continue;
+        throw new AppError('notFound', `no service has the domain ${formatRoute(domain)}; see \`tsctl ingress ls\``);
+      }
+    },
+  },
+};
+
+/** The deployment that an earlier attempt of this request has stored, if any. */
+export function storedSubmission(view: View, { stack, requestId }: SubmitDeploymentRequest): Deployment | undefined {
+  return deploymentsOf(view, stack).find((deployment) => deployment.requestId === requestId);
+}
+
+function requireStack(credential: ScopedCredential, stack: string): void {
+  requireStackInScope(credential, stack);
+  if (!isStackName(stack)) throw denied(credential, 'needs a stack name of letters, digits, _, . and -');
+}
+
+/**
+ * Throws one `forbidden` error that lists the refusals. A read-only credential can only plan, so it is refused only what would show it data
+ * outside its scope.
+ */
+function refuseAll(credential: ScopedCredential, refusals: readonly Refusal[]): void {
+  const relevant = refusals.filter(
+    ({ grant = '' }) => credential.role !== 'read-only' || !/^(key|port|domain|image):/.test(grant),
+  );
+  const lines = [...new Set(relevant.map(describeRefusal))];
+  if (lines.length > 0) throw denied(credential, `cannot make this change:\n${lines.join('\n')}`);
+}
+
+/**
+ * Checks that the scope owns the object of a change, and rewrites the change to name it by ID, so that the leader changes the object that
+ * was checked.
+ */
+function withOwnTarget(view: View, credential: ScopedCredential, change: Change): Change {
+  const { kind, action, object } = parseChange(change);
+  if (kind !== 'SERVICE' && kind !== 'NETWORK' && kind !== 'SECRET' && kind !== 'CONFIG')
+    throw denied(credential, `cannot change a ${kind.toLowerCase()}`);
+  if (action === 'CREATE') return change;
+  const { scope } = credential;
+  const stored = find(visibleIndex(view, scope), kind, object.id);
+  if (!owns({ view, scope }, stored))
+    throw denied(credential, `can use ${kind.toLowerCase()} ${stored.spec.name}, but cannot change it`);
+  return { ...change, object: { [fieldOfKind[kind]]: { ...object, id: stored.id } } };
+}
+
+/** Labels a network, secret or config that is created outside a deploy with the stack that owns it. An update keeps that label. */
+function withOwner(view: View, { scope }: ScopedCredential, change: Change): Change {
+  const { kind, action, object } = parseChange(change);
+  if (kind !== 'NETWORK' && kind !== 'SECRET' && kind !== 'CONFIG') return change;
+  if ((action !== 'CREATE' && action !== 'UPDATE') || ownerOfSpec(object.spec) !== undefined) return change;
+  const stack =
+    action === 'CREATE'
+      ? stackOfName({ view, scope }, object.spec.name)
+      : view.get(kind, object.id)?.spec.labels[createdForLabel];
+  if (stack === undefined) return change;
+  const spec = { ...object.spec, labels: { ...object.spec.labels, [createdForLabel]: stack } };
+  return { ...change, object: { [fieldOfKind[kind]]: { ...object, spec } } };
+}
+
+function checkDesired(view: View, credential: ScopedCredential, stack: string, desired: DesiredStack): void {
+  requirePreviewRights(view, credential, stack, desired);
+  refuseAll(credential, deployRefusals(view, credential.scope, stack, desired));
+}
+
+/** Authorizes a submission, including the revision that its rollback would restore. */
+function checkSubmission(view: View, credential: ScopedCredential, request: SubmitDeploymentRequest): void {
+  const { stack, desired, rollbackTo, removal, options } = request;
+  if (desired !== undefined) checkDesired(view, credential, stack, desired);
+  if (removal?.confirmed !== undefined) checkRemoval(view, credential, stack, removal.confirmed);
+  if (rollbackTo === undefined && !options.rollbackOnFailure) return;
+  const history = historyAtSubmission(view, stack, rollbackTo ?? 0);
+  const { revisions } = listRevisions(view, stack, history);
+  const choice =
+    rollbackTo === undefined ? { target: lastWorking(revisions) } : chooseRevision(stack, revisions, rollbackTo);
+  if ('code' in choice) throw new AppError(choice.code, choice.message);
+  const target = history.find(({ summary }) => summary.revision === choice.target?.revision);
+  if (target !== undefined) refuseAll(credential, revisionRefusals(view, credential.scope, target));
+}
+
+/**
+ * Refuses a stack removal that confirms volumes outside the stack. The leader deletes every confirmed copy, even if no label ties it to the
+ * stack.
+ */
+function checkRemoval(view: View, credential: ScopedCredential, stack: string, confirmed: RemovalPlan): void {
+  const plan = planRemoval(view, stack, []);
+  const foreign = [...confirmed.volumes, ...confirmed.copies.map(({ source }) => source)].filter(
+    (source) => !plan.volumes.includes(source),
+  );
+  refuseAll(
+    credential,
+    foreign.map((source) => ({ problem: `volumes: volume ${source} is not part of the stack` })),
+  );
+}
