@@ -114,6 +114,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Certificates.RenewCertificate': admins,
   'Notifications.GetNotifications': readers,
   'Notifications.ListProblems': stackReaders,
+  'Notifications.Acknowledge': admins,
   'Notifications.SetTarget': admins,
   'Notifications.TestTarget': admins,
   'Notifications.RemoveTarget': admins,

@@ -28,7 +28,7 @@ import { startCloner, startDeployer, startVolumeDeleter } from './deployments/in
 import { startDispatcher, StepRelay, type Dispatcher } from './dispatcher/index.ts';
 import { FloatingLeases } from './floating/index.ts';
 import { startMembers } from './members.ts';
-import type { Detector } from './health/index.ts';
+import type { HealthList } from './health/index.ts';
 import { sendWebhook, startNotifier, type NotifierOptions } from './notifications/index.ts';
 import { startOrchestrator } from './orchestrator/index.ts';
 import { startPreviewExpiry } from './previews/index.ts';
@@ -80,7 +80,7 @@ export function startLeading({
   floating: FloatingLeases;
   backups: BackupLeader;
   restores: RestoreRequests;
-  detector: Pick<Detector, 'problems' | 'gap'>;
+  detector: HealthList;
   running: Running[];
 } {
   const clock = systemClock;
@@ -121,6 +121,7 @@ export function startLeading({
   const notifier = startNotifier({
     ...common('notifications'),
     reports,
+    stats: stats ?? { subscribe: () => () => {} },
     proxies: dispatcher.ingress,
     confirmTerm,
     send: sendWebhook,

@@ -25,7 +25,7 @@ import { DnsHook } from './certificates/index.ts';
 import { ClusterMetrics } from './cluster-metrics.ts';
 import { dispatcherService, StepRelay, type Dispatcher } from './dispatcher/index.ts';
 import { nodeServices } from './node-services.ts';
-import type { Detector } from './health/index.ts';
+import type { HealthList } from './health/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import type { ReadLease } from './read-lease.ts';
 import type { Store } from './store/index.ts';
@@ -46,7 +46,7 @@ export interface ServicesOptions {
   readonly floating: FloatingServicesOptions['floating'];
   readonly backups: BackupsServiceOptions['backups'];
   readonly restores: RestoresServiceOptions['restores'];
-  readonly detector: () => Pick<Detector, 'problems' | 'gap'> | undefined;
+  readonly detector: () => HealthList | undefined;
 }
 
 /** Creates the RPC services that every manager serves, whether it is the leader or a follower. */

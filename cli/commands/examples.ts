@@ -23,6 +23,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     '--type ntfy --token-file token.txt phone https://ntfy.example.com/production',
     '--type heartbeat --interval 5m --url-file - monitor',
   ],
+  'status ack': ['disk-low/vm2', '--undo disk-low/vm2'],
   'cluster notify show': ['--problems'],
   'cluster snapshot': ['/var/backups/cluster.snapshot'],
   'backup configure': [

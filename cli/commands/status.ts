@@ -7,9 +7,10 @@ import { columnsOf, note, print } from '../base/io.ts';
 import { serviceCall } from '../client/call-service.ts';
 import type { Context } from '../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
-import { printDrawing, type Paint } from '../output/paint.ts';
-import { wrap } from '../output/table.ts';
+import { printDrawing } from '../output/paint.ts';
 import { ago } from '../output/units.ts';
+import { drawStatus } from './shared/draw-status.ts';
+import { forEachArgument } from './shared/for-each.ts';
 
 const call = serviceCall(
   'Notifications',
@@ -34,20 +35,56 @@ const listing: Listing<OpenProblem> = {
   ],
 };
 
+interface StatusFlags extends ListFlags {
+  readonly strict?: boolean;
+  readonly all?: boolean;
+}
+
 export function statusCommand(context: Context): Command {
-  const command = new Command('status').description(
-    "List the cluster's problems, each with its cause and the command to run next; exit with 1 if there is any",
-  );
-  return withListFlags(command).action(async (flags: ListFlags) => {
+  const command = new Command('status')
+    .description(
+      "List the cluster's problems and risks, each with its cause and what to do next; exit with 1 if there is a problem",
+    )
+    .option(
+      '--strict',
+      'count risks and checks that could not run as problems: exit with 1, and include risks in formatted output',
+    )
+    .option('-a, --all', 'also list acknowledged entries, and include them and risks in formatted output')
+    .addCommand(acknowledgeCommand(context));
+  return withListFlags(command).action(async (flags: StatusFlags) => {
     const { io } = context;
-    const { problems, gap, notes } = await awaitVerdict(context);
+    const { strict = false, all = false } = flags;
+    const list = await awaitVerdict(context);
+    const { problems, risks, acknowledged, unchecked, gap, notes } = list;
     if (gap !== '') note(io, `note: the list may be incomplete: ${gap}`);
     for (const text of notes) note(io, `note: ${text}`);
-    context.exitCode = problems.length === 0 ? 0 : 1;
-    if ((flags.output ?? flags.format ?? flags.quiet) !== undefined) return printList(io, listing, problems, flags);
-    if (problems.length === 0) return print(io, 'No problems found.');
-    printDrawing(io, problems, (all, paint) => drawProblems(all, paint, columnsOf(io.stdout) || 80));
+    for (const text of unchecked) note(io, `not checked: ${text}`);
+    context.exitCode = problems.length > 0 || (strict && risks.length + unchecked.length > 0) ? 1 : 0;
+    if ((flags.output ?? flags.format ?? flags.quiet) === undefined)
+      return printDrawing(io, list, (data, paint) =>
+        drawStatus(data, { paint, all, width: columnsOf(io.stdout) || 80 }),
+      );
+    const accepted = all ? acknowledged.map((entry) => ({ ...entry, acknowledged: true })) : [];
+    return printList(io, listing, [...problems, ...(strict || all ? risks : []), ...accepted], flags);
   });
+}
+
+function acknowledgeCommand(context: Context): Command {
+  const acknowledge = serviceCall('Notifications', 'to acknowledge a problem or risk');
+  return new Command('ack')
+    .alias('acknowledge')
+    .description('Take problems or risks off the list until they get worse, or end and start again')
+    .argument(
+      '<name...>',
+      'the name that `tsctl status` prints, as KIND/OBJECT, or the ID from `tsctl status -q --all`',
+    )
+    .option('--undo', 'list them again')
+    .action((names: string[], { undo = false }: { undo?: boolean }) =>
+      forEachArgument(context.io, names, async (name) => {
+        await acknowledge(context, (api, options) => api.acknowledge({ name, undo }, options));
+        print(context.io, name);
+      }),
+    );
 }
 
 /**
@@ -64,15 +101,4 @@ async function awaitVerdict(context: Context): Promise<ListProblemsResponse> {
     if (polls === 4) note(context.io, `waiting: ${list.gap}`);
     await sleep(systemClock, pollPeriodMs, context.io.signal);
   }
-}
-
-/** Renders the list of problems, wrapped to `width`. The suggested commands are never wrapped, so that they can be copied. */
-function drawProblems(problems: readonly OpenProblem[], paint: Paint, width: number): string[] {
-  const indented = (text: string): string[] => wrap(text, Math.max(20, width - 2)).map((line) => `  ${line}`);
-  const blocks = problems.flatMap(({ severity, title, cause, command, sinceMs }) => {
-    const [first = '', ...rest] = indented(`${title} (${ago(sinceMs, Date.now())})`);
-    const mark = severity === 'critical' ? paint('red', '✗') : paint('yellow', '!');
-    return [mark + first.slice(1), ...rest, ...indented(cause), `  run: ${command}`, ''];
-  });
-  return [...blocks, `${problems.length} ${problems.length === 1 ? 'problem' : 'problems'} found.`];
 }

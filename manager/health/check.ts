@@ -1,13 +1,29 @@
 import { oneLine } from '../../proto/base/text/one-line.ts';
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
+import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import type { Node } from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
 
-type Text = Pick<Notification, 'object' | 'title' | 'cause' | 'command'>;
+export { tsctl } from '../../proto/model/health/command-line.ts';
 
+type Text = Pick<Notification, 'object' | 'title' | 'cause' | 'command' | 'wait'>;
+
+/**
+ * What a check says about a failing subject. `command` is the command that repairs the fault, or else the one that shows its cause, with
+ * every name filled in. If the cluster repairs the fault by itself, `wait` says what it is doing, and `command` shows the progress.
+ */
 export interface Description extends Text {
-  /** Whether the problem means that something is down, and not merely at risk. */
+  /** Whether something is down. */
   readonly isCritical?: boolean;
+  /** Whether nothing is harmed yet, but time or one failure will do it. A risk leaves the exit code of `tsctl status` at 0. */
+  readonly isRisk?: boolean;
+  /**
+   * How bad the fault is, from 0 to 999, in steps that are worth a new message. An acknowledged entry returns when its grade or its
+   * severity rises.
+   */
+  readonly grade?: number;
+  /** The IDs of the problems that would explain this one, such as `node-down/ID`. It is shown under the first of them that is listed. */
+  readonly causedBy?: readonly string[];
   /** The stack that the problem belongs to. The default is the stack of the services in `serviceIds`. */
   readonly stack?: string;
   readonly serviceIds?: readonly string[];
@@ -34,8 +50,11 @@ export type Verdict = (
     }
   /** The subject is healthy, or no longer exists. `removed` is certain, so it takes effect without a delay. */
   | { readonly state: 'ok' | 'removed'; readonly cause: string }
-  /** The subject's state is unknown, which neither starts nor ends a problem. */
-  | { readonly state: 'unknown'; readonly isCovered?: boolean }
+  /**
+   * The subject's state is unknown, which neither starts nor ends a problem. `unchecked` tells the user what is unknown and why. Set it
+   * unless another entry explains the lack of evidence.
+   */
+  | { readonly state: 'unknown'; readonly isCovered?: boolean; readonly unchecked?: string }
 ) & {
   /** The time at which the subject must be checked again, because the verdict can change without any event. */
   readonly expiresAtMs?: number;
@@ -56,6 +75,12 @@ export interface Check {
   readonly subjects: (view: View) => readonly string[];
   /** The subjects whose verdict a change can affect. */
   readonly affected: (event: ChangeEvent, view: View) => readonly string[];
+  /** Records a node's report of flows and path health, and returns the subjects whose verdict it can affect. */
+  readonly observeFlows?: (view: View, report: NodeReport, nowMs: number) => readonly string[];
+  /** Records a node's report of resource usage and requests, and returns the subjects whose verdict it can affect. */
+  readonly observeStats?: (view: View, report: NodeReport, nowMs: number) => readonly string[];
+  /** Returns the subjects whose verdict a change in the status of a node's proxy can affect. */
+  readonly observeProxy?: (view: View, nodeId: string) => readonly string[];
   readonly judge: (view: View, subject: string, context: { nowMs: number; isOpen: boolean }) => Verdict;
 }
 
@@ -64,15 +89,26 @@ export function delayMsOf(view: View, check: Check, verdict: Verdict): number {
   return verdict.state === 'ok' ? (check.delayMs?.(view, 'ok') ?? 0) : 0;
 }
 
-/** The maximum length of each text, in characters. With these limits, a message fits into ntfy's 4096 bytes. */
-const lengthMax = { object: 140, title: 200, cause: 400, command: 300 } as const;
+export function severityOf({ isRisk, isCritical }: Description): 'risk' | 'warning' | 'critical' {
+  if (isRisk === true) return 'risk';
+  return isCritical === true ? 'critical' : 'warning';
+}
 
-export function asText({ object, title, cause, command }: Text): Text {
+/** Orders descriptions by severity, and then by grade. The number is stored with an acknowledgement. */
+export function weightOf(description: Description): number {
+  return { risk: 0, warning: 1000, critical: 2000 }[severityOf(description)] + (description.grade ?? 0);
+}
+
+/** The maximum length of each text, in characters. With these limits, a message fits into ntfy's 4096 bytes. */
+const lengthMax = { object: 140, title: 200, cause: 400, command: 300, wait: 200 } as const;
+
+export function asText({ object, title, cause, command, wait }: Text): Text {
   return {
     object: oneLine(object, lengthMax.object),
     title: oneLine(title, lengthMax.title),
     cause: oneLine(cause, lengthMax.cause),
     command: oneLine(command, lengthMax.command),
+    ...(wait !== undefined && { wait: oneLine(wait, lengthMax.wait) }),
   };
 }
 
@@ -88,12 +124,6 @@ export function nodeFlapMs(view: View): number {
 
 export function nameOf({ id, description }: Node): string {
   return description.hostname || id;
-}
-
-/** A command line that is safe to paste, whatever the names in it are. */
-export function tsctl(...words: readonly string[]): string {
-  const quote = (word: string): string => (/^[\w.:/=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
-  return ['tsctl', ...words.map(quote)].join(' ');
 }
 
 export function timeText(atMs: number): string {

@@ -1,27 +1,18 @@
 import { Reconciler, type Clock, type Input, type Log } from '../../proto/base/index.ts';
-import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { ProxyStatus } from '../../proto/gen/tallship/v1/ProxyStatus.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { runsProxy } from '../../proto/model/routes/ingress-nodes.ts';
 import { ingressSettingsOf } from '../../proto/model/routes/ingress-settings.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { servedRoutes } from '../routes/index.ts';
-import type { Batch, Store, View } from '../store/index.ts';
+import type { Batch, Store, Transaction, View } from '../store/index.ts';
 import { delayMsOf, nameOf, type Check, type Verdict } from './check.ts';
-import { backupFailed } from './checks/backups.ts';
-import { certificateExpiring, certificateFailed } from './checks/certificates.ts';
-import { Denials } from './checks/denials.ts';
-import { domainFailing, proxyFailed, ProxyReports } from './checks/domains.ts';
-import { LinkCheck } from './checks/links.ts';
-import { floatingIpDown } from './checks/floating-ips.ts';
-import { diskLow, managerUnreachable, nodeDown, poolLow } from './checks/nodes.ts';
-import { moveFailed, restoreFailed } from './checks/operations.ts';
-import { crashLoop, deployFailed, updateFailed } from './checks/services.ts';
-import { tasksFailing } from './checks/tasks.ts';
-import { copyLate, failover, volumeUnavailable } from './checks/volumes.ts';
-import { ProblemList } from './problem-list.ts';
-import { isNews, problemsMax, recordFindings, type Finding } from './record-findings.ts';
-import { listeners } from './message-queue.ts';
+import { ProxyReports } from './checks/domains.ts';
+import { createChecks } from './checks/index.ts';
+import { ProblemList, type Listed } from './problem-list.ts';
+import { acknowledge, isNews, problemsMax, recordFindings, type Finding } from './record-findings.ts';
+import { audienceOf } from './message-queue.ts';
 
 export interface DetectorOptions {
   readonly store: Store;
@@ -29,12 +20,19 @@ export interface DetectorOptions {
   readonly log: Log;
   /** The nodes' flow reports, which carry the results of their probes and the denials of network policies. */
   readonly reports: { subscribe(onReport: (report: NodeReport) => void): () => void };
+  /** The nodes' reports of resource usage and requests. */
+  readonly stats: DetectorOptions['reports'];
   readonly proxies: {
     readonly changes: { subscribe(onChange: (nodeId: string) => void): () => void };
     statusOf(nodeId: string): ProxyStatus | undefined;
   };
 }
 
+/** What the API needs of the leader's detector. */
+export type HealthList = Pick<Detector, 'list' | 'gap' | 'acknowledge'>;
+
+/** How soon a check that threw an error is run again. */
+const errorRetryMs = 10_000;
 /** How soon a problem is tried again if it could not be stored, because the store already had `problemsMax` problems. */
 const roomRetryMs = 60_000;
 /**
@@ -62,55 +60,36 @@ export class Detector {
   readonly #pending = new Map<string, { readonly state: Verdict['state']; readonly sinceMs: number }>();
 
   constructor(options: DetectorOptions) {
-    const { store, clock, log, reports, proxies } = options;
-    const links = [new LinkCheck('link-down'), new LinkCheck('link-degraded')];
+    const { store, clock, log, reports, stats, proxies } = options;
     const proxyReports = new ProxyReports();
-    const denials = new Denials();
-    const [ofProxies, ofDomains] = [proxyFailed(proxyReports), domainFailing(proxyReports, denials)];
+    const tell = (subjectsOf: (check: Check, view: View) => readonly string[] | undefined): void => {
+      for (const check of this.#checks) this.#mark(check, subjectsOf(check, store.view()) ?? []);
+    };
     const probes: Input = {
       subscribe: () =>
         reports.subscribe((report) => {
           this.#reporters.add(report.nodeId);
-          for (const check of links) this.#mark(check, check.observe(report, clock.now()));
-          this.#mark(ofDomains, denials.observe(store.view(), report, clock.now()));
+          tell((check, view) => check.observeFlows?.(view, report, clock.now()));
         }),
+    };
+    const usage: Input = {
+      subscribe: () =>
+        stats.subscribe((report) => tell((check, view) => check.observeStats?.(view, report, clock.now()))),
     };
     const statuses: Input = {
       subscribe: () =>
         proxies.changes.subscribe((nodeId) => {
-          if (!proxyReports.observe(nodeId, proxies.statusOf(nodeId))) return;
-          this.#mark(ofProxies, [nodeId]);
-          this.#mark(ofDomains, ofDomains.subjects(store.view()));
+          if (proxyReports.observe(nodeId, proxies.statusOf(nodeId)))
+            tell((check, view) => check.observeProxy?.(view, nodeId));
         }),
     };
     this.#options = options;
     this.#startedAtMs = clock.now();
-    this.#checks = [
-      nodeDown,
-      managerUnreachable,
-      ...links,
-      diskLow,
-      poolLow,
-      ofProxies,
-      floatingIpDown,
-      volumeUnavailable,
-      crashLoop,
-      tasksFailing,
-      ofDomains,
-      certificateFailed,
-      certificateExpiring,
-      deployFailed,
-      updateFailed,
-      moveFailed,
-      restoreFailed,
-      failover,
-      copyLate,
-      backupFailed,
-    ];
+    this.#checks = createChecks({ proxyReports });
     this.#reconciler = new Reconciler({
       reconcile: () => this.#reconcile(),
       clock,
-      inputs: [probes, statuses],
+      inputs: [probes, usage, statuses],
       onError: (error) => log.warn({ err: error }, 'cannot record problems; retrying'),
     });
     this.judgeAll();
@@ -119,17 +98,29 @@ export class Detector {
   observe({ overflow, events }: Batch): void {
     const view = this.#options.store.view();
     if (overflow) this.judgeAll();
-    for (const event of events) for (const check of this.#checks) this.#mark(check, check.affected(event, view));
+    for (const event of events) {
+      for (const check of this.#checks) this.#mark(check, check.affected(event, view));
+      if (event.kind === 'PROBLEM' && event.object.acknowledgedWeight !== event.previous?.acknowledgedWeight)
+        this.#markId(event.object.id);
+    }
   }
 
-  /** All open problems, or those of one stack. */
-  problems(stack = ''): OpenProblem[] {
+  /** The whole list, or one stack's part of it. */
+  list(stack = ''): Listed {
     const { store, clock } = this.#options;
     return this.#list.list(store.view(), this.#checks, { stack, nowMs: clock.now() });
   }
 
+  /** Acknowledges the entries that `name` means, or withdraws that. `name` is an ID or `KIND/OBJECT`. */
+  acknowledge(tx: Transaction, name: string, { undo }: { undo: boolean }): void {
+    const findings = this.#list.find(name, tx.nowMs);
+    if (findings.length === 0)
+      throw new AppError('notFound', `no problem or risk is called ${name}; \`tsctl status --all\` lists them`);
+    for (const finding of findings) acknowledge(tx, finding, { undo });
+  }
+
   /**
-   * Returns why `problems` may be incomplete, for example because a node has not reported to a new leader yet. It is empty if the list is
+   * Returns why `list` may be incomplete, for example because a node has not reported to a new leader yet. It is empty if the list is
    * complete.
    */
   gap(): string {
@@ -172,8 +163,7 @@ export class Detector {
   async #reconcile(): Promise<void> {
     const { store, clock } = this.#options;
     const view = store.view();
-    const hasListeners = listeners(view).length > 0;
-    const due = [...this.#dirty].flatMap((id) => this.#judge(view, id, clock.now(), hasListeners) ?? []);
+    const due = [...this.#dirty].flatMap((id) => this.#judge(view, id, clock.now()) ?? []);
     this.#dirty.clear();
     this.#list.endPass();
     let room = problemsMax - view.count('PROBLEM');
@@ -187,19 +177,21 @@ export class Detector {
     for (const { id } of findings) this.#dirty.add(id);
     await store.update((tx) => recordFindings(tx, findings));
     for (const { id } of findings) this.#pending.delete(id);
-    if (listeners(store.view()).length > 0) this.#reconciler.markDirty();
+    this.#reconciler.markDirty();
   }
 
-  #judge(view: View, id: string, nowMs: number, hasListeners: boolean): Finding | undefined {
+  #judge(view: View, id: string, nowMs: number): Finding | undefined {
     const check = this.#checks.find(({ kind }) => id.startsWith(`${kind}/`));
     // Skip a problem of an unknown kind, which a leader of a later version may have stored.
     if (check === undefined) return undefined;
     const stored = view.get('PROBLEM', id);
     const isOpen = stored !== undefined || this.#list.has(id, nowMs);
-    const verdict = check.judge(view, id.slice(check.kind.length + 1), { nowMs, isOpen });
+    const verdict = this.#verdictOf(check, view, id, { nowMs, isOpen });
     this.#list.record(view, { id, check, verdict }, nowMs);
     const { state, expiresAtMs = Infinity } = verdict;
-    if (!hasListeners || !isNews(stored, verdict)) {
+    const isWanted =
+      stored !== undefined || (verdict.state === 'failing' && audienceOf(view, verdict.description).length > 0);
+    if (!isWanted || !isNews(stored, verdict)) {
       this.#pending.delete(id);
       this.#wakeAt(id, expiresAtMs);
       return undefined;
@@ -211,6 +203,17 @@ export class Detector {
     if (nowMs >= dueMs) return { id, kind: check.kind, verdict, sinceMs };
     this.#wakeAt(id, Math.min(dueMs, expiresAtMs));
     return undefined;
+  }
+
+  /** Runs a check. An error in it makes only that subject unknown, so that the other checks still run. */
+  #verdictOf(check: Check, view: View, id: string, context: { nowMs: number; isOpen: boolean }): Verdict {
+    try {
+      return check.judge(view, id.slice(check.kind.length + 1), context);
+    } catch (error) {
+      this.#options.log.error({ err: error, id }, 'a health check failed');
+      const unchecked = `the check ${check.kind} failed: ${toAppError(error).message}`;
+      return { state: 'unknown', unchecked, expiresAtMs: context.nowMs + errorRetryMs };
+    }
   }
 
   #wakeAt(id: string, atMs: number): void {

@@ -1,4 +1,4 @@
 export { durationText, timeText } from './check.ts';
-export { Detector, type DetectorOptions } from './detector.ts';
-export { enqueue, listeners, messageId } from './message-queue.ts';
+export { Detector, type DetectorOptions, type HealthList } from './detector.ts';
+export { enqueue, listeners, messageId, wants } from './message-queue.ts';
 export { maintenanceNotes } from './notes.ts';

@@ -14,6 +14,16 @@ export function listeners(view: View): NotifyTarget[] {
   return view.list('NOTIFY_TARGET').filter(({ spec }) => spec.type !== 'heartbeat');
 }
 
+/** Whether a target that receives messages wants this one. */
+export function wants({ risks }: NotifyTarget['spec'], { isRisk }: { readonly isRisk?: boolean }): boolean {
+  return isRisk !== true || risks === true;
+}
+
+/** The targets that are told of a problem or risk. */
+export function audienceOf(view: View, entry: { readonly isRisk?: boolean }): NotifyTarget[] {
+  return listeners(view).filter(({ spec }) => wants(spec, entry));
+}
+
 /**
  * Appends messages to a target's queue. A full queue first drops the start and end messages of the oldest resolved problems, because open
  * problems matter more.

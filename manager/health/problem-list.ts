@@ -2,7 +2,8 @@ import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import { isFinal } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { View } from '../store/index.ts';
-import { asText, delayMsOf, durationText, type Check, type Description, type Verdict } from './check.ts';
+import { asText, delayMsOf, durationText, severityOf, type Check, type Description, type Verdict } from './check.ts';
+import { isAcknowledged, type FailingFinding } from './record-findings.ts';
 
 /**
  * How long a fault must last before it is listed. It is long enough for a task to be replaced or a proxy to start, and short enough to
@@ -10,9 +11,16 @@ import { asText, delayMsOf, durationText, type Check, type Description, type Ver
  */
 const listDelayMs = 10_000;
 
+export interface Listed {
+  readonly problems: OpenProblem[];
+  readonly risks: OpenProblem[];
+  readonly acknowledged: OpenProblem[];
+  readonly unchecked: string[];
+}
+
 interface Entry {
   readonly check: Check;
-  readonly description: Description;
+  readonly verdict: FailingFinding['verdict'];
   readonly sinceMs: number;
   /** When each currently failing part of the subject, such as a route, began to fail. */
   readonly starts: ReadonlyMap<string, number>;
@@ -24,6 +32,8 @@ interface Entry {
 /** The verdicts that are failing now, by the ID of the problem. It is not stored, so it costs no Raft write. */
 export class ProblemList {
   readonly #entries = new Map<string, Entry>();
+  /** Why a subject could not be checked, by the ID of its problem. */
+  readonly #unchecked = new Map<string, string>();
   /**
    * In a new leader's first pass, faults are listed without a delay. It cannot tell how long they have lasted, and must not call the
    * cluster healthy while it finds out.
@@ -31,7 +41,7 @@ export class ProblemList {
   #isFirstPass = true;
 
   ids(): string[] {
-    return [...this.#entries.keys()];
+    return [...this.#entries.keys(), ...this.#unchecked.keys()];
   }
 
   has(id: string, nowMs: number): boolean {
@@ -39,6 +49,8 @@ export class ProblemList {
   }
 
   record(view: View, { id, check, verdict }: { id: string; check: Check; verdict: Verdict }, nowMs: number): void {
+    if (verdict.state === 'unknown' && verdict.unchecked !== undefined) this.#unchecked.set(id, verdict.unchecked);
+    else this.#unchecked.delete(id);
     if (verdict.state === 'unknown' && verdict.isCovered !== true && this.has(id, nowMs)) return;
     if (verdict.state !== 'failing' || verdict.occurrence?.end !== undefined) return void this.#entries.delete(id);
     const seenAtMs = Math.min(this.#entries.get(id)?.seenAtMs ?? nowMs, nowMs);
@@ -48,7 +60,7 @@ export class ProblemList {
     const usualMs = Math.min(check.listDelayMs ?? listDelayMs, delayMsOf(view, check, verdict));
     const delayMs = verdict.listDelayMs ?? (this.#isFirstPass ? 0 : usualMs);
     const listedAtMs = this.has(id, nowMs) ? 0 : seenAtMs + delayMs;
-    this.#entries.set(id, { check, description, sinceMs, starts, seenAtMs, listedAtMs });
+    this.#entries.set(id, { check, verdict, sinceMs, starts, seenAtMs, listedAtMs });
   }
 
   /**
@@ -62,35 +74,79 @@ export class ProblemList {
     return new Map((parts ?? ['']).map((part) => [part, known?.get(part) ?? (isSame ? stored.startedAtMs : nowMs)]));
   }
 
-  /** Whether a verdict is failing, but has not held for long enough to be listed. */
+  /** Whether a problem has been found, but has not held for long enough to be listed. */
   hasUnconfirmed(nowMs: number): boolean {
-    return this.#entries.keys().some((id) => !this.has(id, nowMs));
+    return this.#entries
+      .entries()
+      .some(([id, { verdict }]) => verdict.description.isRisk !== true && !this.has(id, nowMs));
   }
 
   endPass(): void {
     this.#isFirstPass = false;
   }
 
-  /**
-   * Lists the open problems in the order of `checks`, which puts causes before their effects. A stack's list includes the problems of the
-   * nodes that run its tasks.
-   */
-  list(view: View, checks: readonly Check[], { stack, nowMs }: { stack: string; nowMs: number }): OpenProblem[] {
-    const listed = [...this.#entries].filter(([id]) => this.has(id, nowMs));
-    listed.sort(([, a], [, b]) => checks.indexOf(a.check) - checks.indexOf(b.check) || a.sinceMs - b.sinceMs);
-    return listed.flatMap(([id, { check, description, sinceMs, starts }]) => {
-      const { serviceIds = [], nodeIds = [], isCritical = false } = description;
-      const ofServices = serviceIds.flatMap((one) => stackOf(view.get('SERVICE', one)?.spec ?? { labels: {} }) ?? []);
-      const stacks = description.stack === undefined ? ofServices : [description.stack];
-      const isOwn = stacks.includes(stack);
-      const isOfNodes = description.stack === undefined && description.serviceIds === undefined;
-      if (stack !== '' && !isOwn && !(isOfNodes && nodeIds.some((nodeId) => runsStack(view, nodeId, stack)))) return [];
-      const scope = { stack: isOwn ? stack : (stacks[0] ?? ''), serviceIds: [...serviceIds], nodeIds: [...nodeIds] };
-      const severity = isCritical ? 'critical' : 'warning';
-      const cause = description.cause + laterText(starts, sinceMs);
-      return [{ id, kind: check.kind, severity, ...asText({ ...description, cause }), ...scope, sinceMs }];
-    });
+  /** The listed entries that have the ID `name`, or else those for which `name` is `KIND/OBJECT`. */
+  find(name: string, nowMs: number): FailingFinding[] {
+    const all = [...this.#entries].filter(([id]) => this.has(id, nowMs));
+    const exact = all.filter(([id]) => id === name);
+    const named = all.filter(
+      ([, { check, verdict }]) => `${check.kind}/${asText(verdict.description).object}` === name,
+    );
+    return (exact.length > 0 ? exact : named).map(([id, { check, verdict, sinceMs }]) => ({
+      id,
+      kind: check.kind,
+      verdict,
+      sinceMs,
+    }));
   }
+
+  /**
+   * Lists the entries in the order of `checks`, which puts causes before their effects. A stack's list includes the entries of the nodes
+   * that run its tasks.
+   */
+  list(view: View, checks: readonly Check[], { stack, nowMs }: { stack: string; nowMs: number }): Listed {
+    const due = [...this.#entries].filter(([id]) => this.has(id, nowMs));
+    due.sort(([, a], [, b]) => checks.indexOf(a.check) - checks.indexOf(b.check) || a.sinceMs - b.sinceMs);
+    const listed: Listed = {
+      problems: [],
+      risks: [],
+      acknowledged: [],
+      unchecked: [...new Set(this.#unchecked.values())],
+    };
+    /** The entry under which each listed entry is shown, which is the entry itself if it has no listed cause. */
+    const roots = new Map<string, string>();
+    for (const [id, entry] of due) {
+      const problem = describe(view, id, entry, stack);
+      if (problem === undefined) continue;
+      const { causedBy = [], isRisk = false } = entry.verdict.description;
+      if (isAcknowledged(view.get('PROBLEM', id), entry.verdict)) {
+        listed.acknowledged.push(problem);
+        continue;
+      }
+      const root = causedBy.map((cause) => roots.get(cause)).find((one) => one !== undefined);
+      // A risk is never a root, because a problem must not be hidden under a risk.
+      if (!isRisk) roots.set(id, root ?? id);
+      listed[isRisk ? 'risks' : 'problems'].push(root === undefined ? problem : { ...problem, causedBy: root });
+    }
+    return listed;
+  }
+}
+
+/** Returns an entry as clients see it, or undefined if `stack` is set and the entry does not concern it. */
+function describe(view: View, id: string, entry: Entry, stack: string): OpenProblem | undefined {
+  const { check, verdict, sinceMs, starts } = entry;
+  const { description } = verdict;
+  const { serviceIds = [], nodeIds = [] } = description;
+  const ofServices = serviceIds.flatMap((one) => stackOf(view.get('SERVICE', one)?.spec ?? { labels: {} }) ?? []);
+  const stacks = description.stack === undefined ? ofServices : [description.stack];
+  const isOwn = stacks.includes(stack);
+  const isOfNodes = description.stack === undefined && description.serviceIds === undefined;
+  if (stack !== '' && !isOwn && !(isOfNodes && nodeIds.some((nodeId) => runsStack(view, nodeId, stack))))
+    return undefined;
+  const scope = { stack: isOwn ? stack : (stacks[0] ?? ''), serviceIds: [...serviceIds], nodeIds: [...nodeIds] };
+  const cause = description.cause + laterText(starts, sinceMs);
+  const severity = severityOf(description);
+  return { id, kind: check.kind, severity, ...asText({ ...description, cause }), ...scope, sinceMs };
 }
 
 /**

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { Problem } from '../../proto/gen/tallship/v1/Problem.ts';
-import type { Transaction } from '../store/index.ts';
-import { asText, type Verdict } from './check.ts';
-import { enqueue, listeners } from './message-queue.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { clusterVersion, type Transaction } from '../store/index.ts';
+import { asText, weightOf, type Description, type Verdict } from './check.ts';
+import { audienceOf, enqueue, listeners, wants } from './message-queue.ts';
 
 export const problemsMax = 1000;
 
@@ -16,24 +17,70 @@ export interface Finding {
   readonly sinceMs: number;
 }
 
+export type FailingFinding = Finding & { readonly verdict: { readonly state: 'failing' } };
+
+type Failing = FailingFinding['verdict'];
+
+/** Whether a stored problem is about the same event as a verdict, and is still a fair description of it. */
+function isSame(stored: Problem, { description, occurrence }: Failing): boolean {
+  if (stored.occurrence !== (occurrence?.id ?? '')) return false;
+  if (stored.acknowledgedWeight !== undefined) return weightOf(description) <= stored.acknowledgedWeight;
+  return (stored.start.isRisk === true) === (description.isRisk === true);
+}
+
+export function isAcknowledged(stored: Problem | undefined, verdict: Failing): boolean {
+  return stored?.acknowledgedWeight !== undefined && isSame(stored, verdict);
+}
+
 /** Whether the verdict differs from what the notification targets were last told. */
 export function isNews(stored: Problem | undefined, verdict: Verdict): boolean {
   if (verdict.state === 'unknown') return false;
   if (verdict.state !== 'failing') return stored !== undefined;
-  const { id = '', end } = verdict.occurrence ?? {};
-  return stored?.occurrence !== id || (end !== undefined && !stored.hasEnded);
+  return (
+    stored === undefined || !isSame(stored, verdict) || (verdict.occurrence?.end !== undefined && !stored.hasEnded)
+  );
 }
 
 /** Stores the problems and queues their messages in one transaction, so each is queued once, whichever manager leads. */
 export function recordFindings(tx: Transaction, findings: readonly Finding[]): void {
   const targets = listeners(tx.view);
-  if (targets.length === 0) return;
   const listeningSinceMs = Math.min(...targets.map(({ createdAtMs }) => createdAtMs));
   const messages = findings.flatMap((finding) => record(tx, finding, listeningSinceMs));
-  for (const target of targets) tx.patch('NOTIFY_TARGET', target.id, enqueue(target, messages));
+  for (const target of targets) {
+    const wanted = messages.filter((message) => wants(target.spec, message));
+    tx.patch('NOTIFY_TARGET', target.id, enqueue(target, wanted));
+  }
 }
 
-function record(tx: Transaction, { id, kind, verdict, sinceMs }: Finding, listeningSinceMs: number): Notification[] {
+/** Stores or withdraws the acknowledgement of a listed entry. It is stored with the problem, so that it ends when the problem does. */
+export function acknowledge(tx: Transaction, finding: FailingFinding, { undo }: { undo: boolean }): void {
+  if (clusterVersion(tx.view) < 5)
+    throw new AppError('unsupported', 'the managers are too old to store an acknowledgement; upgrade all of them');
+  const { id, verdict, sinceMs } = finding;
+  const stored = tx.get('PROBLEM', id);
+  if (undo) {
+    if (stored?.acknowledgedWeight === undefined) return;
+    // Forget a problem whose start was never announced, so that the targets are told of it.
+    if (stored.hasEnded) tx.remove('PROBLEM', id);
+    else tx.put('PROBLEM', { id, start: stored.start, occurrence: stored.occurrence, hasEnded: false });
+    return;
+  }
+  const start = stored?.start ?? startOf(tx, finding, verdict.description, sinceMs);
+  const [occurrence, hasEnded] = [verdict.occurrence?.id ?? '', stored?.hasEnded ?? true];
+  tx.put('PROBLEM', { id, start, occurrence, hasEnded, acknowledgedWeight: weightOf(verdict.description) });
+}
+
+function startOf(tx: Transaction, { id, kind }: Finding, description: Description, startedAtMs: number): Notification {
+  const seed = JSON.stringify([tx.view.cluster()?.id, id, tx.view.version, tx.nowMs]);
+  const problemId = createHash('sha256').update(seed).digest('hex').slice(0, 16);
+  const { wait, ...text } = asText(description);
+  const ofVersion5 = { ...(wait !== undefined && { wait }), ...(description.isRisk === true && { isRisk: true }) };
+  const message = { ...text, problemId, event: 'started', kind, startedAtMs, atMs: tx.nowMs };
+  return clusterVersion(tx.view) < 5 ? message : { ...message, ...ofVersion5 };
+}
+
+function record(tx: Transaction, finding: Finding, listeningSinceMs: number): Notification[] {
+  const { id, verdict, sinceMs } = finding;
   const stored = tx.get('PROBLEM', id);
   if (verdict.state === 'unknown' || !isNews(stored, verdict)) return [];
   const open = stored?.hasEnded === false ? [stored.start] : [];
@@ -48,15 +95,22 @@ function record(tx: Transaction, { id, kind, verdict, sinceMs }: Finding, listen
     return open.map((start) => endOf(start, verdict.cause));
   }
   const { id: occurrence = '', atMs: startedAtMs = sinceMs, end } = verdict.occurrence ?? {};
-  if (stored?.occurrence === occurrence) {
+  if (stored !== undefined && isSame(stored, verdict)) {
     tx.patch('PROBLEM', id, { hasEnded: true });
     return open.map((start) => endOf(start, end ?? ''));
   }
-  const seed = JSON.stringify([tx.view.cluster()?.id, id, tx.view.version, tx.nowMs]);
-  const problemId = createHash('sha256').update(seed).digest('hex').slice(0, 16);
-  const start = { ...asText(verdict.description), problemId, event: 'started', kind, startedAtMs, atMs: tx.nowMs };
+  const { description } = verdict;
+  const change =
+    description.isRisk === true && stored?.start.isRisk !== true ? 'only a risk remains' : 'it has become worse';
+  const replaced = open.map((previous) =>
+    endOf(previous, stored?.occurrence === occurrence ? change : 'it has happened again'),
+  );
+  if (audienceOf(tx.view, description).length === 0) {
+    if (stored !== undefined) tx.remove('PROBLEM', id);
+    return replaced;
+  }
+  const start = startOf(tx, finding, description, startedAtMs);
   tx.put('PROBLEM', { id, start, occurrence, hasEnded: end !== undefined });
-  const replaced = open.map((previous) => endOf(previous, 'it has happened again'));
   if (end === undefined) return [...replaced, start];
   // Send no messages about an event that is over and that began before any notification target existed.
   return startedAtMs < listeningSinceMs ? replaced : [...replaced, start, endOf(start, end)];

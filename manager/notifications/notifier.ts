@@ -1,19 +1,19 @@
 import { follow, type Running } from '../../proto/base/index.ts';
 import type { Batch } from '../store/index.ts';
-import { Detector, type DetectorOptions } from '../health/index.ts';
+import { Detector, type DetectorOptions, type HealthList } from '../health/index.ts';
 import { Sender, type SenderOptions } from './sender.ts';
 
 export type NotifierOptions = DetectorOptions & SenderOptions;
 
 /** Runs the detector, and a sender for each target. Runs on the leader, for one term. */
-export function startNotifier(options: NotifierOptions): Running & Pick<Detector, 'problems' | 'gap'> {
+export function startNotifier(options: NotifierOptions): Running & HealthList {
   const { store, clock, log } = options;
   const senders = new Map<string, Sender>();
   const source = store.watch();
   const detector = new Detector(options);
   let haveTargetsChanged = true;
   /**
-   * Set when a target was removed or changed its type, so that the detector must judge everything again. Stored problems are deleted with
+   * Set when a target was removed or wants other messages, so that the detector must judge everything again. Stored problems are deleted with
    * the last target that receives messages.
    */
   let isDetectorStale = false;
@@ -24,7 +24,8 @@ export function startNotifier(options: NotifierOptions): Running & Pick<Detector
     for (const event of batch.events) {
       if (event.kind !== 'NOTIFY_TARGET') continue;
       haveTargetsChanged = true;
-      isDetectorStale ||= event.action === 'removed' || event.object.spec.type !== event.previous?.spec.type;
+      const [{ type, risks }, previous] = [event.object.spec, event.previous?.spec];
+      isDetectorStale ||= event.action === 'removed' || type !== previous?.type || risks !== previous.risks;
     }
   };
 
@@ -52,7 +53,8 @@ export function startNotifier(options: NotifierOptions): Running & Pick<Detector
     onError: (error) => log.warn({ err: error }, 'cannot start notifications; retrying'),
   });
   return {
-    problems: (stack) => detector.problems(stack),
+    list: (stack) => detector.list(stack),
+    acknowledge: (tx, name, how) => detector.acknowledge(tx, name, how),
     gap: () => detector.gap(),
     async stop() {
       await following.stop();

@@ -49,9 +49,10 @@ interface Content {
 }
 
 function asJson(cluster: Sender, message: Notification): Content {
-  const { problemId, event, kind, object, title, cause, command } = message;
+  const { problemId, event, kind, object, title, cause, command, wait, isRisk } = message;
   const times = { startedAt: new Date(message.startedAtMs), time: new Date(message.atMs) };
-  const body = { id: messageId(message), problemId, event, kind, cluster, object, title, cause, command, ...times };
+  const text = { object, title, cause, command, wait };
+  const body = { id: messageId(message), problemId, event, kind, isRisk, cluster, ...text, ...times };
   return { headers: json, body: JSON.stringify(body) };
 }
 
@@ -76,7 +77,7 @@ function asNtfy(cluster: Sender, message: Notification): Content {
   const headers = {
     'content-type': 'text/plain; charset=utf-8',
     title: encodeHeader(headline(cluster, message)),
-    priority: isStart ? 'high' : 'default',
+    priority: isStart && message.isRisk !== true ? 'high' : 'default',
     tags: isStart ? 'warning' : 'white_check_mark',
   };
   return { headers, body: details(message) };
@@ -88,11 +89,12 @@ function encodeHeader(text: string): string {
   return isPlain ? text : `=?UTF-8?B?${Buffer.from(text).toString('base64')}?=`;
 }
 
-function headline({ name }: Sender, { event, title, startedAtMs, atMs }: Notification): string {
+function headline({ name }: Sender, { event, title, isRisk, startedAtMs, atMs }: Notification): string {
   const prefix = event === 'ended' ? `Resolved after ${durationText(atMs - startedAtMs)}: ` : '';
-  return `[${name}] ${prefix}${title}`;
+  return `[${name}] ${prefix}${isRisk === true ? 'Risk: ' : ''}${title}`;
 }
 
 function details(message: Notification): string {
-  return `${message.cause}\nRun: ${message.command}\n${timeText(message.atMs)}, ID ${messageId(message)}`;
+  const advice = message.wait === undefined ? 'Run' : `Wait: ${message.wait}\nWatch`;
+  return `${message.cause}\n${advice}: ${message.command}\n${timeText(message.atMs)}, ID ${messageId(message)}`;
 }

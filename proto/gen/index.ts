@@ -1,3 +1,5 @@
+import type * as AcknowledgeRequest_ from './tallship/v1/AcknowledgeRequest.ts';
+import type * as AcknowledgeResponse_ from './tallship/v1/AcknowledgeResponse.ts';
 import type * as AcmeAccount_ from './tallship/v1/AcmeAccount.ts';
 import type * as AddCertificateRequest_ from './tallship/v1/AddCertificateRequest.ts';
 import type * as AddCertificateResponse_ from './tallship/v1/AddCertificateResponse.ts';
@@ -429,6 +431,8 @@ import type * as WatchRequest_ from './tallship/v1/WatchRequest.ts';
 import type * as Welcome_ from './tallship/v1/Welcome.ts';
 
 export interface MessageTypes {
+  AcknowledgeRequest: { input: AcknowledgeRequest_.AcknowledgeRequestInput; output: AcknowledgeRequest_.AcknowledgeRequest };
+  AcknowledgeResponse: { input: AcknowledgeResponse_.AcknowledgeResponseInput; output: AcknowledgeResponse_.AcknowledgeResponse };
   AcmeAccount: { input: AcmeAccount_.AcmeAccountInput; output: AcmeAccount_.AcmeAccount };
   AddCertificateRequest: { input: AddCertificateRequest_.AddCertificateRequestInput; output: AddCertificateRequest_.AddCertificateRequest };
   AddCertificateResponse: { input: AddCertificateResponse_.AddCertificateResponseInput; output: AddCertificateResponse_.AddCertificateResponse };
@@ -960,6 +964,7 @@ export interface ServiceTypes {
     TestTarget: { kind: 'unary'; request: 'NotifyTargetRequest'; response: 'TestNotifyTargetResponse' };
     GetNotifications: { kind: 'unary'; request: 'GetNotificationsRequest'; response: 'NotificationOverview' };
     ListProblems: { kind: 'unary'; request: 'ListProblemsRequest'; response: 'ListProblemsResponse' };
+    Acknowledge: { kind: 'unary'; request: 'AcknowledgeRequest'; response: 'AcknowledgeResponse' };
   };
   Operations: {
     ListOperations: { kind: 'unary'; request: 'ListOperationsRequest'; response: 'OperationList' };

@@ -30,6 +30,7 @@ interface SetFlags {
   readonly tokenFile?: string;
   readonly interval?: string;
   readonly clusterName?: string;
+  readonly risks?: boolean;
 }
 
 function setCommand(context: Context): Command {
@@ -43,12 +44,15 @@ function setCommand(context: Context): Command {
     .option('--token-file <file>', 'read a bearer token from a file, or - for standard input')
     .option('--cluster-name <name>', 'what messages call this cluster (default: the start of its ID)')
     .option('--interval <duration>', 'time between heartbeats (default: 1m)')
+    .option('--risks', 'send risks as well as problems (default for a new target; a replaced one keeps its setting)')
+    .option('--no-risks', 'send only problems')
     .action(async (name: string, url: string | undefined, flags: SetFlags) => {
       const spec = {
         name,
         type: flags.type,
         clusterName: flags.clusterName ?? '',
         intervalMs: intervalMsOf(flags),
+        ...(flags.risks !== undefined && { risks: flags.risks }),
         ...(await secretsOf(context.io, url, flags)),
       };
       const problem = problemOfTarget(spec);
@@ -93,6 +97,7 @@ const targetListing: Listing<NotifyTargetStatus> = {
     { title: 'NAME', value: ({ name }) => name },
     { title: 'TYPE', value: ({ type, intervalMs }) => (intervalMs === 0 ? type : `${type} (${intervalMs / 1000}s)`) },
     { title: 'HOST', value: ({ host }) => host },
+    { title: 'RISKS', value: ({ risks }) => (risks === true ? 'yes' : 'no'), wide: true },
     { title: 'QUEUED', value: ({ queued, dropped }) => `${queued}${dropped === 0 ? '' : ` (${dropped} dropped)`}` },
     { title: 'DELIVERED', value: ({ deliveredAtMs: atMs }) => (atMs === 0 ? 'never' : ago(atMs, Date.now())) },
     { title: 'ERROR', value: ({ error }) => error },

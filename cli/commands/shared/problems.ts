@@ -28,5 +28,6 @@ export async function problemsIfKnown(
 }
 
 export function warnOfProblems({ io }: Context, problems: readonly OpenProblem[]): void {
-  for (const { title, cause, command } of problems) note(io, `warning: ${title}: ${cause}; run \`${command}\``);
+  for (const { title, cause, command, wait } of problems)
+    note(io, `warning: ${title}: ${cause}; ${wait === undefined ? `run \`${command}\`` : `wait: ${wait}`}`);
 }

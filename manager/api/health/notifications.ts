@@ -1,6 +1,6 @@
 import { newId } from '../../../proto/base/index.ts';
 import { NotLeaderError, type Implementation } from '../../../proto/rpc/index.ts';
-import { maintenanceNotes, type Detector } from '../../health/index.ts';
+import { maintenanceNotes, type HealthList } from '../../health/index.ts';
 import {
   findTarget,
   overviewOf,
@@ -15,10 +15,12 @@ import { actorOf } from '../rights/require-operator.ts';
 
 type Notifications = Implementation<'Notifications'>;
 
-export function notificationsService(
-  store: Store,
-  detector: () => Pick<Detector, 'problems' | 'gap'> | undefined,
-): Notifications {
+export function notificationsService(store: Store, detector: () => HealthList | undefined): Notifications {
+  const leading = (): HealthList => {
+    const current = detector();
+    if (current === undefined) throw new NotLeaderError('this manager is no longer the leader');
+    return current;
+  };
   return {
     async SetTarget(spec, context) {
       await store.update((tx) => setTarget(tx, spec), actorOf(context));
@@ -36,9 +38,12 @@ export function notificationsService(
     },
     GetNotifications: async () => overviewOf(store.view()),
     async ListProblems({ stack }) {
-      const current = detector();
-      if (current === undefined) throw new NotLeaderError('this manager is no longer the leader');
-      return { problems: current.problems(stack), gap: current.gap(), notes: maintenanceNotes(store.view(), stack) };
+      const current = leading();
+      return { ...current.list(stack), gap: current.gap(), notes: maintenanceNotes(store.view(), stack) };
+    },
+    async Acknowledge({ name, undo }, context) {
+      await store.update((tx) => leading().acknowledge(tx, name, { undo }), actorOf(context));
+      return {};
     },
   };
 }

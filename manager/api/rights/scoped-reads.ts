@@ -67,16 +67,17 @@ export const scopedReads: Rules = {
     async ListProblems(request, { next, store, credential }) {
       const { scope } = credential;
       const isForAll = request.stack === '';
-      const {
-        problems = [],
-        gap = '',
-        notes = [],
-      } = await next(isForAll ? request : requireStack(request, credential));
+      const list = await next(isForAll ? request : requireStack(request, credential));
       const view = store.view();
+      const narrow = (entries: readonly OpenProblemInput[] = []): OpenProblemInput[] =>
+        entries.flatMap((entry) => narrowProblem(view, scope, entry) ?? []);
       return conceal(view, scope, {
-        problems: problems.flatMap((problem) => narrowProblem(view, scope, problem) ?? []),
-        gap,
-        notes: isForAll ? notesOf(view, scope) : notes,
+        problems: narrow(list.problems),
+        risks: narrow(list.risks),
+        acknowledged: narrow(list.acknowledged),
+        unchecked: list.unchecked ?? [],
+        gap: list.gap ?? '',
+        notes: isForAll ? notesOf(view, scope) : (list.notes ?? []),
       });
     },
   },

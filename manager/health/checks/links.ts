@@ -36,7 +36,7 @@ export class LinkCheck implements Check {
   }
 
   /** Records the paths in a node's report. Returns the subjects whose verdict may have changed. */
-  observe({ nodeId, paths }: Pick<NodeReport, 'nodeId' | 'paths'>, nowMs: number): string[] {
+  observeFlows(_: View, { nodeId, paths }: Pick<NodeReport, 'nodeId' | 'paths'>, nowMs: number): string[] {
     // A peer counts as faulty if any of its paths is, because it can have both an unencrypted and an encrypted path.
     const causes: Partial<Record<string, string>> = faults[this.kind];
     const faulty = new Map(

@@ -5,6 +5,7 @@ import type { NotifyTargetSpec } from '../../../proto/gen/tallship/v1/NotifyTarg
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { ProxyStatus } from '../../../proto/gen/tallship/v1/ProxyStatus.ts';
 import type { NodeReport } from '../../../proto/model/health/telemetry.ts';
+import type { HealthList } from '../../health/index.ts';
 import type { Store } from '../../store/index.ts';
 import { setTarget, startNotifier } from '../index.ts';
 import type { SendWebhook } from '../webhook.ts';
@@ -21,9 +22,10 @@ interface Others {
   lead(): void;
 }
 
-/** A notifier on a simulated clock, with the JSON target `main`. */
+/** A notifier on a simulated clock, with the JSON target `main`, which is not told of risks. */
 export class Notified {
   readonly reports = new Notifier<NodeReport>();
+  readonly stats = new Notifier<NodeReport>();
   /** Every request, accepted or not. */
   readonly requests: { readonly target: string; readonly atMs: number; readonly payload: Payload | undefined }[] = [];
   /** By target. Others accept every request. */
@@ -63,6 +65,7 @@ export class Notified {
       token: '',
       intervalMs: 0,
       clusterName: '',
+      ...(fields.type !== 'heartbeat' && { risks: false }),
       ...fields,
     };
     await this.store.update((tx) => setTarget(tx, spec));
@@ -80,9 +83,17 @@ export class Notified {
     this.#proxies.changes.notify(nodeId);
   }
 
+  get detector(): HealthList {
+    return this.#running;
+  }
+
   problems(stack = ''): OpenProblem[] {
     this.asked.resolve();
-    return this.#running.problems(stack);
+    return this.#running.list(stack).problems;
+  }
+
+  risks(stack = ''): OpenProblem[] {
+    return this.#running.list(stack).risks;
   }
 
   gap(): string {
@@ -116,7 +127,7 @@ export class Notified {
   }
 
   #lead(): ReturnType<typeof startNotifier> {
-    const { store, clock, reports } = this;
+    const { store, clock, reports, stats } = this;
     const send: SendWebhook = async (request, signal) => {
       const target = new URL(request.url).pathname.slice(1);
       const payload = request.body === undefined ? undefined : (JSON.parse(request.body) as Payload);
@@ -129,6 +140,7 @@ export class Notified {
       clock,
       log,
       reports,
+      stats,
       proxies: this.#proxies,
       send,
       confirmTerm: () => this.confirmTerm(),

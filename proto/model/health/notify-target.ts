@@ -23,6 +23,7 @@ export function problemOfTarget(spec: NotifyTargetSpec): string | undefined {
   if (spec.type === 'heartbeat' && !(spec.intervalMs >= intervalMs.min && spec.intervalMs <= intervalMs.max))
     return 'the interval must be between 10s and 24h';
   if (spec.type === 'heartbeat' && spec.clusterName !== '') return 'a heartbeat carries no cluster name';
+  if (spec.type === 'heartbeat' && spec.risks !== undefined) return 'a heartbeat carries no risks';
   if (spec.clusterName.length > clusterNameLengthMax)
     return `the cluster name can have at most ${clusterNameLengthMax} characters`;
   if (Math.max(spec.url.length, spec.token.length) > secretLengthMax)

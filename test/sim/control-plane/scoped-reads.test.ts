@@ -63,7 +63,7 @@ async function start(t: TestContext) {
   const services = {
     Control: own,
     Ingress: createIngress({ store, openTunnel, proxies, dnsHook: { check: unused } }),
-    Notifications: notificationsService(store, () => notified),
+    Notifications: notificationsService(store, () => notified.detector),
   };
   // The rules deny these before they call them.
   const denied = { Telemetry: {}, Backups: {}, Certificates: {}, FloatingIps: {} } as Implementations;

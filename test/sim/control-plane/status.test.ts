@@ -60,7 +60,7 @@ async function start(t: TestContext) {
       .map(({ kind, title, cause }) => `${kind}: ${title}: ${cause}`)
       .join('\n');
   const attach = (): ReturnType<typeof attachCli> =>
-    attachCli(cluster, { Notifications: notificationsService(cluster.store, () => notified) });
+    attachCli(cluster, { Notifications: notificationsService(cluster.store, () => notified.detector) });
   return { stack, cluster, notified, id, first, second, change, reportTask, reportErrors, lines, attach };
 }
 

@@ -16,6 +16,18 @@ export interface ListProblemsResponseInput {
    * Reminders of states that are not problems but are easy to forget, such as maintenance mode. Each names the command that ends the state.
    */
   'notes'?: (string)[];
+  /**
+   * What harms nothing yet, but will after some time or one failure.
+   */
+  'risks'?: (_tallship_v1_OpenProblemInput)[];
+  /**
+   * The problems and risks that the user has acknowledged. They are in neither of the other lists.
+   */
+  'acknowledged'?: (_tallship_v1_OpenProblemInput)[];
+  /**
+   * One sentence for each check that could not run, which says what is unknown and why.
+   */
+  'unchecked'?: (string)[];
 }
 
 export interface ListProblemsResponse {
@@ -31,4 +43,16 @@ export interface ListProblemsResponse {
    * Reminders of states that are not problems but are easy to forget, such as maintenance mode. Each names the command that ends the state.
    */
   'notes': (string)[];
+  /**
+   * What harms nothing yet, but will after some time or one failure.
+   */
+  'risks': (_tallship_v1_OpenProblem)[];
+  /**
+   * The problems and risks that the user has acknowledged. They are in neither of the other lists.
+   */
+  'acknowledged': (_tallship_v1_OpenProblem)[];
+  /**
+   * One sentence for each check that could not run, which says what is unknown and why.
+   */
+  'unchecked': (string)[];
 }

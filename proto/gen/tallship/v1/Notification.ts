@@ -28,6 +28,14 @@ export interface NotificationInput {
   'command'?: (string);
   'startedAtMs'?: (number | string | Long);
   'atMs'?: (number | string | Long);
+  /**
+   * True if the message is about a risk, and not about a problem.
+   */
+  'isRisk'?: (boolean);
+  /**
+   * Why waiting is enough, if it is. `command` then only shows the progress.
+   */
+  'wait'?: (string);
 }
 
 export interface Notification {
@@ -55,4 +63,12 @@ export interface Notification {
   'command': (string);
   'startedAtMs': (number);
   'atMs': (number);
+  /**
+   * True if the message is about a risk, and not about a problem.
+   */
+  'isRisk'?: (boolean);
+  /**
+   * Why waiting is enough, if it is. `command` then only shows the progress.
+   */
+  'wait'?: (string);
 }

@@ -21,6 +21,11 @@ export interface NotifyTargetSpecInput {
    * The name by which messages refer to the cluster. If it is empty, the cluster's own name is used.
    */
   'clusterName'?: (string);
+  /**
+   * Whether the target is told of risks as well as problems. If a request omits it, a new target is told and a replaced one keeps its
+   * setting. A stored target without it is not told.
+   */
+  'risks'?: (boolean);
 }
 
 export interface NotifyTargetSpec {
@@ -42,4 +47,9 @@ export interface NotifyTargetSpec {
    * The name by which messages refer to the cluster. If it is empty, the cluster's own name is used.
    */
   'clusterName': (string);
+  /**
+   * Whether the target is told of risks as well as problems. If a request omits it, a new target is told and a replaced one keeps its
+   * setting. A stored target without it is not told.
+   */
+  'risks'?: (boolean);
 }

@@ -15,6 +15,10 @@ export interface NotifyTargetStatusInput {
   'dropped'?: (number);
   'deliveredAtMs'?: (number | string | Long);
   'error'?: (string);
+  /**
+   * Whether the target is told of risks as well as problems.
+   */
+  'risks'?: (boolean);
 }
 
 export interface NotifyTargetStatus {
@@ -29,4 +33,8 @@ export interface NotifyTargetStatus {
   'dropped': (number);
   'deliveredAtMs': (number);
   'error': (string);
+  /**
+   * Whether the target is told of risks as well as problems.
+   */
+  'risks'?: (boolean);
 }

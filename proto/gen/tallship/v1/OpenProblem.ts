@@ -13,7 +13,7 @@ export interface OpenProblemInput {
    */
   'kind'?: (string);
   /**
-   * The problem's severity: `critical` if something is down, or else `warning`.
+   * The problem's severity: `critical` if something is down, or else `warning`. A risk has the severity `risk`.
    */
   'severity'?: (string);
   /**
@@ -39,6 +39,14 @@ export interface OpenProblemInput {
    * When a leader first saw the problem.
    */
   'sinceMs'?: (number | string | Long);
+  /**
+   * Why waiting is enough, if it is. `command` then only shows the progress.
+   */
+  'wait'?: (string);
+  /**
+   * The ID of the listed entry that this one is a consequence of. That entry is not itself a consequence.
+   */
+  'causedBy'?: (string);
 }
 
 export interface OpenProblem {
@@ -51,7 +59,7 @@ export interface OpenProblem {
    */
   'kind': (string);
   /**
-   * The problem's severity: `critical` if something is down, or else `warning`.
+   * The problem's severity: `critical` if something is down, or else `warning`. A risk has the severity `risk`.
    */
   'severity': (string);
   /**
@@ -77,4 +85,12 @@ export interface OpenProblem {
    * When a leader first saw the problem.
    */
   'sinceMs': (number);
+  /**
+   * Why waiting is enough, if it is. `command` then only shows the progress.
+   */
+  'wait'?: (string);
+  /**
+   * The ID of the listed entry that this one is a consequence of. That entry is not itself a consequence.
+   */
+  'causedBy'?: (string);
 }

@@ -21,9 +21,14 @@ export interface ProblemInput {
    */
   'occurrence'?: (string);
   /**
-   * True if a single-event problem has ended. Such a problem stays stored, so that the same event is not reported again.
+   * True if no message about the problem's end is due. A single event that has ended stays stored like this, so that it is not reported
+   * again, and so does a problem that was acknowledged before its start was announced.
    */
   'hasEnded'?: (boolean);
+  /**
+   * Set if the user has acknowledged the problem. It says how bad the problem was then, because a worse one is listed again.
+   */
+  'acknowledgedWeight'?: (number);
 }
 
 /**
@@ -43,7 +48,12 @@ export interface Problem {
    */
   'occurrence': (string);
   /**
-   * True if a single-event problem has ended. Such a problem stays stored, so that the same event is not reported again.
+   * True if no message about the problem's end is due. A single event that has ended stays stored like this, so that it is not reported
+   * again, and so does a problem that was acknowledged before its start was announced.
    */
   'hasEnded': (boolean);
+  /**
+   * Set if the user has acknowledged the problem. It says how bad the problem was then, because a worse one is listed again.
+   */
+  'acknowledgedWeight'?: (number);
 }

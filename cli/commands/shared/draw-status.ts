@@ -1,0 +1,62 @@
+import type { ListProblemsResponse } from '../../../proto/gen/tallship/v1/ListProblemsResponse.ts';
+import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import { tsctl } from '../../../proto/model/health/command-line.ts';
+import type { Paint } from '../../output/paint.ts';
+import { wrap } from '../../output/table.ts';
+import { ago } from '../../output/units.ts';
+
+interface Style {
+  readonly paint: Paint;
+  readonly width: number;
+  /** Whether to draw the acknowledged entries too. */
+  readonly all: boolean;
+}
+
+/** Renders the health list, with each consequence under its cause. Commands are never wrapped, so that they can be copied. */
+export function drawStatus(list: ListProblemsResponse, style: Style): string[] {
+  const { problems, risks, acknowledged } = list;
+  const open = [...problems, ...risks];
+  const isRoot = ({ causedBy }: OpenProblem): boolean => !open.some(({ id }) => id === causedBy);
+  const blocks = open.filter(isRoot).flatMap((root) => {
+    const consequences = open.filter(({ causedBy }) => causedBy === root.id);
+    const accept = root.severity === 'risk' ? [`  or accept it: ${acknowledgeCommand(root)}`] : [];
+    const below = consequences.flatMap((entry) => drawEntry(entry, { ...style, width: style.width - 4 }, root));
+    const heading = below.length > 0 ? ['  Because of that:'] : [];
+    return [...drawEntry(root, style), ...accept, ...heading, ...below.map((line) => `    ${line}`), ''];
+  });
+  const accepted = (style.all ? acknowledged : []).flatMap((entry) => [
+    ...drawEntry({ ...entry, title: `${entry.title}, acknowledged` }, style),
+    `  to list it again: ${acknowledgeCommand(entry, '--undo')}`,
+    '',
+  ]);
+  return [...blocks, ...accepted, ...summaryOf(list, style)];
+}
+
+/** Renders one entry. A consequence leaves out a command that its cause already suggests. */
+function drawEntry(entry: OpenProblem, { paint, width }: Style, root?: OpenProblem): string[] {
+  const { severity, title, cause, command, wait, sinceMs } = entry;
+  const indented = (text: string): string[] => wrap(text, Math.max(20, width - 2)).map((line) => `  ${line}`);
+  const [first = '', ...rest] = indented(
+    `${severity === 'risk' ? 'risk: ' : ''}${title} (${ago(sinceMs, Date.now())})`,
+  );
+  const mark = severity === 'critical' ? paint('red', '✗') : paint('yellow', severity === 'risk' ? '△' : '!');
+  const waiting = wait === undefined ? [] : indented(`wait: ${wait}`);
+  const next = command === root?.command ? [] : [`  ${wait === undefined ? 'run' : 'watch'}: ${command}`];
+  return [mark + first.slice(1), ...rest, ...indented(cause), ...waiting, ...next];
+}
+
+function acknowledgeCommand({ kind, object }: OpenProblem, ...flags: string[]): string {
+  return tsctl('status', 'ack', ...flags, `${kind}/${object}`);
+}
+
+function summaryOf({ problems, risks, acknowledged, unchecked }: ListProblemsResponse, { all }: Style): string[] {
+  const count = ({ length }: readonly unknown[], one: string, many = `${one}s`): string =>
+    `${length} ${length === 1 ? one : many}`;
+  const sentences = [
+    problems.length === 0 ? 'No problems found.' : `${count(problems, 'problem')} found.`,
+    ...(risks.length > 0 ? [`${count(risks, 'risk')} found.`] : []),
+    ...(unchecked.length > 0 ? [`${count(unchecked, 'check')} could not run.`] : []),
+  ];
+  const hidden = `${count(acknowledged, 'entry is', 'entries are')} acknowledged; see \`tsctl status --all\`.`;
+  return [...(acknowledged.length > 0 && !all ? [hidden] : []), sentences.join(' ')];
+}

@@ -1,0 +1,50 @@
+import type { Check } from '../check.ts';
+import { backupFailed } from './backups.ts';
+import { certificateExpiring, certificateFailed } from './certificates.ts';
+import { Denials } from './denials.ts';
+import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
+import { LinkCheck } from './links.ts';
+import { floatingIpDown } from './floating-ips.ts';
+import { diskLow, managerUnreachable, nodeDown, poolLow } from './nodes.ts';
+import { moveFailed, restoreFailed } from './operations.ts';
+import { crashLoop, deployFailed, updateFailed } from './services.ts';
+import { tasksFailing } from './tasks.ts';
+import { copyLate, failover, volumeUnavailable } from './volumes.ts';
+
+/** What the checks read besides the store and the nodes' reports. */
+export interface CheckSources {
+  readonly proxyReports: ProxyReports;
+}
+
+/** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
+export function createChecks({ proxyReports }: CheckSources): Check[] {
+  const denials = new Denials();
+  const ofDomains = domainFailing(proxyReports, denials);
+  return [
+    nodeDown,
+    managerUnreachable,
+    new LinkCheck('link-down'),
+    new LinkCheck('link-degraded'),
+    diskLow,
+    poolLow,
+    { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
+    floatingIpDown,
+    volumeUnavailable,
+    crashLoop,
+    tasksFailing,
+    {
+      ...ofDomains,
+      observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
+      observeProxy: (view) => ofDomains.subjects(view),
+    },
+    certificateFailed,
+    certificateExpiring,
+    deployFailed,
+    updateFailed,
+    moveFailed,
+    restoreFailed,
+    failover,
+    copyLate,
+    backupFailed,
+  ];
+}

@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: notifications.proto
+
+
+export interface AcknowledgeResponseInput {
+}
+
+export interface AcknowledgeResponse {
+}
