@@ -78,6 +78,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'RaftTransport.Join': ['manager'],
   'Telemetry.ReadFlows': readers,
   'Telemetry.ReadStats': readers,
+  'Telemetry.ReadUsage': readers,
   'Telemetry.GetTopology': readers,
   'Telemetry.ListOutages': readers,
   'Telemetry.GetTimeline': readers,

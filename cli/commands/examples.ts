@@ -88,7 +88,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     '--force web',
   ],
   'service rollback': ['web'],
-  'service stats': ['--sort memory', '--tasks --no-stream web'],
+  'service stats': ['--sort memory', '--tasks --no-stream web', '--since 6h web'],
   'service logs': ['--follow --tail 20 web', '--since 10m --timestamps web'],
   'task exec': ['-it shop_web.1 sh'],
   'task port-forward': ['shop_db 15432:5432'],

@@ -271,6 +271,7 @@ import type * as RaftMember_ from './tallship/v1/RaftMember.ts';
 import type * as RaftSnapshotChunk_ from './tallship/v1/RaftSnapshotChunk.ts';
 import type * as RaftStreamEnd_ from './tallship/v1/RaftStreamEnd.ts';
 import type * as ReadReportsRequest_ from './tallship/v1/ReadReportsRequest.ts';
+import type * as ReadUsageRequest_ from './tallship/v1/ReadUsageRequest.ts';
 import type * as RebalanceAnswer_ from './tallship/v1/RebalanceAnswer.ts';
 import type * as RebalanceRequest_ from './tallship/v1/RebalanceRequest.ts';
 import type * as RecordStackRevisionRequest_ from './tallship/v1/RecordStackRevisionRequest.ts';
@@ -405,6 +406,8 @@ import type * as UpdateStackVariablesResponse_ from './tallship/v1/UpdateStackVa
 import type * as UpdateStatus_ from './tallship/v1/UpdateStatus.ts';
 import type * as UpdateVolumeRequest_ from './tallship/v1/UpdateVolumeRequest.ts';
 import type * as UpdatedVolume_ from './tallship/v1/UpdatedVolume.ts';
+import type * as UsageSample_ from './tallship/v1/UsageSample.ts';
+import type * as UsageSeries_ from './tallship/v1/UsageSeries.ts';
 import type * as UseDataKeyRequest_ from './tallship/v1/UseDataKeyRequest.ts';
 import type * as UseDataKeyResponse_ from './tallship/v1/UseDataKeyResponse.ts';
 import type * as VerifyBackupsRequest_ from './tallship/v1/VerifyBackupsRequest.ts';
@@ -704,6 +707,7 @@ export interface MessageTypes {
   RaftSnapshotChunk: { input: RaftSnapshotChunk_.RaftSnapshotChunkInput; output: RaftSnapshotChunk_.RaftSnapshotChunk };
   RaftStreamEnd: { input: RaftStreamEnd_.RaftStreamEndInput; output: RaftStreamEnd_.RaftStreamEnd };
   ReadReportsRequest: { input: ReadReportsRequest_.ReadReportsRequestInput; output: ReadReportsRequest_.ReadReportsRequest };
+  ReadUsageRequest: { input: ReadUsageRequest_.ReadUsageRequestInput; output: ReadUsageRequest_.ReadUsageRequest };
   RebalanceAnswer: { input: RebalanceAnswer_.RebalanceAnswerInput; output: RebalanceAnswer_.RebalanceAnswer };
   RebalanceRequest: { input: RebalanceRequest_.RebalanceRequestInput; output: RebalanceRequest_.RebalanceRequest };
   RecordStackRevisionRequest: { input: RecordStackRevisionRequest_.RecordStackRevisionRequestInput; output: RecordStackRevisionRequest_.RecordStackRevisionRequest };
@@ -838,6 +842,8 @@ export interface MessageTypes {
   UpdateStatus: { input: UpdateStatus_.UpdateStatusInput; output: UpdateStatus_.UpdateStatus };
   UpdateVolumeRequest: { input: UpdateVolumeRequest_.UpdateVolumeRequestInput; output: UpdateVolumeRequest_.UpdateVolumeRequest };
   UpdatedVolume: { input: UpdatedVolume_.UpdatedVolumeInput; output: UpdatedVolume_.UpdatedVolume };
+  UsageSample: { input: UsageSample_.UsageSampleInput; output: UsageSample_.UsageSample };
+  UsageSeries: { input: UsageSeries_.UsageSeriesInput; output: UsageSeries_.UsageSeries };
   UseDataKeyRequest: { input: UseDataKeyRequest_.UseDataKeyRequestInput; output: UseDataKeyRequest_.UseDataKeyRequest };
   UseDataKeyResponse: { input: UseDataKeyResponse_.UseDataKeyResponseInput; output: UseDataKeyResponse_.UseDataKeyResponse };
   VerifyBackupsRequest: { input: VerifyBackupsRequest_.VerifyBackupsRequestInput; output: VerifyBackupsRequest_.VerifyBackupsRequest };
@@ -989,6 +995,7 @@ export interface ServiceTypes {
   Telemetry: {
     ReadFlows: { kind: 'serverStream'; request: 'ReadReportsRequest'; response: 'ReportBatch' };
     ReadStats: { kind: 'serverStream'; request: 'ReadReportsRequest'; response: 'ReportBatch' };
+    ReadUsage: { kind: 'serverStream'; request: 'ReadUsageRequest'; response: 'UsageSeries' };
     GetTopology: { kind: 'unary'; request: 'GetTopologyRequest'; response: 'TopologySnapshot' };
     ListOutages: { kind: 'unary'; request: 'ListOutagesRequest'; response: 'OutageList' };
     GetTimeline: { kind: 'unary'; request: 'GetTimelineRequest'; response: 'Timeline' };

@@ -34,6 +34,7 @@ const server = await serve({
         yield { reports: [report(5, sinceMs + 60_000)] };
       },
       async *ReadStats(): AsyncGenerator<ReportBatchInput> {},
+      async *ReadUsage(): AsyncGenerator<never> {},
       GetTopology: async () => ({}),
       ListOutages: async () => ({}),
       GetTimeline: async () => ({}),

@@ -1,6 +1,8 @@
+import type { RequestRates } from '../../../proto/model/routes/request-stats.ts';
 import type { Listing } from '../../output/list.ts';
 import type { Column } from '../../output/table.ts';
 import { binarySize, shortId } from '../../output/units.ts';
+import type { PastNodeRow, PastRow, PastServiceRow, PastTaskRow } from './past-rows.ts';
 import type { NodeRow, ServiceRow, TaskRow, UsageRow } from './rows.ts';
 
 const size = (bytes: number | null): string => (bytes === null ? '-' : binarySize(bytes));
@@ -35,9 +37,9 @@ function usageListing<Row extends UsageRow>(
 const milliseconds = (ms: number | null = null): string => (ms === null ? '-' : `${ms.toFixed(ms < 10 ? 1 : 0)}ms`);
 
 const requestFields = {
-  ReqRate: ({ requestsPerSecond }: ServiceRow): string => requestsPerSecond?.toFixed(1) ?? '-',
-  ErrPerc: ({ errorPercent = null }: ServiceRow): string => percent(errorPercent, 100),
-  Latency: (row: ServiceRow): string =>
+  ReqRate: ({ requestsPerSecond }: Partial<RequestRates>): string => requestsPerSecond?.toFixed(1) ?? '-',
+  ErrPerc: ({ errorPercent = null }: Partial<RequestRates>): string => percent(errorPercent, 100),
+  Latency: (row: Partial<RequestRates>): string =>
     (row.latencyP50Ms ?? null) === null ? '-' : `${milliseconds(row.latencyP50Ms)} / ${milliseconds(row.latencyP95Ms)}`,
 };
 
@@ -62,5 +64,41 @@ export const nodeListing = usageListing<NodeRow>(
     { title: 'CONTAINERS', value: ({ containers }) => String(containers ?? '-') },
     { title: 'CPUS', value: ({ cpuCount }) => String(cpuCount ?? '-') },
   ],
+  ({ cpuCount }) => cpuCount,
+);
+
+/** The listing for `--since`. It has the template fields of the live listing, which hold averages, and columns for the peaks. */
+function pastListing<Row extends PastRow>(
+  columns: readonly Column<Row>[],
+  cores: (row: Row) => number | null = () => 1,
+): Listing<Row> {
+  const live = usageListing(columns, cores);
+  return {
+    ...live,
+    columns: [
+      ...live.columns.slice(0, 2 + columns.length),
+      { title: 'CPU AVG', value: (row) => percent(row.cpuCores, cores(row)) },
+      { title: 'CPU MAX', value: (row) => percent(row.cpuCoresMax, cores(row)) },
+      { title: 'MEM AVG', value: ({ memoryBytes }) => size(memoryBytes) },
+      { title: 'MEM MAX', value: ({ memoryBytesMax }) => size(memoryBytesMax) },
+    ],
+  };
+}
+
+export function pastServiceListing(rows: readonly PastServiceRow[]): Listing<PastServiceRow> {
+  const listing = pastListing<PastServiceRow>([]);
+  const requests: Column<PastServiceRow>[] = [
+    { title: 'REQUESTS', spare: 2, value: (row) => String(row.requests ?? '-') },
+    { title: '5XX %', value: requestFields.ErrPerc },
+    { title: 'LATENCY P50 / P95', value: requestFields.Latency },
+  ];
+  const columns = [...listing.columns, ...(rows.some((row) => row.requests !== undefined) ? requests : [])];
+  return { ...listing, columns, fields: { ...listing.fields, ...requestFields } };
+}
+
+export const pastTaskListing = pastListing<PastTaskRow>([{ title: 'NODE', value: ({ node }) => node }]);
+
+export const pastNodeListing = pastListing<PastNodeRow>(
+  [{ title: 'CPUS', value: ({ cpuCount }) => String(cpuCount ?? '-') }],
   ({ cpuCount }) => cpuCount,
 );

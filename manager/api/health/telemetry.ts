@@ -8,6 +8,7 @@ export function telemetryService(store: Store, { telemetry }: Pick<Bus, 'telemet
   return {
     ReadFlows: (request, { signal }) => telemetry.flow.read(request, signal),
     ReadStats: (request, { signal }) => telemetry.stat.read(request, signal),
+    ReadUsage: (request, { signal }) => telemetry.stat.usage(request, signal),
     GetTopology: async ({ atMs }, { signal }) => telemetry.topology.at(atMs, signal),
     ListOutages: async ({ sinceMs, untilMs }, { signal }) => ({
       outages: await telemetry.outages.list({ startMs: sinceMs, endMs: untilMs || Infinity }, signal),

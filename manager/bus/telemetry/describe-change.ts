@@ -16,6 +16,8 @@ interface ChangeContext {
 /** Adds a timeline event. `atMs` defaults to the time of the change. */
 type Add = (outcome: TimelineEvent['outcome'], title: string, detail?: string, atMs?: number) => void;
 
+type Adder = (type: string, fields?: Pick<TimelineEvent, 'updatedServiceId'>) => Add;
+
 const updates = {
   UPDATING: ['info', 'started to update'],
   UPDATE_PAUSED: ['failure', 'paused its update'],
@@ -43,10 +45,10 @@ export function subjectOf(object: StoredObject): Pick<Node, 'id' | 'version' | '
 export function changeEvents(previous: StoredObject, object: StoredObject, context: ChangeContext): TimelineEvent[] {
   const { node, service, floatingIp, volumeMove, replication, certificate } = object;
   const events: TimelineEvent[] = [];
-  const adder =
-    (type: string): Add =>
+  const adder: Adder =
+    (type, fields) =>
     (outcome, title, detail = '', atMs = context.atMs) => {
-      if (atMs > 0) events.push({ atMs, type, outcome, title, detail, ...stackField(service) });
+      if (atMs > 0) events.push({ atMs, type, outcome, title, detail, ...stackField(service), ...fields });
     };
   if (node) describeNode(previous.node, node, adder('node'));
   if (service) describeService(previous.service, service, adder);
@@ -90,7 +92,7 @@ function describeNode(previous: Node | undefined, { description, spec, status, c
     add('info', `${name} runs version ${description.version}`, `before: ${previous.description.version}`);
 }
 
-function describeService(previous: Service | undefined, service: Service, adder: (type: string) => Add): void {
+function describeService(previous: Service | undefined, service: Service, adder: Adder): void {
   const { spec, update, createdAtMs } = service;
   const [add, name, image] = [adder('service'), `service ${spec.name}`, spec.task.container.image.replace(/@.*/, '')];
   if (previous === undefined) add('info', `${name} was created`, '', createdAtMs);
@@ -118,7 +120,10 @@ function describeService(previous: Service | undefined, service: Service, adder:
   const [outcome, text] = updates[state];
   const detail = outcome === 'failure' ? update.message : [image, update.failure].filter(Boolean).join('; ');
   const atMs = (isActive ? startedAtMs : completedAtMs) || undefined;
-  adder(state.startsWith('ROLL') ? 'rollback' : 'service')(outcome, `${name} ${text}`, detail, atMs);
+  // A short update may be recorded only once it has ended.
+  const isFirst = isActive || (before?.state !== 'UPDATING' && before?.state !== 'ROLLING_BACK');
+  const fields = isFirst ? { updatedServiceId: service.id } : {};
+  adder(state.startsWith('ROLL') ? 'rollback' : 'service', fields)(outcome, `${name} ${text}`, detail, atMs);
 }
 
 function describeFloatingIp(

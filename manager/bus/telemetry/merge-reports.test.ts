@@ -14,3 +14,13 @@ test('a merged report has the requests of all its parts', () => {
   const { requestsPerSecond, errorPercent } = requestRates([merged], 'web');
   assert.deepEqual([requestsPerSecond, errorPercent], [4, 25]);
 });
+
+test('a task and its replacement do not add up to twice the memory', () => {
+  const reportOf = (name: string): NodeReport =>
+    decode('NodeReport', encode('NodeReport', { containers: [{ name, memoryBytes: 100 }] }));
+  const { containers } = mergeReports(['old', 'new', 'new'].map(reportOf), reportOf('new'));
+  assert.deepEqual(
+    containers.map(({ memoryBytes }) => memoryBytes),
+    [25, 75],
+  );
+});

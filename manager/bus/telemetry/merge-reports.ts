@@ -4,7 +4,10 @@ import { FlowTotals, type NodeReport } from '../../../proto/model/health/telemet
 /** The most healthy paths that a merged report keeps. Without a limit, healthy paths would fill most of a large cluster's history. */
 const healthyPathsMax = 16;
 
-/** Merges consecutive reports of one node: counts are added, CPU usage is averaged, and the last value of everything else is kept. */
+/**
+ * Merges consecutive reports of one node: counts are added, CPU usage and the containers' memory are averaged, and the last value of
+ * everything else is kept.
+ */
 export function mergeReports(earlier: readonly NodeReport[], last: NodeReport): NodeReport {
   const reports = [...earlier, last];
   const sum = (value: (report: NodeReport) => number): number =>
@@ -17,8 +20,13 @@ export function mergeReports(earlier: readonly NodeReport[], last: NodeReport): 
   const { flows, dnsFailures, dropped } = totals.limited();
   const containers = new Map<string, NodeReport['containers'][number]>();
   for (const sample of reports.flatMap((report) => report.containers)) {
-    const cpuCores = (containers.get(sample.name)?.cpuCores ?? 0) + sample.cpuCores / reports.length;
-    containers.set(sample.name, { ...sample, cpuCores });
+    // Average over all reports, or a task and its replacement would count as if they had run side by side for the whole interval.
+    const { cpuCores = 0, memoryBytes = 0 } = containers.get(sample.name) ?? {};
+    containers.set(sample.name, {
+      ...sample,
+      cpuCores: cpuCores + sample.cpuCores / reports.length,
+      memoryBytes: memoryBytes + sample.memoryBytes / reports.length,
+    });
   }
   return {
     ...last,
@@ -31,7 +39,7 @@ export function mergeReports(earlier: readonly NodeReport[], last: NodeReport): 
       ...last.paths.filter(({ state }) => state !== 'up'),
       ...last.paths.filter(({ state }) => state === 'up').slice(0, healthyPathsMax),
     ],
-    containers: [...containers.values()],
+    containers: [...containers.values()].map((one) => ({ ...one, memoryBytes: Math.round(one.memoryBytes) })),
     requests: sumRequests(reports.flatMap((report) => report.requests)),
     ...(last.stats && {
       stats: { ...last.stats, cpuCores: sum(({ stats }) => stats?.cpuCores ?? 0) / reports.length },

@@ -1,5 +1,7 @@
 import { Readable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import type { ReadReportsRequest } from '../../../proto/gen/tallship/v1/ReadReportsRequest.ts';
+import type { ReadUsageRequest } from '../../../proto/gen/tallship/v1/ReadUsageRequest.ts';
 import type { ReportBatch } from '../../../proto/gen/tallship/v1/ReportBatch.ts';
 import {
   reportSubject,
@@ -7,6 +9,7 @@ import {
   type NodeReport,
   type ReportKind,
 } from '../../../proto/model/health/telemetry.ts';
+import { UsageTotals, type UsageSeries } from '../../../proto/model/health/usage.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { overlaps, type Archive, type Interval } from './archive.ts';
 import { NodeReports, reportId, unpackReport, type PackedReport } from './node-reports.ts';
@@ -26,6 +29,7 @@ export interface ReportLogOptions {
 const detailBytesMax = 16 * 1024 * 1024;
 const followerBacklogMax = 10_000;
 const batchBytes = 64 * 1024;
+const reportsPerTurn = 20;
 
 type Batch = Omit<ReportBatch, 'packedReports'> & { packedReports?: Buffer[] };
 
@@ -84,6 +88,18 @@ export class ReportLog {
       this.#followers.delete(live);
       live.destroy();
     }
+  }
+
+  /** Sums up the statistics of a time range. A day has 1,440 records for each node, so the event loop gets a turn between them. */
+  async *usage(request: ReadUsageRequest, signal: AbortSignal): AsyncGenerator<UsageSeries> {
+    const totals = new UsageTotals(request, this.latest(), this.#options.now());
+    let count = 0;
+    for await (const { reports } of this.#stored(totals.range, false, signal)) {
+      for (const report of reports) totals.add(report);
+      if (++count % reportsPerTurn === 0) await setImmediate();
+    }
+    // The archive ends its records early for an aborted call, and a part of the range must not pass for the whole.
+    if (!signal.aborted) yield* totals.series();
   }
 
   /** Drops old reports from memory, and archives and forgets the reports of removed nodes. Call this every few seconds. */

@@ -126,6 +126,22 @@ test('a client that accepts it gets the recent reports as they are kept, in one 
   );
 });
 
+test('usage counts each report once, whether it is archived, in memory or both', async () => {
+  const { send, reports } = connectNode('usage');
+  const extra = { requests: [{ serviceId: 's', service: 'web', responses: [0, 9, 0, 0, 1] }] };
+  const counts = async (from: ReportLog): Promise<unknown> => {
+    const request = { sinceMs: at(0), untilMs: 0, subject: 'USAGE_OF_SERVICES' as const, selected: [] };
+    const series = await Array.fromAsync(from.usage(request, signal));
+    return series.map(({ key, total }) => [key, Math.round(total.requests), Math.round(total.errors)]);
+  };
+  await send(1, extra);
+  await send(30, extra);
+  assert.deepEqual(await counts(reports), [['web', 300, 30]]);
+  reports.flush();
+  await drained();
+  assert.deepEqual(await counts(connectNode('usage').reports), [['web', 300, 30]]);
+});
+
 test('reports that the node had to discard are counted', async () => {
   const { send, read } = connectNode('dropping');
   await send(1);

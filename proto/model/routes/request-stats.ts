@@ -61,7 +61,7 @@ export function requestRates(reports: readonly NodeReport[], service: string): R
 }
 
 /** Estimates a latency quantile from a histogram. It interpolates within a bucket, as Prometheus's `histogram_quantile` does. */
-function quantile(buckets: readonly number[], share: number): number | null {
+export function quantile(buckets: readonly number[], share: number): number | null {
   let rank = share * sumOf(buckets);
   for (const [index, count] of buckets.entries()) {
     const lowMs = latencyBoundsMs[index - 1] ?? 0;

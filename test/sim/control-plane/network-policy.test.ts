@@ -59,6 +59,7 @@ async function start(t: TestContext) {
         yield { caughtUp: true };
       },
       async *ReadStats() {},
+      async *ReadUsage() {},
       GetTopology: async () => ({ services: [...cluster.store.view().list('SERVICE')] }),
       ListOutages: async () => ({}),
       GetTimeline: async () => ({}),

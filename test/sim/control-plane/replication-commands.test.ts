@@ -126,6 +126,7 @@ describe('commands for replicated volumes', { concurrency: true }, () => {
             yield { reports: reports(), caughtUp: true };
           },
           ReadStats: unused,
+          ReadUsage: unused,
           GetTopology: unused,
           ListOutages: unused,
           GetTimeline: unused,

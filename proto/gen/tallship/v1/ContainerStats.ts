@@ -12,7 +12,8 @@ export interface ContainerStatsInput {
   'service'?: (string);
   'cpuCores'?: (number | string);
   /**
-   * The memory in use, without the inactive page cache, as in `docker stats`.
+   * The memory in use, without the inactive page cache, as in `docker stats`. In a merged report, a container that ran for a part of the
+   * interval counts with that part.
    */
   'memoryBytes'?: (number | string | Long);
   /**
@@ -30,7 +31,8 @@ export interface ContainerStats {
   'service': (string);
   'cpuCores': (number);
   /**
-   * The memory in use, without the inactive page cache, as in `docker stats`.
+   * The memory in use, without the inactive page cache, as in `docker stats`. In a merged report, a container that ran for a part of the
+   * interval counts with that part.
    */
   'memoryBytes': (number);
   /**

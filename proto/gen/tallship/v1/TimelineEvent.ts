@@ -27,6 +27,10 @@ export interface TimelineEventInput {
    * The stack that the event concerns. It is absent for an event of the whole cluster, and empty for a service outside any stack.
    */
   'stack'?: (string);
+  /**
+   * The service's ID, on the first event of each of its updates and rollbacks.
+   */
+  'updatedServiceId'?: (string);
 }
 
 /**
@@ -53,4 +57,8 @@ export interface TimelineEvent {
    * The stack that the event concerns. It is absent for an event of the whole cluster, and empty for a service outside any stack.
    */
   'stack'?: (string);
+  /**
+   * The service's ID, on the first event of each of its updates and rollbacks.
+   */
+  'updatedServiceId'?: (string);
 }
