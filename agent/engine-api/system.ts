@@ -215,11 +215,11 @@ async function login({ images }: ApiContext, exchange: Exchange): Promise<void> 
 
 async function describeRemote({ images }: ApiContext, exchange: Exchange): Promise<void> {
   const auth = parseRegistryAuth(exchange.header('x-registry-auth'));
+  const withConfig = exchange.flag('config');
+  // Wait for the end of an outage only if the client says that it needs the answer. Other clients deploy by tag when the lookup fails.
+  const isOptional = !withConfig && !exchange.flag('required');
   const { mediaType, digest, size, platforms, config } = await fromRegistry(
-    images.describeRemote(
-      familiarName(exchange.parameter('name')),
-      defined({ auth, withConfig: exchange.flag('config') }),
-    ),
+    images.describeRemote(familiarName(exchange.parameter('name')), defined({ auth, withConfig, isOptional })),
   );
   // `Config` is a Tallship extension. It omits the image's environment and command, because read-only clients may call this route.
   const Config = config && { ExposedPorts: config.ExposedPorts, Volumes: config.Volumes };

@@ -70,37 +70,61 @@ export async function listVersions(store: StoreContext, text: string, options: T
   });
 }
 
-/** Describes a remote image without pulling it. */
+/** The descriptions of remote images by `REGISTRY/REPOSITORY@DIGEST`, least recently used first. They never become outdated. */
+export type DescriptionCache = Map<string, RemoteImage>;
+
+const descriptionsMax = 1000;
+
+/**
+ * Describes a remote image without pulling it. The registry is always asked for the digest, so it decides who may see the image. The
+ * manifest is downloaded only if `cache` lacks that digest, because registries count such a download against their rate limits.
+ */
 export async function describeRemote(
   store: StoreContext,
+  cache: DescriptionCache,
   text: string,
   options: DescribeOptions,
 ): Promise<RemoteImage> {
   const reference = normalize(parseReference(text), store.registries);
   const { registry, repository } = locate(reference, store.registries);
-  return await withErrorContext(`cannot look up "${text}":`, () =>
-    // Mark a digest lookup as optional so that it fails early, because clients can then deploy by tag. A request for the configuration has
-    // no such fallback.
-    withClient(store, registry, { ...options, isOptional: options.withConfig !== true }, async (client) => {
-      const wanted = reference.digest || reference.tag || defaultTag;
-      const { body, digest, mediaType } = await client.fetchManifest(repository, wanted, options.signal);
-      const manifest = parseManifest(body, 'its manifest');
-      const platforms =
-        'manifests' in manifest
-          ? manifest.manifests.flatMap(({ platform }) =>
-              platform === undefined || platform.os === 'unknown' ? [] : toPlatform(platform),
-            )
-          : [await platformOf(client, repository, manifest.config.digest)];
-      const config = options.withConfig ? await configOf(client, repository, manifest, options) : undefined;
-      return {
-        digest,
-        mediaType: manifest.mediaType ?? mediaType,
-        size: body.length,
-        platforms,
-        ...(config && { config }),
-      };
+  const wanted = reference.digest || reference.tag || defaultTag;
+  const keyOf = (digest = ''): string => `${registry}/${repository}@${digest}`;
+  const described = await withErrorContext(`cannot look up "${text}":`, () =>
+    withClient(store, registry, options, async (client) => {
+      const known = cache.get(keyOf(await client.manifestDigest(repository, wanted, options.signal)));
+      const isComplete = known !== undefined && (options.withConfig !== true || 'config' in known);
+      return isComplete ? known : await fetchDescription(client, repository, wanted, options);
     }),
   );
+  cache.delete(keyOf(described.digest));
+  cache.set(keyOf(described.digest), described);
+  const [oldest = ''] = cache.keys();
+  if (cache.size > descriptionsMax) cache.delete(oldest);
+  const { config, ...rest } = described;
+  return options.withConfig === true && config !== undefined ? { ...rest, config } : rest;
+}
+
+async function fetchDescription(
+  client: RegistryClient,
+  repository: string,
+  tagOrDigest: string,
+  options: DescribeOptions,
+): Promise<RemoteImage> {
+  const { body, digest, mediaType } = await client.fetchManifest(repository, tagOrDigest, options.signal);
+  const manifest = parseManifest(body, 'its manifest');
+  const platforms =
+    'manifests' in manifest
+      ? manifest.manifests.flatMap(({ platform }) =>
+          platform === undefined || platform.os === 'unknown' ? [] : toPlatform(platform),
+        )
+      : [await platformOf(client, repository, manifest.config.digest)];
+  return {
+    digest,
+    mediaType: manifest.mediaType ?? mediaType,
+    size: body.length,
+    platforms,
+    ...(options.withConfig === true && { config: await configOf(client, repository, manifest, options) }),
+  };
 }
 
 /** Fetches a remote image's container settings, for this host's platform if the index has it, and otherwise for the first platform. */

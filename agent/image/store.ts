@@ -16,7 +16,7 @@ import { vfsDriver } from './drivers/vfs.ts';
 import { historyOf } from './history.ts';
 import { pushImage } from './push.ts';
 import { normalize, parseReference, storedName } from './reference.ts';
-import { checkLogin, describeRemote, listVersions, searchRepositories } from './remote.ts';
+import { checkLogin, describeRemote, listVersions, searchRepositories, type DescriptionCache } from './remote.ts';
 import { pruneImages, removeImage } from './remove.ts';
 import { squashImage, squashPrefix } from './squash.ts';
 import { nameImage } from './tag.ts';
@@ -207,13 +207,14 @@ function transfers(
   | 'load'
   | 'import'
 > {
+  const descriptions: DescriptionCache = new Map();
   return {
     pull: (reference, options = {}) => collectingOnFailure(store, () => pullImage(store, reference, options)),
     push: (reference, options = {}) => store.durability.during(() => pushImage(store, reference, options)),
     checkLogin: (registry, auth) => checkLogin(store, registry, auth),
     search: (term, options = {}) => searchRepositories(store, term, options),
     listVersions: (reference, options = {}) => listVersions(store, reference, options),
-    describeRemote: (reference, options = {}) => describeRemote(store, reference, options),
+    describeRemote: (reference, options = {}) => describeRemote(store, descriptions, reference, options),
     imagesToSave: (references) => [...wantedImages(store, references).keys()],
     save: (references, output) => saveImages(store, references, output),
     load: (input, { platform } = {}) => collectingOnFailure(store, () => loadImages(store, input, platform)),

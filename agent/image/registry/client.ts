@@ -28,6 +28,12 @@ export interface RemoteBlob {
   readonly offset: number;
 }
 
+interface ReadTarget {
+  readonly kind: 'manifests' | 'blobs';
+  readonly reference: string;
+  readonly method?: 'GET' | 'HEAD';
+}
+
 /** The size limit for a manifest, which is the same limit that registries enforce. */
 const manifestBytesMax = 4 << 20;
 
@@ -70,6 +76,24 @@ export class RegistryClient implements Disposable {
           );
         }
         return { body, digest, mediaType: response.headers['content-type'] ?? '' };
+      },
+    );
+  }
+
+  /**
+   * Asks for a manifest's digest with a HEAD request, which Docker Hub does not count as a pull. Returns undefined if the registry states
+   * no digest or refuses the request. `fetchManifest` then gets the manifest, or the reason, which the response to HEAD cannot carry.
+   */
+  async manifestDigest(repository: string, tagOrDigest: string, signal?: AbortSignal): Promise<string | undefined> {
+    return await this.#read(
+      repository,
+      { kind: 'manifests', reference: tagOrDigest, method: 'HEAD' },
+      signal,
+      { accept: manifestTypes.join(', ') },
+      ({ status, headers, body }) => {
+        body.resume();
+        const digest = headers['docker-content-digest'];
+        return Promise.resolve(status === 200 && typeof digest === 'string' ? digest : undefined);
       },
     );
   }
@@ -192,16 +216,20 @@ export class RegistryClient implements Disposable {
   /** Tries the mirrors, then falls back to the registry. */
   async #read<T>(
     repository: string,
-    { kind, reference }: { readonly kind: 'manifests' | 'blobs'; readonly reference: string },
+    { kind, reference, method = 'GET' }: ReadTarget,
     signal: AbortSignal | undefined,
     headers: Readonly<Record<string, string>>,
     use: (response: HttpResponse) => Promise<T>,
   ): Promise<T> {
     const path = `/v2/${repository}/${kind}/${reference}`;
-    const request = { method: 'GET', path, scope: pullScope(repository), headers };
+    const request = { method, path, scope: pullScope(repository), headers };
     const readFrom = async (endpoint: Endpoint): Promise<T> => {
       const response = await this.#send(endpoint, request, signal);
-      if (response.status === 200 || response.status === 206) return await use(response);
+      const { status } = response;
+      // Pass on every response to HEAD except an outage. Status 501 is no outage here, because it means that the server lacks the method.
+      const isUsable =
+        method === 'HEAD' ? status === 501 || !isTransientStatus(status) : status === 200 || status === 206;
+      if (isUsable) return await use(response);
       throw await this.#responseError(response, repository, `${reference.includes(':') ? '@' : ':'}${reference}`);
     };
     for (const mirror of this.#mirrors) {

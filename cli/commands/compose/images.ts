@@ -40,7 +40,7 @@ async function loadProject(
   );
 }
 
-async function attempt({ io }: Context, work: Promise<void>, mayFail = false): Promise<void> {
+async function attempt({ io }: Context, work: Promise<unknown>, mayFail = false): Promise<void> {
   await work.catch((error: unknown) => {
     if (!mayFail || io.signal.aborted) throw error;
     note(io, `warning: ${toAppError(error).message}`);

@@ -8,7 +8,7 @@ import { withUnsupported } from '../shared/unsupported.ts';
 import { deploy, type DeployFlags } from '../stack/deploy.ts';
 import { diffStack } from '../stack/diff.ts';
 import { reporting, showValuesOption, type ValuesFlags } from '../stack/report.ts';
-import { resolvePolicyOf } from '../stack/deploy/resolve-image.ts';
+import { pullFlagsOf } from '../stack/deploy/resolve-image.ts';
 import { abortsOnExit, runAttached, type AttachFlags, type Deploy } from './attached.ts';
 import { overrideStopTimeout, timeoutOption } from './stop-timeout.ts';
 import { verb } from './translate.ts';
@@ -46,8 +46,7 @@ function deployFlagsOf(names: string[], flags: UpFlags): DeployFlags {
     build: flags.build !== false,
     keepsBuildArgs: flags.build !== true,
     prune: flags.removeOrphans === true,
-    resolveImage: true,
-    resolvePolicy: resolvePolicyOf(flags.pull),
+    ...pullFlagsOf(flags.pull),
     rerunsExited: true,
   };
 }

@@ -12,7 +12,7 @@ export interface ProgressLine {
   readonly progress?: string;
   readonly stream?: string;
   readonly error?: string;
-  readonly aux?: { readonly ID?: string };
+  readonly aux?: { readonly ID?: string; readonly Digest?: string };
 }
 
 export interface PullFlags {

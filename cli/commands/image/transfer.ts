@@ -28,8 +28,8 @@ export function pushCommand(context: Context): Command {
     });
 }
 
-/** Pushes one tag, or all tags of the repository if the name has no tag. */
-export async function pushImage(context: Context, image: string, quiet = false): Promise<void> {
+/** Pushes one tag, or all tags of the repository if the name has no tag. Returns the digest of the last pushed manifest. */
+export async function pushImage(context: Context, image: string, quiet = false): Promise<string | undefined> {
   const [name, tag] = splitTag(image);
   // The API requires the header even without a login.
   const headers = {
@@ -37,8 +37,15 @@ export async function pushImage(context: Context, image: string, quiet = false):
     ...authHeader(context.io, image),
   };
   const engine = await context.engine();
-  const lines = engine.lines<ProgressLine>('POST', `/images/${name}/push`, { query: { tag }, headers });
-  await showProgress(context, lines, quiet);
+  let digest: string | undefined;
+  async function* lines(): AsyncGenerator<ProgressLine> {
+    for await (const line of engine.lines<ProgressLine>('POST', `/images/${name}/push`, { query: { tag }, headers })) {
+      digest = line.aux?.Digest ?? digest;
+      yield line;
+    }
+  }
+  await showProgress(context, lines(), quiet);
+  return digest;
 }
 
 export function tagCommand(context: Context): Command {

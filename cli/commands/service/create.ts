@@ -113,7 +113,7 @@ export function createCommand(context: Context): Command {
     // Conflicting labels are left for the leader to refuse.
     const moved = relocateLabels(spec.labels, spec.task.container.labels);
     if (moved.conflicts.length === 0) [spec.labels, spec.task.container.labels] = [moved.service, moved.container];
-    await pinTask(context, spec.task, flags);
+    await pinTask(context, spec.task, flags, { service: spec.name });
     const unordered = (['update', 'rollback'] as const).filter(
       (name) => self.getOptionValue(`${name}Order`) === undefined,
     );

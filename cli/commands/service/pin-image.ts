@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { Platform } from '../../../proto/gen/tallship/v1/Platform.ts';
 import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
 import { dockerHub, isLocallyNamed, registryOf } from '../../../proto/model/images/registry.ts';
@@ -6,9 +7,21 @@ import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../base/io.ts';
 import { authHeader } from '../image/credentials.ts';
+import { cameFromRegistry, isPinnedToRepository, LookupError } from './failed-lookup.ts';
 
 export interface PinFlags {
   readonly resolveImage: boolean;
+  /** The flag with which the command does without a lookup, if it is not `--no-resolve-image`. */
+  readonly noLookupFlag?: string;
+}
+
+/** The service for which an image is looked up. */
+export interface LookupSubject {
+  readonly service: string;
+  /** The service's current container, if the service is deployed. */
+  readonly deployed?: ContainerSpec | undefined;
+  /** Whether a failed lookup fails the command. By default it does if the image came from a registry. */
+  readonly isRequired?: boolean | undefined;
 }
 
 export function withPinFlag(command: Command): Command {
@@ -29,12 +42,18 @@ interface DistributionInspect {
 
 /**
  * Looks up the digest that a tag has now, so that all nodes run the same image and a pushed tag counts as a change to the service.
- * If the lookup fails, it warns and leaves the reference as it is.
+ * If the lookup fails, it throws `LookupError` for an image that came from a registry. For any other image, it warns and leaves the
+ * reference as it is.
  */
-export async function resolveImage(context: Context, image: string, flags: PinFlags): Promise<ResolvedImage> {
+export async function resolveImage(
+  context: Context,
+  image: string,
+  flags: PinFlags,
+  subject: LookupSubject,
+): Promise<ResolvedImage> {
   const unresolved: ResolvedImage = { image, platforms: [] };
   if (!flags.resolveImage || image === '') return unresolved;
-  if (!(await isLocalImage(context, image))) return await queryRegistry(context, image);
+  if (!(await isLocalImage(context, image))) return await queryRegistry(context, image, flags, subject);
   warnOfLocalImage(context, image);
   return unresolved;
 }
@@ -61,17 +80,28 @@ export async function queryImage<Answer>(context: Context, image: string, query 
   return (await context.engine()).json<Answer>('GET', `/distribution/${name}/json${query}`, { headers });
 }
 
-async function queryRegistry(context: Context, image: string): Promise<ResolvedImage> {
+async function queryRegistry(
+  context: Context,
+  image: string,
+  { noLookupFlag }: PinFlags,
+  { service, deployed, isRequired }: LookupSubject,
+): Promise<ResolvedImage> {
   const isPinned = image.includes('@');
+  // Have the agent wait out an outage only for a registry that is known to serve the image, so that a loaded image deploys without delay.
+  const waits = !isPinned && (isRequired ?? isPinnedToRepository(deployed, image));
   try {
-    const found = await queryImage<DistributionInspect>(context, image);
+    const found = await queryImage<DistributionInspect>(context, image, waits ? '?required=1' : '');
     return {
       image: isPinned ? image : `${image}@${found.Descriptor.digest}`,
       platforms: nodePlatforms(found.Platforms ?? []),
     };
   } catch (error) {
     if (context.io.signal.aborted) throw error;
-    if (!isPinned) note(context.io, `warning: ${toAppError(error).message}; each node resolves the tag itself`);
+    if (isPinned) return { image, platforms: [] };
+    const { message } = toAppError(error);
+    if (isRequired ?? (await cameFromRegistry(context, image, deployed)))
+      throw new LookupError([{ service, image, keptImage: deployed?.image ?? null, error: message }], noLookupFlag);
+    note(context.io, `warning: ${message}; each node resolves the tag itself`);
     return { image, platforms: [] };
   }
 }
@@ -104,13 +134,17 @@ export function applyResolvedImage({ container, placement }: TaskSpec, { image, 
 }
 
 /** Pins a task's image to the digest that its tag has now, as far as the pull policy allows. The spec is changed in place. */
-export async function pinTask(context: Context, task: TaskSpec, flags: PinFlags): Promise<void> {
+export async function pinTask(
+  context: Context,
+  task: TaskSpec,
+  flags: PinFlags,
+  subject: LookupSubject,
+): Promise<void> {
   const { image, pullPolicy } = task.container;
   if (!flags.resolveImage || pullPolicy === 'never' || pullPolicy === 'build') return;
-  const resolved = await (pullPolicy === 'always'
-    ? queryRegistry(context, image)
-    : resolveImage(context, image, flags));
   // Keep the tag without a digest for the pull policies `missing` and `refresh`, under which each node decides when to follow the tag.
   const keepsTag = pullPolicy === 'missing' || pullPolicy === 'refresh';
+  const lookUp = pullPolicy === 'always' ? queryRegistry : resolveImage;
+  const resolved = await lookUp(context, image, flags, keepsTag ? { ...subject, isRequired: false } : subject);
   applyResolvedImage(task, keepsTag ? { ...resolved, image } : resolved);
 }

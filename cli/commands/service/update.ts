@@ -17,7 +17,7 @@ import { addRegistryAuth, follow, withAuthFlag, withWaitFlags, type AuthFlags, t
 import { addFlags, applyFlags, take } from '../shared/flags.ts';
 import { applyDomainDefaults } from './domain-defaults.ts';
 import { flagsOn, windowsFlags } from './flags.ts';
-import { applyResolvedImage, resolveImage, withPinFlag, type PinFlags } from './pin-image.ts';
+import { applyResolvedImage, resolveImage, withPinFlag, type PinFlags, type ResolvedImage } from './pin-image.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
 import { reportUrls } from '../shared/urls.ts';
 
@@ -35,7 +35,7 @@ export function updateCommand(context: Context): Command {
     .action(async (reference: string, flags: UpdateFlags, self: Command) => {
       if (flags.rollback) refuseEdits(self);
       const control = await context.control();
-      const image = flags.image === undefined ? undefined : await resolveImage(context, flags.image, flags);
+      const image = flags.image === undefined ? undefined : await resolveFor(context, reference, flags.image, flags);
       let before: ServiceSpec | undefined;
       const service = flags.rollback
         ? await rollBack(context, reference)
@@ -55,6 +55,11 @@ export function updateCommand(context: Context): Command {
       await follow(context, [service], flags, { monitored: hasGrown ? [service] : [] });
       if (!flags.detach) await reportUrls(context, [service.spec], flags.quiet);
     });
+}
+
+async function resolveFor(context: Context, reference: string, image: string, flags: PinFlags): Promise<ResolvedImage> {
+  const { spec } = await (await context.control()).get('SERVICE', reference);
+  return resolveImage(context, image, flags, { service: spec.name, deployed: spec.task.container });
 }
 
 /**

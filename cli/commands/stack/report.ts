@@ -5,6 +5,7 @@ import { exitCodeOf, exitCodes } from '../../base/exit-codes.ts';
 import { print } from '../../base/io.ts';
 import type { PlannedChange } from '../../../proto/model/stacks/stack-changes.ts';
 import type { BlockedFlow } from '../network/policy-preview.ts';
+import { LookupError, type UnresolvedImage } from '../service/failed-lookup.ts';
 import { requireAdmin } from '../shared/require-admin.ts';
 
 /** What `--output json` prints. A command fills it in as it goes; deploy/docs/reference/deployments.md describes the fields. */
@@ -29,6 +30,7 @@ export interface Report {
   preview?: { expiresAt?: string; user?: string; password?: string };
   urls?: readonly string[];
   blockedFlows?: readonly BlockedFlow[];
+  unresolvedImages?: readonly UnresolvedImage[];
 }
 
 export interface ValuesFlags {
@@ -78,6 +80,7 @@ export async function reporting(
     report.exitCode = context.exitCode;
   } catch (error) {
     report.error ??= toAppError(error).message;
+    if (error instanceof LookupError) report.unresolvedImages = error.images;
     report.exitCode = io.signal.aborted ? exitCodes.interrupted : context.exitCode || exitCodeOf(toAppError(error));
     if (io.signal.aborted) report.outcome = 'interrupted';
     throw error;

@@ -7,6 +7,7 @@ import { imageContentOf } from '../../../../proto/model/images/content.ts';
 import type { Service } from '../../../../proto/model/index.ts';
 import { label } from '../../../../proto/model/labels/table.ts';
 import { registryOf } from '../../../../proto/model/images/registry.ts';
+import { repositoryOf } from '../../../../proto/model/rights/image-rights.ts';
 import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
 import { buildOrder, type ServiceBuild } from '../../../compose/build-order.ts';
 import { buildInputsLabel, imageLabel } from '../../../../proto/model/stacks/stack.ts';
@@ -18,6 +19,7 @@ import { note, print } from '../../../base/io.ts';
 import { buildImage } from '../../image/build-image.ts';
 import { withTag } from '../../image/names.ts';
 import { pushImage } from '../../image/transfer.ts';
+import { allLookups } from '../../service/failed-lookup.ts';
 import { pinTask, queryImage, type PinFlags } from '../../service/pin-image.ts';
 import { listVolumeCopies } from '../../volume/cluster.ts';
 import { checkUpgrade } from './data-image-upgrade.ts';
@@ -60,10 +62,11 @@ interface LocalImage {
   readonly platforms: TaskSpec['placement']['platforms'];
 }
 
-/** The images of this deploy: their IDs by name, and the digests of their inputs by ID. */
+/** The images of this deploy: their IDs by name, the digests of their inputs by ID, and the digests of the pushed ones by tag. */
 interface Built {
   readonly imageIds: Map<string, string>;
   readonly inputs: Map<string, string>;
+  readonly pushed: Map<string, string | undefined>;
 }
 
 const notBuiltYet: LocalImage = { id: '', digest: '', platforms: [] };
@@ -72,7 +75,7 @@ const notBuiltYet: LocalImage = { id: '', digest: '', platforms: [] };
 export async function prepareImages(context: Context, request: ImageRequest): Promise<string[]> {
   const { project, services, flags } = request;
   const local = new Map<string, LocalImage | undefined>();
-  const built: Built = { imageIds: new Map(), inputs: new Map() };
+  const built: Built = { imageIds: new Map(), inputs: new Map(), pushed: new Map() };
   for (const build of buildOrder(project)) {
     const keptId = flags.keepsBuildArgs && !flags.dryRun ? await findBuiltWithArgs(context, build) : undefined;
     const image = await (keptId !== undefined || (flags.build && !flags.dryRun)
@@ -86,12 +89,7 @@ export async function prepareImages(context: Context, request: ImageRequest): Pr
     const image = local.get(name);
     // Clear the pull policy of a built image, because it could keep nodes from pulling what was just pushed.
     if (local.has(name)) container.pullPolicy = '';
-    if (image === undefined) {
-      const wasPushed = local.has(name) && flags.build && !flags.dryRun;
-      if (wasPushed || !(await keepDeployedImage(spec, request.deployed, flags)))
-        await pinTask(context, spec.task, flags);
-      return;
-    }
+    if (image === undefined) return pinToRegistry(context, request, spec, built, local.has(name) && flags.build);
     if (image.reference?.startsWith(`${container.image}@`)) container.image = image.reference;
     if (image.id !== '') container.labels[imageLabel] = image.id;
     if (image.digest !== '') container.imageContent = `${container.image}@${image.digest}`;
@@ -113,7 +111,30 @@ export async function prepareImages(context: Context, request: ImageRequest): Pr
       ? []
       : checkUpgrade(context, spec, deployed, flags, listCopies);
   };
-  return (await Promise.all(services.map(prepare))).flat();
+  return (await allLookups(services.map(prepare), flags.noLookupFlag)).flat();
+}
+
+/** Pins a service to an image in a registry. `isBuilt` says that the deploy builds the image, or would if it were not a dry run. */
+async function pinToRegistry(
+  context: Context,
+  { deployed, flags }: ImageRequest,
+  spec: ServiceSpec,
+  { pushed }: Built,
+  isBuilt: boolean,
+): Promise<void> {
+  const { container } = spec.task;
+  const wasPushed = pushed.has(withTag(container.image));
+  if (!wasPushed && (await keepDeployedImage(spec, deployed, flags))) return;
+  // Take the digest from the push, because the tag may already point to someone else's image, and the registry may fail a lookup.
+  const digest = pushed.get(withTag(container.image));
+  if (digest !== undefined) container.image += `@${digest}`;
+  // A dry run does not need the tag of an image that the deploy would build, and `--pull missing` accepts whichever image a node has.
+  const isOptional = isBuilt || flags.resolvePolicy === 'missing';
+  await pinTask(context, spec.task, flags, {
+    service: spec.name,
+    deployed: (await deployed).find((one) => one.spec.name === spec.name)?.spec.task.container,
+    isRequired: wasPushed || (isOptional ? false : undefined),
+  });
 }
 
 /**
@@ -186,17 +207,29 @@ async function buildAndPublish(
   let isInRegistry = false;
   for (const tag of build.tags.filter((one) => isPushed(request, build, one))) {
     try {
-      await pushImage(context, withTag(tag));
+      built.pushed.set(withTag(tag), await pushImage(context, withTag(tag)));
       isInRegistry ||= tag === build.image;
     } catch (error) {
       if (context.io.signal.aborted) throw error;
       note(context.io, `warning: ${tag} was not pushed: ${toAppError(error).message}`);
     }
   }
-  if (isInRegistry) return undefined;
+  if (isInRegistry) {
+    await checkPushed(context, build.image, id, built.pushed.get(withTag(build.image)));
+    return undefined;
+  }
   if (client !== undefined) return storeImage(context, request, { id });
   if ((await (await context.control()).list('NODE')).length === 1) return { ...notBuiltYet, id };
   throw new AppError('failedPrecondition', `image ${build.image} needs a registry until the managers are upgraded`);
+}
+
+/** Throws if a push sent another image than `id`. A push names a tag, which another build on the same node can move in the meantime. */
+async function checkPushed(context: Context, image: string, id: string, digest: string | undefined): Promise<void> {
+  if (digest === undefined) return;
+  const engine = await context.engine();
+  const sent = await ifFound(engine.json<{ Id: string }>('GET', `/images/${repositoryOf(image)}@${digest}/json`));
+  if (sent !== undefined && sent.Id !== id)
+    throw new AppError('conflict', `another build took the tag ${image} before it was pushed; deploy again`);
 }
 
 async function findBuiltWithArgs(context: Context, { image }: ServiceBuild): Promise<string | undefined> {

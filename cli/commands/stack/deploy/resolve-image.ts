@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 import type { ServiceSpec } from '../../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { Service } from '../../../../proto/model/index.ts';
-import { withPinFlag } from '../../service/pin-image.ts';
+import { withPinFlag, type PinFlags } from '../../service/pin-image.ts';
 
 export interface ResolveFlags {
   /**
@@ -11,10 +11,10 @@ export interface ResolveFlags {
   readonly resolvePolicy?: 'always' | 'pulled' | 'missing' | 'changed' | 'never';
 }
 
-/** Converts the value of Compose's `--pull` to a resolve policy. */
-export function resolvePolicyOf(pull: string | undefined): 'always' | 'pulled' | 'missing' {
-  if (pull === undefined) return 'pulled';
-  return pull === 'missing' ? 'missing' : 'always';
+/** Converts the value of Compose's `--pull` to the flags of a deploy. */
+export function pullFlagsOf(pull: string | undefined): PinFlags & ResolveFlags {
+  const given = pull === 'missing' ? 'missing' : 'always';
+  return { resolveImage: true, resolvePolicy: pull === undefined ? 'pulled' : given, noLookupFlag: '--pull missing' };
 }
 
 /** Adds `--resolve-image` and `--no-resolve-image`. Both `--resolve-image never` and `--no-resolve-image` set `resolveImage` to false. */

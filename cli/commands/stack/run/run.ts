@@ -48,7 +48,7 @@ import { runNote } from '../project-copies.ts';
 import { readStackOrPreview } from '../deploy/preview.ts';
 import type { ComposeFlags } from '../read-compose.ts';
 import { reporting } from '../report.ts';
-import { resolvePolicyOf } from '../deploy/resolve-image.ts';
+import { pullFlagsOf } from '../deploy/resolve-image.ts';
 import { runMountsOf, type RunMounts } from './run-mounts.ts';
 import { withCommandSecrets } from '../deploy/secret-commands.ts';
 import { pickService } from '../select.ts';
@@ -158,8 +158,7 @@ function contentFlagsOf({ build, pull }: RunFlags): ContentFlags {
     build: build !== false,
     keepsBuildArgs: build !== true,
     quietBuild: build !== true,
-    resolveImage: true,
-    resolvePolicy: resolvePolicyOf(pull),
+    ...pullFlagsOf(pull),
   };
 }
 

@@ -1,0 +1,96 @@
+/** Decides whether a command may go on after a registry did not say which image a tag points to. */
+import { mapLimited } from '../../../proto/base/map-limited.ts';
+import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
+import { familiarName, registryOf } from '../../../proto/model/images/registry.ts';
+import { repositoryOf } from '../../../proto/model/rights/image-rights.ts';
+import { imageLabel } from '../../../proto/model/stacks/stack.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Context } from '../../context.ts';
+import { withoutDigest, withTag } from '../image/names.ts';
+
+/** A tag that could not be looked up. The keys are those of `unresolvedImages` in a deploy's JSON report. */
+export interface UnresolvedImage {
+  readonly service: string;
+  readonly image: string;
+  /** The image that the service keeps, or null if the service is not deployed. */
+  readonly keptImage: string | null;
+  readonly error: string;
+}
+
+/** The failure of a command that could not look up the tags of images that come from a registry. */
+export class LookupError extends AppError {
+  readonly images: readonly UnresolvedImage[];
+
+  constructor(images: readonly UnresolvedImage[], noLookupFlag = '--no-resolve-image') {
+    const reasons = new Set(images.map(({ error }) => error));
+    const kept = images.flatMap(({ service, keptImage }) => (keptImage === null ? [] : service));
+    const effect = kept.length === 0 ? 'the image was not deployed' : `the old image stays in ${kept.join(', ')}`;
+    const advice = `try again, or use ${noLookupFlag} to go on without a lookup`;
+    super('failedPrecondition', [...reasons, effect, advice].join('; '));
+    this.images = images;
+  }
+}
+
+/** Like `Promise.all`, but waits for every promise, and throws all failed lookups as one `LookupError`. */
+export async function allLookups<T>(promises: readonly Promise<T>[], noLookupFlag: string | undefined): Promise<T[]> {
+  const results = await Promise.allSettled(promises);
+  const images = results.flatMap((result) => {
+    if (result.status === 'fulfilled') return [];
+    if (result.reason instanceof LookupError) return result.reason.images;
+    throw result.reason;
+  });
+  if (images.length > 0) throw new LookupError(images, noLookupFlag);
+  return Promise.all(promises);
+}
+
+const nodesAtOnce = 16;
+const answerMsMax = 5000;
+
+const tagOf = (image: string): string => withTag(familiarName(withoutDigest(image)));
+
+function isSameRepository(a: string, b: string): boolean {
+  return repositoryOf(familiarName(a)) === repositoryOf(familiarName(b));
+}
+
+/** Whether a container runs an image by its digest in the repository of `image`, under any tag. */
+export function isPinnedToRepository(container: ContainerSpec | undefined, image: string): boolean {
+  return container !== undefined && container.image.includes('@') && isSameRepository(container.image, image);
+}
+
+/**
+ * Whether the cluster has `image` from a registry, so that going on without a lookup could leave an outdated image running. `deployed` is
+ * the service's current container. It is false for an image that was built or loaded on a node. It is also false for an image that is new
+ * to the cluster, because a task then either pulls the current image or fails.
+ */
+export async function cameFromRegistry(
+  context: Context,
+  image: string,
+  deployed: ContainerSpec | undefined,
+): Promise<boolean> {
+  const hasTag = (container: ContainerSpec): boolean => tagOf(container.image) === tagOf(image);
+  const isPinned = (container: ContainerSpec): boolean => hasTag(container) && container.image.includes('@');
+  if (deployed !== undefined && isPinned(deployed)) return true;
+  const copies = await repoDigestsOnNodes(context, image);
+  if (copies.length > 0) return copies.flat().some((name) => isSameRepository(name, image));
+  if (isPinnedToRepository(deployed, image)) return true;
+  // No node shows a copy of its own, so the registry in the name is the only possible source of a deployed image that was not built.
+  if (deployed !== undefined && hasTag(deployed) && registryOf(image) !== '') return !(imageLabel in deployed.labels);
+  return (await (await context.control()).list('SERVICE')).some(({ spec }) => isPinned(spec.task.container));
+}
+
+/** The `RepoDigests` of `image` on each node that has it and answers in time. */
+async function repoDigestsOnNodes(context: Context, image: string): Promise<string[][]> {
+  const nodes = await (await context.control()).list('NODE');
+  const signal = AbortSignal.timeout(answerMsMax);
+  const ask = async (nodeId: string | undefined): Promise<string[][]> => {
+    signal.throwIfAborted();
+    const engine = await context.engine(nodeId);
+    const { RepoDigests } = await engine.json<{ RepoDigests: string[] }>('GET', `/images/${image}/json`, { signal });
+    return [RepoDigests];
+  };
+  // The only node of a cluster is the connected one, which needs no tunnel.
+  const others = nodes.length === 1 ? [] : nodes.filter(({ status }) => status.state === 'READY').map(({ id }) => id);
+  const answers = await mapLimited([context.node, ...others], nodesAtOnce, (id) => ask(id).catch(() => []));
+  context.io.signal.throwIfAborted();
+  return answers.flat();
+}
