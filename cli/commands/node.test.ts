@@ -137,3 +137,16 @@ describe('tsctl on other nodes', () => {
     assert.equal(manager.transactions.at(before)?.[0]?.force, true);
   });
 });
+
+it('shows in TLSStatus which nodes a root CA rotation has not reached', async (t) => {
+  const manager = await FakeManager.start();
+  t.after(() => manager.stop());
+  for (const digest of ['new', 'old'])
+    manager.put('NODE', {
+      desiredTrustDigest: 'new',
+      description: { hostname: digest, version: '1', trust: { digest } },
+    });
+  manager.put('NODE', { description: { hostname: 'silent' } });
+  const { out } = await runTsctl('node ls --format {{.TLSStatus}}', { env: manager.env });
+  assert.equal(out, 'Ready\nNeeds Rotation\nUnknown\n');
+});

@@ -1,6 +1,7 @@
 import { Command, Option } from 'commander';
 import { buildName } from '../../proto/base/version.ts';
 import type { NodeSpec } from '../../proto/gen/tallship/v1/NodeSpec.ts';
+import { hasOutdatedRoots } from '../../proto/model/cluster/root-rotation.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { waitsOnNode } from '../../proto/model/services/member-groups.ts';
 import { groupKeyOf } from '../../proto/model/services/service-options.ts';
@@ -116,6 +117,12 @@ export function nodeCommand(context: Context): Command {
     .addCommand(nodeStatsCommand(context));
 }
 
+/** Docker's `TLSStatus`: whether the node trusts the cluster's current root CA. A node that has never connected has not said so. */
+function tlsStatusOf(node: Node): string {
+  if (node.description.version === '') return 'Unknown';
+  return hasOutdatedRoots(node) ? 'Needs Rotation' : 'Ready';
+}
+
 function listCommand(context: Context): Command {
   const load = async (): Promise<Node[]> => {
     const nodes = await (await context.control()).list('NODE');
@@ -125,8 +132,7 @@ function listCommand(context: Context): Command {
   return withShowFlags(command).action(async (flags: ShowFlags) => {
     // Ignore a failure to find the local node's ID, because a remote client has no local node.
     const self = /self|json/i.test(flags.format ?? '') ? await localNodeId(context).catch(() => undefined) : undefined;
-    // Docker's TLSStatus field is always `Ready` here. `tsctl cluster ca` shows the nodes that a root CA rotation has not reached.
-    const fields = { Self: ({ id }: Node) => id === self, TLSStatus: () => 'Ready' };
+    const fields = { Self: ({ id }: Node) => id === self, TLSStatus: tlsStatusOf };
     await showList(context, { listing: { ...nodeListing, fields }, load, from: 'cluster' }, flags);
   });
 }

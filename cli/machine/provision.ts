@@ -55,7 +55,9 @@ export async function preflight(
   });
   const failed = new Set<string>();
   for (const { name, findings, facts } of candidates) {
-    for (const { check, status, detail } of findings.filter((finding) => finding.status !== 'ok')) {
+    // Leave out the checks that could not run on a host that is a node already, because that host does not join again.
+    const shown = findings.filter((one) => one.status !== 'ok' && !(one.isUnchecked && nodeIdOf(facts) !== undefined));
+    for (const { check, status, detail } of shown) {
       const isFatal = status === 'error' && nodeIdOf(facts) === undefined && !options.skipCheck?.includes(check);
       note(io, `${name}: ${isFatal ? 'error' : 'warning'}: ${check}: ${detail}`);
       if (isFatal) failed.add(check);

@@ -37,6 +37,8 @@ function verifyCommand(context: Context): Command {
       );
       for (const error of errors) note(context.io, error);
       if (errors.length > 0) throw new AppError('failedPrecondition', 'the backups failed verification');
+      if (runs === 0)
+        throw new AppError('failedPrecondition', 'there is no backup to verify; make one with `tsctl backup run`');
       print(context.io, `No errors in ${runs} ${runs === 1 ? 'backup' : 'backups'}; read ${readPercent}% of the data.`);
     });
 }

@@ -2,10 +2,10 @@ import { Command } from 'commander';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { checkFeatures, type Finding, type Verdict } from '../../machine/checks/checks.ts';
+import { checkFeatures, unchecked, type Finding, type Verdict } from '../../machine/checks/checks.ts';
 import { checkDomainPorts } from '../../machine/checks/domain-ports.ts';
 import { emptyLayout, examine, loadLayout, type Layout } from '../../machine/checks/examine.ts';
-import { collectFacts, nodeIdOf, type Facts } from '../../machine/checks/facts.ts';
+import { collectFacts, isMember, nodeIdOf, type Facts } from '../../machine/checks/facts.ts';
 import { attemptAll, Fleet } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import type { Login } from '../../machine/host.ts';
@@ -39,7 +39,7 @@ export function doctorCommand(context: Context): Command {
       const shown = flags.quiet ? rows.filter(({ status }) => status !== 'ok') : rows;
       // Never truncate the table to fit the terminal, because the DETAIL column matters most.
       await printList(context.io, listing, shown, { ...flags, trunc: false });
-      if (rows.some(({ status }) => status === 'error')) context.exitCode = 1;
+      if (rows.some(({ status, isUnchecked }) => status === 'error' || isUnchecked)) context.exitCode = 1;
     });
 }
 
@@ -103,10 +103,10 @@ async function allLogins(context: Context, { nodes }: Layout): Promise<(Login | 
 function checkNode(facts: Facts, { nodes }: Layout): Verdict {
   const failure = facts.agentError ?? facts.agent?.lockReason;
   if (failure !== undefined) return { status: 'error', detail: failure };
-  if (nodeIdOf(facts) === undefined) return { status: 'ok', detail: 'not in a cluster' };
+  if (!isMember(facts)) return { status: 'ok', detail: 'not in a cluster' };
+  if (nodeIdOf(facts) === undefined) return unchecked('it has a node certificate, but no agent that reports a node ID');
   const node = nodes.find(({ id }) => id === nodeIdOf(facts));
-  if (node === undefined)
-    return { status: 'warning', detail: "its managers did not answer, or the context is not its cluster's" };
+  if (node === undefined) return unchecked("its managers did not answer, or the context is not its cluster's");
   const problem = nodeProblem(node);
   return problem === undefined
     ? { status: 'ok', detail: `ready, version ${node.description.version}` }
@@ -114,12 +114,11 @@ function checkNode(facts: Facts, { nodes }: Layout): Verdict {
 }
 
 function unexamined(node: Node, logins: LoginStore): Row {
+  const subject = { machine: node.description.hostname, check: 'node' };
   const problem = nodeProblem(node);
-  const detail = problem ?? (logins.get(node.id) === undefined ? noLoginFor(node) : 'ready, but not checked');
-  return {
-    machine: node.description.hostname,
-    check: 'node',
-    status: problem === undefined ? 'warning' : 'error',
-    detail,
-  };
+  if (problem !== undefined) return { ...subject, status: 'error', detail: problem };
+  // A node without a login does not fail the command, because a cluster that was installed by hand has no logins at all.
+  if (logins.get(node.id) === undefined)
+    return { ...subject, status: 'warning', detail: `not tested: ${noLoginFor(node)}` };
+  return { ...subject, ...unchecked('it is ready, but was not reached with its login') };
 }

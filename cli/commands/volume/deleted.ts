@@ -59,23 +59,26 @@ async function findDeleted(context: Context): Promise<Row[]> {
 
 /**
  * Warns if new services start without data that removed services of the same names left in deleted volumes. Only reachable nodes are
- * checked, and failures are ignored.
+ * checked. A node that does not answer in time gets a note, and other failures are ignored.
  */
 export async function warnOfDeletedVolumes(context: Context, services: readonly string[]): Promise<void> {
   if (services.length === 0) return;
   const nodes = await (await context.control()).list('NODE').catch(() => []);
   const signal = AbortSignal.timeout(lookupTimeoutMs);
-  const lookups = nodes
-    .filter((node) => node.status.state !== 'DOWN' && !isOlderThan(node, 4))
-    .map(async ({ id, description: { hostname } }) =>
-      (await deletedVolumesOf(await context.engine(id), { signal }))
-        .filter(({ service }) => services.includes(service))
-        .map(
-          ({ service, target }) =>
-            `warning: service ${service} starts without the data that it had at ${target} on ${hostname} before it was removed; ${command('volume', 'undelete', service)} brings it back`,
-        ),
-    );
-  const warnings = await Promise.all(lookups.map((lookup) => lookup.catch(() => [])));
+  const asked = nodes.filter((node) => node.status.state !== 'DOWN' && !isOlderThan(node, 4));
+  const lookups = asked.map(async ({ id, description: { hostname } }) =>
+    (await deletedVolumesOf(await context.engine(id), { signal }))
+      .filter(({ service }) => services.includes(service))
+      .map(
+        ({ service, target }) =>
+          `warning: service ${service} starts without the data that it had at ${target} on ${hostname} before it was removed; ${command('volume', 'undelete', service)} brings it back`,
+      ),
+  );
+  const noteOf = (index: number): string[] =>
+    signal.aborted
+      ? [`note: ${asked[index]?.description.hostname} did not answer, so its deleted volumes were not checked`]
+      : [];
+  const warnings = await Promise.all(lookups.map((lookup, index) => lookup.catch(() => noteOf(index))));
   for (const warning of new Set(warnings.flat())) note(context.io, printableCell(warning));
 }
 

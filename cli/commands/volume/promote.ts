@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { newId } from '../../../proto/base/id.ts';
 import type { PromoteVolumeRequestInput } from '../../../proto/gen/tallship/v1/PromoteVolumeRequest.ts';
 import type { PromotionStatus } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { requireHostOff } from '../../../proto/rpc/host-off.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
@@ -76,14 +76,17 @@ async function confirm({ io }: Context, status: PromotionStatus): Promise<void> 
 
 /**
  * Checks that no node can reach the volume's previous host, if the leader is older than format version 4 and so does not check this itself.
- * Reports that cannot be read are ignored, so that they do not keep a service down.
+ * Reports that cannot be read cause only a warning, so that they do not keep a service down.
  */
 async function checkForOlderLeader(context: Context, hostname: string): Promise<void> {
   const control = await context.control();
   const [[cluster], nodes] = await Promise.all([control.list('CLUSTER'), control.list('NODE')]);
   if ((cluster?.formatVersion ?? 0) >= 4) return;
   const { readReports } = await import('../../client/telemetry.ts');
-  const reports = await readReports(control, 'flow').catch(() => []);
+  const reports = await readReports(control, 'flow').catch((error: unknown) => {
+    note(context.io, `warning: cannot check that ${hostname} is off: ${toAppError(error).message}`);
+    return [];
+  });
   const isReady = (nodeId: string): boolean =>
     nodes.some(({ id, status }) => id === nodeId && status.state === 'READY');
   for (const node of nodes.filter(({ id, description }) => description.hostname === hostname && !isReady(id)))

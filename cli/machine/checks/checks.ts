@@ -12,6 +12,8 @@ export const checkNames = ['system', 'kernel', 'disk', 'ports', 'clock', 'mtu', 
 export interface Verdict {
   readonly status: 'ok' | 'warning' | 'error';
   readonly detail: string;
+  /** Set if the check applies to the host, but could not run. `doctor` then fails, because the host may have the fault. */
+  readonly isUnchecked?: true;
 }
 
 export interface Finding extends Verdict {
@@ -47,12 +49,17 @@ export interface Subject {
   readonly probes: readonly (PeerProbe & ProbeResult)[];
   /** The result of connecting to the host from an existing node. Present only for a host that is to join as a manager. */
   readonly inbound?: InboundResult | undefined;
-  readonly dropsLargePackets: boolean;
+  /** Whether the path to a manager drops packets of the link's MTU, or `unknown` if the test could not tell. */
+  readonly dropsLargePackets: boolean | 'unknown';
 }
 
 const ok = (detail: string): Verdict => ({ status: 'ok', detail });
 const warning = (detail: string): Verdict => ({ status: 'warning', detail });
 const error = (detail: string): Verdict => ({ status: 'error', detail });
+
+export function unchecked(reason: string): Verdict {
+  return { status: 'warning', detail: `not tested: ${reason}`, isUnchecked: true };
+}
 
 const managerPorts = [2377, 4222, 4223, 4224, 6222].map((port) => `${port}/tcp`);
 const slowTransfers = 'so volumes and images may have to go through the leader';
@@ -125,12 +132,14 @@ function checkKernel({ facts }: Subject): Verdict {
 }
 
 function checkDisk({ facts: { freeBytes } }: Subject): Verdict {
+  if (Number.isNaN(freeBytes)) return unchecked('`df` did not report the free space');
   const detail = `${binarySize(freeBytes)} free for /var/lib/tallship`;
   if (freeBytes < freeBytesMin) return error(`only ${detail}`);
   return freeBytes < freeBytesLow ? warning(`only ${detail}`) : ok(detail);
 }
 
 function checkPorts({ facts, isManager, mayServeDomains = true, dataPathPort, encryption = 'none' }: Subject): Verdict {
+  if (facts.failedPrograms.includes('ss')) return unchecked('`ss` did not list the ports in use');
   const ports = [...(isManager ? managerPorts : []), `${dataPathPort}/udp`];
   if (encryption !== 'none') ports.push(`${wireguardPortOf(dataPathPort)}/udp`);
   // On a cluster member, assume that a port whose owner is unknown ("another program") is Tallship's, because `ss` names no owner for
@@ -155,6 +164,7 @@ function checkPorts({ facts, isManager, mayServeDomains = true, dataPathPort, en
 }
 
 function checkClock({ facts: { clockOffsetMs } }: Subject): Verdict {
+  if (Number.isNaN(clockOffsetMs)) return unchecked('`date` did not print the time');
   const offsetMs = Math.abs(clockOffsetMs);
   if (offsetMs <= clockOffsetMsHigh) return ok('agrees with this computer');
   const detail = `${Math.round(offsetMs / 1000)} s ${clockOffsetMs > 0 ? 'ahead of' : 'behind'} this computer; enable NTP on both`;
@@ -166,10 +176,13 @@ function checkMtu({ link, dropsLargePackets }: Subject): Verdict {
   const detail = `${link.mtu} on ${link.device}`;
   if (link.mtu < ipv6MtuMin) return error(`${detail}; at least ${ipv6MtuMin} is required`);
   if (link.mtu < ipv6MtuMin + vxlanOverheadBytes) return warning(`${detail} is too small for IPv6 on overlay networks`);
+  if (dropsLargePackets === 'unknown')
+    return warning(`${detail}; the path to the manager was not tested, because ping is missing or gets no reply`);
   return dropsLargePackets ? warning(`${detail}, but packets of that size do not reach the manager`) : ok(detail);
 }
 
-function checkAddresses({ facts, ranges, probes }: Subject): Verdict {
+function checkAddresses({ facts, nodes, ranges, probes }: Subject): Verdict {
+  if (facts.failedPrograms.includes('ip')) return unchecked('`ip` did not list the routes');
   const routes = facts.routes.flatMap((route) => {
     const parsed = parseCidr(route.cidr);
     return parsed === undefined || parsed.prefix < 8 || route.device.startsWith('ts') ? [] : [{ ...route, parsed }];
@@ -187,6 +200,8 @@ function checkAddresses({ facts, ranges, probes }: Subject): Verdict {
       return isHidden ? warning(`${cidr} on ${device} contains the address of ${hostname}`) : [];
     }),
   ]);
+  if (problems.length === 0 && isMember(facts) && nodes?.length === 0)
+    return unchecked("no manager has listed the cluster's address ranges");
   return combine(problems, 'no overlaps');
 }
 
@@ -194,7 +209,7 @@ export function isContainerDevice(device: string): boolean {
   return /^(ts|docker|br-|veth|cni|virbr)/.test(device);
 }
 
-function checkReachability({ facts, nodes = [], probes, inbound, dataPathPort, encryption }: Subject): Verdict {
+function checkReachability({ facts, nodes, probes, inbound, dataPathPort, encryption }: Subject): Verdict {
   const [tunnel, tunnelPort] =
     encryption === 'all' ? ['WireGuard', wireguardPortOf(dataPathPort)] : ['VXLAN', dataPathPort];
   const problems = probes.flatMap(({ kind, state, hostname, address, port }) => {
@@ -206,9 +221,9 @@ function checkReachability({ facts, nodes = [], probes, inbound, dataPathPort, e
     return kind === 'liveness' ? warning(`${detail}, so a slow agent restart counts as a failure`) : error(detail);
   });
   if (inbound !== undefined) problems.unshift(...inboundProblems(inbound));
-  const isAlone = !isMember(facts) || nodes.length === 1;
-  const untested = isAlone ? 'no other nodes' : 'not tested: no other node is known to be ready';
-  return combine(problems, probes.length === 0 ? untested : 'all probes were answered');
+  if (problems.length > 0 || probes.length > 0) return combine(problems, 'all probes were answered');
+  const isAlone = nodes === undefined || nodes.length === (isMember(facts) ? 1 : 0);
+  return isAlone ? ok('no other nodes') : unchecked('no other node is known to be ready');
 }
 
 function inboundProblems({ from, address, blockedPorts, failure }: InboundResult): Verdict[] {

@@ -1,5 +1,5 @@
 import { ingressPorts } from '../../../proto/model/routes/ingress-settings.ts';
-import type { Finding, Verdict } from './checks.ts';
+import { unchecked, type Finding, type Verdict } from './checks.ts';
 import type { Layout } from './examine.ts';
 import { probeFrom, type EngineOf } from './inbound.ts';
 
@@ -14,11 +14,12 @@ export async function checkDomainPorts(layout: Layout, nodeId: string, engineOf:
   if (proxy?.state !== 'serving' && proxy?.state !== 'updating') return [];
   const peers = layout.nodes.filter(({ id, status }) => id !== nodeId && status.state === 'READY');
   const peer = peers.find(({ manager }) => manager?.leader) ?? peers[0];
-  if (peer === undefined) return finding('ok', 'no other node to test the firewall from');
+  if (peer === undefined) return finding('warning', 'not tested: no other node can test the firewall');
   const probe = probeFrom(peer, engineOf, { isListening: proxy.state === 'serving' });
   const { blockedPorts, failure } = await probe(proxy.address, ingressPorts);
   const { hostname } = peer.description;
-  if (failure !== undefined) return finding('warning', `cannot test the proxy's ports from ${hostname}: ${failure}`);
+  if (failure !== undefined)
+    return [{ check: 'domains', ...unchecked(`${hostname} cannot probe the proxy: ${failure}`) }];
   if (blockedPorts.length === 0) return finding('ok', `the proxy is reachable from ${hostname}`);
   const remedy = `allow inbound ${blockedPorts.join(',')}/tcp in this host's firewall`;
   return finding('warning', `${hostname} cannot reach the proxy (${proxy.address}): ${remedy}`);

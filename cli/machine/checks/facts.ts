@@ -25,6 +25,8 @@ export interface Facts {
   readonly machine: string;
   readonly hasSystemd: boolean;
   readonly missingPrograms: readonly string[];
+  /** The programs that failed when they were asked for facts, which are therefore incomplete. */
+  readonly failedPrograms: readonly string[];
   readonly missingModules: readonly string[];
   /** Build options that the kernel's configuration shows as off. */
   readonly missingOptions: readonly string[];
@@ -67,6 +69,8 @@ for name in memory cpu pids; do
   [ -d /sys/fs/cgroup/$name ] || grep -qw $name /sys/fs/cgroup/cgroup.controllers || echo "missing-controller $name"
 done
 df -Pk /var/lib/tallship /var/lib | sed -n '2s/^/disk /p'
+ss -Hlntu >/dev/null || echo failed-program ss
+ip -o route >/dev/null || echo failed-program ip
 ss -Hlntup | sed 's/^/listener /'
 for pid in $(ss -Hlntp sport = :80 | grep -oE 'pid=[0-9]+' | cut -c 5-); do
   grep -qa /ingress/haproxy.cfg "/proc/$pid/cmdline" && echo proxy yes
@@ -105,6 +109,7 @@ export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAd
     machine,
     hasSystemd: lines.has('systemd'),
     missingPrograms: all('missing-program'),
+    failedPrograms: all('failed-program'),
     missingModules: all('missing-module'),
     missingOptions: all('missing-option'),
     missingFeatures: all('missing-feature'),

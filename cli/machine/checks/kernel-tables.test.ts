@@ -22,3 +22,10 @@ test('each CPU reports all entries, but only its own overflows', () => {
     'neighbour_ipv6 16 of 1024 (11 overflows since boot)',
   );
 });
+
+test('tables that cannot be read do not pass', () => {
+  assert.deepEqual(checkKernelTables(''), {
+    status: 'warning',
+    detail: "not tested: the kernel's tables cannot be read",
+  });
+});

@@ -14,7 +14,8 @@ export function checkKernelTables(output: string): Verdict {
     lines.flatMap((line) => (line.startsWith(`${path}:`) ? line.slice(path.length + 1) : [])).join('\n'),
   );
   const crowded = tables.filter(({ entries, limit }) => entries >= limit * usageHigh);
-  if (crowded.length === 0) return { status: 'ok', detail: tables.map(describe).join('; ') || 'none in use' };
+  if (tables.length === 0) return { status: 'warning', detail: "not tested: the kernel's tables cannot be read" };
+  if (crowded.length === 0) return { status: 'ok', detail: tables.map(describe).join('; ') };
   return {
     status: crowded.some(({ entries, limit }) => entries >= limit * usageFull) ? 'error' : 'warning',
     detail: crowded

@@ -39,9 +39,10 @@ export async function probe<P extends Probe>(host: Host, wanted: readonly P[]): 
   });
 }
 
-/** Whether small packets reach `address` while packets of `mtu` bytes do not. Returns false if ping cannot tell. */
-export async function dropsLargePackets(host: Host, address: string, mtu: number): Promise<boolean> {
+/** Whether small packets reach `address` while packets of `mtu` bytes do not. Returns `unknown` if ping cannot tell. */
+export async function dropsLargePackets(host: Host, address: string, mtu: number): Promise<boolean | 'unknown'> {
   const ping = (bytes: number): string => `ping -qn -c 1 -w 3 -M do -s ${bytes} ${quoteForShell(address)} >/dev/null`;
   const headerBytes = isIP(address) === 6 ? 48 : 28;
-  return (await host.run(`if ${ping(56)} && ! ${ping(mtu - headerBytes)}; then echo yes; fi`)) === 'yes';
+  const answer = await host.run(`if ${ping(56)}; then ${ping(mtu - headerBytes)} && echo no || echo yes; fi`);
+  return answer === '' ? 'unknown' : answer === 'yes';
 }

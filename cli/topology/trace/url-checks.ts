@@ -13,6 +13,8 @@ export interface UrlCheck {
   readonly step: 'route' | 'dns' | 'proxy' | 'certificate' | 'task';
   readonly detail: string;
   readonly advice?: string;
+  /** Set if the step could not be tested, because an earlier step failed. */
+  readonly isUntested?: true;
 }
 
 export interface Probed {
@@ -57,20 +59,44 @@ export function checkRoute(url: URL, route: RouteStatus | undefined, routes: rea
   return { step, detail: `${formatRoute(route)} leads to ${service}, port ${port}` };
 }
 
+/** Checks that the host has addresses. `probed` are the results of asking for the proxy at those addresses. */
 export function checkDns(
   host: string,
   found: readonly string[] | { readonly error: string },
-  nodes: readonly IngressNodeStatus[],
+  { nodes, settings }: IngressOverview,
+  probed: readonly Probed[] = [],
 ): UrlCheck {
   const step = 'dns';
-  if (!('error' in found))
-    return { step, detail: `${host} resolves to ${found.map((one) => nameOf(one, nodes)).join(', ')}` };
+  if (!('error' in found)) {
+    const detail = `${host} resolves to ${found.map((one) => nameOf(one, nodes)).join(', ')}`;
+    const wrong = failuresOf(probed)
+      .filter(({ outcome }) => !expectsProxyProtocol(outcome, settings))
+      .filter(({ address }) => !nodes.some((node) => node.address === address))
+      .map(({ address }) => address);
+    if (wrong.length === 0) return { step, detail };
+    const which = wrong.length === found.length ? 'there' : `at ${wrong.join(', ')}`;
+    return { step, detail: `${detail}, but no ingress node answers ${which}`, advice: pointAt(host, nodes) };
+  }
   if (found.error === 'ENOTFOUND') return { step, detail: `${host} has no address`, advice: pointAt(host, nodes) };
   return { step, detail: `cannot resolve ${host} (${found.error})`, advice: "check this machine's DNS servers" };
 }
 
 export function isProxy(outcome: Outcome): outcome is Answer {
   return 'status' in outcome && outcome.status === 200 && outcome.body.trim() === 'ok';
+}
+
+/** The addresses at which no proxy answers. */
+function failuresOf(probed: readonly Probed[]): Probed[] {
+  const hasWorking = probed.some(({ outcome }) => isProxy(outcome));
+  // If another address works, an address that this machine has no route to counts as untested, because many clients have no IPv6.
+  const isUntested = (outcome: Outcome): boolean =>
+    hasWorking && 'error' in outcome && ['ENETUNREACH', 'EADDRNOTAVAIL'].includes(outcome.error);
+  return probed.filter(({ outcome }) => !isProxy(outcome) && !isUntested(outcome));
+}
+
+/** Whether the outcome may come from a proxy that closed the connection because it lacked a PROXY protocol header. */
+function expectsProxyProtocol(outcome: Outcome, { proxyProtocol }: IngressOverview['settings']): boolean {
+  return proxyProtocol && 'error' in outcome && outcome.error === 'ECONNRESET';
 }
 
 /**
@@ -81,12 +107,11 @@ export function checkProxies(url: URL, probed: readonly Probed[], { nodes, setti
   const step = 'proxy';
   const port = url.port || (url.protocol === 'https:' ? 443 : 80);
   const working = probed.filter(({ outcome }) => isProxy(outcome)).map(({ address }) => nameOf(address, nodes));
-  // If another address works, an address that this machine has no route to counts as untested, because many clients have no IPv6.
-  const isUntested = ({ outcome }: Probed): boolean =>
-    working.length > 0 && 'error' in outcome && ['ENETUNREACH', 'EADDRNOTAVAIL'].includes(outcome.error);
-  const failed = probed.find((one) => !isProxy(one.outcome) && !isUntested(one));
+  const [failed] = failuresOf(probed);
   if (failed === undefined) {
-    const untested = probed.filter(isUntested).map(({ address }) => `; this machine has no route to ${address}`);
+    const untested = probed
+      .filter(({ outcome }) => !isProxy(outcome))
+      .map(({ address }) => `; this machine has no route to ${address}`);
     return { step, detail: `answers on port ${port} at ${working.join(', ')}${untested.join('')}` };
   }
   const { address, outcome } = failed;
@@ -96,7 +121,7 @@ export function checkProxies(url: URL, probed: readonly Probed[], { nodes, setti
     'error' in outcome
       ? `${where}: ${errors[outcome.error] ?? outcome.error}`
       : `another server answers on ${where} (HTTP ${outcome.status})`;
-  if (settings.proxyProtocol && 'error' in outcome && outcome.error === 'ECONNRESET' && !node?.error)
+  if (expectsProxyProtocol(outcome, settings) && !node?.error)
     return {
       step,
       detail: `${detail}; the PROXY protocol is expected from ${settings.trustedProxies.join(', ')}`,
@@ -115,6 +140,7 @@ export function checkProxies(url: URL, probed: readonly Probed[], { nodes, setti
   return { step, detail, advice: `open port ${port} in the firewalls between this machine and ${node.hostname}` };
 }
 
+/** Checks the route's certificate. `answer` is undefined if no proxy could be asked. */
 export function checkCertificate({ certificate }: RouteStatus, answer: Answer | undefined): UrlCheck {
   const step = 'certificate';
   const { state = 'pending', issuer = '', expiresAtMs = 0, error = '', source } = certificate ?? {};
@@ -130,7 +156,8 @@ export function checkCertificate({ certificate }: RouteStatus, answer: Answer | 
       advice: source === 'own' ? 'add a new one with `tsctl ingress cert add`' : advice,
     };
   const detail = `issued by ${issuer}, valid until ${day}${error === '' ? '' : `; renewal fails${cause}`}`;
-  if (answer?.untrusted === undefined) return { step, detail };
+  if (answer === undefined) return { step, detail: `${detail}; no proxy has served it`, isUntested: true };
+  if (answer.untrusted === undefined) return { step, detail };
   const fix = answer.untrusted.includes('ALTNAME')
     ? 'another certificate is served; check `tsctl ingress nodes` and your load balancer'
     : 'for a private authority, set NODE_EXTRA_CA_CERTS to its certificate; otherwise add the whole chain';
@@ -149,7 +176,7 @@ export function checkTask(route: RouteStatus, outcome: Outcome | undefined): Url
   if (lacksTasks && desiredTasks === 0) return { step, detail: `${service} has no tasks`, advice: 'start or scale it' };
   if (lacksTasks)
     return { step, detail: error || ready, advice: labelAdvice(route) ?? `see \`tsctl service ps ${service}\`` };
-  if (outcome === undefined) return { step, detail: `${ready}; no request was sent` };
+  if (outcome === undefined) return { step, detail: `${ready}; no request was sent`, isUntested: true };
   const cause = error === '' ? '' : `; ${error}`;
   const advice = error === '' ? logs : (labelAdvice(route) ?? 'see `tsctl status`');
   if ('error' in outcome)

@@ -57,7 +57,7 @@ test('a trace sends one request without credentials, and prints neither them nor
 
 test('every address must lead to a proxy', () => {
   const overview = overviewOf();
-  const { nodes, settings } = overview;
+  const { settings } = overview;
   const check = (address: string, outcome: Outcome): string =>
     textOf(
       checkProxies(
@@ -69,7 +69,10 @@ test('every address must lead to a proxy', () => {
         overview,
       ),
     );
-  assert.match(textOf(checkDns('a.test', { error: 'ENOTFOUND' }, nodes)), /no address => point .* 192.0.2.1 \(vm1\)/);
+  assert.match(
+    textOf(checkDns('a.test', { error: 'ENOTFOUND' }, overview)),
+    /no address => point .* 192.0.2.1 \(vm1\)/,
+  );
   assert.match(check('203.0.113.9', { ...ok, body: '<html>' }), /another server answers .* => point the DNS records/);
   assert.match(check('192.0.2.1', { error: 'ABORT_ERR' }), /\(vm1\): timed out => open port 443/);
   assert.match(check('192.0.2.2', { error: 'EHOSTUNREACH' }), /the node is down => start vm2/);
@@ -80,10 +83,28 @@ test('every address must lead to a proxy', () => {
   assert.match(check('192.0.2.1', { error: 'ECONNRESET' }), /PROXY protocol is expected from 192.0.2.0\/24 => trace/);
 });
 
+test('an address that leads to no ingress node fails the DNS step', () => {
+  const check = (address: string, outcome: Outcome): string =>
+    textOf(checkDns('a.test', [address], overviewOf(), [{ address, outcome }]));
+  const refused = { error: 'ECONNREFUSED' };
+  assert.match(check('203.0.113.9', refused), /203.0.113.9, but no ingress node answers there => point the DNS/);
+  assert.match(check('203.0.113.9', { ...ok, body: '<html>' }), /=> point the DNS/);
+  assert.match(check('203.0.113.9', ok), /=> undefined/, 'a load balancer is a right address');
+  assert.match(check('192.0.2.1', refused), /=> undefined/, "a node's closed port is not a fault of DNS");
+});
+
+test('a step that could not be tested is not marked as passed', () => {
+  const route = routeOf({ certificate: { state: 'valid', issuer: 'CA', expiresAtMs: 86_400_000 } });
+  const checks = [checkCertificate(route, undefined), checkTask(route, undefined)];
+  const [certificate = '', task = ''] = drawUrlTrace({ url: 'https://a.test/', checks }, (_, plain) => plain);
+  assert.match(certificate, /^\? certificate .*; no proxy has served it$/);
+  assert.match(task, /^\? task .*; no request was sent$/);
+});
+
 test('a certificate must exist, be valid and be trusted', () => {
   const valid = { state: 'valid', source: 'own', issuer: 'CA', expiresAtMs: 86_400_000 };
   const check = (certificate: object, untrusted?: string): string =>
-    textOf(checkCertificate(routeOf({ certificate }), untrusted === undefined ? undefined : { ...ok, untrusted }));
+    textOf(checkCertificate(routeOf({ certificate }), untrusted === undefined ? ok : { ...ok, untrusted }));
   assert.equal(check(valid), 'issued by CA, valid until 1970-01-02 => undefined');
   assert.match(check({ state: 'pending' }), /^there is none yet => wait/);
   assert.match(check({ state: 'failing', error: 'rate limited' }), /^there is none yet: rate limited => fix that/);

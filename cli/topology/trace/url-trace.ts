@@ -34,7 +34,7 @@ export function parseUrl(text: string): URL {
 
 /** Checks each step from a URL to a task. The URL is contacted only if its domain belongs to this cluster. */
 export async function traceUrl(given: URL, overview: IngressOverview, signal: AbortSignal): Promise<UrlTrace> {
-  const { routes, nodes } = overview;
+  const { routes } = overview;
   const url = new URL(given);
   const find = (all: typeof routes): (typeof routes)[number] | undefined => matchRoute(all, url.hostname, url.pathname);
   const route = find(routes.filter(({ health }) => health !== 'inactive')) ?? find(routes);
@@ -48,7 +48,6 @@ export async function traceUrl(given: URL, overview: IngressOverview, signal: Ab
   if (route === undefined || routing.advice !== undefined) return trace;
 
   const found = await resolveHost(url.hostname);
-  checks.push(checkDns(url.hostname, found, nodes));
   const addresses = 'error' in found ? [] : found.slice(0, addressesMax);
   const ask = (origin: URL): Promise<Parameters<typeof checkProxies>[1]> =>
     Promise.all(
@@ -58,18 +57,14 @@ export async function traceUrl(given: URL, overview: IngressOverview, signal: Ab
       })),
     );
   const probed = await ask(url);
+  checks.push(checkDns(url.hostname, found, overview, probed));
   if (addresses.length > 0) {
     const plain = isRedirected ? checkProxies(given, await ask(given), overview) : undefined;
     checks.push(plain?.advice === undefined ? checkProxies(url, probed, overview) : plain);
   }
   const answers = probed.map(({ outcome }) => outcome).filter(isProxy);
   if (url.protocol === 'https:')
-    checks.push(
-      checkCertificate(
-        route,
-        answers.find(({ untrusted }) => untrusted),
-      ),
-    );
+    checks.push(checkCertificate(route, answers.find(({ untrusted }) => untrusted) ?? answers[0]));
   const proxy = probed.find(({ outcome }) => isProxy(outcome));
   checks.push(checkTask(route, proxy && (await probe(url, proxy.address, signal))));
   return trace;
@@ -78,8 +73,9 @@ export async function traceUrl(given: URL, overview: IngressOverview, signal: Ab
 export function drawUrlTrace({ url, checks }: UrlTrace, paint: Paint): string[] {
   const first = checks.find(({ advice }) => advice !== undefined);
   return [
-    ...checks.map(({ step, detail, advice }) => {
-      const mark = advice === undefined ? paint('green', '✓') : paint('red', '✗');
+    ...checks.map(({ step, detail, advice, isUntested }) => {
+      const unfailed = isUntested ? paint('yellow', '?') : paint('green', '✓');
+      const mark = advice === undefined ? unfailed : paint('red', '✗');
       return `${mark} ${step.padEnd('certificate'.length)}  ${detail}`;
     }),
     '',

@@ -519,6 +519,10 @@ describe('retention', () => {
     assert.deepEqual([...cluster.manifests.keys()], [last.id]);
   });
 
+  it('does not call a repository without backups verified', async (t) => {
+    await fails(await configured(t, "--schedule '0 0 1 1 *'"), 'verify', /there is no backup to verify/);
+  });
+
   it('frees space at most once in 20 hours, and with each `backup rm`', async (t) => {
     const cluster = await configured(t, `${onlyLast} --schedule '0 0 1 1 *'`);
     const prunes: boolean[] = [];
