@@ -1,10 +1,9 @@
 import { untilAborted, type Clock } from '../../proto/base/index.ts';
 import type { CaptureRequest } from '../../proto/model/backups/backup-steps.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { signalProcess } from '../host/index.ts';
 import type { Runtime } from '../runtime/index.ts';
 
-export type DumpRuntime = Pick<Runtime, 'list' | 'createExec' | 'startExec' | 'waitExec' | 'getExec'>;
+export type DumpRuntime = Pick<Runtime, 'list' | 'createExec' | 'startExec' | 'waitExec' | 'getExec' | 'killExec'>;
 
 const stderrCharactersMax = 400;
 
@@ -18,12 +17,13 @@ export async function* dumpOf(
   if (container === undefined) throw failure('cannot run, because the container has stopped');
   const late = new AbortController();
   const signal = AbortSignal.any([cancelled, late.signal]);
-  const { id } = runtime.createExec(container.id, { command });
+  const { id } = runtime.createExec(container.id, { command, isKillable: true });
   const streams = await runtime.startExec(id);
   const chunks = streams.output[Symbol.asyncIterator]();
   const cancelTimer = clock.after(timeoutMs, () => late.abort());
   let stderr = '';
   let bytes = 0;
+  let hasExited = false;
   try {
     for (let next; (next = await untilAborted(chunks.next(), signal)).done !== true;) {
       const { stream, data } = next.value;
@@ -34,15 +34,14 @@ export async function* dumpOf(
       }
     }
     const code = await untilAborted(runtime.waitExec(id), signal);
+    hasExited = true;
     const detail = (stderr || runtime.getExec(id).error).replace(/\p{Cc}+/gu, ' ').trim();
     if (code !== 0) throw failure(`exited with ${code}${detail && `: ${detail}`}`);
     if (bytes === 0) throw failure('wrote nothing to its standard output');
   } catch (error) {
-    const { pid } = runtime.getExec(id);
-    // Kill the command's process group too, which includes the other processes of a shell pipeline.
-    if (pid > 0) for (const target of [-pid, pid]) signalProcess(target, 'SIGKILL');
     throw late.signal.aborted ? failure(`did not end within ${timeoutMs / 1000} s`) : error;
   } finally {
+    if (!hasExited) runtime.killExec(id);
     cancelTimer();
     streams.close();
   }

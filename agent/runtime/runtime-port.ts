@@ -34,6 +34,8 @@ export interface ExecConfig {
   readonly attachStdout?: boolean;
   readonly attachStderr?: boolean;
   readonly detachKeys?: string;
+  /** Marks the command's processes with an environment variable, so that `killExec` also finds those that have daemonized. */
+  readonly isKillable?: boolean;
   /** The terminal's rows and columns, which are used if the client gives no size when it starts the command. */
   readonly consoleSize?: readonly number[];
 }
@@ -158,8 +160,10 @@ export interface Runtime {
   startExecDetached(execId: string): Promise<void>;
   getExec(execId: string): Exec;
   waitExec(execId: string): Promise<number>;
+  /** Kills, in the background, the command of a started exec and all processes that it started. */
+  killExec(execId: string): void;
   resizeExec(execId: string, size: TerminalSize): Promise<void>;
-  /** Runs a command to its end and collects its output, at most `maxBytes` (default 64 KiB) of it. */
+  /** Runs a command to its end and collects its output, at most `maxBytes` (default 64 KiB) of it. A timeout kills all its processes. */
   execCollect(
     ref: string,
     config: ExecConfig,

@@ -223,6 +223,10 @@ export class ContainerRuntime implements Runtime {
     return this.#execs.get(execId).ended;
   }
 
+  killExec(execId: string): void {
+    this.#execs.kill(execId);
+  }
+
   async resizeExec(execId: string, size: TerminalSize): Promise<void> {
     this.#execs.resize(execId, size);
   }

@@ -16,7 +16,7 @@ import { runStreaming } from '../../host/index.ts';
 import type { Runtime } from '../../runtime/index.ts';
 import type { Restic } from '../restic.ts';
 
-export type LoadRuntime = Pick<Runtime, 'list' | 'createExec' | 'startExec' | 'waitExec'>;
+export type LoadRuntime = Pick<Runtime, 'list' | 'createExec' | 'startExec' | 'waitExec' | 'killExec'>;
 
 const outputCharactersMax = 500;
 /**
@@ -100,7 +100,7 @@ export async function loadDump(
   const container = runtime.list().find(({ config, status }) => config.taskId === step.taskId && status === 'running');
   if (container === undefined) throw new AppError('failedPrecondition', 'the container for the dump has stopped');
   const attached = { openStdin: true, attachStdin: true, attachStdout: true, attachStderr: true };
-  const exec = runtime.createExec(container.id, { command: step.command, ...attached });
+  const exec = runtime.createExec(container.id, { command: step.command, isKillable: true, ...attached });
   const streams = await runtime.startExec(exec.id);
   const { stdin } = streams;
   let tail = '';
@@ -126,6 +126,10 @@ export async function loadDump(
     const output = tail.replaceAll(/\p{Cc}+/gu, ' ').trim();
     if (code !== 0) throw new AppError('failedPrecondition', `the restore command exited with ${code}: ${output}`);
     if (failure !== undefined) throw failure;
+  } catch (error) {
+    // Kill the command, because it would take the end of its input for the end of the dump, and go on writing to the database.
+    runtime.killExec(exec.id);
+    throw error;
   } finally {
     streams.close();
   }

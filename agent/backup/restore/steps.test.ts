@@ -66,7 +66,13 @@ class Host {
       runDirectory: join(this.root, 'run'),
       clock: systemClock,
       volumes: await this.volumes(),
-      runtime: { list: () => this.containers, createExec: unused, startExec: unused, waitExec: unused },
+      runtime: {
+        list: () => this.containers,
+        createExec: unused,
+        startExec: unused,
+        waitExec: unused,
+        killExec: unused,
+      },
       content: { store: await ContentStore.open(join(this.root, 'state/content')), files: this.files },
       storage: { inventory: () => inventory, receive: async () => undefined },
     });

@@ -52,6 +52,11 @@ export class ExecSession {
     };
   }
 
+  /** The environment entry of a killable exec. It identifies processes that have left both the command's session and its process tree. */
+  get marker(): string {
+    return `TALLSHIP_EXEC_ID=${this.id}`;
+  }
+
   /** Resolves when the command has started or failed to. */
   get begun(): Promise<void> {
     return this.#begun.promise;
@@ -228,14 +233,14 @@ function failureCode(data: number, message: string): number {
   return shellExitCode(runtimeMessage(message)) ?? (data < -1 ? -data : 126);
 }
 
-function processOf(context: Context, { config, entry }: ExecSession): OciProcess {
+function processOf(context: Context, { config, entry, marker }: ExecSession): OciProcess {
   const container = entry.container.config;
   const root = `/proc/${entry.container.pid}/root`;
   const user = config.user === undefined || config.user === '' ? (container.user ?? '') : config.user;
   const merged: ContainerConfig = {
     ...container,
     tty: config.tty === true,
-    env: [...(container.env ?? []), ...(config.env ?? [])],
+    env: [...(container.env ?? []), ...(config.env ?? []), ...(config.isKillable === true ? [marker] : [])],
     workingDir: config.workingDir || container.workingDir || '/',
     ...(config.privileged === true ? { security: { ...container.security, privileged: true } } : {}),
   };

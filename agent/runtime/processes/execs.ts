@@ -1,7 +1,8 @@
 import { AppError } from '../../../proto/rpc/error.ts';
-import { settlesWithin, signalProcess } from '../../host/index.ts';
+import { settlesWithin } from '../../host/index.ts';
 import { collectOutput } from './collect-output.ts';
 import type { Context } from '../context.ts';
+import { killExec } from './kill-exec.ts';
 import { resizeTerminal } from './resize-terminal.ts';
 import { ExecSession, execDirectory, runExec } from './exec.ts';
 import type { ExecConfig, ProcessStreams, TerminalSize } from '../runtime-port.ts';
@@ -83,6 +84,15 @@ export class Execs {
     if (error !== '') throw new AppError('invalid', `OCI runtime exec failed: ${error}`);
   }
 
+  kill(id: string): void {
+    // A session that has expired ended long ago.
+    const session = this.#sessions.get(id);
+    if (session === undefined) return;
+    killExec(this.#context, session).catch((error: unknown) => {
+      this.#context.log.warn({ id: session.entry.id, error }, 'failed to kill the processes of an exec');
+    });
+  }
+
   resize(id: string, size: TerminalSize): void {
     resizeTerminal(execDirectory(this.#context, this.get(id)), size);
   }
@@ -93,7 +103,7 @@ export class Execs {
     { timeoutMs = -1, maxBytes }: CollectOptions = {},
   ): Promise<CollectedOutput> {
     await entry.freeze.thawed;
-    const session = this.create(entry, config);
+    const session = this.create(entry, { ...config, isKillable: timeoutMs >= 0 });
     const streams = await runExec(this.#context, session);
     streams.stdin.end();
     try {
@@ -101,8 +111,8 @@ export class Execs {
       const output = collectOutput(streams, maxBytes, chunks);
       if (await settlesWithin(this.#context.clock, Promise.all([output, session.ended]), timeoutMs))
         return { exitCode: await session.ended, output: (await output) || session.snapshot.error };
-      if (session.snapshot.pid > 0) signalProcess(session.snapshot.pid, 'SIGKILL');
-      // Report the output so far without waiting for its end, because a child of the killed process can keep the pipe open.
+      this.kill(session.id);
+      // Report the output so far without waiting for its end, because a process in uninterruptible sleep keeps the pipe open.
       const printed = chunks.length === 0 ? '' : `: ${Buffer.concat(chunks).toString()}`;
       return { exitCode: -1, output: `exceeded timeout (${timeoutMs / 1000}s)${printed}` };
     } finally {

@@ -21,6 +21,7 @@ export function serveBackups(agent: RunningAgent, node: BackupParts['node']): vo
   const runtime = Object.assign(fake, {
     createExec: unexpected,
     getExec: unexpected,
+    killExec: unexpected,
     startExec: unexpected,
     waitExec: unexpected,
   });
