@@ -295,6 +295,8 @@ export interface CopyFilesRequest extends FileSelection {
   readonly to: string;
   /** The owner of everything that is created; the sources' owners if absent. */
   readonly owner?: Owner;
+  /** Whether the entries of an unpacked archive keep their owners in spite of `owner`. */
+  readonly keepsArchiveOwners?: boolean;
   /** The mode for everything that is copied, in chmod(1) syntax such as `755` or `u=rwX,go-w`. */
   readonly mode?: string;
   /** Whether to unpack archives among the sources, as ADD does. */

@@ -67,9 +67,11 @@ export async function copyStep(context: MountContext, instruction: Instruction, 
   // With `--parents`, add the source paths as written to the cache key. A `/./` in a path selects which parent directories are kept, and
   // the file digests do not include its position.
   const pivots = flags.parents ? [words] : [];
+  // Keep the key of a step that may unpack apart from those of releases before 0.4.0, whose cached layers lack the archives' owners.
+  const unpacking = origins.some(({ unpack }) => unpack) ? ['archive owners'] : [];
   return await runFileStep(session, state, {
     step,
-    inputs: [keyword, digests, to, flags, ...pivots],
+    inputs: [keyword, digests, to, flags, ...pivots, ...unpacking],
     createdBy: original,
     work: (root) => copyOrigins(session, root, origins, to, flags),
   });
@@ -199,8 +201,8 @@ async function copyOrigins(
   to: string,
   flags: CopyFlags,
 ): Promise<void> {
-  // Without `--chown`, files from the build context are owned by root, and files from `--from` keep their owner.
-  const fallback = flags.from === undefined ? { owner: { uid: 0, gid: 0 } } : {};
+  // Without `--chown`, files from the build context are owned by root. Files from `--from` or from an archive keep their owners.
+  const fallback = flags.from === undefined ? { owner: { uid: 0, gid: 0 }, keepsArchiveOwners: true } : {};
   const owner = flags.chown === '' ? fallback : { owner: ownerIn(root.path, flags.chown) };
   const mode = flags.mode === undefined ? {} : { mode: flags.mode };
   for (const origin of origins) {

@@ -15,7 +15,9 @@ import { isOctalMode, parseModeChange } from './mode.ts';
 import type { ModeChange } from './mode.ts';
 import { checkWildcardDirectories, selectParents, selectSources } from './select.ts';
 import type { SelectedFile, SelectedSource, Selection } from './select.ts';
-import { unpackIfArchive } from './unpack.ts';
+import { findArchive, unpackFile } from './unpack.ts';
+
+const rootOwner: Owner = { uid: 0, gid: 0 };
 
 export interface CopyJob extends Selection {
   /** The host path of the container's root file system. */
@@ -26,6 +28,8 @@ export interface CopyJob extends Selection {
   readonly toDirectory: boolean;
   /** The owner of everything that is created; the sources' owners if absent. */
   readonly owner?: Owner;
+  /** Whether the entries of an unpacked archive keep their owners in spite of `owner`. */
+  readonly keepsArchiveOwners?: boolean;
   /** The `--chmod` value, which applies to everything that is copied. See `parseModeChange`. */
   readonly mode?: string;
   /** Whether to unpack archives among the sources, as ADD does. */
@@ -83,7 +87,8 @@ class Copier {
    * The mode of the directories that are created on the way to the destination. As in BuildKit, an octal `--chmod` also applies to them.
    */
   readonly #directoryMode: number;
-  #hasUnpacked = false;
+  /** The directories that were created to unpack archives, with their owners. `--chmod` does not apply to them. */
+  readonly #archiveDirectories = new Map<ByteString, Owner>();
   readonly #slice = new TimeSlice();
 
   constructor(job: CopyJob, context: JobContext) {
@@ -99,8 +104,9 @@ class Copier {
   async copy(source: SelectedSource, destination: ByteString, destinationExists: boolean): Promise<boolean> {
     const [first] = source.files;
     const mayUnpack = this.#job.unpack && first?.stat.isFile() === true;
-    if (mayUnpack && (await unpackIfArchive(first.hostPath, this.#job, this.#writer))) {
-      this.#hasUnpacked = true;
+    const archive = mayUnpack ? await findArchive(first.hostPath, this.#job.scratch) : undefined;
+    if (archive !== undefined) {
+      await this.#unpack(archive);
       return true;
     }
     for (const file of source.files) {
@@ -110,6 +116,22 @@ class Copier {
       await this.#slice.yieldIfOver(this.#context.signal);
     }
     return source.isDirectory;
+  }
+
+  /** As in BuildKit, a new destination belongs to the job's owner, and a directory that the archive only implies belongs to root. */
+  async #unpack(archive: ByteString): Promise<void> {
+    const { to, owner, keepsArchiveOwners } = this.#job;
+    const earlier = new Set(this.#writer.implied);
+    const assignNew = (assigned: Owner): void => {
+      for (const directory of this.#writer.implied) {
+        if (!earlier.has(directory)) this.#archiveDirectories.set(directory, assigned);
+        earlier.add(directory);
+      }
+    };
+    this.#writer.ensureDirectory(toByteString(to));
+    assignNew(owner ?? rootOwner);
+    await unpackFile(archive, toByteString(to), this.#writer, keepsArchiveOwners === true ? undefined : owner);
+    assignNew(rootOwner);
   }
 
   /**
@@ -147,15 +169,15 @@ class Copier {
 
   finish(): void {
     this.#writer.finish();
-    const { owner = { uid: 0, gid: 0 }, idMap, target } = this.#job;
-    const { uid, gid } = hostOwner(owner, idMap);
+    const { owner = rootOwner, idMap, target } = this.#job;
     const root = realpathSync.native(target, 'latin1');
     for (const directory of this.#writer.implied) {
       const path = `${root}/${directory}`;
       // Skip the directory if a later source has replaced it, or one of its parents, with a symlink.
       if (directory === '' || !isRealDirectory(path)) continue;
+      const { uid, gid } = hostOwner(this.#archiveDirectories.get(directory) ?? owner, idMap);
       lchownSync(fsPath(path), uid, gid);
-      if (!this.#hasUnpacked) chmodSync(fsPath(path), this.#directoryMode);
+      if (!this.#archiveDirectories.has(directory)) chmodSync(fsPath(path), this.#directoryMode);
     }
   }
 

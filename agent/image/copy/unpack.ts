@@ -12,14 +12,10 @@ import { chunkBytes, decompressed, decompressorOf } from '../work/compression.ts
 import { parseArchive } from '../work/errors.ts';
 
 /**
- * Unpacks a file below `to` if it is a tar archive, compressed or not. ADD copies any other file. A format that Node cannot read is
+ * Returns the path from which to unpack a file, or undefined if it is not a tar archive, compressed or not. A format that Node cannot read is
  * first decompressed into `scratch`, synchronously, because a worker thread gets no SIGCHLD.
  */
-export async function unpackIfArchive(
-  hostPath: ByteString,
-  { to, scratch, owner }: { readonly to: string; readonly scratch: string; readonly owner?: Owner },
-  writer: TreeWriter,
-): Promise<boolean> {
+export async function findArchive(hostPath: ByteString, scratch: string): Promise<ByteString | undefined> {
   using input = new Descriptor(openSync(fsPath(hostPath), 'r'));
   const start = Buffer.alloc(8);
   readSync(input.fd, start, 0, start.length, 0);
@@ -29,9 +25,7 @@ export async function unpackIfArchive(
     spawnSync(program, ['-dc'], { stdio: [input.fd, output.fd, 'ignore'] });
   }
   const path = program === undefined ? hostPath : scratch;
-  const isArchive = await startsWithHeader(path);
-  if (isArchive) await unpackFile(path, toByteString(to), writer, owner);
-  return isArchive;
+  return (await startsWithHeader(path)) ? path : undefined;
 }
 
 async function startsWithHeader(path: ByteString): Promise<boolean> {
@@ -56,11 +50,18 @@ async function* plainChunks(path: ByteString): AsyncGenerator<Buffer> {
   }
 }
 
-/** Unpacks a local archive below a directory of the tree. */
-async function unpackFile(path: ByteString, directory: ByteString, writer: TreeWriter, owner?: Owner): Promise<void> {
+/** Unpacks a local archive below a directory of the tree. `owner` replaces the owners of the archive's entries. */
+export async function unpackFile(
+  path: ByteString,
+  directory: ByteString,
+  writer: TreeWriter,
+  owner?: Owner,
+): Promise<void> {
   const below = (name: ByteString): ByteString => joinPath(directory, cleanPath(name, true));
   const reader = new TarReader({
     entry(entry) {
+      // Skip the entry `./`, as Docker does. Otherwise the destination, which may be `/`, would get that entry's owner and mode.
+      if (entry.type === 'directory' && cleanPath(entry.path, true) === '') return;
       const linkPath = entry.type === 'hardlink' ? below(entry.linkPath) : entry.linkPath;
       writer.entry({ ...entry, ...owner, path: below(entry.path), linkPath });
     },

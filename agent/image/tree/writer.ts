@@ -76,6 +76,11 @@ export class TreeWriter implements TarSink {
     return [...this.#directories.implied];
   }
 
+  /** Creates a directory and its parents as implied directories, unless they exist. */
+  ensureDirectory(path: ByteString): void {
+    this.#directories.parent(joinPath(path, 'child'));
+  }
+
   entry(found: TarEntry): void {
     const entry = this.#idMap === undefined ? found : { ...found, ...hostOwner(found, this.#idMap) };
     if (++this.#entries > this.#limits.entriesMax) throw new Error(`has more than ${this.#limits.entriesMax} entries`);
