@@ -30,7 +30,7 @@ import { FloatingLeases } from './floating/index.ts';
 import { startMembers } from './members.ts';
 import type { HealthList } from './health/index.ts';
 import { sendWebhook, startNotifier, type NotifierOptions } from './notifications/index.ts';
-import { startOrchestrator } from './orchestrator/index.ts';
+import { startOrchestrator, startTaskDateRepair } from './orchestrator/index.ts';
 import { startPreviewExpiry } from './previews/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { startRejoinCleanup } from './rejoin-cleanup.ts';
@@ -154,6 +154,7 @@ export function startLeading({
     startSweeper(common('sweeper')),
     startVersionCollector(common('sweeper')),
     startOneOffCollector(common('sweeper')),
+    startTaskDateRepair(common('sweeper')),
     startRootRotation(common('ca')),
     startIssuer({ ...common('certificates'), proxies: dispatcher.ingress, hookSteps: relay.steps(dnsHookProtocol) }),
     startMembers({ ...common('members'), raft }),

@@ -44,10 +44,23 @@ export async function requestCertificate(
     formatVersion,
     ...(managerRefusal && { managerRefusal: managerRefusal.message }),
   };
-  const certificate = await issue(address, root, request, joinTimeoutMs.issue);
+  const certificate = await issue(address, root, request, joinTimeoutMs.issue).catch(explainDates);
   // Older managers ignore `managerRefusal` and issue the certificate, so throw the refusal here.
   if (managerRefusal !== undefined && isManagerCertificate(certificate)) throw managerRefusal;
   return { key, certificate, root };
+}
+
+/** Rethrows an error, and names the clocks as its cause if TLS rejected the dates of the manager's certificate. */
+function explainDates(error: unknown): never {
+  const { code, message } = toAppError(error);
+  const state = /certificate (is not yet valid|has expired)/.exec(message)?.[1];
+  if (state === undefined) throw error;
+  throw new AppError(
+    code,
+    `the manager's certificate ${state} at this host's time, ${new Date().toISOString()}; correct this host's clock or the manager's ` +
+      'clock, and try again in a minute',
+    error,
+  );
 }
 
 /** A new key and certificate with the node's current role, and the cluster's current roots. */

@@ -60,6 +60,8 @@ export interface JoinOptions extends Addresses {
  */
 const settleMs = 500;
 const checkTiming = { periodMs: 60_000, backoff: { firstMs: 500, maxMs: 4500 }, strictBackoff: true };
+/** How often the certificate is checked. Correcting the clock can invalidate it at any moment, and the node is cut off until the renewal. */
+const renewalPeriodMs = 10_000;
 /**
  * How far a forced recovery raises the host's generation, the counter that tells the node from older copies of its disk. The recovery
  * cannot ask a leader for the recorded generation, so it adds more than this disk can have missed.
@@ -101,9 +103,10 @@ export class Membership {
       clock,
     });
     this.certificates = new CertificateRenewer(this.#node, this.#role, clock);
-    const check = (message: string, run: () => Promise<void>): Reconciler =>
+    const check = (message: string, run: () => Promise<void>, periodMs = checkTiming.periodMs): Reconciler =>
       new Reconciler({
         ...checkTiming,
+        periodMs,
         inputs: [this.#changes, ...(options.addresses === undefined ? [] : [options.addresses])],
         reconcile: (signal) => sleep(clock, settleMs, signal).then(run),
         onError: (error) => log.warn({ err: error }, message),
@@ -112,7 +115,7 @@ export class Membership {
     this.#checks = [
       this.#rejoins,
       check("cannot update this node's address; retrying", () => this.#node.queue.run(() => this.#followAddresses())),
-      check('certificate renewal failed; retrying', () => this.certificates.renewIfDue()),
+      check('certificate renewal failed; retrying', () => this.certificates.renewIfDue(), renewalPeriodMs),
     ];
   }
 

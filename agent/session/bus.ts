@@ -1,6 +1,7 @@
 import { connect, Events, type NatsConnection, type Subscription } from 'nats';
 import type { Clock, Log } from '../../proto/base/index.ts';
 import { AppError, serverName, type Credentials } from '../../proto/rpc/index.ts';
+import { trustAnchorsOf } from '../../proto/rpc/tls/trust-anchors.ts';
 
 /**
  * The agent's connection to NATS, the cluster's message bus. It carries only notifications and history, so any call may silently do
@@ -67,7 +68,7 @@ export function openBus({ name, credentials, spreadMs, clock, log }: BusOptions)
         return credentials().key;
       },
       get ca() {
-        return credentials().root;
+        return trustAnchorsOf(credentials().root);
       },
       servername: serverName,
     };

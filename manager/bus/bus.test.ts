@@ -17,6 +17,7 @@ import { decode, encode, serverName } from '../../proto/rpc/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
 import { Bus } from './index.ts';
 import { findFreePorts } from './testing/free-ports.ts';
+import { trustAnchorsOf } from '../../proto/rpc/tls/trust-anchors.ts';
 
 describe('bus', () => {
   const abort = new AbortController();
@@ -34,7 +35,7 @@ describe('bus', () => {
     const { key, signingRequest } = await createSigningRequest();
     const nowMs = Date.now();
     const options = { root, signingRequest, nodeId, role, clusterId: 'c1', nowMs, lifetimeMs: 3600_000 } as const;
-    return { cert: await issueCertificate(options), key, ca: root.certificate };
+    return { cert: await issueCertificate(options), key, ca: trustAnchorsOf(root.certificate) };
   };
 
   const connectAs = async (nodeId: string, role: 'worker' | 'manager' = 'worker'): Promise<NatsConnection> => {
@@ -52,7 +53,8 @@ describe('bus', () => {
 
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'ts-bus-'));
-    root = await createRoot('c1', Date.now());
+    // The root starts in the future, as that of a cluster that was created with a fast clock.
+    root = await createRoot('c1', Date.now() + 9 * 3600_000);
     const own = await credentials('m1', 'manager');
     const files = {
       certificateFile: join(folder, 'crt'),
@@ -61,7 +63,7 @@ describe('bus', () => {
     };
     await writeFile(files.certificateFile, own.cert);
     await writeFile(files.keyFile, own.key);
-    await writeFile(files.rootFile, own.ca);
+    await writeFile(files.rootFile, root.certificate);
     store = createMemoryStore();
     await store.update((tx) => {
       tx.create('NODE', { id: 'm1', spec: { role: 'MANAGER' }, manager: { address: '127.0.0.1:2377' } });

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
@@ -6,6 +7,7 @@ import type { AppendLogsResponse } from '../../proto/gen/tallship/v1/AppendLogsR
 import type { LogBatch } from '../../proto/gen/tallship/v1/LogBatch.ts';
 import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
+import { trustAnchorsOf } from '../../proto/rpc/tls/trust-anchors.ts';
 import type { Batch, Store } from '../store/index.ts';
 import { History } from './history.ts';
 import { LogWriter } from './log-writer.ts';
@@ -48,12 +50,14 @@ export class Bus {
   readonly #reconciler: Running;
   #servers: ServerProcess[] = [];
   #written = '';
+  #writtenRoots = '';
 
   constructor(options: BusOptions) {
     const { store, clock, log } = options;
     this.#options = options;
     const { ports = defaultPorts } = options;
-    this.#plan = { ...options, ports, password: randomBytes(16).toString('hex') };
+    const files = { ...options.files, rootFile: join(options.directory, 'roots.pem') };
+    this.#plan = { ...options, files, ports, password: randomBytes(16).toString('hex') };
     this.#history = new History({
       ...this.#plan,
       port: ports.history,
@@ -119,11 +123,13 @@ export class Bus {
    * connections again.
    */
   disconnectPeers(): void {
+    if (this.#servers.length > 0) this.#writeRoots();
     this.#servers[0]?.restart();
   }
 
   /** Makes the NATS server reload its configuration and certificates, for example after a certificate renewal. */
   reload(): void {
+    if (this.#servers.length > 0) this.#writeRoots();
     // Skip the history server: its configuration has no certificates or nodes, and a reload would interrupt its readers.
     this.#servers[0]?.reload();
   }
@@ -137,16 +143,33 @@ export class Bus {
 
   /** Writes the NATS configuration and starts both servers. If they are already running, a changed configuration is reloaded. */
   async #setUp(): Promise<void> {
-    const { directory, clock, log, store } = this.#options;
+    const { directory, store } = this.#options;
     const files = { server: join(directory, 'server.conf'), history: join(directory, 'history.conf') };
     const text = renderServer(this.#plan, store.view().list('NODE'));
     if (text === this.#written) return;
     await mkdir(directory, { recursive: true, mode: 0o700 });
     await writeFully(files.server, text);
     if (this.#servers.length === 0) await writeFully(files.history, renderHistory(this.#plan));
+    if (this.#servers.length > 0) this.reload();
+    else this.#start(files);
     this.#written = text;
-    if (this.#servers.length > 0) return this.reload();
+  }
+
+  #start(files: { readonly server: string; readonly history: string }): void {
+    const { clock, log } = this.#options;
+    this.#writeRoots();
     this.#servers = [files.server, files.history].map((configFile) => new ServerProcess({ configFile, clock, log }));
+  }
+
+  /** Writes the copy of the cluster's roots that the NATS server trusts; see `trustAnchorsOf`. */
+  #writeRoots(): void {
+    const { rootFile } = this.#plan.files;
+    const anchors = trustAnchorsOf(readFileSync(this.#options.files.rootFile, 'utf8'));
+    // Write only a change, so that a certificate renewal also works on a full disk.
+    if (anchors === this.#writtenRoots) return;
+    writeFileSync(`${rootFile}.new`, anchors, { mode: 0o600 });
+    renameSync(`${rootFile}.new`, rootFile);
+    this.#writtenRoots = anchors;
   }
 }
 

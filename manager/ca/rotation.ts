@@ -1,5 +1,5 @@
 import type { RootRotation } from '../../proto/gen/tallship/v1/RootRotation.ts';
-import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { follow, pastTime, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import type { Cluster, Node } from '../../proto/model/index.ts';
 import { isRootRotating } from '../../proto/model/cluster/root-rotation.ts';
 import { createRoot } from '../../proto/rpc/tls/certificates.ts';
@@ -78,7 +78,7 @@ async function notifyNodes(store: Store, desiredTrustDigest: string): Promise<vo
 function areReady(nodes: readonly Node[], digests: readonly string[], nowMs: number): boolean {
   const isCurrent = ({ description }: Node): boolean => digests.includes(description.trust?.digest ?? '');
   const isAway = ({ status: { state }, createdAtMs }: Node): boolean =>
-    state === 'DOWN' || (state === 'NODE_UNKNOWN' && nowMs - createdAtMs > joinGraceMs);
+    state === 'DOWN' || (state === 'NODE_UNKNOWN' && nowMs - pastTime(createdAtMs, nowMs) > joinGraceMs);
   const voters = nodes.filter(({ manager }) => manager?.voter === true);
   return nodes.every((node) => isCurrent(node) || isAway(node)) && voters.filter(isCurrent).length > voters.length / 2;
 }

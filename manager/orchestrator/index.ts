@@ -6,3 +6,4 @@ export { rollBack } from './apply.ts';
 export { slowStartMs } from './rollout.ts';
 export { declareReplicas, scaleService } from './scale.ts';
 export { crashPeriodMsMax } from './restart.ts';
+export { startTaskDateRepair } from './task-dates.ts';

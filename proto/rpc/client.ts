@@ -20,6 +20,7 @@ import {
 } from './protocol.ts';
 import { fromServiceError } from './status.ts';
 import { writeTo } from './write-stream.ts';
+import { trustAnchorsOf } from './tls/trust-anchors.ts';
 
 export interface CallOptions {
   readonly signal?: AbortSignal;
@@ -81,11 +82,15 @@ export interface ConnectOptions {
 function channelCredentials({ credentials, root }: ConnectOptions): grpc.ChannelCredentials {
   if (credentials !== undefined) {
     const { certificate, key } = credentials;
-    return grpc.credentials.createSsl(Buffer.from(credentials.root), Buffer.from(key), Buffer.from(certificate));
+    return grpc.credentials.createSsl(
+      Buffer.from(trustAnchorsOf(credentials.root)),
+      Buffer.from(key),
+      Buffer.from(certificate),
+    );
   }
   if (root === undefined) return grpc.credentials.createInsecure();
   if (root === null) return grpc.credentials.createSsl(null, null, null, { rejectUnauthorized: false });
-  return grpc.credentials.createSsl(Buffer.from(root));
+  return grpc.credentials.createSsl(Buffer.from(trustAnchorsOf(root)));
 }
 
 /** Creates a client for a gRPC service. It connects on the first call, and reconnects after a failure. */

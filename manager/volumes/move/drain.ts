@@ -1,5 +1,5 @@
 /** Moves replicated volumes off a drained node automatically, whichever client drained it. */
-import { sleep } from '../../../proto/base/index.ts';
+import { pastTime, sleep } from '../../../proto/base/index.ts';
 import { newId } from '../../../proto/base/id.ts';
 import type { View } from '../../store/index.ts';
 import { settingsOf } from '../settings/labels.ts';
@@ -29,7 +29,9 @@ export async function moveStranded(source: string, options: MoverOptions, signal
     .view()
     .list('VOLUME_MOVE')
     .filter(({ phase, sources }) => phase === 'MOVE_FAILED' && sources.includes(source));
-  const delayMs = Math.max(...failed.map(({ updatedAtMs }) => updatedAtMs + retryMs.failed - clock.now()));
+  const delayMs = Math.max(
+    ...failed.map(({ updatedAtMs }) => pastTime(updatedAtMs, clock.now()) + retryMs.failed - clock.now()),
+  );
   if (delayMs > 0) await sleep(clock, delayMs, signal);
   try {
     await store.update((tx) => {

@@ -1,5 +1,6 @@
 import { constants, hash, X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
+import { trustAnchorsOf } from './trust-anchors.ts';
 
 /** Who is at the other end of a connection, as its certificate says: CN = node id, OU = role, O = cluster id. */
 export interface Identity {
@@ -28,7 +29,7 @@ export function secureContextOf({ certificate, key, root }: Credentials): Secure
   // Disable TLS session tickets. A peer that resumes a session shows no certificate, so a certificate that has since expired would be
   // accepted forever.
   const secureOptions = constants.SSL_OP_NO_TICKET;
-  return { cert: certificate, key, ca: root, minVersion: 'TLSv1.3', secureOptions };
+  return { cert: certificate, key, ca: trustAnchorsOf(root), minVersion: 'TLSv1.3', secureOptions };
 }
 
 function subjectPart(certificate: X509Certificate, name: string): string {

@@ -11,6 +11,7 @@ import type { BypassGrant } from '../../gen/tallship/v1/BypassGrant.ts';
 import { keepAlive } from '../direct/direct.ts';
 import { AppError } from '../error.ts';
 import { identityOf, secureContextOf, type Credentials } from '../tls/identity.ts';
+import { trustAnchorsOf } from '../tls/trust-anchors.ts';
 
 export type Side = 'sender' | 'receiver';
 
@@ -56,7 +57,9 @@ export interface DialOptions {
 
 export async function dialBypass({ grant, side, port, credentials, signal }: DialOptions): Promise<TLSSocket> {
   const options = {
-    ...(credentials === undefined ? { ca: grant.roots, minVersion: 'TLSv1.3' as const } : secureContextOf(credentials)),
+    ...(credentials === undefined
+      ? { ca: trustAnchorsOf(grant.roots), minVersion: 'TLSv1.3' as const }
+      : secureContextOf(credentials)),
     highWaterMark: socketBufferBytes,
     checkServerIdentity: (_name: string, { raw }: { raw: Buffer }) =>
       isNode(raw, grant.peerId) ? undefined : new Error(`another node answers at ${grant.peerAddress}`),
