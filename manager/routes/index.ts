@@ -26,4 +26,4 @@ export { configureIngress, settingsAfter, warningsOfSettings } from './settings.
 export { findSideEffects } from './side-effects.ts';
 export { falseProtections } from './false-protections.ts';
 export { setMaintenance } from './maintenance.ts';
-export { loginsOf, problemsOfPasswords } from './passwords.ts';
+export { checkPasswords, loginsOf, mistakesInPasswords, problemsOfPasswords } from './passwords.ts';

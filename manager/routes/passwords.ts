@@ -2,11 +2,42 @@
 import { createHmac } from 'node:crypto';
 import type { DomainRoute } from '../../proto/gen/tallship/v1/DomainRoute.ts';
 import type { Logins } from '../../proto/gen/tallship/v1/Logins.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isEqual } from '../../proto/model/index.ts';
+import { passwordSecretsOf } from '../../proto/model/routes/domain-labels.ts';
 import type { View } from '../store/index.ts';
 
 const usersMax = 1000;
 /** Matches a line with an htpasswd hash. It allows repeated dollar signs, because Compose files double each one. */
 const htpasswdHash = /^[^:]*:(\$+(apr1|[156y]|2[abxy]?)\$|\{SHA\})/;
+
+const trailingComment =
+  'has a comment after the password, which would be part of it; put the comment on a line of its own';
+
+/**
+ * Lines that are valid, but almost certainly do not mean what they say, each with the reason. Everything after the first colon is the
+ * password, and released versions have stored such lines, so a stored secret keeps that meaning. Only new uses are refused.
+ */
+const mistakes: readonly (readonly [RegExp, string])[] = [
+  [/^(\/\/|;|--\s)/, 'starts like a comment, but would be a login; start a comment with #'],
+  [/^[-*]\s/, 'starts with a list marker, which would be part of the user name; remove the marker'],
+  [/\s(#|\/\/|;)/, trailingComment],
+  [
+    /^["'`“”‘’„]|^[^:]*:["'`“”‘’„].*["'`“”‘’],?$/,
+    'has quotes, which would be part of the user name or the password; remove them',
+  ],
+  [
+    // The formats of crypt(5), of the PHC string format and of PHP applications.
+    /^[^:]*:\$+([23789PHS]|g?y|md5|sha1|argon2(i|d|id)|scrypt|(bcrypt|pbkdf2)[\w-]*)[$,]/,
+    'has a password hash; write the password itself',
+  ],
+  [
+    // The formats of LDAP and nginx, of Django, of Werkzeug, of Caddy (bcrypt in Base64) and of htdigest.
+    /^[^:]*:(\{(S?SHA\d*|S?MD5|CRYPT|BCRYPT|ARGON2\w*|PBKDF2[\w-]*)\}|(pbkdf2_sha\d+|bcrypt(_sha256)?|argon2|scrypt)\$|(pbkdf2|scrypt):\w+:|JDJ[hi5]JD[\w+/]{74}$|[^:]+:[\da-f]{32}$)/i,
+    'has a password hash; write the password itself',
+  ],
+  [/^[^:]*:\{PLAIN\}/, 'has the prefix {PLAIN}, which would be part of the password; remove it'],
+];
 
 function linesOf(data: Uint8Array): string[] {
   const lines = new TextDecoder().decode(data).split(/\r\n?|\n/);
@@ -14,6 +45,7 @@ function linesOf(data: Uint8Array): string[] {
 }
 
 function problemOfLine(line: string): string | undefined {
+  if (/\t\s*#/.test(line)) return trailingComment;
   if (/[\p{Cc}\uFFFD]/u.test(line)) return 'is not plain UTF-8 text';
   if (!/^[^:]*[^\s:]:\S/.test(line)) return 'must be USER:PASSWORD, without spaces around the colon';
   return htpasswdHash.test(line) ? 'has a hash from htpasswd; write the password itself' : undefined;
@@ -32,6 +64,34 @@ export function problemsOfPasswords(name: string, data: Uint8Array | undefined):
   return users === 0 || users > usersMax
     ? [`secret ${name} must have from 1 to ${usersMax} lines of USER:PASSWORD`]
     : [];
+}
+
+/** Describes the lines of a valid secret that would give a user another name or password than its author meant. */
+export function mistakesInPasswords(name: string, data: Uint8Array): string[] {
+  if (problemsOfPasswords(name, data).length > 0) return [];
+  return linesOf(data).flatMap((line, index) => {
+    const reason = mistakes.find(([pattern]) => pattern.test(line))?.[1];
+    return reason === undefined ? [] : `line ${index + 1} of secret ${name} ${reason}`;
+  });
+}
+
+/**
+ * Finds the mistakes in the password secrets of the specs that a client sends. A mistake is only a warning if routes already use the
+ * secret. Rollbacks and restores skip this check, so whatever a release has stored stays usable.
+ */
+export function checkPasswords(
+  before: View,
+  after: View,
+  specs: readonly ServiceSpec[],
+): { errors: string[]; warnings: string[] } {
+  const result: Record<'errors' | 'warnings', string[]> = { errors: [], warnings: [] };
+  for (const name of new Set(specs.flatMap(({ labels }) => passwordSecretsOf(labels)))) {
+    const data = after.byName('SECRET', name)?.spec.data;
+    const isInForce =
+      before.servicesWithPassword(name).length > 0 && isEqual(before.byName('SECRET', name)?.spec.data, data);
+    result[isInForce ? 'warnings' : 'errors'].push(...(data === undefined ? [] : mistakesInPasswords(name, data)));
+  }
+  return result;
 }
 
 /** Why the proxies cannot ask for a route's password, and so answer 503. */

@@ -1,7 +1,7 @@
 import { isEqual, isJob, problemsOfData } from '../../../proto/model/index.ts';
 import { problemsOfSecretVariables } from '../../../proto/model/stacks/secret-variables.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { problemsOfPasswords } from '../../routes/index.ts';
+import { mistakesInPasswords, problemsOfPasswords } from '../../routes/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { noUpdate, replaceSpec } from '../services/change-service.ts';
 import { baseName, filesField, isOldVersion, oldVersionName, versionNumber } from './secret-versions.ts';
@@ -25,7 +25,10 @@ export function rotateData(tx: Transaction, current: Data, { kind, action, objec
   // Validate without the labels, so that empty content is always refused. A stack's secret may be empty, but empty input to a rotation most
   // likely comes from a failed pipe.
   if (!isRollback) refuse(problemsOfData(words[kind], { ...current.spec, labels: {}, data }));
-  if (kind === 'SECRET' && tx.view.servicesWithPassword(name).length > 0) refuse(problemsOfPasswords(name, data));
+  if (kind === 'SECRET' && tx.view.servicesWithPassword(name).length > 0) {
+    refuse(problemsOfPasswords(name, data));
+    if (!isRollback && !isEqual(data, current.spec.data)) refuse(mistakesInPasswords(name, data));
+  }
   if (object.rotation !== undefined) refuse(problemsOfSignal(signal));
   const versions = tx.view.list(kind).filter((one) => baseName(one) === name);
   let next = current;

@@ -9,7 +9,7 @@ import { allocationProblems, capacityProblems } from '../../allocator/index.ts';
 import { adaptedStack, deployChanges } from '../../deployments/index.ts';
 import { previewProblems, recordPreview, requireClonable } from '../../previews/index.ts';
 import type { RaftNode } from '../../raft/index.ts';
-import { falseProtections, findDuplicateRoutes, findSideEffects } from '../../routes/index.ts';
+import { checkPasswords, falseProtections, findDuplicateRoutes, findSideEffects } from '../../routes/index.ts';
 import { memberProblems } from '../../scheduler/index.ts';
 import { previewTransaction, type Store, type View } from '../../store/index.ts';
 import { DataPreview, followProjectData, leftBehind } from '../../volumes/index.ts';
@@ -63,8 +63,10 @@ export async function checkDeploy(options: CheckOptions, stack: string, written:
   });
   const labels = checkChangedLabels(before, transactions.flat());
   const services = writtenServices(before, after);
+  const passwords = checkPasswords(before, after, desired.services);
   const problems = [
     ...labels.errors,
+    ...passwords.errors,
     ...allocationProblems(before, after),
     ...capacityProblems(before, after),
     ...memberProblems(before, after),
@@ -88,6 +90,7 @@ export async function checkDeploy(options: CheckOptions, stack: string, written:
   );
   return [
     ...new Set([...hosts.warnings, ...ingress.warnings, ...labels.warnings, ...unprotected]),
+    ...passwords.warnings,
     ...securityWarnings(desired.services),
     ...left.warnings,
     ...lostPolicyWarnings(before, desired.services),
@@ -142,9 +145,11 @@ export async function checkChanges(options: CheckOptions, changes: readonly AnyO
   const left = leftBehind(before, written, { pruned: written.length === 0 ? [] : removed });
   const labels = checkChangedLabels(before, changes);
   const networks = checkNewNetworks(changes);
-  refuseAll([...labels.errors, ...networks.errors, ...left.errors].map(invalid));
+  const passwords = checkPasswords(before, before, written);
+  refuseAll([...labels.errors, ...passwords.errors, ...networks.errors, ...left.errors].map(invalid));
   const warnings = [
     ...labels.warnings,
+    ...passwords.warnings,
     ...networks.warnings,
     ...securityWarnings(written),
     ...left.warnings,
