@@ -5,6 +5,7 @@ import { schemaKeys, validate, type SchemaError } from '../schema/validate.ts';
 import { limits } from './limits.ts';
 import { sections } from './normalize.ts';
 import { dataOf, type SourcePosition, type Report, type Table, type Tree } from './tree.ts';
+import { volumeTemplateAdvice } from './volume-template.ts';
 
 /** Reports what the Compose Specification's schema does not allow. Returns whether the file is valid. */
 export function checkSchema(file: Table, report: Report): boolean {
@@ -115,6 +116,7 @@ function messageOf(group: readonly SchemaError[], path: readonly string[]): stri
 }
 
 function unknownKeyMessage(key: string, path: readonly string[]): string {
+  if (path.join() === 'volumes' && key.includes('{{')) return `invalid name '${key}': ${volumeTemplateAdvice(key)}`;
   const siblings = siblingsOf(path);
   const close = closestWord(
     key,

@@ -6,6 +6,7 @@ import { Fields } from '../fields.ts';
 import { normalizePath, resolvePath } from '../paths.ts';
 import type { Conversion } from '../project.ts';
 import { childOf, tableOf, type SourcePosition, type Scalar, type Table, type Tree } from '../tree.ts';
+import { volumeTemplateAdvice } from '../volume-template.ts';
 import { bad, good, type Parsed } from '../../values/parsed.ts';
 import { parseVolume } from '../../values/mount.ts';
 import { parseFlag, parseMode, parseSize } from '../../values/quantity.ts';
@@ -98,10 +99,10 @@ function withDefinition(mount: MountInput, volumes: Volumes, at: SourcePosition,
   if (mount.type !== 'VOLUME' || mount.source === undefined || mount.source === '') return mount;
   const definition = volumes.get(mount.source);
   if (definition === undefined) {
-    report(
-      at,
-      `undefined volume '${mount.source}': declare it under volumes, or use ./${mount.source} for a directory`,
-    );
+    const advice = mount.source.includes('{{')
+      ? volumeTemplateAdvice(mount.source)
+      : `declare it under volumes, or use ./${mount.source} for a directory`;
+    report(at, `undefined volume '${mount.source}': ${advice}`);
     return mount;
   }
   return mountOfVolume(mount, definition);

@@ -11,7 +11,7 @@ import {
   type Node,
 } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
-import { isBusPort } from '../../../proto/model/network/validate-ports.ts';
+import { hostModeSyntax, isBusPort } from '../../../proto/model/network/validate-ports.ts';
 import { problemOfVolumeOptions } from '../../../proto/model/data/volume-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { storageOf, type View } from '../../store/index.ts';
@@ -110,7 +110,7 @@ function portFindings(context: Context, spec: ServiceSpec, port: PublishedPort, 
   if (taken.length === 0) return [];
   const conflict = `service ${spec.name}: port ${label} is in use by ${shortList(taken)}`;
   if (port.mode === 'INGRESS') {
-    const advice = 'choose another port, stop that program, or publish on one address or with mode=host';
+    const advice = `choose another port, stop that program, or publish on one address or with ${hostModeSyntax(spec, port)}`;
     return [new AppError('portTaken', `${conflict}, and would be published on every node; ${advice}`)];
   }
   const advice = 'choose another port, stop that program, or add a placement constraint';

@@ -12,6 +12,7 @@ import { falseProtections } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
 import { refuse, type AnyObjectChange } from './object-change.ts';
 import { problemsOfSignal } from '../services/reload-tasks.ts';
+import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 
 type Problem = Omit<Finding, 'key'>;
 
@@ -24,7 +25,7 @@ export function withRelocatedLabels(view: View, change: Change): Change {
   refuse(
     moved.conflicts.map(
       (key) =>
-        `service ${name}: container label ${key} has another value on the service; set only one of them, or change the service's with --label-add`,
+        `service ${name}: container label ${key} has another value on the service; set only one of them${stackLabel in labels ? '' : ", or change the service's with --label-add"}`,
     ),
   );
   const container = { ...task.container, labels: moved.container };

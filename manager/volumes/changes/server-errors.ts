@@ -14,6 +14,7 @@ import {
   writersOfService,
   type SpecWriter,
 } from '../inventory/writers.ts';
+import { slotAdvice } from './slot-advice.ts';
 
 interface Problem {
   /** Identifies the problem across versions of the spec. */
@@ -51,7 +52,7 @@ function replicaProblems(user: VolumeUser, context: DataContext): Problem[] {
       key: database.source,
       message:
         `${describeDatabase(database)}, so a second task would be a second server on it or get an empty copy; ` +
-        `run one replica, or put {{.Task.Slot}} in the source to give each task its own; ${sharingAdvice(database)}`,
+        `run one replica, or, to give each task its own, ${slotAdvice(user.spec, database)}; ${sharingAdvice(database)}`,
     }));
 }
 

@@ -17,6 +17,7 @@ import { asksForOneCopy } from '../placement/sharing.ts';
 import { isSingle, slotsOf, Users } from '../inventory/users.ts';
 import { namedMountsOf } from './labels.ts';
 import { predictShortfalls } from './shortfalls.ts';
+import { slotAdvice } from '../changes/slot-advice.ts';
 
 export interface Findings {
   readonly errors: string[];
@@ -78,7 +79,7 @@ function obstacleOfUse(name: string, { user, mount }: Use, uses: readonly Use[],
   if (own.length === 0) return `a volume that service ${service} labels disposable`;
   if (own.some((one) => one.perSlot || asksForOneCopy(user, one)) || uses.some((use) => isSingle(use.user)))
     return undefined;
-  return `a volume of which the ${replicas} replicas of service ${service} get a separate copy on each node; use one replica, or put {{.Task.Slot}} in the volume's name`;
+  return `a volume of which the ${replicas} replicas of service ${service} get a separate copy on each node; use one replica, or ${slotAdvice(user.spec, { source: name, target: mount.target })}`;
 }
 
 function failoverErrors({ user }: Use, labels: Labels): string[] {

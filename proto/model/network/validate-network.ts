@@ -29,7 +29,9 @@ function problemsOfDriver({ name, driver, driverOptions }: NetworkSpec): string[
     return [`network ${name} has unsupported driver "${driver}"; use one of ${drivers.join(', ')}`];
   }
   if (driver === 'macvlan' && (driverOptions['parent'] ?? '') === '') {
-    return [`macvlan network ${name} needs a parent interface: set a driver option such as parent=eth0`];
+    return [
+      `macvlan network ${name} needs a parent interface: set a driver option such as parent=eth0 (in a Compose file, \`driver_opts: { parent: eth0 }\`)`,
+    ];
   }
   return [];
 }

@@ -2,6 +2,7 @@ import type { PublishedPort } from '../../gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../gen/tallship/v1/ServiceSpec.ts';
 import { parseAddress } from './cidr.ts';
 import { repeated } from '../validate-name.ts';
+import { stackLabel } from '../stacks/stack.ts';
 
 const portMax = 65_535;
 const bus = 'the event bus';
@@ -18,23 +19,38 @@ function keyOf(port: PublishedPort): string {
   return `${port.protocol.toLowerCase()}/${port.publishedPort}`;
 }
 
-export function problemsOfPorts({ ports, endpointMode }: Pick<ServiceSpec, 'ports' | 'endpointMode'>): string[] {
-  const problems = ports.flatMap((port) => problemsOfPort(port));
+/** How the owner of a service writes that a port is published only on the nodes of its tasks: in a Compose file, or as a flag. */
+export function hostModeSyntax({ labels }: Pick<ServiceSpec, 'labels'>, port: PublishedPort): string {
+  if (!(stackLabel in labels)) return 'mode=host';
+  const fields = [
+    `target: ${port.targetPort}`,
+    ...(port.publishedPort === 0 ? [] : [`published: ${port.publishedPort}`]),
+    ...(port.hostIp === '' ? [] : [`host_ip: "${port.hostIp}"`]),
+    ...(port.protocol === 'TCP' ? [] : [`protocol: ${port.protocol.toLowerCase()}`]),
+  ];
+  return `\`{ ${fields.join(', ')}, mode: host }\``;
+}
+
+export function problemsOfPorts(spec: Pick<ServiceSpec, 'ports' | 'endpointMode' | 'labels'>): string[] {
+  const { ports, endpointMode } = spec;
+  const problems = ports.flatMap((port) => problemsOfPort(port, hostModeSyntax(spec, port)));
   const fixed = ports.filter((port) => port.publishedPort !== 0);
   for (const key of repeated(fixed.map(keyOf))) {
     const addresses = fixed.filter((port) => keyOf(port) === key).map(({ hostIp }) => hostIp);
     if (!addresses.includes('') && repeated(addresses).length === 0) continue;
     problems.push(`port ${key.split('/').toReversed().join('/')} is published twice by this service`);
   }
-  if (endpointMode === 'DNSRR' && ports.some((port) => port.mode === 'INGRESS')) {
+  const balanced = ports.find((port) => port.mode === 'INGRESS');
+  if (endpointMode === 'DNSRR' && balanced !== undefined) {
+    const vip = stackLabel in spec.labels ? 'set `endpoint_mode: vip` under `deploy`' : 'use mode vip';
     problems.push(
-      'ports cannot be published on every node with endpoint mode dnsrr; use mode vip, or publish with mode=host',
+      `ports cannot be published on every node with endpoint mode dnsrr; ${vip}, or publish with ${hostModeSyntax(spec, balanced)}`,
     );
   }
   return problems;
 }
 
-function problemsOfPort(port: PublishedPort): string[] {
+function problemsOfPort(port: PublishedPort, hostMode: string): string[] {
   if (port.targetPort < 1 || port.targetPort > portMax) {
     return [`target port ${port.targetPort} is not between 1 and ${portMax}`];
   }
@@ -42,7 +58,7 @@ function problemsOfPort(port: PublishedPort): string[] {
   const { hostIp, mode } = port;
   if (hostIp !== '' && parseAddress(hostIp) === undefined) return [`"${hostIp}" is not a valid host IP address`];
   if (hostIp === '::1' && mode === 'INGRESS')
-    return ['the kernel cannot route from ::1 to another host; publish on 127.0.0.1, or with mode=host'];
+    return [`the kernel cannot route from ::1 to another host; publish on 127.0.0.1, or with ${hostMode}`];
   return problemsOfReservedPort(port);
 }
 
