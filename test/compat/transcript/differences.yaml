@@ -120,3 +120,9 @@
     - '2-deploy-revisions | RELEASE=3 COMMAND=absent MONITOR=1m tsctl stack deploy -o json --rollback-on-failure -c app.yaml ci | .output.changes[0].differences[2] was "task.container.args: + absent", is "task.container.args: + (hidden)" | dd273dc 105f4fcf'
     - '2-deploy-revisions | RELEASE=3 COMMAND=absent MONITOR=1m tsctl stack deploy -o json --rollback-on-failure -c app.yaml ci | .output.changes[0].differences[3] was "task.container.env: - RELEASE=2", is "task.container.env: - RELEASE=(hidden)" | dd273dc 105f4fcf'
     - '2-deploy-revisions | RELEASE=3 COMMAND=absent MONITOR=1m tsctl stack deploy -o json --rollback-on-failure -c app.yaml ci | .output.changes[0].differences[4] was "task.container.env: + RELEASE=3", is "task.container.env: + RELEASE=(hidden)" | dd273dc 105f4fcf'
+
+- reason: A command that could not look up a tag kept the old image, and reported success.
+  upgrading: A deploy fails if it cannot look up the tag of an image that came from a registry
+  differences:
+    - 2-deploy-lookup | IMAGE=registry:5000/box:absent tsctl stack diff -c app.yaml looked | .exit was 0, is 1 | b18d9c5f
+    - 2-deploy-lookup | tsctl service update -d --image registry:5000/box:absent looked_app | .exit was 0, is 1 | b18d9c5f
