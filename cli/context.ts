@@ -6,6 +6,7 @@ import type { Link } from './client/remote/link.ts';
 import type { Remote } from './client/remote/remote.ts';
 import { hasManager, isDenied, lockReasonOf, settingsOf } from './client/settings.ts';
 import type { ShortfallWatch } from './client/shortfall-watch.ts';
+import { StackNotice } from './client/stack-notice.ts';
 import { actorOf, dockerHostWarning, resolveTarget, type Target, type TargetFlags } from './client/target.ts';
 import { note, type Io } from './base/io.ts';
 import type { Failover } from './machine/context-failover.ts';
@@ -36,6 +37,7 @@ export class Context {
   /** Watches for volumes that the command leaves less protected than requested. Contexts from `reopen` share this object. */
   shortfalls: { watch?: ShortfallWatch } = {};
   #command = '';
+  readonly #stackNotice = new StackNotice();
   #target: Target | undefined;
   #remote: Remote | undefined;
   #failover: Failover | undefined;
@@ -88,6 +90,9 @@ export class Context {
     const { Swarm } = await (await this.engine()).json<{ Swarm?: { LocalNodeState: string } }>('GET', '/info');
     this.#remoteHasManager = Swarm?.LocalNodeState === 'locked';
   }
+
+  /** Called with a stack that the command line does not name. A command that changes something then says which stack it acts on. */
+  readonly noteInferredStack = (stack: string): void => this.#stackNotice.note(this.io, this.#command, stack);
 
   get target(): Target {
     if (this.#target !== undefined) return this.#target;
@@ -174,7 +179,10 @@ export class Context {
     const actor = this.#actor ?? actorOf(this.io, this.target);
     const load = async (): Promise<typeof Control> => (await import('./client/control.ts')).Control;
     if (!this.isRemote && (manager !== undefined || !isDenied(managerSocket)))
-      return new (await load())(this.io, actor, { watch: await this.#openWatch() });
+      return new (await load())(this.io, actor, {
+        watch: await this.#openWatch(),
+        onInferredStack: this.noteInferredStack,
+      });
     const remote = await this.#openRemote();
     const first = this.#dialed ?? remote.dialManager();
     this.#dialed = undefined;
@@ -190,6 +198,7 @@ export class Context {
         onNodes: (nodes) => failover.learn(remote.clusterId, nodes),
       },
       watch,
+      onInferredStack: this.noteInferredStack,
     });
     try {
       await control.connected(first);

@@ -18,6 +18,7 @@ import { readInput, sourceReader } from './compose-sources.ts';
 
 export interface ComposeFlags {
   readonly projectName?: string;
+  readonly preview?: string;
   readonly composeFile?: string[];
   readonly file?: string[];
   readonly envFile?: string[];

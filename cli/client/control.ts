@@ -52,6 +52,8 @@ export interface ControlOptions {
   readonly isOverSsh?: boolean;
   readonly observer?: NodeObserver | undefined;
   readonly watch?: ShortfallWatch | undefined;
+  /** Called when `get` finds a service through the working directory's project. */
+  readonly onInferredStack?: (stack: string) => void;
 }
 
 /** The Control API with typed objects, and with retries across a change of leader. */
@@ -62,6 +64,7 @@ export class Control {
   readonly #destination: ConnectOptions;
   readonly #observer: NodeObserver | undefined;
   readonly #watch: ShortfallWatch | undefined;
+  readonly #onInferredStack: ControlOptions['onInferredStack'];
   #isNodeListDue: boolean;
   readonly #services = new Map<ServiceName, { close(): void }>();
   #leaderlessSinceMs: number | undefined;
@@ -70,7 +73,12 @@ export class Control {
   readonly #noted = new Set<'waiting' | 'lostMajority'>();
 
   /** Connects through `relay` if there is one, and otherwise to the local manager or to TALLSHIP_MANAGER. */
-  constructor(io: Io, actor: string, { relay, isOverSsh = false, observer, watch }: ControlOptions = {}) {
+  constructor(
+    io: Io,
+    actor: string,
+    { relay, isOverSsh = false, observer, watch, onInferredStack }: ControlOptions = {},
+  ) {
+    this.#onInferredStack = onInferredStack;
     this.#watch = watch;
     this.#observer = observer;
     this.#isNodeListDue = observer?.wantsNodes === true;
@@ -140,7 +148,9 @@ export class Control {
     const stack = await localStackName(this.#io, {}).catch(() => undefined);
     if (stack === undefined) return undefined;
     const narrow = { names: [fullServiceName(stack, key)], labels: [`${stackLabel}=${stack}`] };
-    return (await this.list('SERVICE', narrow)).find(({ removing }) => !removing);
+    const service = (await this.list('SERVICE', narrow)).find(({ removing }) => !removing);
+    if (service !== undefined) this.#onInferredStack?.(stack);
+    return service;
   }
 
   /** Gets an object by ID, unique ID prefix or name. Throws `notFound`. */

@@ -52,10 +52,15 @@ export class LoadContext {
     return { ok: false, problems: [...[...this.#problems.values()].toSorted(byPosition), ...fatal] };
   }
 
+  /** Returns the reason if a file is missing, and undefined if it exists, even if it cannot be read. */
+  whyMissing(path: string): string | undefined {
+    const file = this.#read(path);
+    return !file.ok && file.isMissing ? file.reason : undefined;
+  }
+
   /** A file's text; empty when it is optional and missing. `from` is where another file refers to it. */
   text(path: string, from?: SourcePosition, required = true): string {
     const file = this.#read(path);
-    if (!required && from !== undefined) this.variables.optionalFiles.set(path, file.ok);
     if (file.ok) return this.#decode(path, file.value);
     if (!required && file.isMissing) return '';
     if (from === undefined) throw new FatalProblem({ file: path, line: 0, column: 0 }, file.reason);

@@ -10,6 +10,10 @@ export interface EnvFile {
   readonly required?: boolean;
   /** Whether the file has the format of `docker run --env-file`: no quotes, inline comments or interpolation. */
   readonly raw?: boolean;
+  /** Literal values to use instead of reading the file. */
+  readonly standIn?: Readonly<Record<string, string>>;
+  /** Collects the names that the file assigns. */
+  readonly names?: Set<string>;
 }
 
 interface Assignment {
@@ -26,19 +30,23 @@ type Fail = (offset: number, message: string) => FatalProblem;
 export function readEnvFiles(files: readonly EnvFile[], outer: Lookup, context: LoadContext): Map<string, Scalar> {
   const found = new Map<string, Scalar>();
   const lookup: Lookup = (name) => outer(name) ?? found.get(name)?.text;
-  for (const { path, from, required, raw } of files) {
-    const text = context.text(path, from, required);
+  for (const { path, from, required, raw, standIn, names } of files) {
+    const text = standIn ? '' : context.text(path, from, required);
     const positionAt = positionsIn(text, path, '');
     context.budget.spend(from ?? positionAt(0), 0, text.length);
     // Error messages never quote the line, because it may hold a password.
     const fail: Fail = (offset, message) => new FatalProblem(positionAt(offset), message);
-    for (const { name, offset, value, isLiteral } of (raw ? rawAssignments : assignments)(text, fail)) {
+    const all: Iterable<Assignment> = standIn
+      ? Object.entries(standIn).map(([name, value]) => ({ name, offset: 0, value, isLiteral: true }))
+      : (raw ? rawAssignments : assignments)(text, fail);
+    for (const { name, offset, value, isLiteral } of all) {
       const at = positionAt(offset);
       context.budget.spend(at, 1, 0);
       const source = value ?? context.variables.resolve(name, outer(name));
       if (source === undefined && !found.has(name)) context.variables.noteUnset(name, '', at);
       if (name === '') context.warning(at, 'a value without a variable name is ignored');
       if (source === undefined || name === '') continue;
+      names?.add(name);
       const scalar = textScalar(source, at);
       found.set(name, isLiteral || value === undefined ? scalar : interpolate(scalar, lookup, context));
     }

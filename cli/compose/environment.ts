@@ -12,6 +12,7 @@ import {
   textOf,
   textScalar,
   withChild,
+  type Scalar,
   type Table,
   type Tree,
 } from './tree.ts';
@@ -35,14 +36,21 @@ export function inheritVariables(service: Table, lookup: Lookup, context: LoadCo
 }
 
 /** Folds `env_file` into `environment` and `label_file` into `labels`. Values in the Compose file win. */
-export function resolveEnvironment(service: Table, lookup: Lookup, home: string, context: LoadContext): Table {
+export function resolveEnvironment(
+  [serviceKey, service]: readonly [string, Table],
+  lookup: Lookup,
+  home: string,
+  context: LoadContext,
+): Table {
   const fold = (table: Table, filesKey: string, key: string, outer: Lookup): Table => {
     const list = childOf(table, filesKey);
     if (list === undefined) return table;
     const files = itemsOf(list).map((item) => envFileOf(item, home, context));
-    const read = [...readEnvFiles(files, outer, context)].map(
-      ([name, value]) => [name, { at: value.at, value }] as const,
-    );
+    const found =
+      key === 'environment'
+        ? readServiceFiles([serviceKey, table], files, outer, context)
+        : readEnvFiles(files, outer, context);
+    const read = [...found].map(([name, value]) => [name, { at: value.at, value }] as const);
     const values = tableOf([...read, ...entriesOf(childOf(table, key))], list.at);
     return withChild(withChild(table, filesKey, undefined), key, values);
   };
@@ -53,6 +61,34 @@ export function resolveEnvironment(service: Table, lookup: Lookup, home: string,
   }
   const resolved = fold(inherited, 'env_file', 'environment', (name) => lookup(name) ?? textOf(childOf(own, name)));
   return fold(resolved, 'label_file', 'labels', () => undefined);
+}
+
+/** Reads a service's env files, with stored variables in the place of the missing ones, and records what each file gave the service. */
+function readServiceFiles(
+  [key, service]: readonly [string, Table],
+  files: readonly EnvFile[],
+  outer: Lookup,
+  context: LoadContext,
+): Map<string, Scalar> {
+  const { variables: log } = context;
+  const sources = files.map((file): EnvFile => {
+    const { path, from, required, raw = false } = file;
+    const reason = context.whyMissing(path);
+    const { names } = log.noteServiceFile(path, key, { isRaw: raw, isMissing: reason !== undefined });
+    if (reason === undefined) return { ...file, names };
+    const standIn = log.options.standInFor?.(path);
+    if (standIn === undefined && required) {
+      const advice = log.options.adviceForFile?.(path);
+      context.problem(from ?? service.at, `cannot read ${path}: ${reason}${advice === undefined ? '' : `; ${advice}`}`);
+    }
+    return { ...file, names, standIn: standIn ?? {} };
+  });
+  const found = readEnvFiles(sources, outer, context);
+  for (const [name, { at, text }] of found) {
+    if (childOf(childOf(service, 'environment'), name) === undefined)
+      log.serviceFiles.get(at.file)?.values.set(name, text);
+  }
+  return found;
 }
 
 function envFileOf(item: Tree, home: string, { problem }: LoadContext): EnvFile {

@@ -103,6 +103,7 @@ export class FileLoader {
     const named = pathsOf(childOf(item, 'env_file')).map((path) => ({ path, from: at }));
     const envFiles = named.length > 0 ? named : [{ path: `${directory}/.env`, required: false }];
     const defaults = readEnvFiles(envFiles, this.#lookup, context);
+    context.variables.assignments.push(...defaults);
     const lookup: Lookup = (name) => this.#lookup(name) ?? defaults.get(name)?.text;
     const documents = paths.flatMap((path) => parseFile(path, directory, context, at));
     const project = new FileLoader(this.#options, lookup, chain).load(documents, at);

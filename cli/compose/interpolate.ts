@@ -74,8 +74,10 @@ class Expander {
     argument: () => string,
     at: SourcePosition,
   ): string {
+    const advice = (): string => this.#context.variables.adviceFor(name);
     if (operator === undefined) {
-      if (value === undefined) this.#context.warning(at, `the variable ${name} is not set; using an empty string`);
+      if (value === undefined)
+        this.#context.warning(at, `the variable ${name} is not set; using an empty string; ${advice()}`);
       return value ?? '';
     }
     const isSet = value !== undefined && !(operator.startsWith(':') && value === '');
@@ -83,7 +85,7 @@ class Expander {
     if (isSet) return value;
     if (operator.endsWith('-')) return argument();
     const reason = argument();
-    this.#context.problem(at, `the variable ${name} must be set${reason === '' ? '' : `: ${reason}`}`);
+    this.#context.problem(at, `the variable ${name} must be set${reason === '' ? '' : `: ${reason}`}; ${advice()}`);
     return '';
   }
 

@@ -79,7 +79,7 @@ describe('malformed Compose files are refused where they are wrong', () => {
     [
       'a variable that must be set',
       'services:\n  web:\n    image: "a:${TAG:?name the version}"\n',
-      'c.yaml:3:15: the variable TAG must be set: name the version',
+      'c.yaml:3:15: the variable TAG must be set: name the version; set it in the shell or in .env',
     ],
     [
       'a broken variable',
@@ -177,7 +177,7 @@ secrets: {key: {external: {name: key}}}
     assert.ok(result.ok);
     assert.deepEqual(
       result.warnings.map(({ at, message }) => `${formatPosition(at)}: ${message}`),
-      ['c.yaml:1:27: the variable TAG is not set; using an empty string'],
+      ['c.yaml:1:27: the variable TAG is not set; using an empty string; set it in the shell or in .env'],
     );
   });
 

@@ -38,6 +38,7 @@ export function loadCompose(request: ComposeRequest, log?: VariableLog): Compose
       projectDirectory: request.directory,
       report: context.problem,
       warn: context.warning,
+      adviceFor: (name) => context.variables.adviceFor(name),
       directoryOf: ({ directory }) => directory ?? request.directory,
     });
     const inactive = inactiveServices.map((key) => serviceName(key, { ...request, stack }));

@@ -22,7 +22,7 @@ type Services = readonly (readonly [string, Entry])[];
 export function selectProfiles(
   file: Table,
   profiles: readonly string[],
-  complete: (service: Table) => Table,
+  complete: (service: Table, key: string) => Table,
 ): { file: Table; inactive: string[] } {
   const { active = [], inactive = [] } = Object.groupBy(entriesOf(childOf(file, 'services')), ([, { value }]) =>
     isActive(value, profiles) ? 'active' : 'inactive',

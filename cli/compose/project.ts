@@ -69,6 +69,8 @@ export interface Conversion extends ProjectEnvironment {
   readonly projectDirectory: string;
   readonly report: Report;
   readonly warn: Report;
+  /** Returns the next step for a user who has not set a variable. */
+  readonly adviceFor: (variable: string) => string;
   /** The directory that a path at this position is relative to. */
   readonly directoryOf: (at: SourcePosition) => string;
 }

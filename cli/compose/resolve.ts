@@ -36,8 +36,8 @@ export function resolveProject(settings: ProjectSettings, context: LoadContext):
   const { stack, file: merged, variables } = mergeProject(settings, context, true);
   if (!checkSchema(merged, context.problem) || context.failed) return undefined;
   const profiles = [...settings.profiles, ...profilesOf(merged, stack, settings.named ?? [])];
-  const { file, inactive } = selectProfiles(merged, profiles, (service) =>
-    resolveEnvironment(service, lookupIn(variables), settings.home, context),
+  const { file, inactive } = selectProfiles(merged, profiles, (service, key) =>
+    resolveEnvironment([key, service], lookupIn(variables), settings.home, context),
   );
   return { stack, file, variables, inactiveServices: inactive };
 }
@@ -65,13 +65,14 @@ export function mergeProject(
 export function outlineProject(
   settings: ProjectSettings,
   context: LoadContext,
-): { stack: string; keys: string[]; variables: Variables } {
+): { stack: string; keys: string[]; variables: Variables; directory: string } {
   const documents = settings.paths.flatMap((path) => parseFile(path, settings.directory, context));
   const keys = documents.flatMap((document) => [...entriesOf(childOf(document, 'services'))].map(([key]) => key));
   return {
     stack: settings.stack ?? nameOf(documents, settings, context),
     keys: [...new Set(keys)],
     variables: settings.variables,
+    directory: settings.directory,
   };
 }
 

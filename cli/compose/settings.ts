@@ -64,6 +64,7 @@ function withEnvFiles(
   if (isDisabled) return variables;
   const files = named.length > 0 ? named.map((path) => ({ path })) : [{ path: `${directory}/.env`, required: false }];
   const found = [...readEnvFiles(files, lookupIn(variables), context)];
+  context.variables.assignments.push(...found);
   return { ...Object.fromEntries(found.map(([name, { text }]) => [name, text])), ...variables };
 }
 

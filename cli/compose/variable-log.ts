@@ -1,4 +1,29 @@
-import type { SourcePosition } from './tree.ts';
+import type { Scalar, SourcePosition } from './tree.ts';
+
+type Values = Readonly<Record<string, string>>;
+
+/** What one load has learnt about a file in a service's `env_file`. */
+export interface ServiceFile {
+  readonly isRaw: boolean;
+  readonly isMissing: boolean;
+  /** The names that the file assigns, or that the stored variables assigned in its place. */
+  readonly names: Set<string>;
+  /** The values that reach a service, because neither a later file nor `environment` replaces them. */
+  readonly values: Map<string, string>;
+  /** The keys of the services that name the file. */
+  readonly services: Set<string>;
+}
+
+interface LogOptions {
+  /** Returns the variables that replace a service's missing env file, if there are any. The path is absolute. */
+  readonly standInFor?: (path: string) => Values | undefined;
+  /** Returns the next step for a user who has not set a variable. */
+  readonly adviceFor?: (name: string) => string;
+  /** Returns the next step for a user who lacks a service's required env file. */
+  readonly adviceForFile?: (path: string) => string;
+}
+
+export const localAdvice = 'set it in the shell or in .env';
 
 /** Supplies the variables that the shell and the env files lack, and notes what one load of a project has read. */
 export class VariableLog {
@@ -10,13 +35,19 @@ export class VariableLog {
   readonly blanked = new Map<string, SourcePosition>();
   /** Unset variables whose default was used instead. */
   readonly defaulted = new Map<string, SourcePosition>();
-  /** Whether each optional env file that a Compose file names exists, by path. */
-  readonly optionalFiles = new Map<string, boolean>();
+  /** The variables that were looked up and found locally, including those of secrets. The values must not be stored or printed. */
+  readonly local: { readonly name: string; readonly value: string }[] = [];
+  /** The assignments in the env files that serve interpolation, in order of precedence. */
+  readonly assignments: (readonly [string, Scalar])[] = [];
+  /** The env files that services name, by absolute path. */
+  readonly serviceFiles = new Map<string, ServiceFile>();
+  readonly options: LogOptions;
   /** Whether the project has a `.env` file, or the user has named another env file or disabled env files. */
   hasEnvFile = false;
   readonly #fallbacks: ReadonlyMap<string, string>;
 
-  constructor(fallbacks: Readonly<Record<string, string>> = {}) {
+  constructor(fallbacks: Values = {}, options: LogOptions = {}) {
+    this.options = options;
     this.#fallbacks = new Map(Object.entries(fallbacks));
   }
 
@@ -33,7 +64,20 @@ export class VariableLog {
   /** Like `resolve`, but does not record the value in `used`, because a secret's content must not be stored anywhere but in the secret. */
   resolveSecret(name: string, found: string | undefined): string | undefined {
     if (found === undefined) this.missed.add(name);
+    else this.local.push({ name, value: found });
     return found ?? this.#fallbacks.get(name);
+  }
+
+  adviceFor(name: string): string {
+    return this.options.adviceFor?.(name) ?? localAdvice;
+  }
+
+  /** Records that a service names an env file, and returns the file's entry in `serviceFiles`. */
+  noteServiceFile(path: string, service: string, state: Pick<ServiceFile, 'isRaw' | 'isMissing'>): ServiceFile {
+    const file = this.serviceFiles.get(path) ?? { ...state, names: new Set(), values: new Map(), services: new Set() };
+    this.serviceFiles.set(path, file);
+    file.services.add(service);
+    return file;
   }
 
   /** Records that an unset variable was replaced by `text`. */

@@ -60,6 +60,8 @@ export function forgetPreview(tx: Transaction, { stack, number }: DeploymentStat
     if (status.number !== number) tx.remove('DEPLOYMENT', id);
   updateStack(tx, stack, () => ({
     variables: {},
+    envFiles: [],
+    lockedVariables: [],
     externalVolumes: [],
     unfinishedClones: [],
     inputs: undefined,

@@ -3,15 +3,18 @@ import type { DesiredStack } from '../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { Stack } from '../../proto/gen/tallship/v1/Stack.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
+import { mergeDeployedFiles } from '../../proto/model/stacks/stored-variables.ts';
 import { clusterVersion, type Transaction } from '../store/index.ts';
 
-type Content = Pick<Stack, 'variables' | 'externalVolumes' | 'unfinishedClones'> & {
+type Content = Pick<Stack, 'variables' | 'envFiles' | 'lockedVariables' | 'externalVolumes' | 'unfinishedClones'> & {
   readonly inputs?: Stack['inputs'] | undefined;
   readonly preview?: Stack['preview'] | undefined;
 };
 
 const empty: Content = {
   variables: {},
+  envFiles: [],
+  lockedVariables: [],
   externalVolumes: [],
   unfinishedClones: [],
   inputs: undefined,
@@ -22,8 +25,8 @@ const empty: Content = {
 export function updateStack(tx: Transaction, id: string, change: (current: Content) => Partial<Content>): void {
   if (clusterVersion(tx.view) < 4) return;
   const stored = tx.get('STACK', id);
-  const { variables, externalVolumes, unfinishedClones, inputs, preview } = stored ?? empty;
-  const current = { variables, externalVolumes, unfinishedClones, inputs, preview };
+  const { variables, envFiles, lockedVariables, externalVolumes, unfinishedClones, inputs, preview } = stored ?? empty;
+  const current = { variables, envFiles, lockedVariables, externalVolumes, unfinishedClones, inputs, preview };
   const next = { ...current, ...change(current) };
   if (isEqual(next, current)) return;
   const { inputs: nextInputs, preview: nextPreview, ...rest } = next;
@@ -54,7 +57,10 @@ export function recordInputs(tx: Transaction, stack: string, desired: DesiredSta
   updateStack(
     tx,
     stack,
-    ({ externalVolumes, inputs: before = { variables: {}, envFiles: [], blanks: [], fromFiles: [] } }) => ({
+    ({
+      externalVolumes,
+      inputs: before = { variables: {}, envFiles: [], blanks: [], fromFiles: [], serviceFiles: [] },
+    }) => ({
       externalVolumes: externalVolumes.filter((name) => !own.includes(name)),
       inputs:
         inputs && isPartial
@@ -62,6 +68,7 @@ export function recordInputs(tx: Transaction, stack: string, desired: DesiredSta
               variables: { ...before.variables, ...inputs.variables },
               envFiles: [...new Set([...before.envFiles, ...inputs.envFiles])],
               fromFiles: [...new Set([...before.fromFiles, ...inputs.fromFiles])],
+              serviceFiles: mergeDeployedFiles(before.serviceFiles, inputs.serviceFiles),
               blanks: before.blanks.filter((name) => !Object.hasOwn(inputs.variables, name)),
             }
           : inputs,

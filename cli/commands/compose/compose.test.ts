@@ -55,7 +55,7 @@ describe('tsctl compose', () => {
   it('reads the file from standard input', async () => {
     const options = { env: manager.env, stdin: file.replace('shop', 'piped') };
     const { code, err } = await runTsctl('compose -f - stop web', options);
-    assert.deepEqual([code, err], [0, 'warning: web is not deployed\n']);
+    assert.deepEqual([code, err], [0, 'using stack piped\nwarning: web is not deployed\n']);
   });
 
   it('only up has a dry run', async () => {

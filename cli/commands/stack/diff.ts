@@ -4,6 +4,7 @@ import { exitCodes } from '../../base/exit-codes.ts';
 import { warnOfDeletedVolumes } from '../volume/deleted.ts';
 import { withFileFlags } from './deploy/content.ts';
 import { addedServicesOf, prepareStack, withServiceFlags, type PlanFlags } from './deploy/prepare.ts';
+import { withPreviewFlags } from './deploy/preview.ts';
 import { withComposeFlags } from './read-compose.ts';
 import { reporting, showValuesOption, withReportFlag, type Report, type ReportFlags } from './report.ts';
 import { withResolveFlags } from './deploy/resolve-image.ts';
@@ -21,9 +22,10 @@ export function diffCommand(context: Context): Command {
     .option('--no-build', 'assume that built images are unchanged')
     .option(...showValuesOption)
     .option('--exit-code', `exit with ${exitCodes.changed} if there are changes`);
-  return withReportFlag(withResolveFlags(withComposeFlags(withFileFlags(withServiceFlags(command))))).action(
-    (stack: string | undefined, flags: DiffFlags) =>
-      reporting(context, stack, flags, (report) => diffStack(context, flags, report)),
+  return withReportFlag(
+    withResolveFlags(withComposeFlags(withFileFlags(withServiceFlags(withPreviewFlags(command))))),
+  ).action((stack: string | undefined, flags: DiffFlags) =>
+    reporting(context, stack, flags, (report) => diffStack(context, flags, report)),
   );
 }
 

@@ -22,7 +22,7 @@ import { lifecycleCommands } from './lifecycle.ts';
 import { logsCommand } from './logs.ts';
 import { describeExpiry, listPreviews } from './deploy/preview.ts';
 import { rollbackCommand } from './rollback.ts';
-import { withComposeFlags } from './read-compose.ts';
+import { previewOption, withComposeFlags } from './read-compose.ts';
 import { removeCommand } from './remove.ts';
 import { runCommand } from './run/run.ts';
 import { noStack, pickService, resolveStack, stackArgument, withStackFlags, type StackFlags } from './select.ts';
@@ -65,7 +65,7 @@ export function stackCommand(context: Context): Command {
     .addCommand(listCommand(context))
     .addCommand(tasksCommand(context))
     .addCommand(servicesCommand(context))
-    .addCommand(withComposeFlags(runCommand(context)))
+    .addCommand(withComposeFlags(runCommand(context)).option(...previewOption))
     .addCommand(withStackFlags(execCommand(context)))
     .addCommand(withStackFlags(copyCommand(context)))
     .addCommand(removeCommand(context))

@@ -7,6 +7,7 @@ import type { PlannedChange } from '../../../proto/model/stacks/stack-changes.ts
 import type { BlockedFlow } from '../network/policy-preview.ts';
 import { LookupError, type UnresolvedImage } from '../service/failed-lookup.ts';
 import { requireAdmin } from '../shared/require-admin.ts';
+import type { VariableSource } from './variable-sources.ts';
 
 /** What `--output json` prints. A command fills it in as it goes; deploy/docs/reference/deployments.md describes the fields. */
 export interface Report {
@@ -28,6 +29,7 @@ export interface Report {
   error: string | null;
   rollbackError: string | null;
   preview?: { expiresAt?: string; user?: string; password?: string };
+  variables?: readonly VariableSource[];
   urls?: readonly string[];
   blockedFlows?: readonly BlockedFlow[];
   unresolvedImages?: readonly UnresolvedImage[];

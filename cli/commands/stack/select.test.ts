@@ -59,7 +59,7 @@ describe('the stack of a project directory', () => {
   it('is never guessed', async () => {
     const { code, err } = await tsctl('checkout', 'stack rm');
     assert.equal(code, 3);
-    assert.equal(err, 'tsctl: no such stack: checkout; see `tsctl stack ls`\n');
+    assert.equal(err, 'using stack checkout\ntsctl: no such stack: checkout; see `tsctl stack ls`\n');
     assert.match((await tsctl('checkout', 'stack status')).err, /same names run in stack .*named.*; if that is/);
     assert.match((await tsctl('.', 'stack rm')).err, /no compose.yaml in this directory[^]*use -p/);
     assert.match(
@@ -73,7 +73,8 @@ describe('the stack of a project directory', () => {
   it('is not meant by a service of the same name that is not deployed', async () => {
     for (const line of ['stack stop', 'stack restart', 'stack logs', 'compose start']) {
       const { code, err } = await tsctl('c', `${line} shop`);
-      assert.deepEqual([code, err], [3, 'tsctl: no such service: shop; stack shop has db, web\n'], line);
+      const notice = line === 'stack logs' ? '' : 'using stack shop\n';
+      assert.deepEqual([code, err], [3, `${notice}tsctl: no such service: shop; stack shop has db, web\n`], line);
     }
   });
 

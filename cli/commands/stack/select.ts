@@ -1,13 +1,15 @@
 import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListRequest.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { previewStackOf, problemOfPreviewName } from '../../../proto/model/stacks/preview-names.ts';
 import { inStack, stackLabel, stackOf } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Io } from '../../base/io.ts';
 import { findLocalProject, fullServiceName, isInProject, localStackName } from '../../client/local-project.ts';
 import type { Context } from '../../context.ts';
-import type { ComposeFlags } from './read-compose.ts';
+import { callIfSupported } from '../../legacy/managers.ts';
+import { hasProjectFlags, type ComposeFlags } from './read-compose.ts';
 
-export { withStackFlags } from './read-compose.ts';
+export { hasProjectFlags, withStackFlags } from './read-compose.ts';
 
 export type StackFlags = ComposeFlags;
 
@@ -20,8 +22,35 @@ export function namedStack({ projectName }: StackFlags, given: string | undefine
   throw new AppError('invalid', `the argument names stack ${given}, but --project-name names ${projectName}`);
 }
 
-/** The stack that a command acts on: the named one, or else the one that `stack deploy` would deploy from here. */
-export async function resolveStack({ io }: Context, flags: StackFlags, given?: string): Promise<string> {
+/**
+ * The stack that a command acts on: the named one, or else the one that `stack deploy` would deploy from here. With `--preview`, it is that
+ * stack's preview, which must exist unless `mayBeNew` is set.
+ */
+export async function resolveStack(
+  context: Context,
+  flags: StackFlags,
+  given?: string,
+  { mayBeNew = false } = {},
+): Promise<string> {
+  const original = await projectStack(context, flags, given);
+  const stack = flags.preview === undefined ? original : await previewStack(context, original, flags.preview, mayBeNew);
+  if (namedStack(flags, given) === undefined) context.noteInferredStack(stack);
+  return stack;
+}
+
+/** Throws `notFound` rather than return an ordinary stack, or another stack's preview, that happens to have the preview's name. */
+async function previewStack(context: Context, original: string, name: string, mayBeNew: boolean): Promise<string> {
+  const problem = problemOfPreviewName(name);
+  if (problem !== undefined) throw new AppError('invalid', problem);
+  const stack = previewStackOf(original, name);
+  const control = await context.control();
+  const previews = (await callIfSupported(control, 'listPreviews', {}))?.previews;
+  if (previews?.[stack]?.settings.original === original) return stack;
+  if (mayBeNew && (await control.list('SERVICE', inStack(stack))).length === 0) return stack;
+  throw new AppError('notFound', `stack ${original} has no preview ${name}; see \`tsctl stack ls\``);
+}
+
+async function projectStack({ io }: Context, flags: StackFlags, given?: string): Promise<string> {
   try {
     return namedStack(flags, given) ?? (await localStackName(io, flags));
   } catch (error) {
@@ -34,11 +63,6 @@ export async function resolveStack({ io }: Context, flags: StackFlags, given?: s
   }
 }
 
-/** Whether any flag selects the project, so that it is not just the working directory's. */
-export function hasProjectFlags({ projectName, composeFile, file, envFile, projectDirectory }: StackFlags): boolean {
-  return [projectName, composeFile, file, envFile, projectDirectory].some((one) => one !== undefined);
-}
-
 export interface Selection {
   readonly stack: string;
   /** The named services, or all if none was named. */
@@ -46,14 +70,16 @@ export interface Selection {
   readonly areNamed: boolean;
 }
 
-/** Finds deployed services by their short or full names. Throws `notFound`. */
+/** Finds deployed services by their short or full names. Throws `notFound`. `isInferred` says that `given` is not from the command line. */
 export async function selectServices(
   context: Context,
   flags: StackFlags,
   names: readonly string[],
   given?: string,
+  { isInferred = false } = {},
 ): Promise<Selection> {
   const stack = await resolveStack(context, flags, given);
+  if (isInferred) context.noteInferredStack(stack);
   const listed = await (await context.control()).list('SERVICE', inStack(stack));
   const all = listed.filter(({ removing }) => !removing).toSorted((a, b) => a.spec.name.localeCompare(b.spec.name));
   if (all.length === 0) throw await noStack(context, flags, stack);
@@ -76,7 +102,7 @@ export async function selectByArguments(
   const exists = async (narrow: ListRequestInput): Promise<boolean> =>
     (await (await context.control()).list('SERVICE', narrow)).length > 0;
   const isStack = (): Promise<boolean> => exists(inStack(first));
-  const stack = await resolveStack(context, flags).catch(async (error: unknown) => {
+  const stack = await projectStack(context, flags).catch(async (error: unknown) => {
     if (!hasProjectFlags(flags) && !isInProject(context.io) && (await isStack())) return undefined;
     throw error;
   });
@@ -86,7 +112,7 @@ export async function selectByArguments(
     ((await peekProject(context.io, flags))?.keys.includes(first) ?? hasProjectFlags(flags));
   if (stack === undefined || (stack === first && !(await isService())))
     return selectServices(context, flags, rest, first);
-  return selectServices(context, flags, words, stack);
+  return selectServices(context, flags, words, stack, { isInferred: true });
 }
 
 /** The entry for a short or full service name. Throws `notFound`. */

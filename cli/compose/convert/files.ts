@@ -111,7 +111,8 @@ function dataOf(
   if (content !== undefined) return new TextEncoder().encode(content);
   if (variable !== undefined) {
     const value = conversion.variables[variable];
-    if (value === undefined) unavailable('environment', `the variable ${variable} is not set`);
+    if (value === undefined)
+      unavailable('environment', `the variable ${variable} is not set; ${conversion.adviceFor(variable)}`);
     return value === undefined ? undefined : new TextEncoder().encode(value);
   }
   const full = resolvePath(conversion.directoryOf(fields.positionOf('file')), path ?? '', conversion.home);

@@ -160,7 +160,7 @@ test("another stack's objects do not exist, and granted ones cannot be changed",
   await assertRefused(() => submit({ stack: 'shop-pr', desired: clone }), /--grant data:blog$/);
   await assertRefused(() => submit({ removal: { confirmed: { volumes: ['blog_data'] } } }), /volume blog_data is not/);
   await assertRefused(() => ci.control.PlanRemoval({ stack: 'blog', externalVolumes: [] }, ci.context), /is limited/);
-  const variables = { stack: 'blog', set: { A: '1' }, unset: [] };
+  const variables = { stack: 'blog', set: { A: '1' }, unset: [], lock: [], unlock: [] };
   await assertRefused(() => ci.control.UpdateStackVariables(variables, ci.context), /is limited/);
   const rival = service({}, { ports: [{ targetPort: 80, publishedPort: 81 }] });
   await assert.rejects(ci.change(create(rival)), ({ message }: Error) => /81/.test(message) && !/blog/.test(message));

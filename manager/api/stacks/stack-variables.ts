@@ -2,6 +2,14 @@ import type { StackVariables } from '../../../proto/gen/tallship/v1/StackVariabl
 import type { UpdateStackVariablesRequest } from '../../../proto/gen/tallship/v1/UpdateStackVariablesRequest.ts';
 import { isVariableName, placeholderOf } from '../../../proto/model/stacks/stack-variables.ts';
 import { withoutRegistryAuth } from '../../../proto/model/stacks/stack.ts';
+import {
+  isStored,
+  valueIn,
+  variablesOfFile,
+  withEnvFile,
+  withVariables,
+  type StoredVariables,
+} from '../../../proto/model/stacks/stored-variables.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { updateStack } from '../../deployments/index.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
@@ -11,6 +19,7 @@ type Variables = Readonly<Record<string, string>>;
 
 /** The size limit for all variables of one stack together. Each change rewrites all of them in the Raft log. */
 const bytesMax = 512 * 1024;
+const envFilesMax = 100;
 
 /**
  * Matches a count, port, size, duration or boolean. Such values are not redacted, because specs hold them in other forms and a placeholder
@@ -19,8 +28,8 @@ const bytesMax = 512 * 1024;
 const setting = /^(\d{1,5}(\.\d{1,3})?([kmgt]i?)?b?|(\d{1,4}(h|m|s|ms))+|true|false)$/i;
 
 export function stackVariables(view: View, stack: string): StackVariables {
-  const { variables = {}, inputs } = { ...view.get('STACK', stack) };
-  return { variables, ...(inputs && { inputs }), isRedacted: false, secretDigests: {} };
+  const { variables = {}, envFiles = [], lockedVariables = [], inputs } = { ...view.get('STACK', stack) };
+  return { variables, envFiles, lockedVariables, ...(inputs && { inputs }), isRedacted: false, secretDigests: {} };
 }
 
 /**
@@ -28,14 +37,16 @@ export function stackVariables(view: View, stack: string): StackVariables {
  * configs do not already reveal are replaced with placeholders.
  */
 export function redactedVariables(view: View, stack: string): StackVariables {
-  const { variables, inputs } = stackVariables(view, stack);
+  const { variables, envFiles, lockedVariables, inputs } = stackVariables(view, stack);
   const readable = JSON.stringify([
     view.lookup('SERVICE', 'stack', stack).map(({ spec }) => withoutRegistryAuth(spec)),
     view.lookup('NETWORK', 'stack', stack).map(({ spec }) => spec),
     view.lookup('CONFIG', 'stack', stack).map(({ spec }) => Buffer.from(spec.data).toString()),
   ]);
   const secrets = view.lookup('SECRET', 'stack', stack);
+  const environment = new Set(view.lookup('SERVICE', 'stack', stack).flatMap(({ spec }) => spec.task.container.env));
   const isShown = (name: string, value: string): boolean => {
+    if (environment.has(`${name}=${value}`)) return true;
     if (secrets.some(({ spec }) => Buffer.from(spec.data).toString().trim() === value)) return false;
     const deployed = inputs?.variables[name] ?? '';
     if (setting.test(value) && setting.test(deployed)) return true;
@@ -52,25 +63,81 @@ export function redactedVariables(view: View, stack: string): StackVariables {
         return [name, placeholderOf(name)];
       }),
     );
+  const files = envFiles.map(({ path, variables: own }) => ({ path, variables: redact(own) }));
   const redactedInputs = inputs && { inputs: { ...inputs, variables: redact(inputs.variables) } };
-  return { variables: redact(variables), ...redactedInputs, isRedacted: true, secretDigests };
+  return {
+    variables: redact(variables),
+    envFiles: files,
+    lockedVariables,
+    ...redactedInputs,
+    isRedacted: true,
+    secretDigests,
+  };
 }
 
-/** Sets and unsets a stack's variables. Idempotent. Error messages never quote a value. */
-export function updateVariables(tx: Transaction, { stack, set, unset }: UpdateStackVariablesRequest): void {
-  if (clusterVersion(tx.view) < 4)
+/** Sets, unsets and locks a stack's variables. Idempotent. Error messages never quote a value. */
+export function updateVariables(tx: Transaction, request: UpdateStackVariablesRequest): void {
+  const { stack, set, unset, envFile, imported, lock, unlock } = request;
+  const version = clusterVersion(tx.view);
+  if (version < 4)
     throw new AppError('unsupported', "the managers are too old to store a stack's variables; upgrade all of them");
+  if (version < 5 && (envFile !== undefined || imported !== undefined || lock.length > 0))
+    throw new AppError('unsupported', 'the managers are too old to store env files and locks; upgrade all of them');
+  const isName = (text: string): boolean => text !== '' && !/\p{Cc}/u.test(text);
   refuse([
-    ...(stack === '' || /\p{Cc}/u.test(stack) ? ['variables need a stack name without control characters'] : []),
-    ...Object.entries(set).flatMap(([name, value]) => {
+    ...(isName(stack) ? [] : ['variables need a stack name without control characters']),
+    ...([envFile, imported?.path].every((path) => path === undefined || isName(path))
+      ? []
+      : ['an env file needs a path without control characters']),
+    ...[...Object.entries(set), ...Object.entries(imported?.variables ?? {})].flatMap(([name, value]) => {
       if (!isVariableName(name)) return "a variable's name must consist of letters, digits, _, . and -";
       return value.includes('\0') ? `the value of ${name} contains a NUL byte` : [];
     }),
   ]);
-  updateStack(tx, stack, ({ variables }) => {
-    const entries = Object.entries({ ...variables, ...set }).filter(([name]) => !unset.includes(name));
-    if (Buffer.byteLength(entries.flat().join('')) > bytesMax)
+  updateStack(tx, stack, (current) => {
+    const next = changedValues(current, request);
+    const { variables, envFiles } = next;
+    const unknown = lock.find((name) => !isStored(next, name));
+    if (unknown !== undefined) throw new AppError('notFound', `stack ${stack} has no variable ${unknown}`);
+    // An imported value is stored for the stack and for its file, but counts once.
+    const entries = envFiles
+      .flatMap((file) => [[file.path, ''] as const, ...Object.entries(file.variables)])
+      .filter(([name, value]) => valueIn(variables, name) !== value);
+    if (Buffer.byteLength([...Object.entries(variables), ...entries].flat().join('')) > bytesMax)
       throw new AppError('invalid', `the variables of stack ${stack} would exceed ${bytesMax / 1024} KiB`);
-    return { variables: Object.fromEntries(entries) };
+    if (envFiles.length > envFilesMax)
+      throw new AppError('invalid', `stack ${stack} would have variables for more than ${envFilesMax} env files`);
+    const lockedVariables = [...new Set([...current.lockedVariables, ...lock])].filter(
+      (name) => isStored(next, name) && !unlock.includes(name),
+    );
+    // Forget that the last deploy read a variable that is unset for its file, so that a checkout without the file may drop the variable.
+    const inputs = current.inputs && {
+      ...current.inputs,
+      serviceFiles: current.inputs.serviceFiles.map(({ path, names }) => ({
+        path,
+        names: names.filter((name) => path !== envFile || !unset.includes(name)),
+      })),
+    };
+    return { variables, envFiles, lockedVariables, inputs };
   });
+}
+
+function changedValues(
+  current: StoredVariables,
+  { set, unset, envFile, imported }: UpdateStackVariablesRequest,
+): StoredVariables {
+  const kept = (all: Variables): Variables =>
+    Object.fromEntries(Object.entries(all).filter(([name]) => !unset.includes(name)));
+  if (envFile !== undefined)
+    return withEnvFile(current, { path: envFile, variables: kept({ ...variablesOfFile(current, envFile), ...set }) });
+  const next = imported
+    ? withEnvFile({ ...current, variables: { ...current.variables, ...set } }, imported)
+    : withVariables(current, set);
+  return next.envFiles.reduce(
+    (result, { path, variables }) => withEnvFile(result, { path, variables: kept(variables) }),
+    {
+      ...next,
+      variables: kept(next.variables),
+    },
+  );
 }

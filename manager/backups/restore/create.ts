@@ -9,6 +9,7 @@ import type { StartGroup } from '../../../proto/gen/tallship/v1/StartGroup.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { StackWriter } from '../../deployments/index.ts';
+import { overlaid } from '../../../proto/model/stacks/stored-variables.ts';
 import { updateStack } from '../../deployments/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { stackOf, type Objects } from './objects.ts';
@@ -95,7 +96,11 @@ function groupsOf(names: readonly string[], dependencies: readonly ServiceDepend
 
 /** Gives the stack `name` the variables of a saved stack. Variables that are currently set keep their values. */
 export function restoreVariables(tx: Transaction, name: string, saved: Stack): void {
-  updateStack(tx, name, ({ variables }) => ({ variables: { ...saved.variables, ...variables }, inputs: saved.inputs }));
+  updateStack(tx, name, (current) => {
+    const { variables, envFiles } = overlaid(saved, current);
+    const lockedVariables = [...new Set([...saved.lockedVariables, ...current.lockedVariables])];
+    return { variables, envFiles, lockedVariables, inputs: saved.inputs };
+  });
 }
 
 export function describeNewerVariables(view: View, name: string, saved: Stack): string[] {

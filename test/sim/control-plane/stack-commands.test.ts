@@ -333,7 +333,7 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     shop.cli.cluster.fate = () => 'FAILED';
     await shop.write({ db: { image: 'bad', restart: 'no' } });
     assert.match(await shop.run(deploy, 1), /the next step, run: tsctl stack status shop\n/);
-    assert.equal(await shop.run('compose kill'), '');
+    assert.equal(await shop.run('compose kill'), 'using stack shop\n');
   });
 
   it('says what a detached deploy has yet to start, and the next deploy starts it', async (t) => {

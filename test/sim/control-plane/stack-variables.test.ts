@@ -1,54 +1,14 @@
 import assert from 'node:assert/strict';
-import { rm, writeFile } from 'node:fs/promises';
-import { describe, it, type TestContext } from 'node:test';
+import { describe, it } from 'node:test';
 import { createControl, type ControlOptions } from '../../../manager/api/index.ts';
 import { asHolder } from '../../../manager/testing/guarded.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { decode, encode, type CallContext } from '../../../proto/rpc/index.ts';
-import { attachCli, startCliCluster, type CliCluster } from './cli-cluster.ts';
+import { Checkout } from './checkout.ts';
+import { attachCli } from './cli-cluster.ts';
 
 const deploy = 'stack deploy --no-resolve-image';
 const password = 'n0t-for-logs';
-
-/** The stack `shop` with the service `app`, and a checkout whose files can come and go. */
-class Checkout {
-  readonly cli: CliCluster;
-
-  constructor(cli: CliCluster) {
-    this.cli = cli;
-  }
-
-  static async start(t: TestContext, app: object, rest = {}, version = formatVersion): Promise<Checkout> {
-    const checkout = new Checkout(await startCliCluster(version));
-    t.after(() => checkout.cli.stop());
-    await checkout.compose(app, rest);
-    return checkout;
-  }
-
-  compose(app: object, rest = {}): Promise<void> {
-    return this.write(
-      'compose.yaml',
-      JSON.stringify({ name: 'shop', services: { app: { image: 'app', ...app } }, ...rest }),
-    );
-  }
-
-  write(name: string, text?: string): Promise<void> {
-    const path = `${this.cli.directory}/${name}`;
-    return text === undefined ? rm(path) : writeFile(path, text);
-  }
-
-  async run(line: string, expected = 0): Promise<string> {
-    const { code, out, err } = await this.cli.tsctl(line);
-    assert.equal(code, expected, `${line}: ${err}`);
-    return out + err;
-  }
-
-  get container() {
-    const service = this.cli.cluster.store.view().byName('SERVICE', 'shop_app');
-    assert.ok(service);
-    return service.spec.task.container;
-  }
-}
 
 describe("a stack's variables", { concurrency: true }, () => {
   it('are used where the shell and .env have none, and outlive the stack', async (t) => {

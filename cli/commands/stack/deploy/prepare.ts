@@ -37,7 +37,7 @@ import { take } from '../../shared/flags.ts';
 import { describeRemovedData } from '../../shared/removed-data.ts';
 import { repeated } from '../../shared/repeated-option.ts';
 import { previewAdapted } from './adapt.ts';
-import { refuseBlanks } from './unset-variables.ts';
+import { refuseBlanks, refuseLostVariables } from './unset-variables.ts';
 import { waitOptionsOf } from '../revision-flags.ts';
 import { loadStack, specsOf } from './changes.ts';
 import { mayHaveContent, prepareContent, type ContentFlags } from './content.ts';
@@ -50,6 +50,7 @@ import { readCompose, type ComposeFlags } from '../read-compose.ts';
 import type { Report, ValuesFlags } from '../report.ts';
 import { withCommandSecrets, type SecretCommandFlags } from './secret-commands.ts';
 import { namedStack, pickService } from '../select.ts';
+import { describeSources } from '../variable-sources.ts';
 import { askVolumePlan, showVolumePlan, type VolumeAnswer } from './volume-plan.ts';
 
 export interface PlanFlags
@@ -87,12 +88,13 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const { dryRun = false, prune = false } = flags;
   const named = namedStack(flags, report.stack ?? undefined);
   const preview = previewRequestOf(flags);
-  const read = await readCompose(context, flags, { stack: named, preview: preview?.name });
+  const read = await readCompose(context, flags, { stack: named, preview: preview?.name, hasPlan: true });
   const original = { ...read, project: await withCommandSecrets(context, selectedPart(read.project, flags), flags) };
   const loaded = preview ? await asPreview(context, original, preview) : original;
   const { project } = loaded;
   const inactiveServices = [...loaded.inactiveServices, ...(project.omitted ?? []).map(({ spec }) => spec.name ?? '')];
   report.stack = project.name;
+  if (loaded.sources.length > 0) report.variables = loaded.sources;
   // Convert the specs before awaiting the connection, so that this work overlaps with a remote command's login.
   const written = specsOf(project);
   const omitted = specsOf({ ...project, services: project.omitted ?? [] }).services;
@@ -125,6 +127,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const current = earlyStack ?? (await loadStack(control, project.name));
   const stored = current.services;
   await refuseBlanks(loaded.blanks, project, stored);
+  refuseLostVariables(loaded.unrecordedFiles, project, stored);
   await prepareHost(control, all, stored);
   await Promise.all(shared.services.map((spec) => completeDomain(context, project, spec, stored, flags)));
   if (flags.forceRecreate)
@@ -138,9 +141,10 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
     ...(flags.dataFrom !== undefined && { dataFrom: flags.dataFrom }),
   };
   const specs = await previewAdapted(context.io, control, request, current, omitted);
+  const inputs = version < 5 ? { ...loaded.inputs, serviceFiles: [] } : loaded.inputs;
   // Send the networks as this client has adapted them. New networks must keep the fixed addresses of omitted services free, and the leader
   // does not know those addresses.
-  const desired = version < 4 ? specs : { ...request, networks: specs.networks, inputs: loaded.inputs };
+  const desired = version < 4 ? specs : { ...request, networks: specs.networks, inputs };
   const planFor = (state: StoredStack): StackPlan => keepInactive(planStack(specs, state), inactiveServices);
   const planned = async (): Promise<StackPlan> => planFor(await loadStack(control, project.name));
   const plan = withStarts(planFor(current), stored);
@@ -156,6 +160,7 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
     for (const { name } of builds)
       print(context.io, `  * image ${name}: build; its services are updated if it changes`);
     for (const line of [...planLines(plan, prune, flags.showValues), ...fileLines]) print(context.io, line);
+    for (const line of describeSources(loaded.sources)) print(context.io, `  ! ${line}`);
     const blocked = await previewPolicies(context, specs.services, stored);
     if (blocked.length > 0) report.blockedFlows = blocked;
     warnOfRotatedData(context, project, plan);

@@ -27,6 +27,7 @@ import { clusterVersionOf } from '../legacy/version.ts';
 import { withOwnImages } from './preview-images.ts';
 import { readCompose, type ComposeFlags, type ReadProject } from '../read-compose.ts';
 import type { Report, ReportFlags } from '../report.ts';
+import { resolveStack } from '../select.ts';
 import { withCommandSecrets } from './secret-commands.ts';
 
 export interface PreviewFlags {
@@ -85,13 +86,18 @@ export async function checkAdmission(context: Context, { name, preview }: Projec
 }
 
 /**
- * Loads the Compose project for a command that names a stack with `-p`. If that stack is a preview, the project gets the same isolated
+ * Loads the Compose project for a command that selects a stack with `-p` or `--preview`. If that stack is a preview, the project gets the same isolated
  * specs as in the preview's deploy.
  */
 export async function readStackOrPreview(context: Context, flags: ComposeFlags): Promise<ReadProject> {
-  const { projectName } = flags;
+  const projectName = flags.preview === undefined ? flags.projectName : await resolveStack(context, flags);
   const stored = projectName === undefined ? undefined : (await listPreviews(context)).get(projectName);
-  if (stored === undefined) return readCompose(context, flags);
+  if (stored === undefined) {
+    if (flags.preview !== undefined) throw new AppError('notFound', `the preview ${flags.preview} has been removed`);
+    const read = await readCompose(context, flags);
+    if (projectName === undefined) context.noteInferredStack(read.project.name);
+    return read;
+  }
   const { original, ...request } = stored.settings;
   const read = await readCompose(context, { ...flags, projectName: original }, { preview: request.name });
   return asPreview(context, { ...read, project: await withCommandSecrets(context, read.project, {}) }, request);
@@ -174,6 +180,8 @@ export async function reportPreview(
   if (stored === undefined) return;
   report.preview.expiresAt = new Date(stored.expiresAtMs).toISOString();
   print(context.io, `preview of ${preview.original}; expires ${describeExpiry(stored)}`);
+  const example = `tsctl stack status -p ${preview.original} --preview ${preview.name}`;
+  note(context.io, `other commands act on the preview only with --preview ${preview.name}, as in \`${example}\``);
 }
 
 /** The cluster's previews, by stack name. */

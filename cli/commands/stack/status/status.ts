@@ -72,7 +72,7 @@ export function statusCommand(context: Context): Command {
       const isUnfinished = (last !== undefined && last.status !== 'healthy') || services.some(({ stopped }) => stopped);
       const latest =
         isUnfinished && (await runsDeployments(context)) ? await ifFound(latestDeployment(context, stack)) : undefined;
-      const isImplied = given === undefined && !hasProjectFlags(flags);
+      const isImplied = given === undefined && flags.preview === undefined && !hasProjectFlags(flags);
       const view = {
         stack,
         flag: isImplied ? '' : ` -p ${stack}`,

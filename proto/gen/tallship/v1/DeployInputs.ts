@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: stacks.proto
 
+import type { DeployedEnvFileInput as _tallship_v1_DeployedEnvFileInput, DeployedEnvFile as _tallship_v1_DeployedEnvFile } from '../../tallship/v1/DeployedEnvFile.ts';
 
 /**
  * What a deploy read besides the Compose files. It is stored because another checkout of the project may lack these inputs.
@@ -11,7 +12,7 @@ export interface DeployInputsInput {
    */
   'variables'?: ({[key: string]: string});
   /**
-   * The optional env files that existed, relative to the project directory.
+   * The env files that gave services their variables, relative to the project directory. Release 0.3.0 lists only the optional ones.
    */
   'envFiles'?: (string)[];
   /**
@@ -23,6 +24,7 @@ export interface DeployInputsInput {
    * has a default.
    */
   'fromFiles'?: (string)[];
+  'serviceFiles'?: (_tallship_v1_DeployedEnvFileInput)[];
 }
 
 /**
@@ -34,7 +36,7 @@ export interface DeployInputs {
    */
   'variables': ({[key: string]: string});
   /**
-   * The optional env files that existed, relative to the project directory.
+   * The env files that gave services their variables, relative to the project directory. Release 0.3.0 lists only the optional ones.
    */
   'envFiles': (string)[];
   /**
@@ -46,4 +48,5 @@ export interface DeployInputs {
    * has a default.
    */
   'fromFiles': (string)[];
+  'serviceFiles': (_tallship_v1_DeployedEnvFile)[];
 }

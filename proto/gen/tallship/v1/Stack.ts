@@ -4,6 +4,7 @@
 import type { DeployInputsInput as _tallship_v1_DeployInputsInput, DeployInputs as _tallship_v1_DeployInputs } from '../../tallship/v1/DeployInputs.ts';
 import type { PreviewInput as _tallship_v1_PreviewInput, Preview as _tallship_v1_Preview } from '../../tallship/v1/Preview.ts';
 import type { UnfinishedCloneInput as _tallship_v1_UnfinishedCloneInput, UnfinishedClone as _tallship_v1_UnfinishedClone } from '../../tallship/v1/UnfinishedClone.ts';
+import type { StoredEnvFileInput as _tallship_v1_StoredEnvFileInput, StoredEnvFile as _tallship_v1_StoredEnvFile } from '../../tallship/v1/StoredEnvFile.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -29,6 +30,11 @@ export interface StackInput {
   'externalVolumes'?: (string)[];
   'preview'?: (_tallship_v1_PreviewInput);
   'unfinishedClones'?: (_tallship_v1_UnfinishedCloneInput)[];
+  'envFiles'?: (_tallship_v1_StoredEnvFileInput)[];
+  /**
+   * The names of the stored variables that a deploy must not override with a local value.
+   */
+  'lockedVariables'?: (string)[];
 }
 
 /**
@@ -54,4 +60,9 @@ export interface Stack {
   'externalVolumes': (string)[];
   'preview'?: (_tallship_v1_Preview);
   'unfinishedClones': (_tallship_v1_UnfinishedClone)[];
+  'envFiles': (_tallship_v1_StoredEnvFile)[];
+  /**
+   * The names of the stored variables that a deploy must not override with a local value.
+   */
+  'lockedVariables': (string)[];
 }

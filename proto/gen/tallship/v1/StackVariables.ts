@@ -2,6 +2,7 @@
 // Original file: stacks.proto
 
 import type { DeployInputsInput as _tallship_v1_DeployInputsInput, DeployInputs as _tallship_v1_DeployInputs } from '../../tallship/v1/DeployInputs.ts';
+import type { StoredEnvFileInput as _tallship_v1_StoredEnvFileInput, StoredEnvFile as _tallship_v1_StoredEnvFile } from '../../tallship/v1/StoredEnvFile.ts';
 
 export interface StackVariablesInput {
   /**
@@ -17,6 +18,8 @@ export interface StackVariablesInput {
    * For each placeholder, the digest that is part of the name of the secret with the real value.
    */
   'secretDigests'?: ({[key: string]: string});
+  'envFiles'?: (_tallship_v1_StoredEnvFileInput)[];
+  'lockedVariables'?: (string)[];
 }
 
 export interface StackVariables {
@@ -33,4 +36,6 @@ export interface StackVariables {
    * For each placeholder, the digest that is part of the name of the secret with the real value.
    */
   'secretDigests': ({[key: string]: string});
+  'envFiles': (_tallship_v1_StoredEnvFile)[];
+  'lockedVariables': (string)[];
 }
