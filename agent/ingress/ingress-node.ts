@@ -150,7 +150,7 @@ export class IngressNode {
       this.#unreachable = Object.fromEntries(reasons.filter(([, reason]) => reason !== ''));
       await this.#proxy.apply({ ...config, servers });
       const services = config.services.map((one) => ({ ...one, routes: one.standby?.routes ?? one.routes }));
-      this.requests.tasks.update({ services, servers });
+      this.requests.tasks.update({ ...config, services, servers });
       await this.requests.update(config.services);
       [this.#appliedVersion, this.#error] = [version, ''];
       this.#draining.markDirty();

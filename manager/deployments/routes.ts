@@ -40,18 +40,26 @@ export function routesBefore(view: View, deployment: Deployment, proxies: LivePr
     .lookup('SERVICE', 'stack', status.stack)
     .filter((service) => service.specVersion <= startVersion && domainOf(service) !== undefined);
   if (services.length === 0) return undefined;
+  const last = view.get('DEPLOYMENT', `${status.stack}/${status.number - 1}`);
+  const hasFailed = last?.status.error !== undefined && last.status.rollback === undefined;
   if (!changesNothing(deployment)) {
     const live = proxies();
     const checks = services.flatMap((one) => checkRoutes(view, one, live));
     const working = checks.flatMap(({ route, works }) => (works ? route : []));
-    const names = [...new Set([...working, ...splitRoutes(view, deployment, services, working)])];
-    return { names, flawed: checks.flatMap(({ route, flaw }) => (flaw === undefined ? [] : route)) };
+    // A failed release is not the standard for the next one, so the routes that were answered before it still count.
+    const answered = new Set([
+      ...checks.flatMap(({ route, isAnswered }) => (isAnswered ? route : [])),
+      ...((hasFailed ? last.workingRoutes?.answered : undefined) ?? []),
+    ]);
+    return {
+      names: [...new Set([...working, ...splitRoutes(view, deployment, services, working)])],
+      flawed: checks.flatMap(({ route, flaw }) => (flaw === undefined ? [] : route)),
+      answered: clusterVersion(view) >= 5 ? [...answered] : [],
+    };
   }
   // If a deploy that changes nothing repeats a failed one, reuse the routes that worked before that deploy, so that the repetition does not
   // count as a success.
-  const last = view.get('DEPLOYMENT', `${status.stack}/${status.number - 1}`);
-  const isRepeated = last?.status.error !== undefined && last.status.rollback === undefined;
-  return isRepeated ? last.workingRoutes : undefined;
+  return hasFailed ? last.workingRoutes : undefined;
 }
 
 /**
@@ -100,12 +108,16 @@ export function disprovedRevision(view: View, stack: string, proxies: LiveProxie
   const before = view
     .lookup('DEPLOYMENT', 'stack', stack)
     .findLast(({ status }) => status.revision === last.summary.revision);
-  return routes.some((one) => one.cause !== undefined || hasNewFlaw(one, before)) ? last.id : undefined;
+  return routes.some((one) => one.cause !== undefined || newFlawOf(one, before) !== undefined) ? last.id : undefined;
 }
 
-function hasNewFlaw({ route, flaw }: RouteCheck, deployment: Deployment | undefined): boolean {
-  const { names = [], flawed = [] } = deployment?.workingRoutes ?? {};
-  return flaw !== undefined && names.includes(route) && !flawed.includes(route);
+/** Describes how a route works worse than before the deployment, as the predicate of a sentence. Undefined if it does not. */
+function newFlawOf({ route, flaw, badAnswer }: RouteCheck, deployment: Deployment | undefined): string | undefined {
+  const { names = [], flawed = [], answered = [] } = deployment?.workingRoutes ?? {};
+  if (flaw !== undefined && names.includes(route) && !flawed.includes(route)) return `fails in part: ${flaw}`;
+  // A rollback is not compared, because the release that it restores may never have had the page.
+  const isCompared = answered.includes(route) && deployment?.status.rollback === undefined;
+  return badAnswer !== undefined && isCompared ? `fails: ${badAnswer}` : undefined;
 }
 
 function changesNothing({ status }: Deployment): boolean {
@@ -128,10 +140,11 @@ export function routesDown(
   return routed.flatMap(({ one, service }) => {
     const condition = { ...one.condition, id: service.id };
     return checkRoutes(view, service, live).flatMap((check) => {
-      const { route, cause, flaw, isDoubtful, isUnreachable } = check;
-      const isNewFlaw = hasNewFlaw(check, deployment);
+      const { route, cause, isDoubtful, isUnreachable } = check;
+      const newFlaw = newFlawOf(check, deployment);
+      const isNewFlaw = newFlaw !== undefined;
       if (!isDoubtful && !isNewFlaw) return [];
-      const state = cause === undefined ? `fails in part: ${flaw}` : `is down: ${cause}`;
+      const state = cause === undefined ? (newFlaw ?? `fails in part: ${check.flaw}`) : `is down: ${cause}`;
       return {
         assessment: { ...one, condition, problem: `${condition.name}: ${route} ${state}` },
         isBlamed: isNewFlaw || (cause !== undefined && deployment.workingRoutes?.names.includes(route) === true),

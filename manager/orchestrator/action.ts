@@ -1,3 +1,4 @@
+import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 
 /**
@@ -46,7 +47,7 @@ export type Action =
   | { readonly type: 'adopt'; readonly taskId: string; readonly replacementIds: readonly string[] }
   | { readonly type: 'orphan'; readonly taskId: string }
   | { readonly type: 'forget'; readonly taskId: string }
-  | { readonly type: 'progress'; readonly update: UpdateStatus }
+  | { readonly type: 'progress'; readonly update: UpdateStatus; readonly baseline?: ReleaseBaseline }
   /** Rolls the service back to its previous spec. */
   | { readonly type: 'rollBack'; readonly update: UpdateStatus }
   /** Drops the settings that the service retains from earlier specs, except those that are waiting for a deploy. */

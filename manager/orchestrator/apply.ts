@@ -72,11 +72,13 @@ export function applyAction(tx: Transaction, planned: Service, action: Action, n
         if (holdsLease(task)) stopTask(tx, task, 'REMOVE');
         else tx.remove('TASK', task.id);
       });
-    case 'progress':
-      expectSameSpec(tx, planned);
-      tx.patch('SERVICE', planned.id, { update: action.update });
+    case 'progress': {
+      const { baseline = action.baseline, ...service } = expectSameSpec(tx, planned);
+      const isOver = action.update.state.endsWith('_COMPLETED');
+      tx.update('SERVICE', { ...service, update: action.update, ...(baseline && !isOver && { baseline }) });
       if (action.update.state === 'UPDATE_PAUSED') failGroup(tx, planned, action.update, nowMs);
       return;
+    }
     case 'rollBack':
       rollBack(tx, planned, action.update, nowMs);
       return failGroup(tx, planned, action.update, nowMs);

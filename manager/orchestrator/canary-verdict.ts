@@ -1,16 +1,7 @@
 import type { CanaryStatus } from '../../proto/gen/tallship/v1/CanaryStatus.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
+import { isWorse, requestsMin } from '../../proto/model/health/request-health.ts';
 import { compareErrors } from '../../proto/model/services/canary.ts';
-
-/** The number of requests that both the new and the previous version must receive before a canary can pass. */
-const requestsMin = 20;
-/** The minimum number of errors for a canary to fail on its error rate. */
-const errorsMin = 5;
-/**
- * The G statistic from which two error rates count as different. It corresponds to three standard deviations, so equally good versions fail
- * in about 1 of 700 samples.
- */
-const gStatisticMin = 9;
 
 type Verdict = Pick<CanaryStatus, 'state' | 'message'>;
 
@@ -38,21 +29,4 @@ export function judgeCanary(canary: RequestCounts, previous: RequestCounts, tria
   if (Math.min(canary.requests, previous.requests) >= requestsMin) return { state: 'CANARY_PASSED', message: counts };
   const sample = `the new version got ${canary.requests} requests and the previous one ${previous.requests}`;
   return { state: 'CANARY_INCONCLUSIVE', message: `${sample}, but each needs ${requestsMin}` };
-}
-
-function isWorse(canary: RequestCounts, previous: RequestCounts): boolean {
-  const isHigher = canary.errors * previous.requests > previous.errors * canary.requests;
-  return isHigher && canary.errors >= errorsMin && gStatistic(canary, previous) >= gStatisticMin;
-}
-
-/**
- * Computes the G-test statistic for the difference between two error rates. Unlike the z-test, the G-test stays accurate when errors are
- * rare and one sample is much smaller.
- */
-function gStatistic(a: RequestCounts, b: RequestCounts): number {
-  const rate = (a.errors + b.errors) / (a.requests + b.requests);
-  const term = (seen: number, expected: number): number => (seen === 0 ? 0 : 2 * seen * Math.log(seen / expected));
-  const of = ({ requests, errors }: RequestCounts): number =>
-    term(errors, requests * rate) + term(requests - errors, requests * (1 - rate));
-  return of(a) + of(b);
 }

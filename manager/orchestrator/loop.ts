@@ -5,7 +5,15 @@ import { groupKeyOf } from '../../proto/model/services/service-options.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import { liveProxies, type Proxies } from '../routes/index.ts';
-import { claimedSlots, memberServices, type Batch, type ChangeEvent, type Store, type View } from '../store/index.ts';
+import {
+  claimedSlots,
+  clusterVersion,
+  memberServices,
+  type Batch,
+  type ChangeEvent,
+  type Store,
+  type View,
+} from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
 import { OutageFacts } from './outage-facts.ts';
@@ -35,7 +43,7 @@ export interface OrchestratorOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
-  /** The nodes' statistics, by which canaries are judged. */
+  /** The nodes' statistics, by which canaries and updates are judged. */
   readonly stats?: { subscribe(onReport: (report: NodeReport) => void): () => void };
   readonly proxies?: Proxies;
 }
@@ -99,6 +107,7 @@ function planAll(
   const allTurns = new Turns(view);
   let live: ReturnType<typeof liveProxies> | undefined;
   const proxies = (): NonNullable<typeof live> => (live ??= liveProxies(view, allProxies));
+  const storesBaseline = clusterVersion(view) >= 5;
   let planned = 0;
   return ids.flatMap((id) => {
     const nowMs = clock.now();
@@ -113,7 +122,20 @@ function planAll(
     const isDeploying = deploying.has(stackOf(service.spec) ?? '');
     const turns = groupKeyOf(service) === undefined ? undefined : allTurns;
     const plan = planService(
-      { service, tasks, findNode, nodes, historyMax, claimed, outage, isDeploying, requests, turns, proxies },
+      {
+        service,
+        tasks,
+        findNode,
+        nodes,
+        historyMax,
+        claimed,
+        outage,
+        isDeploying,
+        requests,
+        turns,
+        proxies,
+        storesBaseline,
+      },
       nowMs,
     );
     const throttleMs = Math.floor(tasks.length / tasksPlannedPerMs);

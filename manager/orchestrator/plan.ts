@@ -10,7 +10,7 @@ import { isCanary, planCanary, promoteCanaries, startIn, withdrawCanaries, type 
 import { dirtyCheck, type IsDirty } from './dirty.ts';
 import { planJob } from './job.ts';
 import type { OutageFacts } from './outage-facts.ts';
-import { regressionCheck } from './regression.ts';
+import { planBaseline, regressionCheck, type RegressionContext } from './regression.ts';
 import { planOutage } from './outage.ts';
 import { restorableTask } from './restorable-task.ts';
 import { attemptsUntil, crashesUntil, delayOf, restartTime } from './restart.ts';
@@ -47,7 +47,9 @@ export interface ServiceSnapshot {
   readonly claimed?: readonly number[] | undefined;
   /** True while a deployment of the service's stack is running. */
   readonly isDeploying?: boolean;
-  readonly requests?: CanaryContext['requests'];
+  readonly requests?: RegressionContext['requests'];
+  /** Whether the cluster's format version can store `Service.baseline`. */
+  readonly storesBaseline?: boolean;
   readonly proxies?: (() => readonly IngressNodeState[]) | undefined;
   /** Limits how many members of a group are stopped at once. It is set only if the service's tasks are members of a group. */
   readonly turns?: Turns | undefined;
@@ -113,11 +115,13 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
 function keepRunning(
   slots: readonly Slot[],
   base: PlanContext,
-  { isDeploying, requests, turns, proxies }: ServiceSnapshot,
+  { isDeploying, requests, turns, proxies, storesBaseline }: ServiceSnapshot,
 ): void {
   const { service, findNode, nowMs, plan } = base;
   const isDirty = dirtyCheck(service, findNode);
-  const regression = regressionCheck(service, slots, isDirty, proxies, nowMs, plan);
+  const comparison = { service, isDirty, proxies, requests, isDeploying, nowMs, plan };
+  if (storesBaseline && planBaseline(slots, comparison)) return;
+  const regression = regressionCheck(slots, comparison);
   const canary = { ...base, isDirty, requests, regression };
   const free = updateOrder(slots).filter((slot) => !base.held.has(slot) && !withdrawCanaries(slot, canary));
   if (planCanary(slots, canary)) return keepPrevious(free, canary);

@@ -1,28 +1,65 @@
-/** Finds the new tasks of an update that the proxies see failing while an old task works. */
-import type { Service } from '../../proto/model/index.ts';
+/** Finds the new tasks of an update that serve visitors worse than the release before them. */
+import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
+import type { Service, Task } from '../../proto/model/index.ts';
+import { formatRoute } from '../../proto/model/routes/domain-name.ts';
 import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
 import { monitorOf } from '../../proto/model/services/monitor-period.ts';
 import { domainOf } from '../../proto/model/routes/routes.ts';
-import { awaitsVerdict, recoveryMs, regressionOf } from '../routes/index.ts';
+import { awaitsVerdict, hasReported, isAnswered, recoveryMs, regressionOf, serves } from '../routes/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
+import type { RequestTally } from './request-tally.ts';
 import { currentUpdate, type RegressionCheck } from './rollout.ts';
 import { isGood, type Slot } from './slot.ts';
+import { visitorCheck } from './visitor-check.ts';
+
+export interface RegressionContext {
+  readonly service: Service;
+  readonly isDirty: IsDirty;
+  readonly proxies: (() => readonly IngressNodeState[]) | undefined;
+  readonly requests: RequestTally | undefined;
+  readonly isDeploying: boolean | undefined;
+  readonly nowMs: number;
+  readonly plan: Plan;
+}
 
 /**
  * How often a failing or unconfirmed task is checked again. Polling is needed because the proxies' reports are not in the store and trigger
  * no plan.
  */
 const pollMs = 1000;
+/** How long a new leader waits for the first report of a proxy, before it starts an update and before it accepts a new task. */
+const firstReportMs = { start: 10_000, accept: 30_000 };
 
-export function regressionCheck(
-  service: Service,
-  slots: readonly Slot[],
-  isDirty: IsDirty,
-  proxies: (() => readonly IngressNodeState[]) | undefined,
-  nowMs: number,
-  plan: Plan,
-): RegressionCheck {
+/**
+ * Records how the service's routes work before an update replaces any task. Returns whether the update has to wait for that. A service
+ * keeps its baseline until an update or a rollback completes, so that a failed release never becomes the standard for the next one.
+ */
+export function planBaseline(slots: readonly Slot[], context: RegressionContext): boolean {
+  const { service, isDirty, requests, nowMs, plan } = context;
+  if (service.baseline !== undefined || domainOf(service) === undefined || requests === undefined) return false;
+  const update = currentUpdate(service, slots, isDirty, nowMs);
+  const proxies = update.state === 'UPDATING' && update !== service.update ? (context.proxies?.() ?? []) : [];
+  if (proxies.length === 0) return false;
+  const isKnown = proxies.some(({ status }) => status.tasks !== undefined);
+  if (!isKnown && nowMs < requests.startedAtMs + firstReportMs.start) {
+    plan.wakeAt(nowMs + pollMs);
+    return true;
+  }
+  const old = isKnown ? slots.flatMap(({ runners }) => runners.filter(isDirty)) : [];
+  const routes = domainOf(service)?.routes.map(formatRoute) ?? [];
+  const baseline: ReleaseBaseline = {
+    workingRoutes: routes.filter((route) => old.some((task) => serves(service, task, route, proxies))),
+    answeredRoutes: routes.filter((route) => isAnswered(route, proxies)),
+    requests: requests.total(service.id),
+    specVersion: service.specVersion,
+  };
+  plan.add({ type: 'progress', update, baseline });
+  return true;
+}
+
+export function regressionCheck(slots: readonly Slot[], context: RegressionContext): RegressionCheck {
+  const { service, isDirty, proxies, requests, isDeploying, nowMs, plan } = context;
   if (
     proxies === undefined ||
     domainOf(service) === undefined ||
@@ -30,13 +67,24 @@ export function regressionCheck(
   )
     return () => undefined;
   const old = slots.flatMap(({ runners }) => runners.filter(isDirty));
+  // Once no old task is left to protect, a deployment judges the probes itself, for all services of its stack together.
+  const baseline = old.length > 0 || !isDeploying ? service.baseline : undefined;
   const graceMs = Math.max(recoveryMs, monitorOf(service.spec.update));
+  const visitors = visitorCheck(slots, context, graceMs);
+  const isUnheard = (): boolean =>
+    baseline !== undefined &&
+    nowMs < (requests?.startedAtMs ?? 0) + firstReportMs.accept &&
+    proxies().length > 0 &&
+    !proxies().some(hasReported);
+  const check = (task: Task): ReturnType<RegressionCheck> => {
+    const cause = regressionOf(service, task, { old, baseline }, proxies());
+    if (cause !== undefined) return { cause, isFinal: plan.isDue(task.status.goodSinceMs + graceMs, nowMs) };
+    const isProbing = (old.length > 0 || baseline !== undefined) && awaitsVerdict([task], proxies());
+    return visitors(task) ?? (isProbing || isUnheard() ? { isFinal: false } : undefined);
+  };
   return (task) => {
-    if (!isGood(task) || isDirty(task)) return undefined;
-    const cause = regressionOf(service, task, old, proxies());
-    if (cause === undefined && !(old.length > 0 && awaitsVerdict([task], proxies()))) return undefined;
-    plan.wakeAt(nowMs + pollMs);
-    if (cause === undefined) return { isFinal: false };
-    return { cause, isFinal: plan.isDue(task.status.goodSinceMs + graceMs, nowMs) };
+    const found = isGood(task) && !isDirty(task) ? check(task) : undefined;
+    if (found !== undefined) plan.wakeAt(nowMs + pollMs);
+    return found;
   };
 }

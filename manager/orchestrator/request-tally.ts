@@ -1,5 +1,6 @@
 import type { Clock } from '../../proto/base/index.ts';
 import type { RequestCounts } from '../../proto/gen/tallship/v1/RequestCounts.ts';
+import { addCounts, countResponses, noRequests } from '../../proto/model/health/request-health.ts';
 import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 
 /** How long request counts are kept in memory. That is ample, because the orchestrator adds them to the stored counts within seconds. */
@@ -7,11 +8,12 @@ const retentionMs = 120_000;
 
 interface Entry {
   readonly receivedAtMs: number;
+  readonly total: RequestCounts;
   readonly tasks: Readonly<Record<string, RequestCounts>>;
 }
 
 /**
- * Holds the per-task request counts that this leader has received recently. Reports are timestamped on arrival, so the nodes' clocks do not
+ * Holds the request counts that this leader has received recently. Reports are timestamped on arrival, so the nodes' clocks do not
  * matter.
  */
 export class RequestTally {
@@ -26,12 +28,20 @@ export class RequestTally {
 
   observe({ requests }: Pick<NodeReport, 'requests'>): void {
     const receivedAtMs = this.#clock.now();
-    for (const { serviceId, tasks } of requests.filter((one) => Object.keys(one.tasks).length > 0))
-      this.#entries.set(serviceId, [...(this.#entries.get(serviceId) ?? []), { receivedAtMs, tasks }]);
+    for (const { serviceId, responses, tasks } of requests) {
+      const entries = this.#entries.get(serviceId) ?? [];
+      entries.push({ receivedAtMs, total: countResponses(responses), tasks });
+      this.#entries.set(serviceId, entries);
+    }
     for (const [serviceId, entries] of this.#entries) {
       while ((entries[0]?.receivedAtMs ?? Infinity) < receivedAtMs - retentionMs) entries.shift();
       if (entries.length === 0) this.#entries.delete(serviceId);
     }
+  }
+
+  /** All requests of a service that the tally holds. */
+  total(serviceId: string): RequestCounts {
+    return (this.#entries.get(serviceId) ?? []).reduce((sum, { total }) => addCounts(sum, total), noRequests);
   }
 
   /** Pairs of a task ID and counts, from the reports that arrived from `sinceMs` until just before `untilMs`. */

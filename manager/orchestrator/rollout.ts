@@ -211,7 +211,12 @@ export function currentUpdate(service: Service, slots: readonly Slot[], isDirty:
   // Continue the running update under the new spec version. The API requests this by setting `specVersion` to 0 when the new spec has the
   // same tasks, as after scaling.
   if (update.state === 'UPDATING' && update.specVersion === 0) return { ...update, specVersion };
-  if (!slots.some((slot) => needsUpdate(slot, isDirty) && (isNew || !hasFailedSuccessor(slot, isDirty)))) {
+  // The tasks of an update that never completed are still unproven, so a new spec that keeps them has them judged again.
+  const isUnproven = isNew && service.baseline !== undefined && slots.some(({ runners }) => runners.some(isGood));
+  if (
+    !isUnproven &&
+    !slots.some((slot) => needsUpdate(slot, isDirty) && (isNew || !hasFailedSuccessor(slot, isDirty)))
+  ) {
     // No slot needs an update. If a newer spec has made an unfinished update unnecessary, mark that update as completed.
     return isNew && (isActive(update.state) || isPaused(update.state))
       ? complete({ ...update, startedAtMs: update.startedAtMs || nowMs, specVersion }, nowMs)

@@ -2,6 +2,7 @@
  * Pure functions that find the route faults which fail a deploy or rollback. Those are the faults that every proxy reports, because a fault
  * that only some proxies see may be caused by their hosts.
  */
+import type { ReleaseBaseline } from '../../proto/gen/tallship/v1/ReleaseBaseline.ts';
 import type { TaskFault } from '../../proto/gen/tallship/v1/TaskFault.ts';
 import { formatRoute } from '../../proto/model/routes/domain-name.ts';
 import { optionsOf, type Service, type Task } from '../../proto/model/index.ts';
@@ -10,6 +11,7 @@ import { failedRequestsMin } from '../../proto/model/routes/request-stats.ts';
 import { activeRoutes, releaseOf } from '../../proto/model/routes/routes.ts';
 import { isServing } from '../../proto/model/services/task-status.ts';
 import type { View } from '../store/index.ts';
+import { badAnswerOf, isAnswered } from './answers.ts';
 import { countTasks, judgeReports } from './health.ts';
 import { isStandby } from './served.ts';
 
@@ -61,6 +63,10 @@ export interface RouteCheck {
   readonly cause: string | undefined;
   /** The reason, if one of the route's tasks fails the probe or drops requests. */
   readonly flaw: string | undefined;
+  /** Whether some task answers the probe with a page. */
+  readonly isAnswered: boolean;
+  /** What one of the route's tasks answers instead of a page, if one does. */
+  readonly badAnswer: string | undefined;
   readonly isUnreachable: boolean;
 }
 
@@ -84,32 +90,67 @@ export function checkRoutes(view: View, service: Service, proxies: readonly Ingr
       const works = hasTasks && !isDown && !isStandby(view, service, route);
       const name = formatRoute(route);
       const flaw = tasks.map((task) => flawOf(task, name, proxies)).find(Boolean);
-      return { route: name, works, isDoubtful, cause, flaw, isUnreachable: fault?.isUnreachable === true };
+      const badAnswer = tasks.map((task) => badAnswerOf(service, task, name, proxies)).find(Boolean);
+      const isUnreachable = fault?.isUnreachable === true;
+      return {
+        route: name,
+        works,
+        isDoubtful,
+        cause,
+        flaw,
+        isAnswered: isAnswered(name, proxies),
+        badAnswer,
+        isUnreachable,
+      };
     });
 }
 
-/** Why a new task fails on a route that one of the `old` tasks serves; undefined if it does not. */
+function routesOf(service: Service, task: Task): string[] {
+  return optionsOf(releaseOf(service, task)).domain?.routes.map(formatRoute) ?? [];
+}
+
+/** For each proxy, the reason why the task does not serve the route, or undefined. */
+function faultsOf({ id }: Task, route: string, proxies: readonly IngressNodeState[]): (string | undefined)[] {
+  return proxies.map(
+    ({ status }) => status.tasks?.faults.find(({ taskId, routes }) => taskId === id && routes.includes(route))?.reason,
+  );
+}
+
+/** Whether a task serves a route, and no proxy reports a fault or a flaw. */
+export function serves(service: Service, task: Task, route: string, proxies: readonly IngressNodeState[]): boolean {
+  return (
+    isServing(task) &&
+    routesOf(service, task).includes(route) &&
+    !faultsOf(task, route, proxies).some(Boolean) &&
+    flawOf(task, route, proxies) === undefined
+  );
+}
+
+/** The release that an update replaces: its remaining tasks, and what was recorded of it. */
+interface Predecessor {
+  readonly old: readonly Task[];
+  readonly baseline: ReleaseBaseline | undefined;
+}
+
+/** Why a new task serves a route worse than its predecessor; undefined if it does not. */
 export function regressionOf(
   service: Service,
   task: Task,
-  old: readonly Task[],
+  { old, baseline }: Predecessor,
   proxies: readonly IngressNodeState[],
 ): string | undefined {
-  const routesOf = (one: Task): string[] => optionsOf(releaseOf(service, one)).domain?.routes.map(formatRoute) ?? [];
-  const reasonsOf = ({ id }: Task, route: string): (string | undefined)[] =>
-    proxies.map(
-      ({ status }) =>
-        status.tasks?.faults.find(({ taskId, routes }) => taskId === id && routes.includes(route))?.reason,
-    );
-  const serves = (one: Task, route: string): boolean =>
-    isServing(one) &&
-    routesOf(one).includes(route) &&
-    !reasonsOf(one, route).some(Boolean) &&
-    flawOf(one, route, proxies) === undefined;
-  for (const route of routesOf(task)) {
-    const reasons = reasonsOf(task, route);
-    const reason = (reasons.every(Boolean) ? reasons[0] : undefined) ?? flawOf(task, route, proxies);
-    if (reason !== undefined && old.some((one) => serves(one, route))) return `${route}: ${reason}`;
+  for (const route of routesOf(service, task)) {
+    const reasons = faultsOf(task, route, proxies);
+    const fault = (reasons.every(Boolean) ? reasons[0] : undefined) ?? flawOf(task, route, proxies);
+    // Prefer the old tasks to the baseline, because if they fail too, the new release is not the cause.
+    const worked = (): boolean | undefined =>
+      old.length > 0
+        ? old.some((one) => serves(service, one, route, proxies))
+        : baseline?.workingRoutes.includes(route);
+    if (fault !== undefined && worked()) return `${route}: ${fault}`;
+    const isComparable = fault === undefined && baseline?.answeredRoutes.includes(route);
+    const answer = isComparable ? badAnswerOf(service, task, route, proxies) : undefined;
+    if (answer !== undefined) return `${route}: ${answer}`;
   }
   return undefined;
 }

@@ -1,3 +1,4 @@
+export { isAnswered } from './answers.ts';
 export { claimRoutes, findDuplicateRoutes } from './claims.ts';
 export {
   countTasks,
@@ -17,6 +18,7 @@ export {
   liveProxies,
   recoveryMs,
   regressionOf,
+  serves,
   type Proxies,
   type RouteCheck,
 } from './failures.ts';

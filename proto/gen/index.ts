@@ -33,6 +33,7 @@ import type * as BackupStepRequest_ from './tallship/v1/BackupStepRequest.ts';
 import type * as BackupStepResponse_ from './tallship/v1/BackupStepResponse.ts';
 import type * as BackupTarget_ from './tallship/v1/BackupTarget.ts';
 import type * as BackupVerification_ from './tallship/v1/BackupVerification.ts';
+import type * as BadAnswer_ from './tallship/v1/BadAnswer.ts';
 import type * as BypassGrant_ from './tallship/v1/BypassGrant.ts';
 import type * as BypassSignal_ from './tallship/v1/BypassSignal.ts';
 import type * as CanaryPolicy_ from './tallship/v1/CanaryPolicy.ts';
@@ -254,6 +255,7 @@ import type * as PrefetchStepResponse_ from './tallship/v1/PrefetchStepResponse.
 import type * as Preview_ from './tallship/v1/Preview.ts';
 import type * as PreviewList_ from './tallship/v1/PreviewList.ts';
 import type * as PreviewSettings_ from './tallship/v1/PreviewSettings.ts';
+import type * as ProbeAnswers_ from './tallship/v1/ProbeAnswers.ts';
 import type * as Problem_ from './tallship/v1/Problem.ts';
 import type * as ProjectSource_ from './tallship/v1/ProjectSource.ts';
 import type * as PromoteVolumeRequest_ from './tallship/v1/PromoteVolumeRequest.ts';
@@ -277,6 +279,7 @@ import type * as RebalanceAnswer_ from './tallship/v1/RebalanceAnswer.ts';
 import type * as RebalanceRequest_ from './tallship/v1/RebalanceRequest.ts';
 import type * as RecordStackRevisionRequest_ from './tallship/v1/RecordStackRevisionRequest.ts';
 import type * as RecoveryKey_ from './tallship/v1/RecoveryKey.ts';
+import type * as ReleaseBaseline_ from './tallship/v1/ReleaseBaseline.ts';
 import type * as ReloadStatus_ from './tallship/v1/ReloadStatus.ts';
 import type * as RemoteVolume_ from './tallship/v1/RemoteVolume.ts';
 import type * as RemoteVolumes_ from './tallship/v1/RemoteVolumes.ts';
@@ -471,6 +474,7 @@ export interface MessageTypes {
   BackupStepResponse: { input: BackupStepResponse_.BackupStepResponseInput; output: BackupStepResponse_.BackupStepResponse };
   BackupTarget: { input: BackupTarget_.BackupTargetInput; output: BackupTarget_.BackupTarget };
   BackupVerification: { input: BackupVerification_.BackupVerificationInput; output: BackupVerification_.BackupVerification };
+  BadAnswer: { input: BadAnswer_.BadAnswerInput; output: BadAnswer_.BadAnswer };
   BypassGrant: { input: BypassGrant_.BypassGrantInput; output: BypassGrant_.BypassGrant };
   BypassSignal: { input: BypassSignal_.BypassSignalInput; output: BypassSignal_.BypassSignal };
   CanaryPolicy: { input: CanaryPolicy_.CanaryPolicyInput; output: CanaryPolicy_.CanaryPolicy };
@@ -692,6 +696,7 @@ export interface MessageTypes {
   Preview: { input: Preview_.PreviewInput; output: Preview_.Preview };
   PreviewList: { input: PreviewList_.PreviewListInput; output: PreviewList_.PreviewList };
   PreviewSettings: { input: PreviewSettings_.PreviewSettingsInput; output: PreviewSettings_.PreviewSettings };
+  ProbeAnswers: { input: ProbeAnswers_.ProbeAnswersInput; output: ProbeAnswers_.ProbeAnswers };
   Problem: { input: Problem_.ProblemInput; output: Problem_.Problem };
   ProjectSource: { input: ProjectSource_.ProjectSourceInput; output: ProjectSource_.ProjectSource };
   PromoteVolumeRequest: { input: PromoteVolumeRequest_.PromoteVolumeRequestInput; output: PromoteVolumeRequest_.PromoteVolumeRequest };
@@ -715,6 +720,7 @@ export interface MessageTypes {
   RebalanceRequest: { input: RebalanceRequest_.RebalanceRequestInput; output: RebalanceRequest_.RebalanceRequest };
   RecordStackRevisionRequest: { input: RecordStackRevisionRequest_.RecordStackRevisionRequestInput; output: RecordStackRevisionRequest_.RecordStackRevisionRequest };
   RecoveryKey: { input: RecoveryKey_.RecoveryKeyInput; output: RecoveryKey_.RecoveryKey };
+  ReleaseBaseline: { input: ReleaseBaseline_.ReleaseBaselineInput; output: ReleaseBaseline_.ReleaseBaseline };
   ReloadStatus: { input: ReloadStatus_.ReloadStatusInput; output: ReloadStatus_.ReloadStatus };
   RemoteVolume: { input: RemoteVolume_.RemoteVolumeInput; output: RemoteVolume_.RemoteVolume };
   RemoteVolumes: { input: RemoteVolumes_.RemoteVolumesInput; output: RemoteVolumes_.RemoteVolumes };

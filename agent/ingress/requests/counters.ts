@@ -31,6 +31,7 @@ export interface Server {
   readonly started: number;
   readonly inFlight: number;
   readonly answered: number;
+  readonly answered4xx: number;
   readonly answered5xx: number;
   readonly brokenOff: number;
   /** The sum of connection errors, response errors and retries. HAProxy counts some failures twice; see `attemptsBetween`. */
@@ -83,6 +84,7 @@ export function parseReading([info = '', stat = '', table = '', map = '']: reado
       // Take the larger counter, because `stot` omits connections that fail at once, and `lbtot` omits sticky requests.
       started: Math.max(count('stot'), count('lbtot')),
       answered: responses.reduce((sum, one) => sum + one),
+      answered4xx: count('hrsp_4xx'),
       answered5xx: count('hrsp_5xx'),
       failures: count('econ') + count('eresp') + count('wretr') + count('wredis'),
       ...checkState(cell),

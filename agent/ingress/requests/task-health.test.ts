@@ -2,14 +2,15 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { VirtualClock } from '../../../proto/base/index.ts';
 import { TaskHealth } from './task-health.ts';
-import type { Failure } from './task-probe.ts';
+import type { Failure, ProbeResult } from './task-probe.ts';
 
-async function start(t: TestContext, first?: Failure['kind'], earlierRequests = 0) {
+async function start(t: TestContext, first?: Failure['kind'], earlierRequests = 0, status = 200) {
   const clock = new VirtualClock();
-  const task = { fault: first, probes: 0, changes: 0 };
-  const probe = async (): Promise<Failure | undefined> => {
+  const task = { fault: first, probes: 0, changes: 0, status };
+  const probe = async (): Promise<ProbeResult> => {
     task.probes += 1;
-    return task.fault && { kind: task.fault, reason: task.fault };
+    const answers = [{ route: 'shop.test', status: task.status, ...(task.status >= 400 && { reason: 'no page' }) }];
+    return task.fault ? { failure: { kind: task.fault, reason: task.fault } } : { answers };
   };
   const health = new TaskHealth({ clock, probe, onChange: () => (task.changes += 1) });
   t.after(() => health.stop());
@@ -98,12 +99,12 @@ test('requests that the task served before its port changed do not overrule the 
 
 test('a task stays new for as long as its first probe takes', async (t) => {
   const clock = new VirtualClock();
-  const { promise, resolve } = Promise.withResolvers<Failure>();
+  const { promise, resolve } = Promise.withResolvers<ProbeResult>();
   const health = new TaskHealth({ clock, probe: () => promise, onChange: () => undefined });
   t.after(() => health.stop());
   await clock.advance(20_000);
   assert.equal(health.isNew, true);
-  resolve({ kind: 'stalled', reason: '' });
+  resolve({ failure: { kind: 'stalled', reason: '' } });
   await clock.advance(0);
   assert.deepEqual([health.isNew, health.failure?.kind], [false, 'stalled']);
 });
@@ -143,4 +144,22 @@ test('a task that gets other visitors keeps its fault, and is in doubt again if 
   await after(10);
   health.renew();
   assert.deepEqual([await after(1, 3, 1, { dropped: 1 }), health.isNew], [undefined, true]);
+});
+
+test('a task that answers 404 has no fault, and is probed often while it starts and rarely afterwards', async (t) => {
+  const starting = await start(t, undefined, 0, 404);
+  assert.deepEqual([await starting.after(10), starting.health.isNew], [undefined, false]);
+  starting.task.status = 200;
+  await starting.after(1);
+  assert.equal(starting.health.answers[0]?.status, 200);
+  const api = await start(t, undefined, 0, 404);
+  await api.after(720);
+  assert.ok(api.task.probes < 35, `${api.task.probes} probes in an hour`);
+});
+
+test('a task that begins to reject its visitors is probed again', async (t) => {
+  const { task, health, after } = await start(t);
+  task.status = 401;
+  await after(13, 4, 0, { rejected: 4 });
+  assert.equal(health.answers[0]?.status, 401);
 });

@@ -1,10 +1,11 @@
 import type { Clock } from '../../../proto/base/index.ts';
-import type { Failure } from './task-probe.ts';
+import { isEqual } from '../../../proto/model/index.ts';
+import type { Answer, Failure, ProbeResult } from './task-probe.ts';
 import { isWorking, VisitorRecord, type Traffic } from './visitor-record.ts';
 
 export interface TaskHealthOptions {
   readonly clock: Clock;
-  readonly probe: (options: { triesOthers: boolean; signal: AbortSignal }) => Promise<Failure | undefined>;
+  readonly probe: (options: { triesOthers: boolean; signal: AbortSignal }) => Promise<ProbeResult>;
   readonly onChange: () => void;
 }
 
@@ -14,12 +15,15 @@ export interface TaskHealthOptions {
  */
 const confirmMs = 2000;
 const reprobeMs = 5000;
+const reprobeMsMax = 24 * 3600_000;
 /**
  * The probe interval for a task that fails probes but serves real requests, once `startMs` has passed. It is long, because the probed path
  * may always fail.
  */
 const overruledReprobeMs = 60_000;
 const startMs = 90_000;
+/** The shortest time between probes of a task that passed its probe, but has begun to answer most visitors with a 4xx status. */
+const rejectingReprobeMs = 60_000;
 /** A deploy waits this long at most for more requests to a new task that has failed its first ones. */
 const firstRequestsMsMax = 20_000;
 
@@ -39,9 +43,12 @@ export class TaskHealth {
    * Whether the first reading was taken. That reading is only a baseline, because its requests may have gone to another task, port or path.
    */
   hasBaseline = false;
+  /** Where the last probe without a failure has ended, for each route. */
+  answers: readonly Answer[] = [];
   readonly #options: TaskHealthOptions;
   readonly #stop = new AbortController();
   #addedAtMs: number;
+  #probedAtMs = 0;
   #isUnprobed = true;
   #isInDoubt = false;
   #probed: Failure | undefined;
@@ -86,7 +93,12 @@ export class TaskHealth {
       if (isWorking(traffic)) this.#isOverruled = true;
       else if (isSuspect) this.#isOverruled = false;
     });
-    if (isSuspect && (wasOverruled || this.#cancelProbe === undefined)) void this.#probe();
+    // Keep the answers current, because the next release is compared with them. An app may begin to demand a login after its setup.
+    const isRejecting =
+      2 * (traffic.rejected ?? 0) > requests && this.#options.clock.now() - this.#probedAtMs >= rejectingReprobeMs;
+    const awaitsProbe = this.#cancelProbe !== undefined && this.#unconfirmed !== undefined;
+    if ((isSuspect && (wasOverruled || !awaitsProbe)) || (isRejecting && this.#cancelProbe === undefined))
+      void this.#probe();
   }
 
   /**
@@ -115,16 +127,25 @@ export class TaskHealth {
     this.#cancelProbe?.();
     this.#cancelProbe = undefined;
     this.#isProbing = true;
-    const failure = await probe({ triesOthers: this.#probed === undefined, signal });
+    const { failure, answers = [] } = await probe({ triesOthers: this.#probed === undefined, signal });
     this.#isProbing = false;
     if (signal.aborted) return;
+    this.#probedAtMs = clock.now();
     this.#change(() => {
+      const isConfirming = failure !== undefined && this.#unconfirmed === undefined;
+      if (!isConfirming && !isEqual(answers, this.answers)) this.answers = answers;
       const isCertain = failure?.kind === 'protocol' || failure?.kind === 'stalled' || this.#unconfirmed !== undefined;
       if (failure === undefined || (isCertain && !isSameFault(this.#probed, failure))) this.#probed = failure;
       this.#unconfirmed = failure;
       this.#isUnprobed &&= failure !== undefined && this.#probed === undefined;
     });
-    if (failure === undefined) return;
+    if (failure === undefined) {
+      // Repeat a probe that got no page, because some servers answer 404 while the app starts. After that, back off: it may never get one.
+      const delayMs = this.#ageMs < startMs ? reprobeMs : this.#ageMs / 2;
+      if (answers.some(({ reason }) => reason !== undefined))
+        this.#cancelProbe = clock.after(Math.min(delayMs, reprobeMsMax), () => void this.#probe());
+      return;
+    }
     const periodMs = this.#isOverruled && this.#ageMs >= startMs ? overruledReprobeMs : reprobeMs;
     this.#cancelProbe = clock.after(this.#probed === undefined ? confirmMs : periodMs, () => void this.#probe());
   }
@@ -135,6 +156,7 @@ export class TaskHealth {
       this.failure,
       this.flaw,
       this.isNew,
+      this.answers,
       visitors.failedRequests,
       visitors.droppedRequests,
       visitors.isServing,

@@ -5,8 +5,9 @@ import type { TaskFault } from '../../../proto/gen/tallship/v1/TaskFault.ts';
 import type { TaskFindings } from '../../../proto/gen/tallship/v1/TaskFindings.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { attemptsBetween, type Reading } from './counters.ts';
+import type { Site } from './route-visit.ts';
 import { failingRequests, TaskHealth } from './task-health.ts';
-import { probeTask, type Failure, type ProbeTarget } from './task-probe.ts';
+import { probeTask, type Failure, type ProbeResult, type ProbeTarget } from './task-probe.ts';
 
 export interface TaskMonitorOptions {
   readonly namespacePath: string;
@@ -18,7 +19,7 @@ export interface TaskMonitorOptions {
 interface Watched {
   readonly taskId: string;
   readonly routes: string[];
-  readonly target: ProbeTarget & { isInMaintenance: boolean };
+  readonly target: ProbeTarget & { isInMaintenance: boolean; site: Site };
   /** A key that changes when different clients begin to reach the task, for example after maintenance or a rename. */
   readonly role: string;
   readonly health: TaskHealth;
@@ -36,7 +37,9 @@ export class TaskMonitor {
     this.#options = options;
   }
 
-  update({ services, servers }: Pick<IngressConfig, 'services' | 'servers'>): void {
+  update({ services, servers, settings }: Pick<IngressConfig, 'services' | 'servers'> & Partial<IngressConfig>): void {
+    const allRoutes = services.flatMap(({ routes }) => routes);
+    const withoutTls = settings?.trustedBalancers.length ? 'balancer' : 'off';
     const backends = new Map(services.map((service) => [service.id, service]));
     const before = new Map(this.#watched.values().map((one) => [identityOf(one.taskId, one.target), one]));
     const unused = new Set(this.#watched.values().map(({ health }) => health));
@@ -44,21 +47,22 @@ export class TaskMonitor {
     for (const { id: taskId, serviceId, address, port } of servers) {
       const {
         routes = [],
-        stripPrefix,
+        stripPrefix = false,
+        https,
+        redirect,
         protocol = 'TASK_PROTOCOL_HTTP',
         rules,
         standby,
       } = backends.get(serviceId) ?? {};
-      const [route] = routes;
-      if (route === undefined) continue;
-      const path = `${stripPrefix ? route.path.slice((route.prefix ?? route.path).length) : route.path}/`;
-      const host = route.host.replace('*', 'www');
+      if (routes.length === 0) continue;
+      const withTls = redirect ? 'redirect' : 'optional';
+      const site: Site = { routes, allRoutes, stripPrefix, https: https ? withTls : withoutTls };
       const isInMaintenance = rules?.maintenancePage !== undefined;
-      const target = { namespace: this.#options.namespacePath, address, port, protocol, host, path, isInMaintenance };
-      const role = `${serviceId} ${isInMaintenance} ${standby !== undefined}`;
+      const target = { namespace: this.#options.namespacePath, address, port, protocol, site, isInMaintenance };
+      const role = `${serviceId} ${isInMaintenance} ${standby !== undefined} ${site.https} ${routes.map(formatRoute).join()}`;
       const found = before.get(identityOf(taskId, target));
       const known = found !== undefined && unused.delete(found.health) ? found : undefined;
-      if (known !== undefined) known.target.isInMaintenance = isInMaintenance;
+      if (known !== undefined) Object.assign(known.target, { isInMaintenance, site });
       if (known !== undefined && known.role !== role) known.health.renew();
       const probed = known ?? { target, health: this.#watch(target) };
       this.#watched.set(`${serviceId}/${taskId}`, { ...probed, taskId, role, routes: routes.map(formatRoute) });
@@ -85,6 +89,7 @@ export class TaskMonitor {
       health?.observe({
         ...attempts,
         dropped: attempts.requests - (server.answered - (earlier?.answered ?? 0)),
+        rejected: server.answered4xx - (earlier?.answered4xx ?? 0),
         started: server.started - (earlier?.started ?? 0),
         isDown: server.state === 'down',
       });
@@ -103,14 +108,18 @@ export class TaskMonitor {
       .filter(({ health }) => health.visitors.droppedRequests > 0)
       .map((one) => ({ ...faultOf(one, dropping), failedRequests: one.health.visitors.droppedRequests }));
     const newTaskIds = all.flatMap(({ taskId, health }) => (health.isNew ? taskId : []));
-    return { faults, suspects, flaws, drops, servedRoutes: [...served], newTaskIds };
+    const answers = all.flatMap(({ taskId, health }) => health.answers.map((answer) => ({ taskId, ...answer })));
+    const goodRoutes = [...new Set(answers.flatMap(({ route, reason }) => (reason === undefined ? route : [])))];
+    const bad = answers.flatMap(({ reason, ...answer }) => (reason === undefined ? [] : { ...answer, reason }));
+    return { faults, suspects, flaws, drops, servedRoutes: [...served], newTaskIds, answers: { goodRoutes, bad } };
   }
 
   #watch(target: ProbeTarget): TaskHealth {
     const { clock, log, onChange } = this.#options;
     // Ignore a probe that throws, because a fault of this node, such as a lack of file descriptors, says nothing about the task.
-    const ignore = (err: unknown): undefined => {
+    const ignore = (err: unknown): ProbeResult => {
       log.debug({ err }, 'cannot probe a task');
+      return {};
     };
     return new TaskHealth({
       clock,
@@ -124,8 +133,9 @@ export class TaskMonitor {
  * The key under which a task's health is kept. It changes with the probe's target, so that the results of one probe are not applied to a
  * different probe.
  */
-function identityOf(taskId: string, { address, port, protocol, host, path }: ProbeTarget): string {
-  return [taskId, address, port, protocol, host, path].join(' ');
+function identityOf(taskId: string, { address, port, protocol, site }: ProbeTarget): string {
+  const { host, path, prefix = path } = site.routes[0] ?? {};
+  return [taskId, address, port, protocol, host, path, site.stripPrefix ? prefix : ''].join(' ');
 }
 
 function faultOf({ taskId, routes, health }: Watched, failure: Failure): TaskFault {

@@ -24,8 +24,10 @@ async function verdictOn(
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
   if (isClosed) await once(server.close(), 'close');
-  const target = { namespace: undefined, address: '127.0.0.1', port, protocol, host: 'shop.test', path: '/api/' };
-  const failure = await probeTask(
+  const routes = [{ host: 'shop.test', path: '/api' }];
+  const site = { routes, allRoutes: routes, stripPrefix: false, https: 'off' } as const;
+  const target = { namespace: undefined, address: '127.0.0.1', port, protocol, site };
+  const { failure } = await probeTask(
     { ...target, isInMaintenance },
     { triesOthers: true, signal: new AbortController().signal, clock },
   );

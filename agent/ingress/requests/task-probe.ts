@@ -1,4 +1,4 @@
-/** Sends a test request directly to a task to find out why it does not serve, which HAProxy's counters cannot tell. */
+/** Sends test requests directly to a task to find out what visitors get from it and why, which HAProxy's counters cannot tell. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
@@ -7,6 +7,7 @@ import type { Clock } from '../../../proto/base/index.ts';
 import type { TaskProtocol } from '../../../proto/gen/tallship/v1/TaskProtocol.ts';
 import { label } from '../../../proto/model/labels/table.ts';
 import { markAsProbe, openSocket } from '../../host/index.ts';
+import { redirectStatuses, RouteVisit, type ProbeRequest, type ProbeResponse, type Site } from './route-visit.ts';
 
 export interface ProbeTarget {
   /** The path of the proxy's network namespace. */
@@ -14,8 +15,7 @@ export interface ProbeTarget {
   readonly address: string;
   readonly port: number;
   readonly protocol: TaskProtocol;
-  readonly host: string;
-  readonly path: string;
+  readonly site: Site;
   /** Whether the service is in maintenance mode, in which the application may answer 503 on purpose. */
   readonly isInMaintenance?: boolean;
 }
@@ -27,6 +27,19 @@ export interface Failure {
   readonly isRefused?: boolean;
 }
 
+/** What a visitor of a route gets last. */
+export interface Answer {
+  readonly route: string;
+  readonly status: number;
+  /** Set unless the visitor gets a page, or a redirect that leaves the route. */
+  readonly reason?: string;
+}
+
+export interface ProbeResult {
+  readonly failure?: Failure | undefined;
+  readonly answers?: readonly Answer[];
+}
+
 export interface ProbeOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -34,13 +47,15 @@ export interface ProbeOptions {
   readonly triesOthers: boolean;
 }
 
-/** The result of one probe request. For HTTP/2, the status is 200 as soon as the server sends its SETTINGS frame. */
-type Outcome = { readonly status: number } | Failure;
+/** The result of one probe request. An HTTP/2 probe sends no request, and ends as soon as the server sends its SETTINGS frame. */
+type Outcome = ProbeResponse | { readonly isHttp2: true } | Failure;
 
 interface Question {
   /** The request to send over HTTP/1. An HTTP/2 probe sends only the connection preface. */
   readonly kind: 'GET' | 'WebSocket';
+  readonly request: ProbeRequest;
   readonly responseMs: number;
+  readonly refusesHttp2?: boolean;
 }
 
 const connectTimeoutMs = 2000;
@@ -48,6 +63,10 @@ const responseTimeoutMs = 10_000;
 const names = { TASK_PROTOCOL_HTTP: 'HTTP', TASK_PROTOCOL_HTTPS: 'HTTPS', TASK_PROTOCOL_GRPC: 'gRPC' } as const;
 /** The client's preface and an empty SETTINGS frame; RFC 9113, section 3.4. */
 const http2Preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\u0004\0\0\0\0\0', 'latin1');
+/** The most routes of one backend that are probed. */
+const routesMax = 10;
+const headerBytesMax = 64 * 1024;
+const tooManyRequests = 429;
 const settingsFrame = 4;
 const frameHeaderBytes = 9;
 const failingStatuses = new Set([500, 502, 503, 504]);
@@ -57,42 +76,82 @@ const connectErrors: Readonly<Record<string, string>> = {
   ENETUNREACH: 'no route to the task',
 };
 
-/** Sends a test request to a task. Returns the failure, or undefined if the task responds properly. */
-export async function probeTask(target: ProbeTarget, options: ProbeOptions): Promise<Failure | undefined> {
-  const outcome = await ask(target, options);
+/**
+ * Visits the routes of a backend on one task. Only the first route can show a failure of the task, because a failure counts for all routes.
+ */
+export async function probeTask(target: ProbeTarget, options: ProbeOptions): Promise<ProbeResult> {
+  const answers: Answer[] = [];
+  for (const [at, route] of target.site.routes.slice(0, routesMax).entries()) {
+    const visit = new RouteVisit(target.site, route);
+    let outcome = await ask(target, visit.request, options);
+    const mismatch = at === 0 ? await findMismatch(target, visit.request, outcome, options) : undefined;
+    if (mismatch !== undefined) return { failure: mismatch };
+    while ('status' in outcome && !options.signal.aborted && visit.follow(outcome))
+      outcome = await ask(target, visit.request, options);
+    if ('isHttp2' in outcome || options.signal.aborted) break;
+    const where = visit.redirectedTo && ` after a redirect to ${visit.redirectedTo}`;
+    if ('kind' in outcome) return at === 0 ? { failure: { ...outcome, reason: outcome.reason + where } } : { answers };
+    const { status } = outcome;
+    // Neither status says anything about the release. The probes of many proxies arrive together, and can exceed a rate limit.
+    if (status === tooManyRequests || (target.isInMaintenance === true && status === 503)) continue;
+    const reason = `the task responds with HTTP ${status}${where}`;
+    if (at === 0 && failingStatuses.has(status)) return { failure: { kind: 'errors', reason } };
+    answers.push({ route: visit.route, status, ...(status >= 400 && { reason }), ...endingOf(visit) });
+  }
+  return { answers };
+}
+
+function endingOf({ ending, redirectedTo }: RouteVisit): Partial<Answer> {
+  if (ending === 'loop') return { reason: `the task redirects in a loop at ${redirectedTo}` };
+  return ending === 'unrouted'
+    ? { status: 404, reason: `the task redirects to ${redirectedTo}, which no service serves` }
+    : {};
+}
+
+/** If the task did not understand a request, tries the other protocols. Returns a failure that names the one that the task speaks. */
+async function findMismatch(
+  target: ProbeTarget,
+  request: ProbeRequest,
+  outcome: Outcome,
+  options: ProbeOptions,
+): Promise<Failure | undefined> {
   // Treat a 400 as a possible protocol mismatch, because many TLS servers answer plain HTTP with that status.
-  const isMisunderstood = 'status' in outcome ? outcome.status === 400 : ['protocol', 'closed'].includes(outcome.kind);
+  const isMisunderstood =
+    'kind' in outcome ? ['protocol', 'closed'].includes(outcome.kind) : 'status' in outcome && outcome.status === 400;
   const protocols = ['TASK_PROTOCOL_HTTPS', 'TASK_PROTOCOL_GRPC', 'TASK_PROTOCOL_HTTP'] as const;
   const suspects = 'status' in outcome ? protocols.slice(0, 1) : options.triesOthers ? protocols : [];
   for (const protocol of isMisunderstood ? suspects.filter((one) => one !== target.protocol) : []) {
-    const other = await attempt({ ...target, protocol }, { kind: 'GET', responseMs: connectTimeoutMs }, options);
-    if (!('status' in other)) continue;
+    const other = await attempt(
+      { ...target, protocol },
+      { kind: 'GET', request, responseMs: connectTimeoutMs },
+      options,
+    );
+    if ('kind' in other) continue;
     const advice = `set the label ${label.protocol.key} to ${names[protocol].toLowerCase()}`;
     return {
       kind: 'protocol',
       reason: `port ${target.port} speaks ${names[protocol]}, not ${names[target.protocol]}; ${advice}`,
     };
   }
-  if (!('status' in outcome)) return outcome;
-  if (target.isInMaintenance === true && outcome.status === 503) return undefined;
-  return failingStatuses.has(outcome.status)
-    ? { kind: 'errors', reason: `the task responds with HTTP ${outcome.status}` }
-    : undefined;
+  return undefined;
 }
 
 /**
- * Sends a GET request and closes the connection after the status line. If there is no response, it tries a WebSocket handshake, because
- * some working servers are slow on their first request or serve only WebSockets. A server without WebSockets ignores the offer to upgrade.
+ * Sends a GET request and closes the connection before the body. If there is no response, it tries a WebSocket handshake, because some
+ * working servers are slow on their first request or serve only WebSockets. A server without WebSockets ignores the offer to upgrade.
  */
-async function ask(target: ProbeTarget, options: ProbeOptions): Promise<Outcome> {
-  const send = (kind: Question['kind']): Promise<Outcome> =>
-    attempt(target, { kind, responseMs: responseTimeoutMs }, options);
+async function ask(target: ProbeTarget, request: ProbeRequest, options: ProbeOptions): Promise<Outcome> {
+  const send = (kind: Question['kind'], refusesHttp2 = false): Promise<Outcome> =>
+    attempt(target, { kind, request, responseMs: responseTimeoutMs, refusesHttp2 }, options);
   const outcome = await send('GET');
   if (options.signal.aborted || 'status' in outcome) return outcome;
-  return outcome.kind === 'closed' || outcome.kind === 'stalled' ? send('WebSocket') : outcome;
+  if ('kind' in outcome) return outcome.kind === 'closed' || outcome.kind === 'stalled' ? send('WebSocket') : outcome;
+  // Ask a TLS server that prefers HTTP/2 for the page over HTTP/1.1. One that speaks only HTTP/2, as gRPC servers do, has no page to judge.
+  const fallback = target.protocol === 'TASK_PROTOCOL_HTTPS' ? await send('GET', true) : outcome;
+  return 'status' in fallback ? fallback : outcome;
 }
 
-function requestOf({ host, path }: ProbeTarget, kind: Question['kind']): string {
+function requestOf({ kind, request: { host, path, headers: forwarded } }: Question, clientAddress = ''): string {
   const key = randomBytes(16).toString('base64');
   const upgrade = [
     'Connection: Upgrade',
@@ -103,6 +162,10 @@ function requestOf({ host, path }: ProbeTarget, kind: Question['kind']): string 
   const headers = [
     `Host: ${host}`,
     'User-Agent: tallship-probe',
+    'Accept: */*',
+    `X-Forwarded-For: ${clientAddress}`,
+    `X-Real-IP: ${clientAddress}`,
+    ...forwarded,
     ...(kind === 'WebSocket' ? upgrade : ['Connection: close']),
   ];
   return `GET ${path} HTTP/1.1\r\n${headers.join('\r\n')}\r\n\r\n`;
@@ -135,10 +198,11 @@ async function attempt(target: ProbeTarget, question: Question, options: ProbeOp
 function exchange(
   plain: Socket,
   target: ProbeTarget,
-  { kind, responseMs }: Question,
+  question: Question,
   { clock, signal }: ProbeOptions,
 ): Promise<Outcome> {
-  const { port, protocol, host } = target;
+  const { port, protocol } = target;
+  const { responseMs, request, refusesHttp2 } = question;
   const { promise, resolve } = Promise.withResolvers<Outcome>();
   const foreign: Failure = {
     kind: 'protocol',
@@ -151,23 +215,25 @@ function exchange(
   signal.addEventListener('abort', stall);
   const talk = (socket: Socket, isHttp2: boolean): void => {
     let reply = '';
+    const settle = (isClosed: boolean): void => {
+      const response = parseResponse(reply, isClosed || reply.length > headerBytesMax);
+      if (response !== 'incomplete') resolve(response ?? foreign);
+    };
     socket.setEncoding('latin1').on('data', (chunk: string) => {
       reply += chunk;
-      const status = /^HTTP\/1\.\d (\d{3})/.exec(reply)?.[1];
-      if (reply.length < (isHttp2 ? frameHeaderBytes : 'HTTP/1.1 200'.length)) return;
-      if (isHttp2) resolve(reply.charCodeAt(3) === settingsFrame ? { status: 200 } : foreign);
-      else resolve(status === undefined ? foreign : { status: Number(status) });
+      if (!isHttp2) settle(false);
+      else if (reply.length >= frameHeaderBytes) resolve(reply.charCodeAt(3) === settingsFrame ? { isHttp2 } : foreign);
     });
-    socket.on('close', () => resolve(reply === '' ? closed : foreign));
-    socket.write(isHttp2 ? http2Preface : requestOf(target, kind));
+    socket.on('close', () => (reply === '' ? resolve(closed) : settle(true)));
+    socket.write(isHttp2 ? http2Preface : requestOf(question, plain.localAddress));
   };
   if (protocol === 'TASK_PROTOCOL_HTTPS') {
     // The probe does not verify the task's certificate, because the proxy does not either.
     const secure = connectTls({
       socket: plain,
-      servername: host,
+      servername: request.host,
       rejectUnauthorized: false,
-      ALPNProtocols: ['h2', 'http/1.1'],
+      ALPNProtocols: refusesHttp2 ? ['http/1.1'] : ['h2', 'http/1.1'],
     });
     secure.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code?.startsWith('ERR_SSL') ? foreign : closed));
     secure.on('secureConnect', () => talk(secure, secure.alpnProtocol === 'h2'));
@@ -176,4 +242,17 @@ function exchange(
     cancel();
     signal.removeEventListener('abort', stall);
   });
+}
+
+/** Parses the start of an HTTP/1 response, after any interim responses such as Early Hints. Returns undefined if it is not HTTP. */
+function parseResponse(reply: string, isWhole: boolean): ProbeResponse | 'incomplete' | undefined {
+  const heads = reply.split(/\r?\n\r?\n/);
+  const at = heads.findIndex((head, index) => index === heads.length - 1 || !/^HTTP\/1\.\d 10[023]/.test(head));
+  const head = heads[at] ?? '';
+  const isEnded = isWhole || at < heads.length - 1;
+  if (head.length < 'HTTP/1.1 200'.length && !isEnded) return 'incomplete';
+  const status = Number(/^HTTP\/1\.\d (\d{3})/.exec(head)?.[1]);
+  if (Number.isNaN(status)) return undefined;
+  const needsHeaders = redirectStatuses.has(status) || (status < 200 && status !== 101);
+  return needsHeaders && !isEnded ? 'incomplete' : { status, headers: head.split(/\r?\n/).slice(1) };
 }

@@ -8,6 +8,8 @@ export interface Traffic {
   readonly errors: number;
   /** The number of failed requests that ended without any response. */
   readonly dropped: number;
+  /** The number of responses with a 4xx status. */
+  readonly rejected?: number;
   /** Whether the task fails the proxy's connection check. */
   readonly isDown: boolean;
 }

@@ -34,6 +34,7 @@ const serviceLabels = [
   label.sticky,
   label.stripPrefix,
   label.accessLog,
+  label.expectStatus,
   label.canary,
   label.canaryDuration,
   label.allowFrom,

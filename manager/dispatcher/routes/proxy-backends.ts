@@ -63,7 +63,8 @@ interface Described {
 export function backendsOf(view: View, service: Service, routes: readonly ActiveRoute[]): Backend[] {
   const tasks = view.tasksOfService(service.id);
   const members = membersOf(view, service, tasks);
-  const canary = tasks.some(({ canaryPercent, status }) => canaryPercent && !isFinal(status.state));
+  const isCompared = service.baseline !== undefined && service.update.state === 'UPDATING';
+  const canary = isCompared || tasks.some(({ canaryPercent, status }) => canaryPercent && !isFinal(status.state));
   const described = routes.flatMap((route) => {
     const [served = [], ...others] = versionsOf(route, members);
     return [

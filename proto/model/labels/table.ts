@@ -181,6 +181,16 @@ export const label = {
     default: 'false',
     effect: 'Records each request to the domain in an [access log](requests.md#access-logs).',
   }),
+  expectStatus: service(
+    'tallship.domain.expect-status',
+    5,
+    integer('an HTTP status from 400 to 499', 499, /^(4\d\d)$/),
+    {
+      needs,
+      effect:
+        'Accepts a release that answers the [test request](deployments.md#services-with-a-domain) with this status, although the previous release did not.',
+    },
+  ),
   canary: service('tallship.domain.canary', 3, integer('a share from "1%" to "50%"', 50, /^(\d+) ?%$/), {
     needs,
     effect:

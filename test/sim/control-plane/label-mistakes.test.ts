@@ -47,6 +47,7 @@ const onServices: readonly Mistake[] = [
   ['.allow-from=web:http', /invalid rule/],
   ['.domain=a.test:80', /remove the port/],
   [`${site} .domain.https=maybe`, /"optional" or "off"/],
+  [`${site} .domain.expect-status=500`, /an HTTP status from 400 to 499/],
   [`${site} .domain.canary=10`, /a share from/],
   [`${site} .domain.strip-prefix=true`, /needs a domain with a path/],
   ['.disposable=ture', /names "ture", which the service does not mount/, 'warned'],

@@ -30,7 +30,7 @@ export interface IngressServiceInput {
    */
   'stack'?: (string);
   /**
-   * True if one of the service's tasks is a canary.
+   * True while the leader compares the service's tasks by their requests: one of them is a canary, or an update is running.
    */
   'canary'?: (boolean);
   /**
@@ -72,7 +72,7 @@ export interface IngressService {
    */
   'stack': (string);
   /**
-   * True if one of the service's tasks is a canary.
+   * True while the leader compares the service's tasks by their requests: one of them is a canary, or an update is running.
    */
   'canary': (boolean);
   /**

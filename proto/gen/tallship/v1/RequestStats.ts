@@ -20,7 +20,7 @@ export interface RequestStatsInput {
    */
   'latencies'?: (number | string | Long)[];
   /**
-   * The request counts of each task, by task ID. They are reported only while the tasks have different weights.
+   * The request counts of each task, by task ID. They are reported only while `IngressService.canary` is set.
    */
   'tasks'?: ({[key: string]: _tallship_v1_RequestCountsInput});
 }
@@ -41,7 +41,7 @@ export interface RequestStats {
    */
   'latencies': (number)[];
   /**
-   * The request counts of each task, by task ID. They are reported only while the tasks have different weights.
+   * The request counts of each task, by task ID. They are reported only while `IngressService.canary` is set.
    */
   'tasks': ({[key: string]: _tallship_v1_RequestCounts});
 }

@@ -11,6 +11,10 @@ export interface RouteNamesInput {
    * Those of `names` that worked only in part; see `TaskFindings.flaws`.
    */
   'flawed'?: (string)[];
+  /**
+   * The routes that a task answered with a page; see `ProbeAnswers.good_routes`.
+   */
+  'answered'?: (string)[];
 }
 
 export interface RouteNames {
@@ -22,4 +26,8 @@ export interface RouteNames {
    * Those of `names` that worked only in part; see `TaskFindings.flaws`.
    */
   'flawed': (string)[];
+  /**
+   * The routes that a task answered with a page; see `ProbeAnswers.good_routes`.
+   */
+  'answered': (string)[];
 }

@@ -9,6 +9,7 @@ import type { ServiceOptionsInput as _tallship_v1_ServiceOptionsInput, ServiceOp
 import type { TaskCountsInput as _tallship_v1_TaskCountsInput, TaskCounts as _tallship_v1_TaskCounts } from '../../tallship/v1/TaskCounts.ts';
 import type { RetainedSettingsInput as _tallship_v1_RetainedSettingsInput, RetainedSettings as _tallship_v1_RetainedSettings } from '../../tallship/v1/RetainedSettings.ts';
 import type { AwaitedRoutesInput as _tallship_v1_AwaitedRoutesInput, AwaitedRoutes as _tallship_v1_AwaitedRoutes } from '../../tallship/v1/AwaitedRoutes.ts';
+import type { ReleaseBaselineInput as _tallship_v1_ReleaseBaselineInput, ReleaseBaseline as _tallship_v1_ReleaseBaseline } from '../../tallship/v1/ReleaseBaseline.ts';
 import type { AutoscaleStatusInput as _tallship_v1_AutoscaleStatusInput, AutoscaleStatus as _tallship_v1_AutoscaleStatus } from '../../tallship/v1/AutoscaleStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -60,6 +61,10 @@ export interface ServiceInput {
    * Routes that a deployment gave this service while another service had them. The other service keeps them for as long as it claims them.
    */
   'awaitedRoutes'?: (_tallship_v1_AwaitedRoutesInput);
+  /**
+   * What the new tasks of an update are compared with. It is set from the start of an update until an update or a rollback completes.
+   */
+  'baseline'?: (_tallship_v1_ReleaseBaselineInput);
   /**
    * The replica count from before the service was scaled, which revisions record. It is set only while `spec.replicas` differs from it.
    * Scaling changes `spec.replicas` but not `spec_version`.
@@ -136,6 +141,10 @@ export interface Service {
    * Routes that a deployment gave this service while another service had them. The other service keeps them for as long as it claims them.
    */
   'awaitedRoutes'?: (_tallship_v1_AwaitedRoutes);
+  /**
+   * What the new tasks of an update are compared with. It is set from the start of an update until an update or a rollback completes.
+   */
+  'baseline'?: (_tallship_v1_ReleaseBaseline);
   /**
    * The replica count from before the service was scaled, which revisions record. It is set only while `spec.replicas` differs from it.
    * Scaling changes `spec.replicas` but not `spec_version`.

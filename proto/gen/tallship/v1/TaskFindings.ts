@@ -2,6 +2,7 @@
 // Original file: proxy-status.proto
 
 import type { TaskFaultInput as _tallship_v1_TaskFaultInput, TaskFault as _tallship_v1_TaskFault } from '../../tallship/v1/TaskFault.ts';
+import type { ProbeAnswersInput as _tallship_v1_ProbeAnswersInput, ProbeAnswers as _tallship_v1_ProbeAnswers } from '../../tallship/v1/ProbeAnswers.ts';
 
 /**
  * What a proxy has found out about the tasks that it sends requests to. It holds no times and only small counts, so that it changes rarely.
@@ -29,6 +30,7 @@ export interface TaskFindingsInput {
    * as a flaw.
    */
   'drops'?: (_tallship_v1_TaskFaultInput)[];
+  'answers'?: (_tallship_v1_ProbeAnswersInput);
 }
 
 /**
@@ -57,4 +59,5 @@ export interface TaskFindings {
    * as a flaw.
    */
   'drops': (_tallship_v1_TaskFault)[];
+  'answers'?: (_tallship_v1_ProbeAnswers);
 }

@@ -1,0 +1,28 @@
+/** Pure functions that compare what a release answers to the proxies' probes with what the release before it answered. */
+import type { Service, Task } from '../../proto/model/index.ts';
+import { label, readLabel } from '../../proto/model/labels/table.ts';
+import type { IngressNodeState } from '../../proto/model/routes/ingress-nodes.ts';
+
+/** Whether some task answers the probe of a route with a page, or with a redirect that leaves the route. */
+export function isAnswered(route: string, proxies: readonly IngressNodeState[]): boolean {
+  return proxies.some(({ status }) => status.tasks?.answers?.goodRoutes.includes(route));
+}
+
+/**
+ * Returns what a task answers on a route instead of a page, unless the service's label expects that status. The answer is a fault only if
+ * the route `isAnswered` before the release, because some apps always answer 401 or 404.
+ */
+export function badAnswerOf(
+  { spec }: Service,
+  task: Task,
+  route: string,
+  proxies: readonly IngressNodeState[],
+): string | undefined {
+  const expected = readLabel(spec.labels, label.expectStatus);
+  const answer = proxies
+    .flatMap(({ status }) => status.tasks?.answers?.bad ?? [])
+    .find((one) => one.taskId === task.id && one.route === route && one.status !== expected);
+  if (answer === undefined) return undefined;
+  const advice = `; if that is intended, set the label ${label.expectStatus.key} to ${answer.status}`;
+  return `${answer.reason}, but the previous release answered properly${answer.status >= 400 && answer.status < 500 ? advice : ''}`;
+}

@@ -1,0 +1,49 @@
+// @ts-nocheck
+// Original file: canary.proto
+
+import type { RequestCountsInput as _tallship_v1_RequestCountsInput, RequestCounts as _tallship_v1_RequestCounts } from '../../tallship/v1/RequestCounts.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * How a service's routes worked before an update. Each route is `HOST[/PATH]`.
+ */
+export interface ReleaseBaselineInput {
+  /**
+   * The routes that a task served without a fault or a flaw; see `TaskFindings`.
+   */
+  'workingRoutes'?: (string)[];
+  /**
+   * The routes that a task answered with a page; see `ProbeAnswers.good_routes`.
+   */
+  'answeredRoutes'?: (string)[];
+  /**
+   * The visitors' requests in the last minutes before the update.
+   */
+  'requests'?: (_tallship_v1_RequestCountsInput);
+  /**
+   * The Service.spec_version of the first update that was compared with this. The tasks of the release before it have a lower one.
+   */
+  'specVersion'?: (number | string | Long);
+}
+
+/**
+ * How a service's routes worked before an update. Each route is `HOST[/PATH]`.
+ */
+export interface ReleaseBaseline {
+  /**
+   * The routes that a task served without a fault or a flaw; see `TaskFindings`.
+   */
+  'workingRoutes': (string)[];
+  /**
+   * The routes that a task answered with a page; see `ProbeAnswers.good_routes`.
+   */
+  'answeredRoutes': (string)[];
+  /**
+   * The visitors' requests in the last minutes before the update.
+   */
+  'requests': (_tallship_v1_RequestCounts);
+  /**
+   * The Service.spec_version of the first update that was compared with this. The tasks of the release before it have a lower one.
+   */
+  'specVersion': (number);
+}

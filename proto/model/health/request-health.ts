@@ -1,0 +1,64 @@
+/**
+ * The rules that say when a service's requests fail too often or take too long. The canary, the update, the proxies' choice of tasks, the
+ * health check and the dashboard all use them, so that they agree.
+ */
+import type { RequestCounts } from '../../gen/tallship/v1/RequestCounts.ts';
+import { failedRequestsMin, statusClasses } from '../routes/request-stats.ts';
+
+export const noRequests: RequestCounts = { requests: 0, errors: 0 };
+
+/** The smallest number of requests whose error rate can serve as a reference. */
+export const requestsMin = 20;
+/**
+ * The G statistic from which two error rates count as different. It corresponds to three standard deviations, so equal rates count as
+ * different in about 1 of 700 samples.
+ */
+const gStatisticMin = 9;
+/** An error rate that is higher than its reference by less than this harms too few visitors to act on. */
+const errorShareMargin = 0.02;
+
+export function addCounts(...all: readonly RequestCounts[]): RequestCounts {
+  return all.reduce((a, b) => ({ requests: a.requests + b.requests, errors: a.errors + b.errors }), noRequests);
+}
+
+/** Converts `RequestStats.responses` to counts. Only a 5xx status is an error, because any client can cause a 4xx status. */
+export function countResponses(responses: readonly number[]): RequestCounts {
+  const requests = responses.reduce((sum, count) => sum + count, 0);
+  return { requests, errors: responses[statusClasses.indexOf('5xx')] ?? 0 };
+}
+
+export function errorShare({ requests, errors }: RequestCounts): number {
+  return requests === 0 ? 0 : errors / requests;
+}
+
+/** Whether `sample` has a higher error rate than `reference`, by so much that chance is an unlikely cause. */
+export function isWorse(sample: RequestCounts, reference: RequestCounts): boolean {
+  const isHigher = sample.errors * reference.requests > reference.errors * sample.requests;
+  return isHigher && sample.errors >= failedRequestsMin && gStatistic(sample, reference) >= gStatisticMin;
+}
+
+/** Whether the error rate of `sample` is far enough above that of `reference` to matter. Chance may still be the cause. */
+export function isElevated(sample: RequestCounts, reference: RequestCounts): boolean {
+  const usual = errorShare(reference);
+  return errorShare(sample) >= usual + Math.min(usual / 2, 0.1) + errorShareMargin;
+}
+
+/**
+ * Whether `sample` is worse than `reference`, and by enough to matter. Use it for samples from different times or different clients, whose
+ * error rates always differ a little.
+ */
+export function isClearlyWorse(sample: RequestCounts, reference: RequestCounts): boolean {
+  return isElevated(sample, reference) && isWorse(sample, reference);
+}
+
+/**
+ * Computes the G-test statistic for the difference between two error rates. Unlike the z-test, the G-test stays accurate when errors are
+ * rare and one sample is much smaller.
+ */
+function gStatistic(a: RequestCounts, b: RequestCounts): number {
+  const rate = (a.errors + b.errors) / (a.requests + b.requests);
+  const term = (seen: number, expected: number): number => (seen === 0 ? 0 : 2 * seen * Math.log(seen / expected));
+  const of = ({ requests, errors }: RequestCounts): number =>
+    term(errors, requests * rate) + term(requests - errors, requests * (1 - rate));
+  return of(a) + of(b);
+}

@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { ProxyFeed } from '../../../manager/dispatcher/routes/proxy-feed.ts';
+import type { DesiredStackInput } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
+import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { Service, Task } from '../../../proto/model/index.ts';
+import { ingressCapability } from '../../../proto/model/routes/ingress-nodes.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { chain, labels, service, Stack } from './stack.ts';
+
+const route = 'shop.test';
+const expects404 = { 'tallship.domain.expect-status': '404' };
+const oneByOne = { replicas: 3, update: { parallelism: 1 } };
+
+/** The image `sNNN` answers the probe with that status. `eNN` fails that percentage of requests, and `warming` all of its first 40 seconds. */
+function site(image: string, own: object = {}, more: ServiceSpecInput = {}): DesiredStackInput {
+  const domain = { 'tallship.domain': route, 'tallship.domain.port': '80', ...own };
+  return chain({ ...service('web', image, { network: 'net' }), labels: { ...labels, ...domain }, ...more });
+}
+
+async function start(t: TestContext, first: DesiredStackInput, requestsPerReport = 0) {
+  const stack = await Stack.start(t);
+  const { cluster } = stack;
+  const { clock } = cluster;
+  for (const agent of cluster.agents) agent.capabilities.push(ingressCapability);
+  const tasks = (): Task[] => cluster.store.view().list('TASK').filter(isServing);
+  const web = (): Service => stack.services()[0] ?? assert.fail();
+  const numberOf = ({ spec }: Task, kind: string): number =>
+    Number(new RegExp(`^${kind}(\\d+)`).exec(spec.container.image)?.[1] ?? 0);
+  let silentUntilMs = 0;
+  cluster.proxies = () => {
+    const answers = tasks().map((task) => ({ taskId: task.id, route, status: numberOf(task, 's') || 200 }));
+    const described = answers.map((one) => ({ ...one, reason: `the task responds with HTTP ${one.status}` }));
+    const faults = described.filter(({ status }) => status >= 500).map((one) => ({ ...one, routes: [route] }));
+    const bad = described.filter(({ status }) => status >= 400 && status < 500);
+    const goodRoutes = answers.some(({ status }) => status < 400) ? [route] : [];
+    const connected = clock.now() >= silentUntilMs;
+    const reported = connected ? { serving: true, tasks: { faults, flaws: faults, answers: { goodRoutes, bad } } } : {};
+    const status = decode('ProxyStatus', encode('ProxyStatus', reported));
+    return cluster.agents.map(({ nodeId }) => ({ nodeId, connected, current: connected, status }));
+  };
+  const report = (): void => {
+    const counts = tasks().map((task) => {
+      const requests = Math.round(requestsPerReport / tasks().length);
+      const isWarming = task.spec.container.image === 'warming' && clock.now() < task.status.goodSinceMs + 40_000;
+      return [
+        task.id,
+        { requests, errors: isWarming ? requests : Math.round((requests * numberOf(task, 'e')) / 100) },
+      ] as const;
+    });
+    const errors = counts.reduce((sum, [, one]) => sum + one.errors, 0);
+    const [backend] = ProxyFeed.build(cluster.store.view()).feed.list('ingressServices');
+    const responses = [0, counts.reduce((sum, [, one]) => sum + one.requests, -errors), 0, 0, errors];
+    const requests = [{ serviceId: web().id, responses, tasks: backend?.canary ? Object.fromEntries(counts) : {} }];
+    cluster.stats.notify(decode('NodeReport', encode('NodeReport', { requests })));
+    clock.after(5000, report);
+  };
+  const elect = async (): Promise<void> => {
+    await cluster.abdicate();
+    silentUntilMs = clock.now() + 4000;
+    cluster.lead();
+  };
+  await elect();
+  await clock.advance(5000);
+  await stack.mustDeploy(first);
+  if (requestsPerReport > 0) report();
+  await clock.advance(60_000);
+  /** Changes the service as `service update` does, and returns the message with which its update ends. */
+  const update = async (image: string, own: object = {}, meanwhile = async (): Promise<void> => undefined) => {
+    await cluster.update(web().id, (spec) => ({
+      ...spec,
+      labels: { ...spec.labels, ...own },
+      task: { ...spec.task, container: { ...spec.task.container, image } },
+    }));
+    await meanwhile();
+    await stack.until(
+      () => web().update.specVersion === web().specVersion && /PAUSED|COMPLETED/.test(web().update.state),
+    );
+    return web().update.state === 'UPDATE_COMPLETED' ? 'completed' : web().update.message;
+  };
+  const images = (): string[] =>
+    tasks()
+      .map(({ spec }) => spec.container.image)
+      .toSorted();
+  return { stack, clock, web, elect, update, images };
+}
+
+test('a deploy fails while its release answers 404 where a page was, until a label expects that', async (t) => {
+  const { stack } = await start(t, site('v1'));
+  for (const image of ['s404', 's404', 's404b']) {
+    const { error } = await stack.deploy(site(image));
+    assert.match(error?.message ?? '', /^web: shop.test fails: .*HTTP 404, .*tallship.domain.expect-status to 404$/);
+  }
+  await stack.mustDeploy(site('s404b', expects404));
+  await stack.mustDeploy(site('s404c'));
+  assert.deepEqual(stack.history().slice(-2), ['deploy healthy', 'deploy healthy']);
+});
+
+test('a rolling deploy that answers 403 stops at its first task, and is rolled back', async (t) => {
+  const { stack, web, images } = await start(t, site('v1', {}, oneByOne));
+  const seen = new Set<string>();
+  stack.onTick = () => void seen.add(images().join());
+  const { error, rollback } = await stack.deploy(site('s403', {}, oneByOne), { rollbackOnFailure: true });
+  assert.match(error?.message ?? '', /1 of 3 tasks failed: shop.test: the task responds with HTTP 403/);
+  assert.ok(![...seen].some((all) => all.includes('s403,s403')));
+  assert.deepEqual([rollback?.error, images(), web().baseline], [undefined, ['v1', 'v1', 'v1'], undefined]);
+});
+
+test('an app that has always answered 401 is healthy', async (t) => {
+  const { stack, update } = await start(t, site('s401'));
+  await stack.mustDeploy(site('s401b'));
+  assert.deepEqual([stack.history(), await update('s401c')], [['deploy healthy', 'deploy healthy'], 'completed']);
+});
+
+test('an update of the only replica is compared with the last accepted release, also by a new leader', async (t) => {
+  const { clock, elect, update, web } = await start(t, site('v1'));
+  await elect();
+  const later = (): Promise<void> => clock.advance(30_000).then(elect);
+  assert.match(await update('s500', {}, later), /^update paused: .*HTTP 500/);
+  assert.match(await update('s404', {}, later), /^update paused: .*HTTP 404/);
+  assert.match(await update('s404', { unrelated: 'label' }), /^update paused: .*HTTP 404/);
+  assert.deepEqual([await update('s404', expects404), web().baseline], ['completed', undefined]);
+});
+
+test("a release that fails a fifth of its visitors' requests fails, also when it is repeated or the leader changes", async (t) => {
+  const { stack, clock, elect, update } = await start(t, site('v1'), 25);
+  const counts = /\(20.0%\) failed on the new version, and 0 of \d+ requests on the previous one/;
+  assert.match((await stack.deploy(site('e20'))).error?.message ?? '', counts);
+  await clock.advance(180_000);
+  assert.match((await stack.deploy(site('e20'))).error?.message ?? '', counts);
+  assert.match(await update('e20b', {}, () => clock.advance(85_000).then(elect)), counts);
+  await stack.mustDeploy(site('v2'));
+});
+
+test('errors that the previous release had too, or that end while the app starts, fail no release', async (t) => {
+  const { stack } = await start(t, site('e20'), 100);
+  for (const image of ['e22', 'v1', 'warming']) await stack.mustDeploy(site(image));
+  assert.deepEqual(new Set(stack.history()), new Set(['deploy healthy']));
+});
