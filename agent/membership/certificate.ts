@@ -57,8 +57,7 @@ function explainDates(error: unknown): never {
   if (state === undefined) throw error;
   throw new AppError(
     code,
-    `the manager's certificate ${state} at this host's time, ${new Date().toISOString()}; correct this host's clock or the manager's ` +
-      'clock, and try again in a minute',
+    `the manager's certificate ${state} at this host's time; correct this host's clock or the manager's clock, and try again in a minute`,
     error,
   );
 }

@@ -9,6 +9,7 @@ const exemptions: Readonly<Record<string, string>> = {
   'agent/backup/restic-error.ts resticError': 'restic has no error codes',
   'agent/backup/restic.ts Restic': 'restic reports its own retries only in its output',
   'agent/build/steps/git.ts kindOfGitError': 'git has no error codes',
+  'agent/membership/certificate.ts explainDates': 'grpc-js names the reason for a failed handshake only in its message',
   'agent/network/firewall/firewall.ts Firewall': 'iptables names its backend only in its output',
   'agent/runtime/processes/conmon.ts shellExitCode': 'the OCI runtime has no error codes',
   'agent/volume/tar.ts importArchive': 'tar reports some failures only in its output',
