@@ -249,7 +249,18 @@ async function previewVariables(
     const original = await variablesOf(context, stack);
     if (original === undefined || own === undefined) return undefined;
     const { variables, envFiles } = overlaid(original, own);
-    return { ...original, variables, envFiles, lockedVariables: own.lockedVariables };
+    // The preview's own record covers the env files that only its branch has.
+    const { inputs = noInputs } = original;
+    const isNew = ({ path }: { readonly path: string }): boolean =>
+      !inputs.serviceFiles.some((one) => one.path === path);
+    const serviceFiles = [...inputs.serviceFiles, ...(own.inputs?.serviceFiles.filter(isNew) ?? [])];
+    return {
+      ...original,
+      variables,
+      envFiles,
+      lockedVariables: own.lockedVariables,
+      inputs: { ...inputs, serviceFiles },
+    };
   } catch (error) {
     if (toAppError(error).code !== 'forbidden') throw error;
     if (areNeeded)

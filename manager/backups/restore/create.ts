@@ -9,7 +9,7 @@ import type { StartGroup } from '../../../proto/gen/tallship/v1/StartGroup.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { StackWriter } from '../../deployments/index.ts';
-import { overlaid } from '../../../proto/model/stacks/stored-variables.ts';
+import { overlaid, valueIn, variablesOfFile } from '../../../proto/model/stacks/stored-variables.ts';
 import { updateStack } from '../../deployments/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
 import { stackOf, type Objects } from './objects.ts';
@@ -104,10 +104,15 @@ export function restoreVariables(tx: Transaction, name: string, saved: Stack): v
 }
 
 export function describeNewerVariables(view: View, name: string, saved: Stack): string[] {
-  const current = new Map(Object.entries(view.get('STACK', name)?.variables ?? {}));
-  const changed = Object.entries(saved.variables).flatMap(([key, value]) =>
-    (current.get(key) ?? value) === value ? [] : key,
+  const current = view.get('STACK', name);
+  const pairs = [
+    [saved.variables, current?.variables] as const,
+    ...saved.envFiles.map(({ path, variables }) => [variables, current && variablesOfFile(current, path)] as const),
+  ];
+  const differing = pairs.flatMap(([before, after]) =>
+    Object.entries(before).flatMap(([key, value]) => ((valueIn(after, key) ?? value) === value ? [] : key)),
   );
+  const changed = [...new Set(differing)];
   if (changed.length === 0) return [];
   return [
     `the stored variables ${changed.join(', ')} of stack ${name} differ from the backup's, and its next deploy will use them`,

@@ -286,7 +286,10 @@ describe('network policies', { concurrency: 4 }, () => {
       return run('stack run -d web');
     };
     await deploy({ web: service({ [to]: 'none' }) });
-    assert.match(await runWith({}), /^\d+ warning: this job of shop_web lacks its tallship.allow-to;/s);
+    assert.match(
+      await runWith({}),
+      /^\d+ using stack shop\nwarning: this job of shop_web lacks its tallship.allow-to;/s,
+    );
     await setCapabilities('node2', ...formatCapabilities, lacksModule);
     assert.match(await runWith({ [to]: 'none' }), /^125 .*shop_web-run-\d .*: no suitable node .*lacks br_netfilter/s);
   });

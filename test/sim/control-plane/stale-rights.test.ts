@@ -117,7 +117,11 @@ for (const [loss, build, code] of losses) {
     for (const call of [
       (ci: Caller) => submit(ci, 'first'),
       (ci: Caller) => ci.change({ action: 'CREATE', object: { service: { spec: web() } } }),
-      (ci: Caller) => ci.control.UpdateStackVariables({ stack: 'shop', set: { A: '1' }, unset: [], lock: [], unlock: [] }, ci.context),
+      (ci: Caller) =>
+        ci.control.UpdateStackVariables(
+          { stack: 'shop', set: { A: '1' }, unset: [], lock: [], unlock: [] },
+          ci.context,
+        ),
     ]) {
       const { ci, store, during } = await start(t);
       await assert.rejects(

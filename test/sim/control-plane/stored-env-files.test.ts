@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { runTsctl } from '../../../cli/testing/run-tsctl.ts';
+import { describeNewerVariables, restoreVariables } from '../../../manager/backups/restore/create.ts';
 import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
 import { Checkout } from './checkout.ts';
 import { attachCli, suggestion } from './cli-cluster.ts';
@@ -127,6 +128,30 @@ describe('a missing env file', { concurrency: true }, () => {
     for (const name of Object.keys(files)) await shop.write(name);
     await shop.run(diff);
     assert.deepEqual(environmentOf(shop, 'shop_app'), ['A="$a" # b', 'B=db', 'C=own']);
+  });
+
+  it("gives a preview the original's variables below its own, and none of the original's locks", async (t) => {
+    const shop = await Checkout.start(t, { env_file: 'app.env' });
+    await shop.write('app.env', 'A=a\nB=b');
+    for (const line of ['import app.env', 'lock A', 'set --preview try B=own']) await shop.run(`stack env ${line}`);
+    await shop.write('app.env');
+    await shop.run(`${deploy} --preview try`);
+    assert.deepEqual(environmentOf(shop, 'shop-try_app'), ['A=a', 'B=own']);
+    await shop.write('app.env', 'A=local\nB=own');
+    assert.match(await shop.run(`${deploy} --preview try`), /variable A from app\.env overrides/);
+  });
+
+  it('gets its variables and locks back from a backup, below those that are stored since', async (t) => {
+    const shop = await Checkout.start(t, { env_file: 'app.env' });
+    const { store } = shop.cli.cluster;
+    for (const line of ['set --for app.env A=a B=old', 'lock A']) await shop.run(`stack env ${line}`);
+    const saved = store.view().get('STACK', 'shop') ?? assert.fail();
+    for (const line of ['unset A', 'set --for app.env B=new']) await shop.run(`stack env ${line}`);
+    assert.match(describeNewerVariables(store.view(), 'shop', saved).join(), /variables B of stack shop differ/);
+    await store.update((tx) => restoreVariables(tx, 'shop', saved));
+    await shop.run(deploy);
+    assert.deepEqual(environmentOf(shop, 'shop_app'), ['A=a', 'B=new']);
+    assert.deepEqual(store.view().get('STACK', 'shop')?.lockedVariables, ['A']);
   });
 
   it('shows no change to a read-only credential, which cannot read values that are not deployed', async (t) => {
