@@ -42,11 +42,14 @@ export async function killExec(context: Context, session: ExecSession): Promise<
 }
 
 /** The processes in the command's session or with its marker, their descendants, and the members of the sessions that any of them leads. */
-function membersOf(processes: readonly ProcessInfo[], { snapshot }: ExecSession): Set<number> {
+function membersOf(processes: readonly ProcessInfo[], { snapshot, entry }: ExecSession): Set<number> {
   const members = new Set(processes.filter(({ isMarked }) => isMarked).map(({ pid }) => pid));
   // The OCI runtime gives each exec a session, but the command need not be its leader.
-  const own = processes.find(({ pid }) => pid === snapshot.pid)?.session;
-  for (const { pid, session } of processes) if (session === own) members.add(pid);
+  const sessionOf = (wanted: number): number | undefined => processes.find(({ pid }) => pid === wanted)?.session;
+  const own = sessionOf(snapshot.pid);
+  // Never take the session of the container's main process, in case a runtime leaves an exec in it.
+  if (own !== sessionOf(entry.container.pid))
+    for (const { pid, session } of processes) if (session === own) members.add(pid);
   // The loop also visits the members that it adds.
   for (const member of members) {
     for (const { pid, parent, session } of processes) if (parent === member || session === member) members.add(pid);
