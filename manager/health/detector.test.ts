@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { untilAborted } from '../../proto/base/index.ts';
 import type { BackupRunState } from '../../proto/gen/tallship/v1/BackupRunState.ts';
 import type { ReplicationInput } from '../../proto/gen/tallship/v1/Replication.ts';
 import { stackLabel } from '../../proto/model/stacks/stack.ts';
@@ -212,7 +213,7 @@ test('a new target is told of open problems, and without a target they are only 
 test('open problems are bounded, and the others start when there is room', async (t) => {
   const notified = await startWithNodes(t);
   const { store, clock } = notified;
-  notified.answers.set('main', async () => 'connection refused');
+  notified.answers.set('main', (_, signal) => untilAborted(new Promise<never>(() => undefined), signal));
   const ids = Array.from({ length: problemsMax + 1 }, (_, at) => `n${at}`);
   await store.update((tx) => ids.forEach((id) => tx.create('NODE', { id, status: { state: 'DOWN' } })));
   await clock.advance(30_000);

@@ -4,6 +4,8 @@ import type { View } from '../store/index.ts';
 
 export const queuedMax = 200;
 
+export const notifyFailingKind = 'notify-failing';
+
 /** Returns a notification's ID, which stays the same when any leader sends the message again. */
 export function messageId({ problemId, event }: Notification): string {
   return `${problemId}-${event}`;
@@ -14,8 +16,9 @@ export function listeners(view: View): NotifyTarget[] {
   return view.list('NOTIFY_TARGET').filter(({ spec }) => spec.type !== 'heartbeat');
 }
 
-/** Whether a target that receives messages wants this one. */
-export function wants({ risks }: NotifyTarget['spec'], { isRisk }: { readonly isRisk?: boolean }): boolean {
+/** Whether a target that receives messages wants this one. Only the other targets are told that a target fails. */
+export function wants({ name, risks }: NotifyTarget['spec'], { isRisk, kind, object }: Partial<Notification>): boolean {
+  if (kind === notifyFailingKind && object === name) return false;
   return isRisk !== true || risks === true;
 }
 

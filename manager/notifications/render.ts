@@ -66,7 +66,7 @@ function asSlack(cluster: Sender, message: Notification): Content {
     .replaceAll('<', '&lt;')
     .replaceAll('>', '&gt;')
     .replace(/@|\](?=\()/g, '$&\u200b')
-    // Cut the text to 2000 characters, because Discord refuses a longer message, which would block the target's queue.
+    // Cut the text to 2000 characters, because Discord refuses a longer message.
     .slice(0, 2000)
     .toWellFormed();
   return { headers: json, body: JSON.stringify({ text, mrkdwn: false, unfurl_links: false, unfurl_media: false }) };

@@ -13,7 +13,9 @@ const hang: SendWebhook = (_, signal) => untilAborted(new Promise(() => undefine
 test('a dead target is retried with backoff, in order and across an election, and delays no other', async (t) => {
   const notified = await startWithNodes(t);
   const { store, clock } = notified;
-  notified.answers.set('dead', async () => 'connection refused').set('slow', hang);
+  notified.answers.set('dead', async () => ({ reason: 'connection refused', blames: 'target' })).set('slow', hang);
+  // The messages about the dead target itself are the subject of set-aside.test.ts.
+  notified.ignored = [...notified.ignored, 'notify-failing'];
   await notified.set('dead');
   await notified.set('slow');
   await setNode(notified, 'a', 'DOWN');
@@ -24,7 +26,7 @@ test('a dead target is retried with backoff, in order and across an election, an
   const delays = times.slice(1).map((time, at) => time - (times[at] ?? 0));
   assert.deepEqual(delays, [1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300]);
   const status = (): unknown[] => overviewOf(store.view()).targets.flatMap(({ queued, error }) => [queued, error]);
-  assert.deepEqual(status(), [2, 'connection refused', 0, '', 2, '']);
+  assert.deepEqual(status(), [2, 'connection refused', 0, '', 3, '']);
 
   // Nobody knows whether the request that hung has arrived, so the next leader repeats it, with the same ID.
   notified.answers.delete('slow');

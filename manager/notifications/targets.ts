@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Notification } from '../../proto/gen/tallship/v1/Notification.ts';
 import type { NotificationOverview } from '../../proto/gen/tallship/v1/NotificationOverview.ts';
 import type { NotifyTarget } from '../../proto/gen/tallship/v1/NotifyTarget.ts';
@@ -6,6 +7,7 @@ import { isTargetName, problemOfTarget } from '../../proto/model/health/notify-t
 import { AppError } from '../../proto/rpc/index.ts';
 import { clusterVersion, type Transaction, type View } from '../store/index.ts';
 import { enqueue, listeners, wants } from '../health/index.ts';
+import { afterDelivery } from './deliveries.ts';
 
 const targetsMax = 10;
 
@@ -30,11 +32,12 @@ export function setTarget(tx: Transaction, given: NotifyTargetSpec): void {
     throw new AppError('failedPrecondition', `a cluster can have at most ${targetsMax} notification targets`);
   const isHeartbeat = spec.type === 'heartbeat';
   if (present !== undefined && (present.spec.type === 'heartbeat') === isHeartbeat) {
+    const retry = present.setAside.length > 0 && { retryAtMs: 0 };
     const news = openProblems(view).filter(
       (start) => !isHeartbeat && wants(spec, start) && !wants(present.spec, start),
     );
     const { queue } = enqueue(present, news);
-    tx.patch('NOTIFY_TARGET', spec.name, { spec, queue, error: '', dropped: 0, deliveredAtMs: 0 });
+    tx.patch('NOTIFY_TARGET', spec.name, { spec, queue, error: '', dropped: 0, deliveredAtMs: 0, ...retry });
     return;
   }
   // Touch the existing targets, so that this transaction conflicts with a concurrent one that records a problem, which the new target would
@@ -62,6 +65,13 @@ function withRisks(
   return isTold && isPossible && spec.type !== 'heartbeat' ? { ...spec, risks: true } : spec;
 }
 
+/** Stores the result of a test request, unless the target has changed since. `error` is empty if the target accepted the request. */
+export function recordTest(tx: Transaction, spec: NotifyTargetSpec, error: string): void {
+  const target = tx.get('NOTIFY_TARGET', spec.name);
+  if (target === undefined || !isDeepStrictEqual(target.spec, spec)) return;
+  tx.patch('NOTIFY_TARGET', target.id, error === '' ? afterDelivery(target, undefined, tx.nowMs) : { error });
+}
+
 export function removeTarget(tx: Transaction, name: string): void {
   tx.remove('NOTIFY_TARGET', findTarget(tx.view, name).id);
   forgetProblemsWithout(tx, name);
@@ -84,7 +94,7 @@ function openProblems(view: View): Notification[] {
 }
 
 export function overviewOf(view: View): NotificationOverview {
-  const targets = view.list('NOTIFY_TARGET').map(({ spec, queue, dropped, deliveredAtMs, error }) => {
+  const targets = view.list('NOTIFY_TARGET').map(({ spec, queue, dropped, deliveredAtMs, error, setAside }) => {
     const { name, type, intervalMs, risks } = spec;
     return {
       name,
@@ -96,6 +106,7 @@ export function overviewOf(view: View): NotificationOverview {
       deliveredAtMs,
       error,
       ...(risks === true && { risks }),
+      setAside,
     };
   });
   return { targets, problems: openProblems(view).filter(({ isRisk }) => isRisk !== true) };

@@ -114,7 +114,8 @@ test("users' text adds no header to an ntfy request, and stays within its limits
 
 test('a redirect is not followed, and no error quotes the URL', async () => {
   await using receiver = await startReceiver();
-  const get = (url: string): Promise<string | undefined> => sendWebhook({ method: 'GET', url, headers: {} }, signal);
+  const get = async (url: string): Promise<string | undefined> =>
+    (await sendWebhook({ method: 'GET', url, headers: {} }, signal))?.reason;
   assert.equal(await get(`${receiver.url}/302`), 'HTTP 302 Found; redirects are not followed, so set the final URL');
   assert.equal(await get(`${receiver.url}/404`), 'HTTP 404 Not Found');
   assert.deepEqual(
@@ -129,13 +130,24 @@ test('a redirect is not followed, and no error quotes the URL', async () => {
   assert.equal(await get(receiver.url), 'connection refused');
 });
 
+test('a response blames the message, the target, or either', async () => {
+  await using receiver = await startReceiver();
+  const expected = { message: [400, 413, 422], target: [302, 401, 410, 429], unknown: [403, 404, 500, 502, 503] };
+  for (const [blames, statuses] of Object.entries(expected))
+    for (const status of statuses)
+      assert.equal(
+        (await sendWebhook({ method: 'GET', url: `${receiver.url}/${status}`, headers: {} }, signal))?.blames,
+        blames,
+      );
+});
+
 test('a server that does not answer fails after ten seconds', async () => {
   await using receiver = await startReceiver();
   const clock = new VirtualClock();
   const result = sendWebhook({ method: 'GET', url: `${receiver.url}/hang`, headers: {} }, signal, clock);
   await receiver.untilReceived(1);
   await clock.advance(10_000);
-  assert.equal(await result, 'no response within 10s');
+  assert.deepEqual(await result, { reason: 'no response within 10s', blames: 'unknown', isTimeout: true });
 });
 
 test("the environment's proxy is used", async (t) => {
@@ -146,7 +158,7 @@ test("the environment's proxy is used", async (t) => {
   // Loopback addresses never use a proxy, but this name for one does.
   const url = 'http://hooks.localhost/503';
   assert.equal(
-    await sendWebhook({ method: 'GET', url, headers: {} }, signal),
+    (await sendWebhook({ method: 'GET', url, headers: {} }, signal))?.reason,
     'HTTP 503 Service Unavailable (through the proxy)',
   );
   assert.equal(proxy.received[0]?.line, `GET ${url}`);

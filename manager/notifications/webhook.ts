@@ -7,8 +7,16 @@ import { Transport } from '../../proto/http/transport.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { WebhookRequest } from './render.ts';
 
-/** Gives the reason for a failure, in words that hold no part of the URL, or undefined on success. Throws only when aborted. */
-export type SendWebhook = (request: WebhookRequest, signal: AbortSignal) => Promise<string | undefined>;
+export interface Failure {
+  /** The reason, in words that hold no part of the URL. */
+  readonly reason: string;
+  /** Whether the target refused this message, would have refused any, or may have done either, as with a 500 or a timeout. */
+  readonly blames: 'message' | 'target' | 'unknown';
+  readonly isTimeout?: boolean;
+}
+
+/** Returns undefined if the target accepted the request. Throws only when aborted. */
+export type SendWebhook = (request: WebhookRequest, signal: AbortSignal) => Promise<Failure | undefined>;
 
 const timeoutMs = 10_000;
 
@@ -28,7 +36,7 @@ export async function sendWebhook(
   { method, url, headers, body }: WebhookRequest,
   signal: AbortSignal,
   clock: Clock = systemClock,
-): Promise<string | undefined> {
+): Promise<Failure | undefined> {
   const transport = new Transport({}, true);
   const timeout = new AbortController();
   const cancel = clock.after(timeoutMs, () => timeout.abort());
@@ -41,14 +49,26 @@ export async function sendWebhook(
     const { status, body: response } = await untilAborted(sent, either);
     if (status >= 200 && status < 300) return void response.destroy();
     const said = await errorText(response);
-    return describeStatus(status) + (said === '' || quotesRequest(said, { url, headers }) ? '' : `: ${said}`) + route;
+    const detail = said === '' || quotesRequest(said, { url, headers }) ? '' : `: ${said}`;
+    return { reason: describeStatus(status) + detail + route, blames: blameOf(status) };
   } catch (error) {
     signal.throwIfAborted();
-    return (timeout.signal.aborted ? `no response within ${timeoutMs / 1000}s` : describeError(error)) + route;
+    if (timeout.signal.aborted)
+      return { reason: `no response within ${timeoutMs / 1000}s${route}`, blames: 'unknown', isTimeout: true };
+    // A receiver that crashes on a message resets the connection. Any other error comes before the receiver has seen the message.
+    return {
+      reason: describeError(error) + route,
+      blames: codesOf(error).includes('ECONNRESET') ? 'unknown' : 'target',
+    };
   } finally {
     cancel();
     transport.close();
   }
+}
+
+function blameOf(status: number): Failure['blames'] {
+  if ([400, 413, 422].includes(status)) return 'message';
+  return status < 400 || [401, 410, 429].includes(status) ? 'target' : 'unknown';
 }
 
 function describeStatus(status: number): string {

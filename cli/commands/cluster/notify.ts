@@ -3,6 +3,7 @@ import { nanosecondsPerMs, parseDuration } from '../../../proto/base/text/durati
 import { decodeText } from '../../../proto/base/text/decode-text.ts';
 import type { Notification } from '../../../proto/gen/tallship/v1/Notification.ts';
 import type { NotifyTargetStatus } from '../../../proto/gen/tallship/v1/NotifyTargetStatus.ts';
+import type { SetAsideMessage } from '../../../proto/gen/tallship/v1/SetAsideMessage.ts';
 import { problemOfTarget, targetTypes } from '../../../proto/model/health/notify-target.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note, print, type Io } from '../../base/io.ts';
@@ -98,8 +99,26 @@ const targetListing: Listing<NotifyTargetStatus> = {
     { title: 'TYPE', value: ({ type, intervalMs }) => (intervalMs === 0 ? type : `${type} (${intervalMs / 1000}s)`) },
     { title: 'HOST', value: ({ host }) => host },
     { title: 'RISKS', value: ({ risks }) => (risks === true ? 'yes' : 'no'), wide: true },
-    { title: 'QUEUED', value: ({ queued, dropped }) => `${queued}${dropped === 0 ? '' : ` (${dropped} dropped)`}` },
+    { title: 'QUEUED', value: queuedText },
     { title: 'DELIVERED', value: ({ deliveredAtMs: atMs }) => (atMs === 0 ? 'never' : ago(atMs, Date.now())) },
+    { title: 'ERROR', value: ({ error }) => error },
+  ],
+};
+
+function queuedText({ queued, setAside, dropped }: NotifyTargetStatus): string {
+  const others = [setAside.length > 0 && `${setAside.length} set aside`, dropped > 0 && `${dropped} dropped`].filter(
+    Boolean,
+  );
+  return others.length === 0 ? String(queued) : `${queued} (${others.join(', ')})`;
+}
+
+const setAsideListing: Listing<SetAsideMessage & { readonly target: string }> = {
+  id: ({ message }) => `${message.problemId}-${message.event}`,
+  columns: [
+    { title: 'TARGET', value: ({ target }) => target },
+    { title: 'REFUSED', value: ({ atMs }) => ago(atMs, Date.now()) },
+    { title: 'EVENT', value: ({ message }) => message.event },
+    { title: 'TITLE', value: ({ message }) => message.title },
     { title: 'ERROR', value: ({ error }) => error },
   ],
 };
@@ -119,9 +138,14 @@ function showCommand(context: Context): Command {
   const command = new Command('show')
     .aliases(['ls', 'list'])
     .description('List the targets, with their undelivered messages and last error')
-    .option('--problems', 'list the open problems that the targets were told of instead');
-  return withListFlags(command).action(async (flags: ListFlags & { problems?: boolean }) => {
+    .option('--problems', 'list the open problems that the targets were told of instead')
+    .addOption(new Option('--set-aside', 'list the messages that the targets refused instead').conflicts('problems'));
+  return withListFlags(command).action(async (flags: ListFlags & { problems?: boolean; setAside?: boolean }) => {
     const { targets, problems } = await call(context, (api, options) => api.getNotifications({}, options));
+    if (flags.setAside === true) {
+      const rows = targets.flatMap(({ name, setAside }) => setAside.map((one) => ({ target: name, ...one })));
+      return printList(context.io, setAsideListing, rows, flags);
+    }
     if (flags.problems !== true) return printList(context.io, targetListing, targets, flags);
     // Fail if no target receives problems, because an empty list would suggest that there are none.
     if (targets.every(({ type }) => type === 'heartbeat'))

@@ -4,6 +4,7 @@ import { maintenanceNotes, type HealthList } from '../../health/index.ts';
 import {
   findTarget,
   overviewOf,
+  recordTest,
   removeTarget,
   renderRequest,
   sendWebhook,
@@ -34,7 +35,9 @@ export function notificationsService(store: Store, detector: () => HealthList | 
       const view = store.view();
       const { spec } = findTarget(view, name);
       const request = renderRequest(spec, view.cluster(), testMessage(name, newId(), Date.now()));
-      return { error: (await sendWebhook(request, signal)) ?? '' };
+      const error = (await sendWebhook(request, signal))?.reason ?? '';
+      await store.update((tx) => recordTest(tx, spec, error));
+      return { error };
     },
     GetNotifications: async () => overviewOf(store.view()),
     async ListProblems({ stack }) {

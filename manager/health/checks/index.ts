@@ -6,6 +6,7 @@ import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
 import { LinkCheck } from './links.ts';
 import { floatingIpDown } from './floating-ips.ts';
 import { diskLow, managerUnreachable, nodeDown, poolLow } from './nodes.ts';
+import { notifyFailing } from './notify-targets.ts';
 import { moveFailed, restoreFailed } from './operations.ts';
 import { crashLoop, deployFailed, updateFailed } from './services.ts';
 import { tasksFailing } from './tasks.ts';
@@ -46,5 +47,6 @@ export function createChecks({ proxyReports }: CheckSources): Check[] {
     failover,
     copyLate,
     backupFailed,
+    notifyFailing,
   ];
 }

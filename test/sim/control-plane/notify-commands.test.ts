@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
 import { notificationsService } from '../../../manager/api/health/notifications.ts';
+import { testMessage } from '../../../manager/notifications/index.ts';
 import { startReceiver } from '../../../manager/notifications/testing/receiver.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import { asHolder } from '../../../manager/testing/guarded.ts';
@@ -58,12 +59,22 @@ test('targets are set, tested, shown and removed, and their secrets are never pr
   );
   assert.match(receiver.received[0]?.body ?? '', /"event":"test".*"name":"production"/);
 
+  assert.match((await notify('show')).out, /\na +json +\S+ +0 +[\w ]+ ago *\nb .* never +HTTP 500 /);
+
   await store.update((tx) => {
-    tx.patch('NOTIFY_TARGET', 'a', { error: 'connection refused', dropped: 2 });
+    const setAside = [{ message: testMessage('a', 'p', 0), error: 'HTTP 400 Bad Request', atMs: tx.nowMs }];
+    tx.patch('NOTIFY_TARGET', 'a', { error: 'connection refused', dropped: 2, deliveredAtMs: 0, setAside });
     tx.put('PROBLEM', { id: 'p', start: { kind: 'node-down', object: 'h2', command: 'tsctl node ps h2' } });
   });
   const { out } = await notify('show');
-  assert.match(out, /\na +json +127\.0\.0\.1:\d+ +0 \(2 dropped\) +never +connection refused\nb +heartbeat \(60s\) /);
+  assert.match(
+    out,
+    /\na +json +127\.0\.0\.1:\d+ +0 \(1 set aside, 2 dropped\) +never +connection refused\nb +heartbeat \(60s\) /,
+  );
+  assert.match(
+    (await notify('show --set-aside')).out,
+    /\na +[\w ]+ ago +test +test of notification target a +HTTP 400 Bad Request\n$/,
+  );
   assert.match((await notify('show --problems')).out, /\nnode-down +h2 .* tsctl node ps h2\n$/);
   assert.doesNotMatch(out + tested.err + (await notify('show -o json')).out, /SECRET/);
   const viewer = await start(t, 'read-only', store);

@@ -3,6 +3,7 @@
 
 import type { NotifyTargetSpecInput as _tallship_v1_NotifyTargetSpecInput, NotifyTargetSpec as _tallship_v1_NotifyTargetSpec } from '../../tallship/v1/NotifyTargetSpec.ts';
 import type { NotificationInput as _tallship_v1_NotificationInput, Notification as _tallship_v1_Notification } from '../../tallship/v1/Notification.ts';
+import type { SetAsideMessageInput as _tallship_v1_SetAsideMessageInput, SetAsideMessage as _tallship_v1_SetAsideMessage } from '../../tallship/v1/SetAsideMessage.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -27,6 +28,14 @@ export interface NotifyTargetInput {
    * Why the latest delivery attempt failed. The text contains no part of the URL, which is a secret.
    */
   'error'?: (string);
+  /**
+   * The messages that the target refused, oldest first. They are out of the queue, so that they hold back no others.
+   */
+  'setAside'?: (_tallship_v1_SetAsideMessageInput)[];
+  /**
+   * When the messages in `set_aside` are sent again.
+   */
+  'retryAtMs'?: (number | string | Long);
 }
 
 /**
@@ -51,4 +60,12 @@ export interface NotifyTarget {
    * Why the latest delivery attempt failed. The text contains no part of the URL, which is a secret.
    */
   'error': (string);
+  /**
+   * The messages that the target refused, oldest first. They are out of the queue, so that they hold back no others.
+   */
+  'setAside': (_tallship_v1_SetAsideMessage)[];
+  /**
+   * When the messages in `set_aside` are sent again.
+   */
+  'retryAtMs'?: (number);
 }

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: notifications.proto
 
+import type { SetAsideMessageInput as _tallship_v1_SetAsideMessageInput, SetAsideMessage as _tallship_v1_SetAsideMessage } from '../../tallship/v1/SetAsideMessage.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface NotifyTargetStatusInput {
@@ -19,6 +20,7 @@ export interface NotifyTargetStatusInput {
    * Whether the target is told of risks as well as problems.
    */
   'risks'?: (boolean);
+  'setAside'?: (_tallship_v1_SetAsideMessageInput)[];
 }
 
 export interface NotifyTargetStatus {
@@ -37,4 +39,5 @@ export interface NotifyTargetStatus {
    * Whether the target is told of risks as well as problems.
    */
   'risks'?: (boolean);
+  'setAside': (_tallship_v1_SetAsideMessage)[];
 }
