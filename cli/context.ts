@@ -65,6 +65,42 @@ export class Context {
   }
 
   /**
+   * Returns a function for each host through which the target can be reached, which opens a context for that host alone. The caller must
+   * close the contexts. Their SSH logins never prompt, because several may run at once.
+   */
+  async eachHost(io: Io): Promise<(() => Promise<Context>)[]> {
+    const { target } = this;
+    const open = (): Context => {
+      const host = new Context(io);
+      host.#target = target;
+      host.#command = this.#command;
+      return host;
+    };
+    if (!this.isRemote) return [async () => open()];
+    const { Remote } = await import('./client/remote/remote.ts');
+    const failover = await this.#openFailover();
+    const routes =
+      failover?.routes ?? target.endpoints.map((endpoint) => ({ endpoint, sshOptions: target.sshOptions ?? [] }));
+    return routes.map(({ endpoint, sshOptions }) => async () => {
+      const host = open();
+      const route = { endpoint, sshOptions: ['-oBatchMode=yes', ...sshOptions] };
+      host.#target = { ...target, name: undefined, endpoints: [endpoint], sshOptions: route.sshOptions };
+      host.#remote = new Remote(
+        host.#target,
+        io,
+        failover && { routes: [route], admit: failover.admit.bind(failover) },
+      );
+      try {
+        host.#remoteHasManager = (await host.#remote.anyHost()).hasManager;
+        return host;
+      } catch (error) {
+        host.close();
+        throw error;
+      }
+    });
+  }
+
+  /**
    * Called before a command's action, with a name such as `volume ls`. For commands that act on either the cluster or the host, it finds
    * out whether a remote target has a manager.
    */

@@ -119,6 +119,8 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Notifications.SetTarget': admins,
   'Notifications.TestTarget': admins,
   'Notifications.RemoveTarget': admins,
+  'Quorum.GetLeaderlessPeriod': ['manager'],
+  'Quorum.ListQuorumProblems': nodes,
   'ImageRetention.List': nodes,
   'VolumeReplication.Promote': admins,
   'VolumeRetention.PlanLeave': nodes,

@@ -12,6 +12,7 @@ import { admitClients, AuditLog, LeaderClient } from './api/index.ts';
 import { Bus, type BusOptions } from './bus/index.ts';
 import { readCredentials, type ManagerConfig } from './config.ts';
 import { startLeading } from './leading.ts';
+import { openQuorumMonitor, startOutageReport } from './quorum/index.ts';
 import { demoteLostManagers, untilLeading } from './recovery.ts';
 import { callErrors, createServices } from './services.ts';
 import { openState } from './state.ts';
@@ -50,6 +51,8 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
   const bus = new Bus(busOptions(config, clusterId, store));
   const leader = new LeaderClient(raft, () => credentials);
   const audit = new AuditLog({ store, raft, leader, clock: systemClock, log: createLog({ component: 'audit' }) });
+  const quorumLog = createLog({ component: 'quorum' });
+  const monitor = await openQuorumMonitor({ ...config, raft, credentials: () => credentials, log: quorumLog });
   let term: ReturnType<typeof startLeading> | undefined;
   const terms = followTerms({
     raft,
@@ -68,7 +71,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
         ownNodeId: config.nodeId,
         followsOutage,
       });
-      return term.running;
+      return [...term.running, startOutageReport({ store, monitor, clock: systemClock, log: quorumLog })];
     },
   });
   const { forUsers, forNodes } = createServices({
@@ -79,6 +82,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     bus,
     leader,
     audit,
+    quorum: { monitor, ownNodeId: config.nodeId },
     dispatcher: () => (raft.status().leading ? term?.dispatcher : undefined),
     floating: () => (raft.status().leading ? term?.floating : undefined),
     backups: () => (raft.status().leading ? term?.backups : undefined),
@@ -106,7 +110,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
       // Give the audit log time to send the new leader its records of calls that ended during the transfer.
       await Promise.race([audit.stop(), sleep(termEndMs, undefined, { ref: false })]);
       leader.close();
-      await Promise.all([...servers.map((server) => server.stop()), bus.stop(), announcing.stop()]);
+      await Promise.all([...servers.map((server) => server.stop()), bus.stop(), announcing.stop(), monitor.stop()]);
     },
   };
   try {

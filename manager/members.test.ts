@@ -9,7 +9,7 @@ import { createMemoryStore } from './store/index.ts';
 const log = createLog({ component: 'test', level: 'silent' });
 
 function member(raftId: number): RaftMemberStatus {
-  return { raftId, nodeId: `m${raftId}`, address: '', voter: true, joining: false, progress: undefined };
+  return { raftId, nodeId: `m${raftId}`, address: '', voter: true, joining: false, silentMs: 0, progress: undefined };
 }
 
 /** As manager 2, which leads, has it. */

@@ -1,6 +1,7 @@
 import { imagesOf } from '../proto/model/images/content.ts';
 import { isFinal } from '../proto/model/index.ts';
-import { AppError, type CallContext, type Implementations } from '../proto/rpc/index.ts';
+import { AppError, type Implementations } from '../proto/rpc/index.ts';
+import { requireMember } from './api/rights/require-operator.ts';
 import type { Bus } from './bus/index.ts';
 import { shortfallsOfLeaving } from './protection/index.ts';
 import type { RaftNode } from './raft/index.ts';
@@ -63,13 +64,4 @@ function retainedImages(view: View, nodeId: string, forStandbys: boolean): strin
     : [...retainedContainers(view), ...tasks.map(({ spec }) => spec.container)];
   const references = containers.flatMap((container) => [...imagesOf(container), container.imageContent]);
   return [...new Set(references)].filter((reference) => reference !== '');
-}
-
-/**
- * Returns the caller's node ID, and throws unless that node is in the store. The certificate alone is not enough, because a removed node's
- * stays valid until it expires.
- */
-function requireMember(view: View, { peer }: CallContext): string {
-  if (typeof peer === 'object' && view.get('NODE', peer.nodeId) !== undefined) return peer.nodeId;
-  throw new AppError('forbidden', 'only a node of this cluster may do this');
 }

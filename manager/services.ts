@@ -12,6 +12,7 @@ import {
   type LeaderClient,
 } from './api/index.ts';
 import { backupsService, type BackupsServiceOptions } from './api/backups/backups.ts';
+import { listWithoutQuorum, quorumService, type QuorumOptions } from './api/health/quorum.ts';
 import { certificatesService } from './api/routes/certificates.ts';
 import { createIngress } from './api/routes/ingress.ts';
 import { floatingServices, type FloatingServicesOptions } from './api/routes/floating-ips.ts';
@@ -42,6 +43,7 @@ export interface ServicesOptions {
   readonly bus: Bus;
   readonly leader: LeaderClient;
   readonly audit: AuditLog;
+  readonly quorum: Pick<QuorumOptions, 'monitor' | 'ownNodeId'>;
   readonly dispatcher: () => Dispatcher | undefined;
   readonly floating: FloatingServicesOptions['floating'];
   readonly backups: BackupsServiceOptions['backups'];
@@ -58,6 +60,7 @@ export function createServices({
   bus,
   leader,
   audit,
+  quorum,
   dispatcher,
   floating,
   backups,
@@ -112,9 +115,17 @@ export function createServices({
     }),
     RaftTransport: { ...raft.service, Join: admitManagers(store, raft) },
     FloatingLeases,
+    Quorum: quorumService({ ...quorum, store, latestReports }),
     ...nodeServices({ store, raft, bus }),
   };
-  return { forUsers: guardServices(forUsers, { store, raft, leader, audit }), forNodes };
+  const guards = {
+    store,
+    raft,
+    leader,
+    audit,
+    listWithoutQuorum: listWithoutQuorum({ ...quorum, store, latestReports }),
+  };
+  return { forUsers: guardServices(forUsers, guards), forNodes };
 }
 
 /**

@@ -85,6 +85,7 @@ export class Membership {
   readonly #rejoins: Reconciler;
   /** The error message to keep if the leader does not let this refused host rejoin. */
   #pendingRefusal = '';
+  #disconnectedAtMs: number | undefined;
 
   constructor(options: MembershipOptions) {
     const { stateDirectory, clock, log } = options;
@@ -144,6 +145,11 @@ export class Membership {
   get managerAddresses(): readonly string[] {
     const { member } = this;
     return member?.role === 'manager' ? [ownAddress(member), ...otherManagers(member)] : (member?.managers ?? []);
+  }
+
+  /** When the node lost its session with the leader. Undefined while it has one, and if it has had none since the agent started. */
+  get disconnectedAtMs(): number | undefined {
+    return this.#node.observed === undefined ? this.#disconnectedAtMs : undefined;
   }
 
   /** Returns the node's TLS credentials. Throws if the node is not in a cluster. */
@@ -345,6 +351,7 @@ export class Membership {
 
   /** Forgets the leader's view of this node when the session ends, because the node's role may change while it is disconnected. */
   noteDisconnected(): void {
+    if (this.#node.observed !== undefined) this.#disconnectedAtMs = this.#options.clock.now();
     this.#node.observed = undefined;
     this.#changes.notify();
   }

@@ -6,6 +6,7 @@ import { contentRoutes, type ContentParts } from './content.ts';
 import { controlRoute } from './control.ts';
 import { clusterOptions, membershipRoutes, type MembershipParts } from './membership.ts';
 import { networkRoutes } from './network.ts';
+import { quorumRoute } from './quorum.ts';
 
 type Parts = BackupParts & ContentParts & MembershipParts & { readonly network: HostNetwork };
 
@@ -15,6 +16,7 @@ export function clusterRoutes(parts: Parts): (own: OwnApi) => Route<Handler>[] {
     ...membershipRoutes(parts),
     ...contentRoutes(parts, own.context),
     controlRoute(clusterOptions(parts)),
+    quorumRoute(parts),
     ...backupRoutes(parts),
     ...networkRoutes(parts.network, parts.clock, own.context),
     ...openSwarmApi(clusterOptions(parts), own, parts.encryption),

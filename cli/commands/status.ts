@@ -5,17 +5,13 @@ import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { columnsOf, note, print } from '../base/io.ts';
 import { serviceCall } from '../client/call-service.ts';
+import { ProblemFinder } from '../client/find-problems.ts';
 import type { Context } from '../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
 import { printDrawing } from '../output/paint.ts';
 import { ago } from '../output/units.ts';
 import { drawStatus } from './shared/draw-status.ts';
 import { forEachArgument } from './shared/for-each.ts';
-
-const call = serviceCall(
-  'Notifications',
-  'to list problems (until then, use `tsctl node ls` and `tsctl stack status`)',
-);
 
 /** How long `tsctl status` waits for a complete list of problems. The limit is longer than a new leader takes to catch up. */
 const waitMsMax = 35_000;
@@ -93,8 +89,9 @@ function acknowledgeCommand(context: Context): Command {
  */
 async function awaitVerdict(context: Context): Promise<ListProblemsResponse> {
   const deadlineMs = systemClock.now() + waitMsMax;
+  using finder = new ProblemFinder(context);
   for (let polls = 0; ; polls += 1) {
-    const list = await call(context, (api, options) => api.listProblems({}, options));
+    const list = await finder.list();
     if (list.problems.length > 0 || list.gap === '') return list;
     if (systemClock.now() >= deadlineMs)
       throw new AppError('unavailable', `cannot tell whether there are problems: ${list.gap}; see \`tsctl node ls\``);

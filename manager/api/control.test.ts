@@ -19,7 +19,7 @@ const local: CallContext = {
 
 function member(raftId: number, reachable: boolean): RaftMemberStatus {
   const progress = { state: 'replicate', match: 1, reachable } as const;
-  return { raftId, nodeId: `m${raftId}`, address: '', voter: true, joining: false, progress };
+  return { raftId, nodeId: `m${raftId}`, address: '', voter: true, joining: false, silentMs: 0, progress };
 }
 
 const image = { task: { container: { image: 'web' } } };

@@ -554,6 +554,7 @@ export class Member implements RaftNode {
       snapshotIndex: this.#options.disk.latest?.snapshot.metadata.index ?? 0,
       isDiskFull: this.#isDiskFull,
       refusal: this.#refusal,
+      silentMs: (raftId) => this.#liveness.silentMs(raftId),
       isSilent: this.#ticksWithoutLeader * tickMs > limitMs ? isSilent : undefined,
       isReachable: (raftId) => this.#isReachable(raftId),
     });

@@ -13,6 +13,7 @@ export interface StatusSources {
   readonly isDiskFull: boolean;
   readonly refusal: string | undefined;
   readonly isReachable: (raftId: number) => boolean;
+  readonly silentMs: (raftId: number) => number;
   /** Whether a peer has long been silent. The function is provided only while this member has had no leader for a long time. */
   readonly isSilent: ((raftId: number) => boolean) | undefined;
 }
@@ -40,12 +41,13 @@ export function describeStatus(sources: StatusSources): RaftStatus {
   };
 }
 
-function describeMember(member: Member, { core, isReachable }: StatusSources): RaftMemberStatus {
+function describeMember(member: Member, { core, isReachable, silentMs }: StatusSources): RaftMemberStatus {
   const { voters, votersOutgoing } = core.confState;
   const progress = core.members.find(({ id }) => id === member.raftId);
   return {
     ...member,
     voter: voters.includes(member.raftId) || votersOutgoing.includes(member.raftId),
+    silentMs: silentMs(member.raftId),
     progress: progress && describeProgress(progress, isReachable(member.raftId)),
   };
 }

@@ -130,6 +130,8 @@ export interface RaftMemberStatus extends RaftPeer {
   readonly voter: boolean;
   /** If true, the member is a learner that is promoted to voter automatically once it has caught up. */
   readonly joining: boolean;
+  /** How long ago this manager received a Raft message from the member. It is `Infinity` if it has received none. */
+  readonly silentMs: number;
   /** The member's replication progress. It is undefined except in the leader's status. */
   readonly progress:
     | {

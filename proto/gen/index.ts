@@ -126,6 +126,7 @@ import type * as GenericResource_ from './tallship/v1/GenericResource.ts';
 import type * as GetBackupsRequest_ from './tallship/v1/GetBackupsRequest.ts';
 import type * as GetIngressRequest_ from './tallship/v1/GetIngressRequest.ts';
 import type * as GetKeySettingsRequest_ from './tallship/v1/GetKeySettingsRequest.ts';
+import type * as GetLeaderlessPeriodRequest_ from './tallship/v1/GetLeaderlessPeriodRequest.ts';
 import type * as GetNotificationsRequest_ from './tallship/v1/GetNotificationsRequest.ts';
 import type * as GetRecoveryKeyRequest_ from './tallship/v1/GetRecoveryKeyRequest.ts';
 import type * as GetRequest_ from './tallship/v1/GetRequest.ts';
@@ -162,6 +163,7 @@ import type * as JobSchedule_ from './tallship/v1/JobSchedule.ts';
 import type * as KeptVolume_ from './tallship/v1/KeptVolume.ts';
 import type * as KeyAndCertificate_ from './tallship/v1/KeyAndCertificate.ts';
 import type * as KeySettings_ from './tallship/v1/KeySettings.ts';
+import type * as LeaderlessPeriod_ from './tallship/v1/LeaderlessPeriod.ts';
 import type * as Lease_ from './tallship/v1/Lease.ts';
 import type * as LeaseRequest_ from './tallship/v1/LeaseRequest.ts';
 import type * as LeaveAnswer_ from './tallship/v1/LeaveAnswer.ts';
@@ -179,6 +181,7 @@ import type * as ListOutagesRequest_ from './tallship/v1/ListOutagesRequest.ts';
 import type * as ListPreviewsRequest_ from './tallship/v1/ListPreviewsRequest.ts';
 import type * as ListProblemsRequest_ from './tallship/v1/ListProblemsRequest.ts';
 import type * as ListProblemsResponse_ from './tallship/v1/ListProblemsResponse.ts';
+import type * as ListQuorumProblemsRequest_ from './tallship/v1/ListQuorumProblemsRequest.ts';
 import type * as ListRequest_ from './tallship/v1/ListRequest.ts';
 import type * as ListShortfallsRequest_ from './tallship/v1/ListShortfallsRequest.ts';
 import type * as ListStackRevisionsRequest_ from './tallship/v1/ListStackRevisionsRequest.ts';
@@ -349,6 +352,7 @@ import type * as ServiceDependency_ from './tallship/v1/ServiceDependency.ts';
 import type * as ServiceNames_ from './tallship/v1/ServiceNames.ts';
 import type * as ServiceOptions_ from './tallship/v1/ServiceOptions.ts';
 import type * as ServiceSpec_ from './tallship/v1/ServiceSpec.ts';
+import type * as SetAsideMessage_ from './tallship/v1/SetAsideMessage.ts';
 import type * as SetMaintenanceRequest_ from './tallship/v1/SetMaintenanceRequest.ts';
 import type * as SetMaintenanceResponse_ from './tallship/v1/SetMaintenanceResponse.ts';
 import type * as SetNotifyTargetResponse_ from './tallship/v1/SetNotifyTargetResponse.ts';
@@ -567,6 +571,7 @@ export interface MessageTypes {
   GetBackupsRequest: { input: GetBackupsRequest_.GetBackupsRequestInput; output: GetBackupsRequest_.GetBackupsRequest };
   GetIngressRequest: { input: GetIngressRequest_.GetIngressRequestInput; output: GetIngressRequest_.GetIngressRequest };
   GetKeySettingsRequest: { input: GetKeySettingsRequest_.GetKeySettingsRequestInput; output: GetKeySettingsRequest_.GetKeySettingsRequest };
+  GetLeaderlessPeriodRequest: { input: GetLeaderlessPeriodRequest_.GetLeaderlessPeriodRequestInput; output: GetLeaderlessPeriodRequest_.GetLeaderlessPeriodRequest };
   GetNotificationsRequest: { input: GetNotificationsRequest_.GetNotificationsRequestInput; output: GetNotificationsRequest_.GetNotificationsRequest };
   GetRecoveryKeyRequest: { input: GetRecoveryKeyRequest_.GetRecoveryKeyRequestInput; output: GetRecoveryKeyRequest_.GetRecoveryKeyRequest };
   GetRequest: { input: GetRequest_.GetRequestInput; output: GetRequest_.GetRequest };
@@ -603,6 +608,7 @@ export interface MessageTypes {
   KeptVolume: { input: KeptVolume_.KeptVolumeInput; output: KeptVolume_.KeptVolume };
   KeyAndCertificate: { input: KeyAndCertificate_.KeyAndCertificateInput; output: KeyAndCertificate_.KeyAndCertificate };
   KeySettings: { input: KeySettings_.KeySettingsInput; output: KeySettings_.KeySettings };
+  LeaderlessPeriod: { input: LeaderlessPeriod_.LeaderlessPeriodInput; output: LeaderlessPeriod_.LeaderlessPeriod };
   Lease: { input: Lease_.LeaseInput; output: Lease_.Lease };
   LeaseRequest: { input: LeaseRequest_.LeaseRequestInput; output: LeaseRequest_.LeaseRequest };
   LeaveAnswer: { input: LeaveAnswer_.LeaveAnswerInput; output: LeaveAnswer_.LeaveAnswer };
@@ -620,6 +626,7 @@ export interface MessageTypes {
   ListPreviewsRequest: { input: ListPreviewsRequest_.ListPreviewsRequestInput; output: ListPreviewsRequest_.ListPreviewsRequest };
   ListProblemsRequest: { input: ListProblemsRequest_.ListProblemsRequestInput; output: ListProblemsRequest_.ListProblemsRequest };
   ListProblemsResponse: { input: ListProblemsResponse_.ListProblemsResponseInput; output: ListProblemsResponse_.ListProblemsResponse };
+  ListQuorumProblemsRequest: { input: ListQuorumProblemsRequest_.ListQuorumProblemsRequestInput; output: ListQuorumProblemsRequest_.ListQuorumProblemsRequest };
   ListRequest: { input: ListRequest_.ListRequestInput; output: ListRequest_.ListRequest };
   ListShortfallsRequest: { input: ListShortfallsRequest_.ListShortfallsRequestInput; output: ListShortfallsRequest_.ListShortfallsRequest };
   ListStackRevisionsRequest: { input: ListStackRevisionsRequest_.ListStackRevisionsRequestInput; output: ListStackRevisionsRequest_.ListStackRevisionsRequest };
@@ -790,6 +797,7 @@ export interface MessageTypes {
   ServiceNames: { input: ServiceNames_.ServiceNamesInput; output: ServiceNames_.ServiceNames };
   ServiceOptions: { input: ServiceOptions_.ServiceOptionsInput; output: ServiceOptions_.ServiceOptions };
   ServiceSpec: { input: ServiceSpec_.ServiceSpecInput; output: ServiceSpec_.ServiceSpec };
+  SetAsideMessage: { input: SetAsideMessage_.SetAsideMessageInput; output: SetAsideMessage_.SetAsideMessage };
   SetMaintenanceRequest: { input: SetMaintenanceRequest_.SetMaintenanceRequestInput; output: SetMaintenanceRequest_.SetMaintenanceRequest };
   SetMaintenanceResponse: { input: SetMaintenanceResponse_.SetMaintenanceResponseInput; output: SetMaintenanceResponse_.SetMaintenanceResponse };
   SetNotifyTargetResponse: { input: SetNotifyTargetResponse_.SetNotifyTargetResponseInput; output: SetNotifyTargetResponse_.SetNotifyTargetResponse };
@@ -986,6 +994,10 @@ export interface ServiceTypes {
     ListOperations: { kind: 'unary'; request: 'ListOperationsRequest'; response: 'OperationList' };
     GetOperation: { kind: 'unary'; request: 'OperationReference'; response: 'Operation' };
     CancelOperation: { kind: 'unary'; request: 'OperationReference'; response: 'Operation' };
+  };
+  Quorum: {
+    GetLeaderlessPeriod: { kind: 'unary'; request: 'GetLeaderlessPeriodRequest'; response: 'LeaderlessPeriod' };
+    ListQuorumProblems: { kind: 'unary'; request: 'ListQuorumProblemsRequest'; response: 'ListProblemsResponse' };
   };
   RaftTransport: {
     Stream: { kind: 'clientStream'; request: 'RaftBatch'; response: 'RaftStreamEnd' };

@@ -21,7 +21,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['raft', 'store'],
     ['routes'],
     ['orchestrator', 'allocator', 'scheduler', 'volumes', 'dispatcher', 'ca', 'bus', 'health'],
-    ['deployments', 'autoscaler', 'certificates', 'floating', 'shutdowns', 'notifications'],
+    ['deployments', 'autoscaler', 'certificates', 'floating', 'shutdowns', 'notifications', 'quorum'],
     ['previews'],
     ['backups'],
     ['protection'],

@@ -1,6 +1,7 @@
 /** The single place that decides who may call the user-facing services, and which manager answers a call. */
 import type { ChangeRequest } from '../../../proto/gen/tallship/v1/ChangeRequest.ts';
 import type { ClientCredential } from '../../../proto/gen/tallship/v1/ClientCredential.ts';
+import type { ListProblemsRequest } from '../../../proto/gen/tallship/v1/ListProblemsRequest.ts';
 import {
   hasRole,
   holderOf,
@@ -17,11 +18,12 @@ import type { AuditLog } from '../audit/audit-log.ts';
 import { requireUpgraded } from '../cluster/feature-gate.ts';
 import { credentialKey, type LeaderClient } from '../leader-client.ts';
 import { describeLeaderless } from '../cluster/leaderless.ts';
+import type { ListWithoutQuorum } from '../health/quorum.ts';
 import { authorizeCall, currentCredential } from './authorize-call.ts';
 import { forward } from './forward.ts';
 import { intercept, type AnyMethod, type Call } from './intercept.ts';
 import { redactions } from './redactions.ts';
-import { denied, ruleOf, type AnyRule } from './rule.ts';
+import { denied, requireStackInScope, ruleOf, type AnyRule } from './rule.ts';
 import { scopedReads } from './scoped-reads.ts';
 import { scopedTunnel } from './scoped-tunnel.ts';
 import { scopedWrites } from './scoped-writes.ts';
@@ -31,6 +33,7 @@ export interface GuardOptions {
   readonly raft: Pick<RaftNode, 'status' | 'linearizableRead'>;
   readonly leader: Pick<LeaderClient, 'isLeading' | 'to'>;
   readonly audit?: Pick<AuditLog, 'record'>;
+  readonly listWithoutQuorum?: ListWithoutQuorum;
 }
 
 /**
@@ -58,6 +61,10 @@ async function guard(call: Call, own: AnyMethod, options: GuardOptions): Promise
   const isDirect = call.context.credential !== undefined;
   const claimed = isDirect ? call.context : withForwardedCredential(call.context, store.view());
   requireRole(claimed, method.role, store.view());
+  if (name === 'ListProblems') {
+    const local = await listLocally(input as ListProblemsRequest, claimed, options);
+    if (local !== undefined) return local;
+  }
   // Catch up with the leader first, so that a follower that lags behind does not accept a revoked credential.
   if (isDirect) await catchUp(raft, claimed.signal);
   const isAnsweredHere = !method.isForwarded || leader.isLeading;
@@ -82,6 +89,23 @@ async function guard(call: Call, own: AnyMethod, options: GuardOptions): Promise
   // roles.
   const redact = isDirect && credential?.role !== 'admin' ? ruleOf(redactions, service, name) : undefined;
   return redact && credential ? redact(input, { next: answer, credential, context, store }) : answer(input);
+}
+
+/**
+ * Answers `ListProblems` from this manager's own store if it has lost the quorum. The credential is checked against that store, which lacks
+ * a revocation that a majority elsewhere has made since.
+ */
+async function listLocally(
+  { stack }: ListProblemsRequest,
+  context: CallContext,
+  options: GuardOptions,
+): Promise<unknown> {
+  return options.listWithoutQuorum?.(stack, context.signal, (view) => {
+    const credential = context.credential && currentCredential(view, context.credential);
+    if (!isScoped(credential)) return undefined;
+    if (stack !== '') requireStackInScope(credential, stack);
+    return credential.scope;
+  });
 }
 
 /**

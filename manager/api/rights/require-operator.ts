@@ -27,3 +27,12 @@ export function actorOf({ peer, metadata }: CallContext): string {
   if (peer.role === 'operator') return `credential:${peer.nodeId}${claimed.endsWith(viaDashboard) ? viaDashboard : ''}`;
   return (peer.role === 'manager' && claimed) || `node:${peer.nodeId}`;
 }
+
+/**
+ * Returns the caller's node ID, and throws unless that node is in the store. The certificate alone is not enough, because a removed node's
+ * stays valid until it expires.
+ */
+export function requireMember(view: View, { peer }: CallContext): string {
+  if (typeof peer === 'object' && view.get('NODE', peer.nodeId) !== undefined) return peer.nodeId;
+  throw new AppError('forbidden', 'only a node of this cluster may do this');
+}

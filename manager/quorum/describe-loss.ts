@@ -1,0 +1,147 @@
+import type { ListProblemsResponseInput } from '../../proto/gen/tallship/v1/ListProblemsResponse.ts';
+import { needsLease } from '../../proto/model/cluster/outage.ts';
+import { quorumAdvice, quorumLostKind } from '../../proto/model/health/quorum.ts';
+import type { NodeReport } from '../../proto/model/health/telemetry.ts';
+import type { Service, Task } from '../../proto/model/index.ts';
+import { stackOf } from '../../proto/model/stacks/stack.ts';
+import { durationText } from '../health/index.ts';
+import type { View } from '../store/index.ts';
+import type { QuorumLoss } from './quorum-monitor.ts';
+
+/** The most names that one list in the text has. The entry's IDs are complete. */
+const namesMax = 10;
+/** How old a node's flow report may be to count as evidence of which hosts are up. */
+const reportAgeMsMax = 15_000;
+
+export interface LossContext {
+  readonly ownNodeId: string;
+  readonly nowMs: number;
+  /** The latest flow report of each node. The event bus delivers them without a quorum. */
+  readonly reports: readonly NodeReport[];
+  /** If it is not empty, only the services of this stack are named. */
+  readonly stack: string;
+  /** Whether the caller may know of a service. */
+  readonly isVisible: (service: Service) => boolean;
+}
+
+/** Builds the list of problems that a manager without a leader gives, from its own copy of the store. */
+export function describeLoss(view: View, loss: QuorumLoss, context: LossContext): ListProblemsResponseInput {
+  const { ownNodeId, nowMs, stack } = context;
+  const own = hostnames(view, [ownNodeId]);
+  const sinceMs = Math.round(loss.sinceMs ?? latestChangeMs(view));
+  const age = `${own} last heard from a leader ${loss.sinceMs === undefined ? 'at most ' : ''}${durationText(nowMs - sinceMs)} ago`;
+  const { lostIds, upIds } = judgeHosts(view, loss, context);
+  const effects = effectsOf(view, new Set(lostIds), context);
+  const workerIds = lostIds.filter((id) => !loss.silentIds.includes(id));
+  const { title, reason } = explain(view, loss, own);
+  const sentences = [
+    reason,
+    upIds.length > 0 &&
+      `Test packets still reach ${hostnames(view, upIds)}, so the fault is in the manager process or its port`,
+    workerIds.length > 0 && `Also unreachable: ${hostnames(view, workerIds)}`,
+    ...effects.sentences,
+    'Other containers keep running, but nothing is deployed, replaced or backed up',
+    `This is what ${own} knows; ${age.replace(own, 'it')}`,
+    quorumAdvice.text,
+  ];
+  const problem = {
+    id: `${quorumLostKind}/cluster`,
+    kind: quorumLostKind,
+    severity: 'critical',
+    object: 'cluster',
+    title,
+    cause: sentences.filter(Boolean).join('. '),
+    command: quorumAdvice.command,
+    stack,
+    serviceIds: effects.serviceIds,
+    nodeIds: [...loss.silentIds, ...workerIds],
+    sinceMs,
+  };
+  return { problems: [problem], gap: `other problems cannot be checked without a leader, and ${age}` };
+}
+
+function explain(view: View, { voterIds, silentIds }: QuorumLoss, own: string): { title: string; reason: string } {
+  const answering = voterIds.length - silentIds.length;
+  const needed = Math.floor(voterIds.length / 2) + 1;
+  const silent = hostnames(view, silentIds);
+  if (answering >= needed) {
+    return {
+      title: `the manager on ${own} has no leader, although ${answering} of ${voterIds.length} managers answer`,
+      reason: `${silent && `no answer from ${silent}; `}the managers may be overloaded or have slow disks, or ${own} may be cut off from their leader`,
+    };
+  }
+  return {
+    title: `the managers have no quorum: no answer from ${silent}`,
+    reason: `${own} reaches ${answering} of ${voterIds.length} managers, and a quorum needs ${needed}. The others may be down, or only cut off from ${own} and still running`,
+  };
+}
+
+/**
+ * Decides which hosts are lost, from the test packets that the surviving nodes exchange. Without such evidence, a host is lost if its
+ * manager does not answer, or if the last leader had marked it as down. `upIds` are the hosts that are up although their managers are silent.
+ */
+function judgeHosts(
+  view: View,
+  { silentIds, sinceMs = 0 }: QuorumLoss,
+  { reports, nowMs, ownNodeId }: LossContext,
+): { lostIds: string[]; upIds: string[] } {
+  const paths = reports
+    .filter(({ endMs }) => endMs > Math.max(sinceMs, nowMs - reportAgeMsMax))
+    .flatMap((one) => one.paths);
+  const byPeer = Map.groupBy(
+    paths.filter(({ state }) => state !== 'unknown'),
+    ({ peerNodeId }) => peerNodeId,
+  );
+  // A path may still count as up in the first reports after a host has died.
+  const isSettled = nowMs - sinceMs > 2 * reportAgeMsMax;
+  const lost = view.list('NODE').filter(({ id, status }) => {
+    if (id === ownNodeId || status.hasLeft === true) return false;
+    const isDown = byPeer.get(id)?.every(({ state }) => state === 'down');
+    const isSuspect = silentIds.includes(id) || status.state === 'DOWN';
+    return isDown === true || (isSuspect && !(isDown === false && isSettled));
+  });
+  const lostIds = lost.map(({ id }) => id);
+  return { lostIds, upIds: silentIds.filter((id) => !lostIds.includes(id)) };
+}
+
+function effectsOf(
+  view: View,
+  lostIds: ReadonlySet<string>,
+  { stack, isVisible }: LossContext,
+): { serviceIds: string[]; sentences: string[] } {
+  const isRunning = ({ desiredState, status }: Task): boolean =>
+    desiredState === 'RUNNING' && status.state === 'RUNNING';
+  const tasksByService = Map.groupBy(view.list('TASK').filter(isRunning), ({ serviceId }) => serviceId);
+  const services = view
+    .list('SERVICE')
+    .filter((one) => isVisible(one) && (stack === '' || stackOf(one.spec) === stack));
+  const rows = services.map(({ id, spec: { name } }) => {
+    const tasks = tasksByService.get(id) ?? [];
+    const kept = tasks.filter(({ nodeId }) => !lostIds.has(nodeId));
+    return { id, name, all: tasks.length, lost: tasks.length - kept.length, isFenced: kept.some(needsLease) };
+  });
+  const hit = rows.filter(({ lost }) => lost > 0).toSorted((a, b) => b.lost / b.all - a.lost / a.all);
+  const fenced = rows.filter(({ isFenced }) => isFenced);
+  const counts = hit.map(({ name, lost, all }) => `${name} (${lost} of ${all})`);
+  return {
+    serviceIds: [...new Set([...hit, ...fenced].map(({ id }) => id))],
+    sentences: [
+      hit.length > 0 ? `Services with tasks on the unreachable hosts: ${listText(counts)}` : '',
+      fenced.length > 0
+        ? `Services that stop without a quorum, because they are fenced: ${listText(fenced.map(({ name }) => name))}`
+        : '',
+    ],
+  };
+}
+
+function latestChangeMs(view: View): number {
+  return [...view.list('NODE'), ...view.list('TASK')].reduce((latest, one) => Math.max(latest, one.updatedAtMs), 0);
+}
+
+export function hostnames(view: View, nodeIds: readonly string[]): string {
+  return listText(nodeIds.map((id) => view.get('NODE', id)?.description.hostname || id).toSorted());
+}
+
+function listText(names: readonly string[]): string {
+  return names.slice(0, namesMax).join(', ') + (names.length > namesMax ? ` and ${names.length - namesMax} more` : '');
+}

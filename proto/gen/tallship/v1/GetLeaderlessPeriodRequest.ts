@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: quorum.proto
+
+
+export interface GetLeaderlessPeriodRequestInput {
+}
+
+export interface GetLeaderlessPeriodRequest {
+}

@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: quorum.proto
+
+
+export interface ListQuorumProblemsRequestInput {
+}
+
+export interface ListQuorumProblemsRequest {
+}
