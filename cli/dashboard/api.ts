@@ -1,6 +1,9 @@
 /** The types of the data that the dashboard server sends to the page. The data holds no environment variables, secrets or configs. */
 
-/** An object's health. `unknown` means not measured or still starting, and is never shown as healthy or as a fault. */
+/**
+ * How an object is drawn. `unknown` means not measured, still starting or otherwise neither healthy nor a fault. Only the leader's list of
+ * problems makes a service, a volume or a domain faulty. Tasks and lines are drawn by what was measured.
+ */
 export type Health = 'ok' | 'unknown' | 'degraded' | 'failed';
 
 /** The cluster at one moment. */
@@ -18,6 +21,8 @@ export interface Snapshot {
   readonly failedLookups: readonly FailedLookup[];
   /** Says which data is missing, and why. */
   readonly warnings: readonly string[];
+  /** Set if the connected manager cannot reach a leader. A task then counts as running only if its node has just reported it. */
+  readonly lacksQuorum?: boolean | undefined;
 }
 
 export interface Named {
@@ -58,6 +63,32 @@ export interface Service extends Named {
   /** The progress of an update or a rollback, present while one is running or paused. */
   readonly progress?: Progress | undefined;
   readonly policy?: Policy | undefined;
+  /** The requests of the last minute. Absent if the service has no domain, or nothing was measured. */
+  readonly requests?: Requests | undefined;
+  /** Present for a job, except in a snapshot of the past. */
+  readonly job?: Job | undefined;
+}
+
+export interface Requests {
+  readonly perSecond: number;
+  readonly count: number;
+  /** The number of responses with a 5xx status. */
+  readonly errors: number;
+  readonly latencyP95Ms?: number | undefined;
+}
+
+export interface Job {
+  /** The latest run that the cluster still has tasks of. */
+  readonly last?: JobRun | undefined;
+  /** The cron expression and its time zone. */
+  readonly schedule?: string | undefined;
+  readonly nextAtMs?: number | undefined;
+}
+
+export interface JobRun {
+  readonly state: 'running' | 'complete' | 'failed' | 'stopped';
+  readonly startedAtMs: number;
+  readonly endedAtMs?: number | undefined;
 }
 
 /** A service's network policy. An absent list allows all traffic, and an empty list allows none. */
@@ -179,6 +210,22 @@ export interface Problem {
   readonly serviceIds: readonly string[];
   readonly nodeIds: readonly string[];
   readonly sinceMs: number;
+  /** Why waiting is enough, if it is. `command` then only shows the progress. */
+  readonly wait?: string | undefined;
+  /** The ID of the problem that this entry is a consequence of. */
+  readonly causedBy?: string | undefined;
+}
+
+/** The leader's list. In each part, causes come before their effects. */
+export interface ProblemList {
+  readonly problems: readonly Problem[];
+  /** What harms nothing yet. The health of a risk is `unknown`. */
+  readonly risks: readonly Problem[];
+  readonly acknowledged: readonly Problem[];
+  /** One sentence for each check that could not run. */
+  readonly unchecked: readonly string[];
+  /** Why the whole list may be incomplete. Empty if it is complete. */
+  readonly gap: string;
 }
 
 export interface History {
@@ -200,7 +247,29 @@ export interface Outage {
   readonly endMs?: number | undefined;
 }
 
-/** A service's resource usage at one time, summed over its tasks. A `cpuPercent` of 100 is one core. */
+export interface UsageQuery {
+  readonly kind: 'service' | 'host';
+  readonly id: string;
+  readonly spanMs: number;
+}
+
+/** The usage of a service or a host over time. The range begins no earlier than the manager's history. */
+export interface Usage {
+  readonly sinceMs: number;
+  readonly untilMs: number;
+  readonly stepMs: number;
+  /** Oldest first. A step in which nothing was measured has no sample. */
+  readonly samples: readonly UsageSample[];
+  /** The deploys and rollbacks in the range, oldest first. Absent if the timeline cannot be read. */
+  readonly deploys?: readonly Deploy[] | undefined;
+}
+
+export interface Deploy {
+  readonly atMs: number;
+  readonly text: string;
+}
+
+/** The average usage in one step. A `cpuPercent` of 100 is one core of a service, or all cores of a host. */
 export interface UsageSample {
   readonly atMs: number;
   readonly cpuPercent: number;
@@ -244,10 +313,9 @@ export interface TracedPath {
 /** The response type for each path below `api/`. */
 export interface Responses {
   readonly snapshot: Snapshot;
-  /** The cluster's problems, ordered so that causes come before their effects. */
-  readonly problems: { readonly problems: readonly Problem[] };
+  readonly problems: ProblemList;
   readonly history: History;
-  readonly usage: readonly UsageSample[];
+  readonly usage: Usage;
   readonly logs: readonly LogLine[];
   readonly trace: readonly TracedPath[];
 }

@@ -1,5 +1,6 @@
+import { historyMs } from '../../proto/model/health/telemetry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import type { Responses, TraceRequest } from './api.ts';
+import type { Responses, TraceRequest, UsageQuery } from './api.ts';
 import { actionNames, type ActionRequest, type LogBatch, type LogQuery, type TableResponses } from './tables-api.ts';
 
 export interface Query {
@@ -14,7 +15,7 @@ export interface Source {
   /** The cluster's current problems, even while the page shows a past time. */
   problems(): Promise<Responses['problems']>;
   history(query: Query): Promise<Responses['history']>;
-  usage(serviceId: string, query: Query): Promise<Responses['usage']>;
+  usage(of: UsageQuery, query: Query): Promise<Responses['usage']>;
   logs(serviceId: string, query: Query): Promise<Responses['logs']>;
   trace(request: TraceRequest): Promise<Responses['trace']>;
 }
@@ -80,8 +81,11 @@ export async function callBackend(
       return source.problems();
     case 'api/history':
       return source.history({ atMs, signal });
-    case 'api/usage':
-      return source.usage(serviceId(), { atMs, signal });
+    case 'api/usage': {
+      const kind = parameters.has('host') ? 'host' : 'service';
+      const spanMs = parameters.has('span') ? Number(read('span', /^[1-9]\d{0,7}$/, 'milliseconds')) : historyMs;
+      return source.usage({ kind, id: read(kind, /^\w+$/, `a ${kind} ID`), spanMs }, { atMs, signal });
+    }
     case 'api/logs':
       return source.logs(serviceId(), { atMs, signal });
     case 'api/trace':

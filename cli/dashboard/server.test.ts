@@ -11,7 +11,7 @@ const source: Source = {
   problems: () => assert.fail(),
   snapshot: async ({ atMs = 0 }) => ({ ...sampleCluster({ hosts: 1, stacks: 0, replicas: 0 }), atMs }),
   history: () => Promise.reject(new AppError('unavailable', 'no leader')),
-  usage: async () => [],
+  usage: () => assert.fail(),
   logs: async () => [],
   trace: async () => [],
 };

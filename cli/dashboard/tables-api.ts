@@ -17,9 +17,6 @@ export interface ServiceUsage {
   readonly cpuPercent?: number | undefined;
   readonly memoryBytes?: number | undefined;
   readonly memoryLimitBytes?: number | undefined;
-  readonly requestsPerSecond?: number | undefined;
-  readonly errorPercent?: number | undefined;
-  readonly latencyP95Ms?: number | undefined;
 }
 
 export interface HostUsage {
@@ -60,8 +57,6 @@ export interface Domain {
   readonly serviceId: string;
   readonly service: string;
   readonly stack: string;
-  /** The worse of the route's health and the certificate's health. */
-  readonly health: Health;
   /** The route's health. `state` is the word that `tsctl ingress ls` shows, such as `down` or `maintenance`. */
   readonly route: Rated & { readonly state: string };
   /** The route's options as text, such as `port 8080`, `password` or `redirect to example.org`. */

@@ -1,12 +1,8 @@
-import { Cron } from 'croner';
-import type { JobSchedule } from '../../proto/gen/tallship/v1/JobSchedule.ts';
+import { timeAfter } from '../../proto/base/cron.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isJob, optionsOf, scheduleLabel } from '../../proto/model/index.ts';
 
-/** The schedule's first time after `afterMs`; undefined when there is none. Throws for an invalid schedule. */
-export function timeAfter({ pattern, timezone }: JobSchedule, afterMs: number): number | undefined {
-  return new Cron(pattern, { timezone }).nextRun(new Date(afterMs))?.getTime();
-}
+export { timeAfter };
 
 export function problemsOfSchedule(spec: ServiceSpec, nowMs: number): string[] {
   const { schedule } = optionsOf(spec);

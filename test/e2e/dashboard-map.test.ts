@@ -12,6 +12,7 @@ import { chromiumPath, launchBrowser } from '../../proto/testing/browser.ts';
 
 const small = { width: 1280, height: 720 };
 const large = { width: 1440, height: 900 };
+const emptyList = { risks: [], acknowledged: [], unchecked: [], gap: '' };
 
 /** Runs in the page, and lists what makes the map hard to read. It is a string because this project has no DOM types. */
 const findFlaws = `(() => {
@@ -69,7 +70,7 @@ describe(
       const source = demoSource(() => snapshot);
       const problems = async (): ReturnType<typeof source.problems> => {
         if (listed instanceof AppError) throw listed;
-        return listed === undefined ? source.problems() : { problems: listed };
+        return listed === undefined ? source.problems() : { ...emptyList, problems: listed };
       };
       server = await serveDashboard({ port: 0, assets, source: { ...source, problems } });
       page = await browser.newPage();
@@ -169,7 +170,51 @@ describe(
       await page.getByRole('slider', { disabled: false }).press('Home');
       await heading('The cluster at');
       await show({ services: 5 });
-      await heading('Some traffic is failing');
+      await inPanel('Failing traffic').waitFor();
+      await heading('No problems found');
+      assert.equal(await page.locator('.node.service:is(.failed, .degraded)').count(), 0);
+    });
+
+    it('shows risks apart from problems, consequences under their cause, and what could not be checked', async () => {
+      await show({ services: 5 });
+      const cause = inPanel('Problems').locator('.problem', { hasText: 'service shop_cache has 0/1 running' });
+      assert.match(
+        await cause.getByLabel('Consequences').innerText(),
+        /^volume shop_cache-data is unavailable[^]*Wait: a standby copy takes over/,
+      );
+      await inPanel('Risks').getByText('the disk of node h1 is 93% full').waitFor();
+      assert.doesNotMatch(await inPanel('Problems').innerText(), /disk/);
+      await inPanel('Not checked').getByText('the clock of node h2 is unknown').waitFor();
+    });
+
+    it('draws requests, errors and latency, and graphs a day of them with its deploys', async () => {
+      await show({ services: 25 });
+      await onMap('group shop:').getByText('12/s · 38 ms').waitFor();
+      await onMap('group billing:').locator('.failed').getByText('37% 5xx').waitFor();
+      await click('group billing:');
+      await onMap(/^domain billing.example.com: \d+\/s, 37% 5xx, 1.2 s$/).waitFor();
+      await onMap('billing.example.com: 37% 5xx').and(page.locator('.edge.failed')).waitFor();
+      assert.deepEqual(await page.evaluate(findFlaws), []);
+      await click('service billing_web:');
+      await inPanel('Problems').getByText('37% of the requests to billing_web fail').waitFor();
+      await inPanel('Deploys').getByText('revision 6').waitFor();
+      assert.match(
+        await inPanel('Graphs').innerText(),
+        /Requests\s+\d+\/s[^]*5xx errors\s+\d\d%[^]*Latency p95[^]*CPU[^]*Memory[^]*average of 5 min/,
+      );
+      await inPanel('Graphs').locator('.u-over').first().hover();
+      await inPanel('Graphs')
+        .getByText(/^5xx errors 0%/)
+        .waitFor();
+      await inPanel('Graphs').getByRole('button', { name: '6 h' }).click();
+      await inPanel('Deploys').getByText('revision 6').waitFor({ state: 'detached' });
+    });
+
+    it('shows the last and the next run of a job', async () => {
+      await show({ services: 25 });
+      await page.getByRole('combobox', { name: 'Stack' }).selectOption({ label: 'monitoring' });
+      await onMap(/^service monitoring_worker: complete .*\d\d:\d\d, next .*\d\d:\d\d$/).click({ force: true });
+      await page.locator('aside').getByText('after 42 s').waitFor();
     });
 
     it('moves nothing when services recover and a new one starts', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { Browser, Locator, Page } from 'playwright-core';
+import type { Snapshot } from '../../cli/dashboard/api.ts';
 import { loadAssets, type Assets } from '../../cli/dashboard/assets.ts';
 import type { Actions } from '../../cli/dashboard/routes.ts';
 import { serveDashboard, type DashboardServer } from '../../cli/dashboard/server.ts';
@@ -28,8 +29,8 @@ describe(
       await page.getByRole('link', { name: view, exact: true }).click();
       await page.getByLabel(view, { exact: true }).locator('td').first().waitFor();
     };
-    const open = async (services: number, hash: string): Promise<void> => {
-      const snapshot = demoCluster({ services, faults: true });
+    const open = async (services: number, hash: string, more: Partial<Snapshot> = {}): Promise<void> => {
+      const snapshot = { ...demoCluster({ services, faults: true }), ...more };
       const previous = server;
       server = await serveDashboard({
         port: 0,
@@ -71,10 +72,37 @@ describe(
             .waitFor();
           const overflow = `[...document.querySelectorAll('.sheet, header')].some((one) => one.scrollWidth > one.clientWidth)`;
           assert.equal(await page.evaluate(overflow), false, `${view} at ${services}`);
+          await page.getByLabel('Problems and risks').waitFor();
           if (view === 'Services' || view === 'Volumes')
             assert.equal(await page.locator('tr:has(td)').first().getAttribute('class'), 'failed');
         }
       }
+    });
+
+    it('shows the problems on every tab', async () => {
+      await open(5, '#hosts');
+      const bar = page.getByLabel('Problems and risks');
+      for (const view of ['Services', 'Hosts', 'Volumes', 'Domains', 'Logs', 'Timeline']) {
+        await page.getByRole('navigation').getByRole('link', { name: view }).click();
+        await page.locator('[aria-current]').getByText(view).waitFor();
+        await bar.locator('summary').getByText('2 problems, 1 risk, 1 check could not run').waitFor();
+      }
+      await bar.locator('summary').click();
+      await bar.getByRole('button', { name: 'the disk of node h1' }).click();
+      await page.locator('aside').getByRole('heading', { name: 'h1' }).waitFor();
+    });
+
+    it('says once that there is no quorum, and then shows nothing that comes from the leader', async () => {
+      await open(5, '#domains', { lacksQuorum: true });
+      for (const view of ['Domains', 'Volumes']) {
+        await page.getByRole('link', { name: view }).click();
+        await page.getByLabel(view, { exact: true }).getByText('Unknown at present').waitFor();
+        assert.deepEqual((await page.locator('body').innerText()).match(/quorum|healthy|active|backed up/gi), [
+          'quorum',
+        ]);
+      }
+      await go('Services');
+      assert.ok(await button('Restart shop_web').isDisabled());
     });
 
     it('sorts and filters, and keeps the view, the stack and the order in the address', async () => {

@@ -130,6 +130,7 @@ describe('the dashboard in Chromium', { skip: skipUnless(chromiumPath, 'chromium
     await page.keyboard.press('Enter');
     await inPanel('Tasks').getByText('running on h4').waitFor();
     await page.getByText(/^Memory [\d.]+[KM]iB/).waitFor();
+    await inPanel('Deploys').getByText('The deploy of stack map succeeded').waitFor();
     await inPanel('Logs').getByText(markup).waitFor();
     await page.getByText(`${markup}=(hidden)`).waitFor();
     assert.equal(await page.locator('main img').count(), 0);

@@ -1,11 +1,15 @@
+import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
 import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '../../../proto/model/health/telemetry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { objectOfKind } from '../../client/object-of-kind.ts';
+import { readUsage } from '../../client/usage.ts';
 import { watchLive, type Live } from '../../client/watch-live.ts';
 import type { Context } from '../../context.ts';
 import { explainTelemetryError } from '../../legacy/managers.ts';
-import type { History, LogLine, Outage, Responses, Snapshot, TracedPath, TraceRequest, UsageSample } from '../api.ts';
+import type { Health, History, LogLine, Outage, Problem, ProblemList, Service, Snapshot } from '../api.ts';
+import type { TracedPath, TraceRequest, Usage, UsageQuery } from '../api.ts';
 import type { Query, Source, Tables } from '../routes.ts';
 import type { Domain, FloatingIp, LogBatch, LogQuery, Resources, Timeline, Volumes } from '../tables-api.ts';
 import { byName } from '../view/text.ts';
@@ -18,15 +22,20 @@ import { recentLogs, recentReports } from './streams.ts';
 import { describeTimeline } from './timeline.ts';
 import { trace } from './trace.ts';
 import { describeTraffic } from './traffic.ts';
-import { usageOf, usageSpanMs } from './usage.ts';
+import { deploysOf, requestsSpanMs, samplesOf, withRequests } from './usage.ts';
 import { describeVolumes } from './volumes.ts';
+import { confirmedOnly } from './without-quorum.ts';
 
 /** The options for calls to the manager. Calls are not retried here, because the page reports a failure at once and then asks again. */
 const callOptions = { timeoutMs: 5000 };
+/** A manager waits some seconds for a leader before it answers with the problems that it knows itself. */
+const problemsOptions = { timeoutMs: 10_000 };
 /** The timeline has a longer timeout, because a manager reads a whole day of history for the first request. */
 const timelineOptions = { timeoutMs: 14_000 };
 /** How far back the reports of each kind are read. For flows, the span covers three reports of a small cluster. */
-const spansMs: Readonly<Record<ReportKind, number>> = { flow: 13_000, stat: usageSpanMs };
+const spansMs: Readonly<Record<ReportKind, number>> = { flow: 13_000, stat: requestsSpanMs };
+/** The shortest range of a graph, which applies while the manager's history is shorter. */
+const usageSpanMsMin = 300_000;
 const pastLogSpanMs = 3_600_000;
 const clockAgeMsMax = 300_000;
 const watchedKinds = ['CLUSTER', 'NETWORK', 'SERVICE', 'TASK', 'ENDPOINT'] as const;
@@ -39,8 +48,8 @@ export class ClusterSource implements Source, Tables {
   readonly #objects: Feeds<Live>;
   readonly #reports: Readonly<Record<ReportKind, Feeds<() => NodeReport[]>>>;
   readonly #logs: Feeds<LogLine[]>;
-  /** Service names by ID, needed because reports refer to services by name. The map keeps removed services that the page has shown. */
-  readonly #serviceNames = new Map<string, string>();
+  /** Services by ID, needed because reports refer to services by name. The map keeps removed services that the page has shown. */
+  readonly #services = new Map<string, Pick<Service, 'id' | 'name' | 'stack'>>();
   /**
    * The offset of the manager's clock from this computer's, and the start of the manager's history. Requests for history use the manager's
    * time.
@@ -75,31 +84,44 @@ export class ClusterSource implements Source, Tables {
   async snapshot(query: Query): Promise<Snapshot> {
     const { atMs } = query;
     const warnings: string[] = [];
-    const [objects, reports] = await Promise.all([
+    const [objects, flows, stats] = await Promise.all([
       atMs === undefined ? this.#presentObjects(warnings) : this.#pastObjects(atMs, warnings),
       this.#readReports('flow', query).catch((error: unknown) => {
         warnings.push(`Traffic and link health are unavailable: ${toAppError(error).message}`);
         return [];
       }),
+      // Both kinds of report come from the same history, so the warning about the flows explains this failure too.
+      this.#readReports('stat', query).catch(() => []),
     ]);
-    for (const { id, spec } of objects.services) this.#serviceNames.set(id, spec.name);
-    const traffic = describeTraffic(reports, objects, atMs);
+    const shownMs = atMs ?? this.#nowMs();
+    const described = describeObjects(objects, shownMs);
+    for (const { id, name, stack } of described.services) this.#services.set(id, { id, name, stack });
+    const { lacksQuorum } = objects;
+    const { hosts, services, tasks } = lacksQuorum ? confirmedOnly(described, stats, shownMs) : described;
+    const traffic = describeTraffic(flows, objects, atMs);
     return {
       context: this.#context.isRemote ? (this.#context.target.name ?? '') : '',
-      atMs: atMs ?? this.#nowMs(),
-      ...describeObjects(objects, atMs ?? this.#nowMs()),
+      atMs: shownMs,
+      hosts,
+      networks: described.networks,
+      services: withRequests(services, stats, shownMs),
+      tasks,
       ...traffic,
-      warnings: warnings.length > 0 ? warnings : traffic.warnings,
+      warnings: warnings.length > 0 || lacksQuorum ? warnings : traffic.warnings,
+      lacksQuorum,
     };
   }
 
-  async problems(): Promise<Responses['problems']> {
-    const list = await this.#control.service('Notifications').listProblems({}, callOptions).catch(ifTooOld);
+  async problems(): Promise<ProblemList> {
+    const list = await this.#control.service('Notifications').listProblems({}, problemsOptions).catch(ifTooOld);
     if (list === undefined)
       throw new AppError('unsupported', 'the managers are too old to list problems; upgrade them');
-    if (list.problems.length === 0 && list.gap !== '') throw new AppError('unavailable', list.gap);
     return {
-      problems: list.problems.map((one) => ({ ...one, health: one.severity === 'critical' ? 'failed' : 'degraded' })),
+      problems: list.problems.map(describeProblem),
+      risks: list.risks.map(describeProblem),
+      acknowledged: list.acknowledged.map(describeProblem),
+      unchecked: list.unchecked,
+      gap: list.gap,
     };
   }
 
@@ -110,10 +132,24 @@ export class ClusterSource implements Source, Tables {
     return { nowMs, oldestMs: this.#clock.oldestMs || nowMs, outages: outages.map(describeOutage).reverse() };
   }
 
-  async usage(serviceId: string, query: Query): Promise<UsageSample[]> {
-    const name = this.#serviceNames.get(serviceId);
-    if (name === undefined) throw new AppError('notFound', `no such service: ${serviceId}`);
-    return usageOf(await this.#readReports('stat', query), name, query.atMs ?? this.#nowMs());
+  async usage({ kind, id, spanMs }: UsageQuery, { atMs, signal }: Query): Promise<Usage> {
+    const service = kind === 'service' ? this.#services.get(id) : undefined;
+    if (kind === 'service' && service === undefined) throw new AppError('notFound', `no such service: ${id}`);
+    const untilMs = atMs ?? this.#nowMs();
+    const sinceMs = Math.max(untilMs - spanMs, Math.min(this.#clock.oldestMs, untilMs - usageSpanMsMin));
+    const subject = service ? 'USAGE_OF_SERVICES' : 'USAGE_OF_NODES';
+    const [[series], timeline] = await Promise.all([
+      readUsage(this.#control, { sinceMs, untilMs, subject, selected: [service?.name ?? id] }, signal),
+      this.#control.telemetry.getTimeline({}, timelineOptions).catch(() => undefined),
+    ]);
+    const deploys = timeline && deploysOf(timeline.events, service);
+    return {
+      sinceMs,
+      untilMs,
+      stepMs: series?.stepMs ?? reportPeriodMs,
+      samples: samplesOf(series),
+      deploys: deploys?.filter((deploy) => sinceMs <= deploy.atMs && deploy.atMs <= untilMs),
+    };
   }
 
   async logs(serviceId: string, { atMs, signal }: Query): Promise<LogLine[]> {
@@ -177,8 +213,10 @@ export class ClusterSource implements Source, Tables {
    * does not report the managers' reachability.
    */
   async #presentObjects(warnings: string[]): Promise<StoredObjects> {
+    let hasLeader = false;
     try {
       const { objects } = await this.#control.api.list({ kind: 'NODE' }, callOptions);
+      hasLeader = true;
       const live = await this.#objects.read();
       return {
         cluster: [...live.CLUSTER.values()][0],
@@ -190,14 +228,15 @@ export class ClusterSource implements Source, Tables {
       };
     } catch (error) {
       this.#control.reportFailure(error);
-      warnings.push('The connected manager cannot reach a leader, so this page may be incomplete or out of date.');
-      return this.#managersCopy().catch(() => Promise.reject(error));
+      if (hasLeader) warnings.push(`This page may be incomplete: ${toAppError(error).message}`);
+      const copy = await this.#managersCopy().catch(() => Promise.reject(error));
+      return { ...copy, isRecorded: true, lacksQuorum: !hasLeader };
     }
   }
 
   async #pastObjects(atMs: number, warnings: string[]): Promise<StoredObjects> {
     try {
-      return await this.#control.telemetry.getTopology({ atMs }, callOptions);
+      return { ...(await this.#control.telemetry.getTopology({ atMs }, callOptions)), isRecorded: true };
     } catch (error) {
       if (!(error instanceof AppError && error.code === 'notFound')) throw error;
       warnings.push(error.message);
@@ -223,6 +262,12 @@ export class ClusterSource implements Source, Tables {
 function ifTooOld(error: unknown): undefined {
   if (toAppError(error).code !== 'unsupported') throw error;
   return undefined;
+}
+
+const healthOfSeverity: Readonly<Record<string, Health>> = { critical: 'failed', risk: 'unknown' };
+
+function describeProblem(problem: OpenProblem): Problem {
+  return { ...problem, health: healthOfSeverity[problem.severity] ?? 'degraded' };
 }
 
 function describeOutage({ startMs, endMs, state, paths, impacts }: NetworkOutage): Outage {

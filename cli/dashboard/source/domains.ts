@@ -3,7 +3,6 @@ import type { RouteStatus } from '../../../proto/gen/tallship/v1/RouteStatus.ts'
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import type { Health } from '../api.ts';
 import type { Domain, FloatingIp } from '../tables-api.ts';
-import { worstHealth } from '../view/health.ts';
 
 /** The health that the page shows for each state of a route, a certificate or a floating IP. */
 const healthOfState: Readonly<Record<string, Health>> = {
@@ -35,7 +34,6 @@ export function describeDomain(status: RouteStatus): Domain {
     serviceId,
     service,
     stack,
-    health: worstHealth(status.certificate === undefined ? [route] : [route, certificate]),
     route,
     options: [...(port === 0 ? [] : [`port ${port}`]), ...options],
     certificate,

@@ -10,7 +10,7 @@ import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { hasFailed, isActive, isUnplaced, slotOf } from '../../../proto/model/services/task-status.ts';
 import { pairLines, shortId } from '../../output/units.ts';
 import type * as api from '../api.ts';
-import { isFaulty } from '../view/health.ts';
+import { jobOf } from './jobs.ts';
 import { autoscaleOf, imageOf, progressOf, type RatedTask } from './progress.ts';
 
 export interface StoredObjects {
@@ -20,12 +20,15 @@ export interface StoredObjects {
   readonly services: readonly Service[];
   readonly tasks: readonly Task[];
   readonly endpoints: readonly Endpoint[];
+  /** Set if the objects come from the topology history, which has neither finished tasks nor schedules. */
+  readonly isRecorded?: boolean;
+  readonly lacksQuorum?: boolean;
 }
 
 /** How long a task may be without a node before the page shows it as blocked, even if the leader has not marked it so. */
 const placementMsMax = 5000;
 
-/** Selects the fields that the page shows, and rates each object's health. */
+/** Selects the fields that the page shows, and puts each object's state into words. Faults of services and hosts are left to the leader. */
 export function describeObjects(
   objects: StoredObjects,
   nowMs: number,
@@ -51,7 +54,11 @@ export function describeObjects(
       subnets: network.subnets.map(({ cidr }) => cidr),
       encrypted: isEncrypted(network, objects.cluster),
     })),
-    services: rows.map(({ service, tasks }) => describeService(service, tasks, stored.get(service.id) ?? [])),
+    services: rows.map(({ service, tasks }) => {
+      const all = stored.get(service.id) ?? [];
+      const job = isJob(service.spec.mode) && !objects.isRecorded ? jobOf(service, all, nowMs) : undefined;
+      return { ...describeService(service, tasks, all), job };
+    }),
     tasks: rows.flatMap(({ service, tasks }) =>
       tasks.map(({ task, ...status }) => ({
         id: task.id,
@@ -69,8 +76,8 @@ function describeNode({ id, description, spec, status, manager }: Node): api.Hos
   const condition = (): Pick<api.Host, 'state' | 'health'> => {
     if (status.state === 'DOWN') return { state: 'down', health: 'failed' };
     if (status.state !== 'READY') return { state: 'unknown', health: 'unknown' };
-    if (manager?.reachability === 'UNREACHABLE') return { state: 'unreachable', health: 'degraded' };
-    if (description.diskPressure) return { state: 'low on disk', health: 'degraded' };
+    if (manager?.reachability === 'UNREACHABLE') return { state: 'unreachable', health: 'unknown' };
+    if (description.diskPressure) return { state: 'low on disk', health: 'unknown' };
     return { state: spec.availability === 'ACTIVE' ? 'ready' : words(spec.availability), health: 'ok' };
   };
   const role = manager?.leader ? 'leader' : words(spec.role);
@@ -146,8 +153,6 @@ function describeService(
     isJob(spec.mode) || (good.length > 0 && good.every(({ state }) => state === 'complete')) ? 'complete' : 'running';
   const isPaused = update.state === 'UPDATE_PAUSED' || update.state === 'ROLLBACK_PAUSED';
   const isRolling = isPaused || update.state === 'UPDATING' || update.state === 'ROLLING_BACK';
-  let health: api.Health = good.length >= wanted ? 'ok' : 'unknown';
-  if (isPaused || tasks.some(isFaulty)) health = good.length === 0 ? 'failed' : 'degraded';
   const running = good.filter(({ state }) => state === goal).length;
   return {
     id: service.id,
@@ -155,7 +160,7 @@ function describeService(
     stack: stackOf(spec) ?? '',
     image: imageOf(spec.task),
     state: `${running}/${wanted} ${isRolling ? `· ${words(update.state)}` : goal}`,
-    health,
+    health: good.length >= wanted ? 'ok' : 'unknown',
     rollout:
       update.state === 'UPDATE_NONE'
         ? 'none'

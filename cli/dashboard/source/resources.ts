@@ -1,12 +1,10 @@
-import { requestRates } from '../../../proto/model/routes/request-stats.ts';
-import { domainOf } from '../../../proto/model/routes/routes.ts';
 import type { ContainerStats, NodeReport } from '../../../proto/model/health/telemetry.ts';
 import type { HostUsage, Resources, ServiceUsage } from '../tables-api.ts';
 import type { StoredObjects } from './objects.ts';
 
 const reportAgeMsMax = 60_000;
 
-/** The metrics that `tsctl service stats` and `tsctl node stats` show. `reports` must be sorted oldest first. */
+/** The resource usage that `tsctl service stats` and `tsctl node stats` show. `reports` must be sorted oldest first. */
 export function resourcesOf(
   { nodes, services }: Pick<StoredObjects, 'nodes' | 'services'>,
   reports: readonly NodeReport[],
@@ -20,16 +18,7 @@ export function resourcesOf(
     latest.flatMap(({ containers }) => containers),
     ({ service }) => service,
   );
-  const ofServices = services.map((service): [string, ServiceUsage] => {
-    const { name } = service.spec;
-    const rates = latest.length > 0 && domainOf(service) ? requestRates(latest, name) : undefined;
-    const requests = rates && {
-      requestsPerSecond: rates.requestsPerSecond,
-      errorPercent: rates.errorPercent ?? undefined,
-      latencyP95Ms: rates.latencyP95Ms ?? undefined,
-    };
-    return [service.id, { ...taskUsageOf(tasks.get(name) ?? []), ...requests }];
-  });
+  const ofServices = services.map(({ id, spec }) => [id, taskUsageOf(tasks.get(spec.name) ?? [])] as const);
   const ofHosts = latest.flatMap(({ nodeId, stats }) => (stats ? [[nodeId, hostUsageOf(stats)] as const] : []));
   return { services: Object.fromEntries(ofServices), hosts: Object.fromEntries(ofHosts) };
 }

@@ -9,13 +9,14 @@ import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
 import { hostEndpoint, pathTo } from '../../topology/trace/trace-path.ts';
+import { worstHealth } from '../view/health.ts';
 import { ClusterSource } from './cluster-source.ts';
 import { Feeds } from './feeds.ts';
 import { describeObjects, type StoredObjects } from './objects.ts';
 import { recentReports } from './streams.ts';
 import { describeTrace } from './trace.ts';
 import { describeTraffic } from './traffic.ts';
-import { usageOf } from './usage.ts';
+import { deploysOf, withRequests } from './usage.ts';
 
 function objectsWith(...tasks: TaskInput[]): StoredObjects {
   const spec = { name: 'web', replicas: 2, task: { container: { env: ['PASSWORD=hidden'] } } };
@@ -42,11 +43,13 @@ function report(nodeId: string, startMs: number, fields: NodeReportInput): NodeR
 
 const running: TaskInput = { status: { state: 'RUNNING', healthy: true } };
 
-test('a starting service is no fault, but a crashing or unschedulable one is', () => {
-  const rate = (...tasks: TaskInput[]): string =>
-    describeObjects(objectsWith({ ...running, slot: 1 }, ...tasks), 60_000)
-      .services.map(({ state, health }) => `${state} ${health}`)
-      .join();
+test('a starting task is no fault, but a crashing or unschedulable one is, and its service is left to the leader', () => {
+  const rate = (...others: TaskInput[]): string => {
+    const { services, tasks } = describeObjects(objectsWith({ ...running, slot: 1 }, ...others), 60_000);
+    const [{ state, health } = assert.fail()] = services;
+    assert.equal(health, state === '2/2 running' ? 'ok' : 'unknown');
+    return `${state} ${worstHealth(tasks)}`;
+  };
   const failed: TaskInput = { desiredState: 'SHUTDOWN', status: { state: 'FAILED' } };
   assert.equal(rate(failed, running), '2/2 running ok');
   assert.equal(rate(running, { ...failed, slot: 3 }), '2/2 running ok');
@@ -55,11 +58,67 @@ test('a starting service is no fault, but a crashing or unschedulable one is', (
   assert.equal(rate({ status: { state: 'PENDING', blocked: false } }), '1/2 running unknown');
   assert.equal(rate({ createdAtMs: 59_000, status: { state: 'PENDING', blocked: true } }), '1/2 running degraded');
   assert.equal(rate({ status: { state: 'PENDING' }, storage: { stopFirst: true } }), '1/2 running unknown');
-  assert.equal(rate(failed, { status: { state: 'STARTING' } }), '1/2 running degraded');
-  assert.equal(rate(failed), '1/2 running degraded');
+  assert.equal(rate(failed, { status: { state: 'STARTING' } }), '1/2 running failed');
+  assert.equal(rate(failed), '1/2 running failed');
   assert.equal(rate({ status: { state: 'STARTING' } }), '1/2 running unknown');
   assert.equal(rate({ status: { state: 'STARTING', error: 'it listens on 80' } }), '1/2 running degraded');
   assert.equal(rate({ status: { state: 'RUNNING', checkFailure: 'CHECK_FAILS' } }), '1/2 running degraded');
+});
+
+test('a job has its last run, which its last attempt decides, and its next one', () => {
+  const hourMs = 3_600_000;
+  const jobWith = (...tasks: TaskInput[]): unknown => {
+    const objects = objectsWith(...tasks);
+    for (const { spec } of objects.services)
+      Object.assign(spec, { mode: 'REPLICATED_JOB', labels: { 'tallship.schedule': '0 3 * * *' } });
+    const { last, nextAtMs } = describeObjects(objects, 4 * hourMs).services[0]?.job ?? assert.fail();
+    assert.equal(nextAtMs, 27 * hourMs);
+    return last;
+  };
+  const ended = (specVersion: number, state: 'FAILED' | 'COMPLETE'): TaskInput => ({
+    specVersion,
+    desiredState: 'SHUTDOWN',
+    status: { state, atMs: 9 },
+  });
+  assert.equal(jobWith(), undefined);
+  assert.deepEqual(jobWith(ended(1, 'COMPLETE'), ended(2, 'FAILED')), {
+    state: 'failed',
+    startedAtMs: 1,
+    endedAtMs: 9,
+  });
+  assert.deepEqual(jobWith(ended(2, 'FAILED'), ended(2, 'COMPLETE')), {
+    state: 'complete',
+    startedAtMs: 0,
+    endedAtMs: 9,
+  });
+  assert.deepEqual(jobWith(ended(1, 'FAILED'), { ...running, specVersion: 2 }), { state: 'running', startedAtMs: 1 });
+});
+
+test('without a quorum, only what a node has just reported counts as running', async () => {
+  const nowMs = Date.now();
+  const objects = objectsWith(...['a', 'b'].map((id, slot) => ({ ...running, id, nodeId: id, slot: slot + 1 })));
+  const snapshotWith = async (...agesMs: number[]): Promise<unknown> => {
+    const reports = ['a', 'b'].map((id, index) =>
+      report(id, nowMs - 5000 - (agesMs[index] ?? 0), { containers: [{ taskId: id, service: 'web' }] }),
+    );
+    const read = async function* (): AsyncGenerator<object> {
+      yield { reports, packedReports: [], caughtUp: true };
+      await Promise.withResolvers().promise;
+    };
+    const control = {
+      signal: new AbortController().signal,
+      reportFailure: () => undefined,
+      api: { list: () => Promise.reject(new AppError('unavailable', 'no leader')) },
+      telemetry: { getTopology: async () => ({ ...objects, atMs: nowMs }), readFlows: read, readStats: read },
+    };
+    const source = new ClusterSource({} as Context, control as unknown as Control);
+    const snapshot = await source.snapshot({ atMs: undefined, signal: control.signal });
+    assert.deepEqual([snapshot.lacksQuorum, snapshot.warnings], [true, []]);
+    return [snapshot.hosts, snapshot.tasks, snapshot.services].map((all) => all.map(({ state }) => state).join());
+  };
+  assert.deepEqual(await snapshotWith(0, 0), ['reporting,reporting', 'running,running', '2/2 running']);
+  assert.deepEqual(await snapshotWith(0, 25_000), ['reporting,no contact', 'unknown,running', '1/2 confirmed']);
+  assert.deepEqual(await snapshotWith(25_000, 25_000), ['no contact,no contact', 'unknown,unknown', 'unknown']);
 });
 
 test('a service has its domains', () => {
@@ -125,17 +184,27 @@ test('a connection lost in the routing mesh is traced along the link that it too
   );
 });
 
-test('usage counts each node once, although nodes report at different times', () => {
-  const containers = ['web', 'other'].map((service) => ({ service, cpuCores: 0.5, memoryBytes: 100 }));
-  const reports = [
-    report('a', 0, { containers }),
-    report('b', 2000, { containers }),
-    report('a', 5000, { containers }),
-  ];
-  assert.deepEqual(usageOf(reports, 'web', 11_000).at(-1), { atMs: 11_000, cpuPercent: 100, memoryBytes: 200 });
+test("a graph marks the deploys of the service's stack, and the service's other updates", () => {
+  const { events } = decode(
+    'Timeline',
+    encode('Timeline', {
+      events: [
+        { type: 'deploy', stack: 'shop', actor: 'me', title: 'deployed', detail: 'revision 2' },
+        { type: 'service', stack: 'shop', updatedServiceId: 's', title: 'a part of that deploy' },
+        { type: 'deploy', stack: 'blog', actor: 'me', title: 'of another stack', atMs: 600_000 },
+        { type: 'service', stack: 'shop', updatedServiceId: 's', title: 'updated', atMs: 600_000 },
+        { type: 'rollback', stack: 'shop', updatedServiceId: 'other', title: 'of another service', atMs: 700_000 },
+        { type: 'rollback', stack: 'shop', actor: 'me', title: 'rolled back', atMs: 900_000 },
+      ],
+    }),
+  );
+  const texts = (service?: { id: string; stack: string }): string[] =>
+    deploysOf(events, service).map(({ text }) => text);
+  assert.deepEqual(texts({ id: 's', stack: 'shop' }), ['deployed (revision 2)', 'updated', 'rolled back']);
+  assert.deepEqual(texts(), ['deployed (revision 2)', 'of another stack', 'rolled back']);
 });
 
-test('a node that reports every 15 seconds stays on the map and in the charts between reports', async (t) => {
+test('a node that reports every 15 seconds stays on the map between reports', async (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: 100_000 });
   const slow = report('slow', 71_000, { endMs: 86_000, containers: [{ service: 'web', memoryBytes: 1 }] });
   const stored = [slow, report('fast', 94_000, {}), report('silent', 70_000, {})];
@@ -151,7 +220,6 @@ test('a node that reports every 15 seconds stays on the map and in the charts be
     return read?.().map(({ nodeId }) => nodeId);
   });
   assert.deepEqual(shown, [['slow', 'fast'], ['slow'], []]);
-  assert.equal(usageOf([slow], 'web', 100_000).at(-1)?.atMs, 100_000);
 });
 
 test('a reply to the ping sent for a UDP edge does not show the port as healthy', () => {
@@ -188,13 +256,13 @@ test('a feed is shared, reports its failure, reopens, and closes when idle', asy
   assert.equal(await feeds.read(), 3);
 });
 
-test('usage shows the requests of all nodes, also while a service has no task', () => {
+test('a service has the requests of all nodes, also while it has no task', () => {
   const requests = [{ service: 'web', responses: [0, 0, 0, 0, 10] }];
   const reports = ['a', 'b'].map((nodeId) =>
     decode('NodeReport', encode('NodeReport', { nodeId, startMs: 5000, endMs: 10_000, requests })),
   );
-  const { requestsPerSecond, errorPercent, latencyP95Ms } = usageOf(reports, 'web', 10_000).at(-1) ?? {};
-  assert.deepEqual([requestsPerSecond, errorPercent, latencyP95Ms], [4, 100, null]);
+  const [service] = withRequests(describeObjects(objectsWith(), 0).services, reports, 10_000);
+  assert.deepEqual(service?.requests, { perSecond: 4, count: 20, errors: 20, latencyP95Ms: undefined });
 });
 
 test('managers that are too old give an error, and not an empty list of problems or events', async () => {
@@ -205,12 +273,19 @@ test('managers that are too old give an error, and not an empty list of problems
   await assert.rejects(source.timeline(), /the managers are too old to have a timeline/);
 });
 
-test('an empty list of problems that is incomplete gives an error', async () => {
-  const control = {
-    service: () => ({ listProblems: async () => ({ problems: [], gap: 'node h1 has not reported' }) }),
+test('the list of problems keeps its risks, its unchecked subjects and its gap', async () => {
+  const list = {
+    problems: [{ severity: 'critical' }, { severity: 'warning', causedBy: 'a', wait: 'it restarts' }],
+    risks: [{ severity: 'risk' }],
+    unchecked: ['the clock of h2 is unknown'],
+    gap: 'node h1 has not reported',
   };
-  await assert.rejects(
-    new ClusterSource({} as Context, control as unknown as Control).problems(),
-    /h1 has not reported/,
-  );
+  const listProblems = async (): Promise<object> =>
+    decode('ListProblemsResponse', encode('ListProblemsResponse', list));
+  const source = new ClusterSource({} as Context, { service: () => ({ listProblems }) } as unknown as Control);
+  assert.partialDeepStrictEqual(await source.problems(), {
+    ...list,
+    problems: [{ health: 'failed' }, { health: 'degraded', causedBy: 'a', wait: 'it restarts' }],
+    risks: [{ health: 'unknown' }],
+  });
 });

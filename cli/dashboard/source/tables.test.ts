@@ -3,11 +3,9 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import type { BackupOverviewInput } from '../../../proto/gen/tallship/v1/BackupOverview.ts';
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
-import type { RouteStatusInput } from '../../../proto/gen/tallship/v1/RouteStatus.ts';
 import type { VolumeCopyInput } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { logEntriesMax, type LogBatch, type LogQuery, type Volumes } from '../tables-api.ts';
-import { describeDomain } from './domains.ts';
 import { logRequestOf, readLog, searchLog } from './log-search.ts';
 import { describeObjects } from './objects.ts';
 import { resourcesOf } from './resources.ts';
@@ -63,7 +61,7 @@ test("the volumes include all of a service's data, and say what is left out or h
   assert.deepEqual(
     volumes.map(({ name, services, verdict, reasons }) => [name, ...services, verdict.text, ...reasons].join(' | ')),
     [
-      'data | web | Less than asked | it needs 2 nodes | vm2 keeps diverged data in volume old',
+      'data | web | Backed up | it needs 2 nodes | vm2 keeps diverged data in volume old',
       'web:/uploads | web | Unprotected | It was not in the last backup',
       'cache | web | Left out | Left out of backups: it is disposable',
       'new | web | Not created | No host has reported it',
@@ -71,31 +69,31 @@ test("the volumes include all of a service's data, and say what is left out or h
   );
 });
 
-test('a backup is stale if the last run missed it, or no next run is coming', () => {
-  assert.equal(verdicts([{}], { runs: [run({ error: 'full' }), saved] }), 'Stale backup: The last backup failed: full');
+test('a volume says that the last run missed it, or that backups are off, and leaves the alarm to the leader', () => {
+  const missed = { runs: [run({ error: 'full' }), saved] };
+  assert.equal(verdicts([{}], missed), 'Backed up: The last backup failed: full');
+  assert.deepEqual(
+    [missed, { runs: [saved] }, {}].map((overview) => rate([{}], overview).volumes[0]?.verdict.health),
+    ['unknown', 'ok', 'unknown'],
+  );
   assert.match(
     verdicts([{}], { runs: [{ state: 'BACKUP_FAILED', error: 'no route' }, saved] }),
-    /^Stale backup.*no route/,
+    /^Backed up.*no route/,
   );
-  assert.match(verdicts([{}], { runs: [saved], paused: 'by you' }), /^Stale backup: Backups are off/);
-  assert.match(verdicts([{}], { runs: [saved], nextRunAtMs: nowMs - 2 * hourMs }), /^Stale backup.*late/);
+  assert.match(verdicts([{}], { runs: [saved], paused: 'by you' }), /^Backed up: Backups are off/);
   assert.equal(rate([{}], { runs: [saved] }).volumes[0]?.backup.text, '3 hours ago');
   assert.equal(rate([], { runs: [saved], verification: { errors: ['bad pack'] } }).backups.health, 'failed');
 });
 
-test('a copy is stale after three intervals, but not within a minute, or with an error', () => {
-  const verdict = (fields: object, interval: string): string =>
-    verdicts([standby(fields, { 'tallship.copies.interval': interval })], { runs: [saved] });
-  assert.equal(verdict({ ageMs: 59_000 }, '1s'), 'Copied, backed up');
-  assert.equal(verdict({ ageMs: 3 * hourMs }, '1h'), 'Copied, backed up');
-  assert.equal(verdict({ ageMs: 3 * hourMs + 1 }, '1h'), 'Stale copy: Copy on b: late');
-  assert.equal(verdict({ ageMs: 1, error: 'b is down' }, '1h'), 'Stale copy: Copy on b: b is down');
+test('a copy has its age and its error', () => {
+  const [volume] = rate([standby({ ageMs: 3 * hourMs, error: 'b is down' })], { runs: [saved] }).volumes;
+  assert.deepEqual([volume?.standbys[0]?.text, volume?.reasons], ['3 hours ago', ['Copy on b: b is down']]);
 });
 
 test("a backup follows a volume's only copy to another node, but does not count for another node's own copy", () => {
   assert.match(verdicts([{ nodeId: 'b' }, { status: 'stale' }], { runs: [saved] }), /^Backed up \| Left over/);
   assert.match(verdicts([{}, { nodeId: 'b' }], { runs: [saved] }), /^Backed up \| Unprotected/);
-  assert.match(verdicts([{ hostname: 'vm1' }], { runs: [saved], servedBy: 'vm1' }), /^One host only: .*same host/);
+  assert.match(verdicts([{ hostname: 'vm1' }], { runs: [saved], servedBy: 'vm1' }), /^Backed up: .*same host/);
   assert.match(verdicts([{ status: 'unavailable' }], { runs: [saved] }), /^Unavailable/);
 });
 
@@ -103,14 +101,6 @@ test('what a restore has replaced is left over, unless a service uses it', () =>
   const source = 'db-before-restore-20260102-100000';
   assert.match(verdicts([{ source, services: [] }], { runs: [saved] }), /^Left over: A restore replaced it/);
   assert.match(verdicts([{ source, services: ['db'] }], { runs: [saved] }), /^Unprotected/);
-});
-
-test('a domain is as healthy as the worse of its route and its certificate', () => {
-  const health = (status: RouteStatusInput): string =>
-    describeDomain(decode('RouteStatus', encode('RouteStatus', status))).health;
-  assert.equal(health({ health: 'healthy' }), 'ok');
-  assert.equal(health({ health: 'healthy', certificate: { state: 'expired' } }), 'failed');
-  assert.equal(health({ health: 'degraded', certificate: { state: 'valid' } }), 'degraded');
 });
 
 test('usage is the latest report of each node, and absent where there is none from the last minute', () => {

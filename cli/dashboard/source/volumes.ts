@@ -1,28 +1,13 @@
 import type { BackupOverview } from '../../../proto/gen/tallship/v1/BackupOverview.ts';
 import type { DataStatus } from '../../../proto/gen/tallship/v1/DataStatus.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
-import {
-  isFinished,
-  isRestorable,
-  isSaved,
-  itemsBySource,
-  overdueMs,
-  problemOf,
-} from '../../../proto/model/backups/backups.ts';
+import { isFinished, isRestorable, isSaved, itemsBySource, problemOf } from '../../../proto/model/backups/backups.ts';
 import type { BackupItem, BackupRun } from '../../../proto/model/backups/backups.ts';
-import { volumeOptionsOf } from '../../../proto/model/data/replication-options.ts';
 import { ago } from '../../output/units.ts';
 import type { Rated, Volume, Volumes } from '../tables-api.ts';
 
 /**
- * A standby copy is late when it is older than both `intervals` replication intervals and `msMin`. The minimum allows for the time that a
- * transfer takes.
- */
-const late = { intervals: 3, msMin: 60_000 };
-
-/**
- * The verdict to show for each state of a volume copy, such as `missing`. These verdicts take precedence over the rating of the volume's
- * backups and standby copies.
+ * The words for each state that the leader gives a volume copy, such as `missing`. They are shown in place of the volume's protection.
  */
 const states: Readonly<Record<string, Pick<Volume, 'verdict' | 'reasons'>>> = {
   missing: { verdict: failed('Missing'), reasons: ['It was deleted or emptied, or its disk is not mounted'] },
@@ -42,14 +27,17 @@ const replaced = {
   reasons: ['A restore replaced it; delete it when you are satisfied'],
 };
 
-/** Rates each copy by what would be left of it if its host were lost. `overview` is undefined if the managers have no backups. */
+/**
+ * Says for each copy what would be left of it if its host were lost. Whether that is too little or too old is for the leader's list of
+ * problems and risks to say. `overview` is undefined if the managers have no backups.
+ */
 export function describeVolumes(
   listed: readonly VolumeCopy[],
   overview: BackupOverview | undefined,
   nowMs: number,
   data: readonly DataStatus[] = [],
 ): Volumes {
-  const lapse = overview?.repository ? lapseOf(overview, nowMs) : 'Backups are not configured';
+  const lapse = overview?.repository ? lapseOf(overview) : 'Backups are not configured';
   const runs = overview?.runs.filter(isFinished) ?? [];
   const items = itemsBySource(runs);
   const uses = Map.groupBy(data, keyOf);
@@ -82,24 +70,23 @@ function copyOf({ source, nodeId, hostname, exclusion }: DataStatus): VolumeCopy
   return { source, nodeId, hostname, status, services: [], projectKey: '', images: {} };
 }
 
-function lapseOf({ paused, nextRunAtMs }: BackupOverview, nowMs: number): string {
-  if (paused !== '') return `Backups are off (${paused})`;
-  return nextRunAtMs > 0 && nowMs - nextRunAtMs > overdueMs ? 'A scheduled backup is more than an hour late' : '';
+function lapseOf({ paused }: BackupOverview): string {
+  return paused === '' ? '' : `Backups are off (${paused})`;
 }
 
 function summaryOf(overview: BackupOverview | undefined, lapse: string, nowMs: number): Rated {
-  if (!overview?.repository) return degraded(`${lapse}. Set them up with: tsctl backup configure`);
-  if (lapse !== '') return degraded(lapse);
+  if (!overview?.repository) return unknown(`${lapse}. Set them up with: tsctl backup configure`);
+  if (lapse !== '') return unknown(lapse);
   const [last, damage] = [overview.runs.find(isFinished), overview.verification?.errors[0]];
   if (damage !== undefined) return failed(`The backups failed verification: ${damage}`);
   if (last === undefined) return unknown(`No backup to ${overview.repository} has finished yet`);
   const text = `Last backup ${ago(last.finishedAtMs, nowMs)}, to ${overview.repository}`;
-  return last.state === 'BACKUP_COMPLETE' ? ok(text) : degraded(`${text}, with errors: ${problemOf(last)}`);
+  return last.state === 'BACKUP_COMPLETE' ? ok(text) : unknown(`${text}, with errors: ${problemOf(last)}`);
 }
 
 interface Backup {
   readonly shown: Volume['backup'];
-  /** What is wrong with the volume's backup. Empty if the latest run saved the volume and the next run is not overdue. */
+  /** What is wrong with the volume's backup. Empty if the latest run saved the volume and backups are on. */
   readonly problem: string;
 }
 
@@ -120,7 +107,7 @@ function backupOf(
   const problem = lapse || (saved !== undefined && saved.run === last ? '' : miss());
   if (saved === undefined) return { shown: unknown('none'), problem };
   const { capturedAtMs: atMs, bytes } = saved.item;
-  return { shown: { ...(problem ? degraded : ok)(ago(atMs, nowMs)), atMs, bytes }, problem };
+  return { shown: { ...(problem ? unknown : ok)(ago(atMs, nowMs)), atMs, bytes }, problem };
 }
 
 function describeVolume(
@@ -131,28 +118,23 @@ function describeVolume(
 ): Volume {
   const [use] = users;
   const services = [...new Set([...pinned, ...users.map(({ service }) => service)])];
-  const lateMs = Math.max(late.msMin, late.intervals * volumeOptionsOf(protection?.labels ?? {}).intervalMs);
   const standbys = (protection?.standbys ?? []).map(({ hostname: host, ageMs, error }) => {
-    const problem = error || (ageMs === undefined ? 'not made yet' : ageMs > lateMs ? 'late' : '');
+    const problem = error || (ageMs === undefined ? 'not made yet' : '');
     const text = ageMs === undefined ? 'no copy yet' : ago(0, ageMs);
-    return { shown: { host, ...(problem ? degraded : ok)(text) }, problem: problem && `Copy on ${host}: ${problem}` };
+    return { shown: { host, ...(problem ? unknown : ok)(text) }, problem: problem && `Copy on ${host}: ${problem}` };
   });
   const ofCopies = [protection?.error ?? '', ...standbys.map(({ problem }) => problem)].filter(Boolean);
   const hasCopy = protection?.standbys.some(({ ageMs }) => ageMs !== undefined) === true;
   const hasBackup = backup.shown.atMs !== undefined;
   const isBeside = hasBackup && !hasCopy && backupHost === hostname;
+  const known = [backup.problem, ...ofCopies, isBeside ? 'The backups are on the same host' : ''].filter(Boolean);
   const verdict = (): Rated => {
     if (use?.exclusion && backup.problem && standbys.length === 0) return unknown('Left out');
-    if (!hasCopy && !hasBackup) return failed('Unprotected');
-    if (hasBackup && backup.problem) return degraded('Stale backup');
-    if (ofCopies.length > 0) return degraded('Stale copy');
-    if (use?.problems.length) return degraded('Less than asked');
-    if (isBeside) return degraded('One host only');
-    // A volume with a standby copy but no backup is rated degraded, because an accidental deletion is replicated to the standby within
-    // seconds.
-    return hasBackup ? ok(hasCopy ? 'Copied, backed up' : 'Backed up') : degraded('No backup');
+    // A standby copy is no backup, because an accidental deletion is replicated to the standby within seconds.
+    if (!hasBackup) return unknown(hasCopy ? 'No backup' : 'Unprotected');
+    const isWhole = known.length === 0 && !use?.problems.length;
+    return (isWhole ? ok : unknown)(hasCopy ? 'Copied, backed up' : 'Backed up');
   };
-  const known = [backup.problem, ...ofCopies, isBeside ? 'The backups are on the same host' : ''].filter(Boolean);
   // Add the leader's problems only if no problem with a copy or a backup is listed, because they would repeat it in other words.
   const reasons = ofCopies.length > 0 || (hasBackup && backup.problem) ? known : [...known, ...(use?.problems ?? [])];
   const isReplaced = services.length === 0 && /-before-restore-\d{8}-\d{6}$/.test(source);
@@ -176,10 +158,6 @@ function ok(text: string): Rated {
 
 function unknown(text: string): Rated {
   return { text, health: 'unknown' };
-}
-
-function degraded(text: string): Rated {
-  return { text, health: 'degraded' };
 }
 
 function failed(text: string): Rated {

@@ -6,7 +6,7 @@ export interface DemoOptions {
   /** 0 leaves every service without a stack. The default gives stacks of about five to eight services. */
   readonly stacks?: number | undefined;
   readonly hosts?: number | undefined;
-  /** Adds a crash loop, refused connections, denials and rollouts. */
+  /** Adds a crash loop, failing requests, refused connections, denials, rollouts and a scheduled job. */
   readonly faults?: boolean | undefined;
   /** Links that are down, such as `h1 h2`. */
   readonly cuts?: readonly string[] | undefined;
@@ -92,6 +92,7 @@ function memberOf(stack: string, position: number, serial: number, hostCount: nu
       policy: { isAudit: false, allowFrom: ['api:5432', 'worker:5432'], allowTo: [] },
     }),
     ...(role === 'web' && {
+      requests: { perSecond: 12 + serial, count: 60 * (12 + serial), errors: 0, latencyP95Ms: 38 + serial },
       autoscale: {
         health: 'ok',
         min: 2,
@@ -185,6 +186,19 @@ function withFaults(snapshot: Snapshot, members: readonly Member[]): Snapshot {
       rollout: progress?.state ?? '',
     });
   }
+  const erring = withRole('web')[4]?.service;
+  if (erring?.requests)
+    changes.set(erring.id, {
+      health: 'degraded',
+      requests: { ...erring.requests, errors: 0.37 * erring.requests.count, latencyP95Ms: 1240 },
+    });
+  const lastNightMs = new Date().setHours(3, 0, 0, 0);
+  const last = { state: 'complete', startedAtMs: lastNightMs, endedAtMs: lastNightMs + 42_000 } as const;
+  changes.set(withRole('worker')[1]?.service.id, {
+    state: '2/2 complete',
+    replicas: undefined,
+    job: { last, schedule: '0 3 * * * (UTC)', nextAtMs: lastNightMs + 86_400_000 },
+  });
   const denials = [0, 1].flatMap((index): Flow[] => {
     const [from, to] = [withRole('web')[index], withRole('db')[index]];
     if (from === undefined || to === undefined) return [];

@@ -1,8 +1,10 @@
-import type { Service } from '../api.ts';
+import type { Health, Service } from '../api.ts';
 import { zones, type CardLine, type MapNode } from './graph.ts';
 import { shortName, type Group } from './groups.ts';
 import { isFaulty, worstFirst, worstHealth } from './health.ts';
+import { describeLastRun } from './jobs.ts';
 import { describeFlows, type Connection, type Model } from './model.ts';
+import { describeErrors, requestFigures, requestHealth, requestsOf } from './requests.ts';
 import { describeProgress, phaseOf } from './rollout.ts';
 import { counted } from './text.ts';
 
@@ -31,7 +33,11 @@ export function cardOf(model: Model, { id, name, members }: Group<Service>, onCa
   const serviceLine = (service: Service): CardLine => ({
     mark: service.progress && !isFaulty(service) ? 'rollout' : service.health,
     name: nameOf(service),
-    detail: service.progress ? describeProgress(service.progress) : service.state.replace(' running', ''),
+    detail: service.progress
+      ? describeProgress(service.progress)
+      : service.job
+        ? describeLastRun(service.job)
+        : service.state.replace(' running', ''),
   });
   const [failing, faultyLines] = [worstFirst(members.filter(isFaulty)), hidden.filter(isFaulty)];
   const denied = hidden.filter(({ denial }) => denial !== undefined);
@@ -39,8 +45,10 @@ export function cardOf(model: Model, { id, name, members }: Group<Service>, onCa
     members.filter((service) => !isFaulty(service)),
     ({ progress }) => (progress ? 'rolling' : 'quiet'),
   );
-  const faults = [...failing, ...faultyLines];
-  const [domain, ...moreDomains] = members.flatMap(({ domains }) => domains);
+  const erring = members.flatMap((service) => errorLine(model, service) ?? []);
+  // The errors of a service that has a problem are a symptom of it, and no further fault.
+  const unexplained = members.flatMap((service) => (isFaulty(service) ? [] : (errorLine(model, service) ?? [])));
+  const faults = [...failing, ...unexplained, ...faultyLines];
   const [note] = [
     ...(faults.length > 0 ? [counted(faults.length, 'fault')] : []),
     ...rolling.flatMap(({ progress }) => (progress ? phaseOf(progress) : [])),
@@ -57,13 +65,34 @@ export function cardOf(model: Model, { id, name, members }: Group<Service>, onCa
     zone: zones.cards,
     lines: [
       ...failing.map(serviceLine),
+      ...erring,
       ...faultyLines.map(connectionLine),
       ...rolling.map(serviceLine),
       ...denied.map(connectionLine),
-      ...(domain === undefined
-        ? []
-        : [{ mark: 'domain', name: domain, detail: moreDomains.length > 0 ? `+${moreDomains.length}` : '' } as const]),
+      ...domainLines(members.filter((service) => errorLine(model, service) === undefined)),
       ...quiet.map(serviceLine),
     ],
   };
+}
+
+/** The line for a service whose requests fail, in place of the coloured edge from its domain. */
+function errorLine(
+  model: Model,
+  { id, name, domains, requests }: Service,
+): (CardLine & { health: Health }) | undefined {
+  const health = requestHealth(requests);
+  const isInMaintenance = model.domainsOf(id).some(({ route }) => route.state === 'maintenance');
+  if (requests === undefined || !isFaulty({ health }) || isInMaintenance) return undefined;
+  return { mark: health, health, name: domains[0] ?? name, detail: describeErrors(requests) };
+}
+
+/** A line for the first domain, and one for the requests to all of them. */
+function domainLines(services: readonly Service[]): CardLine[] {
+  const [domain, ...more] = services.flatMap(({ domains }) => domains);
+  const requests = requestsOf(services);
+  const lines: CardLine[] = [];
+  if (domain !== undefined)
+    lines.push({ mark: 'domain', name: domain, detail: more.length > 0 ? `+${more.length}` : '' });
+  if (requests !== undefined) lines.push({ mark: 'requests', name: requestFigures(requests).join(' · '), detail: '' });
+  return lines;
 }

@@ -61,3 +61,15 @@ export function connectionEntry({ from, to, health, denial, flows }: Connection)
     selection: { kind: 'connections', from: [from.id], to: [to.id] },
   };
 }
+
+/**
+ * The hosts that are down, the links that fail and the services that lack tasks. The panel lists these facts when the leader's list of
+ * problems is not available.
+ */
+export function markedEntries({ hosts, links, services }: Model): Entry[] {
+  return [
+    ...hosts.filter(isFaulty).map(hostEntry),
+    ...links.filter(isFaulty).map(linkEntry),
+    ...services.filter(({ replicas }) => replicas && replicas.running < replicas.wanted).map(serviceEntry),
+  ];
+}

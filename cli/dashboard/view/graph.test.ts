@@ -5,12 +5,13 @@ import type { Flow, Health } from '../api.ts';
 import { describeDomain } from '../source/domains.ts';
 import { sampleCluster } from '../testing/sample-cluster.ts';
 import { demoCluster } from '../testing/demo-cluster.ts';
+import { markedEntries } from './entries.ts';
 import { selectedId } from './graph.ts';
 import { pathTo, type Scope } from './groups.ts';
 import { isFaulty } from './health.ts';
 import { hostGraph } from './host-graph.ts';
 import { modelOf } from './model.ts';
-import { markedEntries, selectionOf } from './problems.ts';
+import { incidentsOf, selectionOf } from './problems.ts';
 import { search } from './search.ts';
 import { serviceGraph } from './service-graph.ts';
 
@@ -39,6 +40,51 @@ test('a service has the severity of the worst problem that names it', () => {
   assert.deepEqual(
     [a, b, c].map((id) => services.find((one) => one.id === id)?.health),
     ['failed', 'degraded', 'ok'],
+  );
+});
+
+test("only the leader's list makes a service or a host faulty, and a host is not blamed for its links or services", () => {
+  const demo = demoCluster({ services: 25, faults: true });
+  const snapshot = { ...demo, hosts: demo.hosts.map((host) => ({ ...host, health: 'failed' as const })) };
+  const common = { id: '', object: '', title: '', cause: '', command: '', health: 'degraded', sinceMs: 0 } as const;
+  const { hosts, services } = modelOf(snapshot, [
+    { ...common, kind: 'disk-low', serviceIds: [], nodeIds: ['h1'] },
+    { ...common, kind: 'link-down', serviceIds: [], nodeIds: ['h2', 'h3'] },
+    { ...common, kind: 'domain-failing', serviceIds: ['blog_web'], nodeIds: ['h4'] },
+  ]);
+  assert.deepEqual(
+    [...hosts, ...services].filter(isFaulty).map(({ name, health }) => `${name} ${health}`),
+    ['h1 degraded', 'blog_web degraded'],
+  );
+});
+
+test('a consequence is under its cause, or by itself if its cause is not shown', () => {
+  const texts = { kind: '', object: '', title: '', cause: '', command: '', serviceIds: [], nodeIds: [], sinceMs: 0 };
+  const entries = Object.entries({ a: undefined, b: 'elsewhere', c: 'a' }).map(([id, causedBy]) => ({
+    ...texts,
+    health: 'failed' as const,
+    id,
+    causedBy,
+  }));
+  assert.deepEqual(
+    incidentsOf(entries).map(({ cause, consequences }) => [cause, ...consequences].map(({ id }) => id).join()),
+    ['a,c', 'b'],
+  );
+});
+
+test('the line from a domain follows the share of failed requests, once there are five of them', () => {
+  const snapshot = demoCluster({ services: 5 });
+  const line = (count: number, errors: number): string => {
+    const services = snapshot.services.map((one) => ({
+      ...one,
+      requests: one.requests && { perSecond: count / 60, count, errors },
+    }));
+    const edge = serviceGraph(modelOf({ ...snapshot, services }), all).edges.at(-1);
+    return `${edge?.health}: ${edge?.label}`;
+  };
+  assert.deepEqual(
+    [line(0, 0), line(4, 4), line(100_000, 5), line(100, 9), line(100, 37)],
+    ['unknown: ', 'unknown: ', 'degraded: <0.1% 5xx', 'degraded: 9.0% 5xx', 'failed: 37% 5xx'],
   );
 });
 
@@ -129,7 +175,7 @@ test('a closed stack shows its faults, rollouts and denials first', () => {
     nodes.map(({ name, health, detail }) => `${name} ${health}: ${detail}`),
     [
       'auth ok: rolling back',
-      'billing ok: 5 services',
+      'billing degraded: 1 fault',
       'blog degraded: 1 fault',
       'monitoring ok: canary 10%',
       'shop failed: 2 faults',

@@ -1,4 +1,4 @@
-import type { Health, Network, Progress } from '../api.ts';
+import type { Health, Network, Progress, Requests } from '../api.ts';
 import type { Denial } from './model.ts';
 
 export type ViewName = 'services' | 'hosts';
@@ -39,6 +39,10 @@ export interface MapNode {
   /** What a click selects. */
   readonly selection?: Selection | undefined;
   readonly progress?: Progress | undefined;
+  /** A second line of text, which takes the place of the dots. */
+  readonly note?: string | undefined;
+  /** The requests that come in through a domain. */
+  readonly requests?: Requests | undefined;
   /** What a group contains, most important first. */
   readonly lines?: readonly CardLine[];
 }
@@ -46,7 +50,7 @@ export interface MapNode {
 export const zones = { entries: 'entries', exits: 'exits', cards: 'cards', ring: 'ring' } as const;
 
 export interface CardLine {
-  readonly mark: Health | Denial | 'rollout' | 'domain';
+  readonly mark: Health | Denial | 'rollout' | 'domain' | 'requests';
   readonly name: string;
   readonly detail: string;
 }

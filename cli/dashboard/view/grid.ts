@@ -28,7 +28,7 @@ export interface Capacity {
 }
 
 export const framePadding = { x: 14, top: 30, bottom: 22 };
-const pillHeight = 28;
+const pillHeight = 34;
 /**
  * The height of a row of pills, the small boxes above and below the frames. It is measured from the edge of the outermost service to the
  * far edge of the pills.

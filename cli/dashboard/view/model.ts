@@ -1,6 +1,7 @@
 import type { Flow, Health, Host, Peer, Problem, Snapshot, Task, Traffic, Tunnel } from '../api.ts';
 import type { Domain } from '../tables-api.ts';
 import { isFaulty, worstFirst, worstHealth } from './health.ts';
+import { ofHost, ofService, rated } from './problems.ts';
 import { byName, byteRate, latency } from './text.ts';
 
 export interface RatedFlow extends Flow {
@@ -43,23 +44,14 @@ export interface Model extends Snapshot {
 }
 
 /** Below this share of failed attempts, a flow counts as degraded. */
-const failedShareMin = 0.1;
+export const failedShareMin = 0.1;
 
-/**
- * Builds the display model. A service is rated no better than the problems that name it, because its tasks can be running while its site is
- * down.
- */
-export function modelOf(snapshot: Snapshot, problems: readonly Problem[] = [], domains: readonly Domain[] = []): Model {
-  const named = Map.groupBy(
-    problems.flatMap(({ serviceIds, health }) => serviceIds.map((id) => ({ id, health }))),
-    ({ id }) => id,
-  );
-  const services = snapshot.services.map((one) => ({
-    ...one,
-    health: worstHealth([one, ...(named.get(one.id) ?? [])]),
-  }));
+/** Builds the display model. If the leader's `problems` are known, they alone decide which services and hosts are faulty. */
+export function modelOf(snapshot: Snapshot, problems?: readonly Problem[], domains: readonly Domain[] = []): Model {
+  const services = snapshot.services.map((one) => rated(one, problems && ofService(problems, one.id)));
+  const hosts = snapshot.hosts.map((one) => rated(one, problems && ofHost(problems, one)));
   const domainsById = Map.groupBy(domains, ({ serviceId }) => serviceId);
-  const hostsById = new Map(snapshot.hosts.map((host) => [host.id, host]));
+  const hostsById = new Map(hosts.map((host) => [host.id, host]));
   const tasks = snapshot.tasks.toSorted(byName);
   const tasksById = new Map([
     ...Map.groupBy(tasks, (task) => task.serviceId),
@@ -84,7 +76,7 @@ export function modelOf(snapshot: Snapshot, problems: readonly Problem[] = [], d
   });
   return {
     ...snapshot,
-    hosts: snapshot.hosts.toSorted(byName),
+    hosts: hosts.sort(byName),
     services: services.sort(byName),
     networks: snapshot.networks.toSorted(byName),
     tasks,

@@ -1,8 +1,9 @@
-import type { Problem } from '../api.ts';
-import { hostEntry, linkEntry, serviceEntry, type Entry } from './entries.ts';
+/** Filters of the leader's list of problems and risks. None of them judges anything. */
+import { quorumLostKind } from '../../../proto/model/health/quorum.ts';
+import type { Health, Named, Problem, ProblemList } from '../api.ts';
 import type { Selection } from './graph.ts';
-import { isFaulty } from './health.ts';
-import type { Model } from './model.ts';
+import { isFaulty, worstHealth } from './health.ts';
+import { counted } from './text.ts';
 
 /**
  * The selection under which the maps show one of the leader's problems. Undefined for a problem that the maps do not show, such as a failed
@@ -11,18 +12,51 @@ import type { Model } from './model.ts';
 export function selectionOf({ kind, serviceIds, nodeIds }: Problem): Selection | undefined {
   const [[serviceId], [nodeId, ...otherNodes]] = [serviceIds, nodeIds];
   if (nodeId !== undefined && kind.startsWith('link-')) return { kind: 'tunnels', from: [nodeId], to: otherNodes };
-  if (serviceId !== undefined) return { kind: 'service', id: serviceId };
+  if (serviceId !== undefined && !kind.startsWith('node-')) return { kind: 'service', id: serviceId };
   return nodeId === undefined ? undefined : { kind: 'host', id: nodeId };
 }
 
-/**
- * The hosts, links and services that the maps draw in red or amber. The panel lists them when the leader's problem list is not available.
- * The list only indexes the maps, and does not judge the cluster's health.
- */
-export function markedEntries({ hosts, links, services }: Model): Entry[] {
+export function ofService(entries: readonly Problem[], id: string): Problem[] {
+  return entries.filter(({ serviceIds }) => serviceIds.includes(id));
+}
+
+/** The entries about a host itself. An entry about a link or a service also names nodes, but says nothing against them. */
+export function ofHost(entries: readonly Problem[], { id, name }: Named): Problem[] {
+  return entries.filter(
+    (entry) => entry.nodeIds.includes(id) && (entry.object === name || selectionOf(entry)?.kind === 'host'),
+  );
+}
+
+/** Gives an object the severity of the worst of its problems, and no fault if it has none. It stays as it is if they are unknown. */
+export function rated<T extends { readonly health: Health }>(object: T, problems: readonly Problem[] | undefined): T {
+  if (problems === undefined) return object;
+  if (problems.length > 0) return { ...object, health: worstHealth(problems) };
+  return isFaulty(object) ? { ...object, health: 'unknown' } : object;
+}
+
+export interface Incident {
+  readonly cause: Problem;
+  readonly consequences: readonly Problem[];
+}
+
+/** Puts each consequence under its cause. An entry whose cause is not among `entries` stands by itself. */
+export function incidentsOf(entries: readonly Problem[]): Incident[] {
+  const ids = new Set(entries.map(({ id }) => id));
+  const byCause = Map.groupBy(entries, ({ causedBy }) => (causedBy && ids.has(causedBy) ? causedBy : undefined));
+  return (byCause.get(undefined) ?? []).map((cause) => ({ cause, consequences: byCause.get(cause.id) ?? [] }));
+}
+
+/** Counts what the list has, such as `2 problems` and `1 risk`. */
+export function countsOf({ problems, risks, unchecked }: ProblemList): string[] {
   return [
-    ...hosts.filter(isFaulty).map(hostEntry),
-    ...links.filter(isFaulty).map(linkEntry),
-    ...services.filter(isFaulty).map(serviceEntry),
-  ];
+    problems.length > 0 && counted(problems.length, 'problem'),
+    risks.length > 0 && counted(risks.length, 'risk'),
+    unchecked.length > 0 && `${counted(unchecked.length, 'check')} could not run`,
+  ].filter((text) => text !== false);
+}
+
+/** Takes the entry about the lost quorum, and the gap that it causes, out of a list. The page shows that entry in its banner. */
+export function withoutQuorumEntry(list: ProblemList): { list: ProblemList; quorum?: Problem | undefined } {
+  const quorum = list.problems.find(({ kind }) => kind === quorumLostKind);
+  return { list: { ...list, problems: list.problems.filter((one) => one !== quorum), gap: '' }, quorum };
 }

@@ -4,7 +4,9 @@ import { nodesByMember, zones, type Frame, type Graph, type MapEdge, type MapNod
 import { capacityOf } from './grid.ts';
 import { descend, shortName, stacksOf, type Group, type Scope } from './groups.ts';
 import { isFaulty, worstFirst, worstHealth } from './health.ts';
+import { describeLastRun, describeNextRun } from './jobs.ts';
 import { denialOf, describeFlows, total, type Connection, type Model } from './model.ts';
+import { describeErrors, requestHealth, requestsOf } from './requests.ts';
 import { describeProgress } from './rollout.ts';
 import { counted } from './text.ts';
 
@@ -54,13 +56,14 @@ function frameOf({ networks }: Model, { id, name, members }: Group<Service>): Fr
 }
 
 function serviceNode(model: Model, service: Service, zone: string): MapNode {
-  const { id, name, state, health, progress } = service;
+  const { id, name, state, health, progress, job } = service;
   return {
     kind: 'service',
     id,
     name,
     shortName: shortName(service),
-    detail: progress ? describeProgress(progress) : state,
+    detail: progress ? describeProgress(progress) : job ? describeLastRun(job) : state,
+    note: job && describeNextRun(job),
     health,
     dots: model.tasksOf(id).map((task) => task.health),
     members: [id],
@@ -74,14 +77,14 @@ const pill = { detail: '', health: 'unknown', dots: [], members: [], zone: zones
 
 /**
  * The map node that shows each service's domains, by service ID. There are at most `countMax` nodes, so the remaining services share the
- * last one.
+ * last one. The history has no domains, so a service that got requests in the past has a node without a domain's name.
  */
 function domainNodes(services: readonly Service[], countMax: number): Map<string, MapNode> {
-  const served = services.filter(({ domains }) => domains.length > 0);
+  const served = services.filter(({ domains, requests }) => domains.length > 0 || requests !== undefined);
   const groups = Map.groupBy(served, (_, index) => Math.min(index, countMax - 1));
   return new Map(
     [...groups.values()].flatMap((group) => {
-      const names = group.flatMap(({ domains }) => domains);
+      const names = group.flatMap(({ domains }) => (domains.length > 0 ? domains : 'Visitors'));
       const [id = '', isShared] = [group[0]?.id, group.length > 1];
       const node: MapNode = {
         ...pill,
@@ -91,6 +94,7 @@ function domainNodes(services: readonly Service[], countMax: number): Map<string
         shortName: isShared
           ? counted(names.length, 'domain')
           : `${names[0]}${names.length > 1 ? ` +${names.length - 1}` : ''}`,
+        requests: requestsOf(group),
         selection: isShared ? { kind: 'peer', id: 'clients' } : { kind: 'service', id },
       };
       return group.map((service) => [service.id, node] as const);
@@ -98,23 +102,31 @@ function domainNodes(services: readonly Service[], countMax: number): Map<string
   );
 }
 
-/**
- * The edge from a domain to its service. It shows only the state of the service's worst route, because requests through the proxy are not
- * among the flows.
- */
-function routeEdge(model: Model, { id: source }: MapNode, target: string): MapEdge {
+/** The edge from a domain to its service. It shows the state of the service's worst route, or the share of errors if that is worse. */
+function routeEdge(model: Model, { id: source, name: sourceName }: MapNode, target: string): MapEdge {
   const domains = model.domainsOf(target);
-  const [worst] = worstFirst(domains.map(({ route }) => route).filter(isFaulty));
-  const affected = domains.filter(({ route }) => route.state === worst?.state);
+  const { requests } = model.services.find(({ id }) => id === target) ?? {};
+  const [route] = worstFirst(domains.map((domain) => domain.route).filter(isFaulty));
+  const affected = domains.filter((domain) => domain.route.state === route?.state);
   const share = affected.length < domains.length ? `${affected.length} of ${domains.length} ` : '';
+  const ofRoute = route && {
+    name: affected.map(({ name }) => name).join(', '),
+    label: `${share}${route.state}`,
+    health: route.health,
+  };
+  // The maintenance page has the status 503, so those errors are no news.
+  const ofErrors = route?.state !== 'maintenance' &&
+    requests && { name: sourceName, label: describeErrors(requests), health: requestHealth(requests) };
+  const [fault] = worstFirst([ofRoute || [], ofErrors || []].flat().filter(isFaulty));
   return {
     id: `${source} ${target}`,
     source,
     target,
-    name: affected.map(({ name }) => name).join(', '),
-    label: worst === undefined ? '' : `${share}${worst.state}`,
-    health: worst?.health ?? 'unknown',
+    name: '',
+    label: '',
+    health: 'unknown',
     bytesPerSecond: 0,
+    ...fault,
   };
 }
 

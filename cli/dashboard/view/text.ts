@@ -17,7 +17,21 @@ export function byteRate(bytesPerSecond: number): string {
 }
 
 export function latency(ms: number): string {
-  return `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;
+  return ms >= 1000 ? `${(ms / 1000).toFixed(1)} s` : `${ms.toFixed(ms < 10 ? 1 : 0)} ms`;
+}
+
+export function perSecond(rate: number): string {
+  return `${rounded(rate)}/s`;
+}
+
+export function percent(value: number): string {
+  return `${rounded(value)}%`;
+}
+
+/** Rounds to a whole number from 10 on, and else to one decimal. A value that is not zero is never shown as zero. */
+function rounded(value: number): string {
+  if (value === 0 || value >= 10) return value.toFixed(0);
+  return value < 0.05 ? '<0.1' : value.toFixed(1);
 }
 
 export function duration(ms: number): string {
@@ -32,9 +46,18 @@ export function clockTime(atMs: number): string {
   return day + date.toTimeString().slice(0, 8);
 }
 
+/** Like `clockTime`, without the seconds. */
+export function minuteTime(atMs: number): string {
+  return clockTime(atMs).slice(0, -3);
+}
+
 export function shortList(names: readonly string[]): string {
   const distinct = [...new Set(names)];
   return distinct.length <= 3
     ? distinct.join(', ')
     : `${distinct.slice(0, 2).join(', ')} and ${distinct.length - 2} more`;
+}
+
+export function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
 }

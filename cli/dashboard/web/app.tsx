@@ -2,9 +2,9 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { viewOf, type Selection } from '../view/graph.ts';
 import { modelOf } from '../view/model.ts';
-import { selectionOf } from '../view/problems.ts';
+import { selectionOf, withoutQuorumEntry } from '../view/problems.ts';
 import { search } from '../view/search.ts';
-import { clockTime } from '../view/text.ts';
+import { capitalized, clockTime } from '../view/text.ts';
 import { ActionButtons, type Intent } from './action-buttons.tsx';
 import { Confirmation } from './confirmation.tsx';
 import { Header } from './header.tsx';
@@ -12,6 +12,7 @@ import { LogView } from './log-view.tsx';
 import { ClusterMap } from './map/cluster-map.tsx';
 import { Panel } from './panel/panel.tsx';
 import type { Page } from './panel/parts.tsx';
+import { ProblemBar } from './panel/problems.tsx';
 import { isMap, mapOf, useRoute } from './route.ts';
 import { DomainTable } from './tables/domains.tsx';
 import { HostTable } from './tables/hosts.tsx';
@@ -19,7 +20,7 @@ import { ServiceTable } from './tables/services.tsx';
 import { TimelineTable } from './tables/timeline.tsx';
 import { VolumeTable } from './tables/volumes.tsx';
 import { useTheme } from './theme.ts';
-import { TimeSlider } from './time-slider.tsx';
+import { dayMs, TimeSlider } from './time-slider.tsx';
 import { useKeys } from './use-keys.ts';
 import { useRequest } from './use-request.ts';
 
@@ -45,6 +46,7 @@ export function App(): VNode {
   const [selection, setSelection] = useState<Selection>();
   const [query, setQuery] = useState('');
   const [intent, setIntent] = useState<Intent>();
+  const [spanMs, setSpanMs] = useState(dayMs);
 
   const snapshot = useRequest('snapshot', { at: atMs }, atMs === undefined ? snapshotPeriodMs : undefined);
   const listed = useRequest('problems', {}, snapshotPeriodMs);
@@ -55,9 +57,13 @@ export function App(): VNode {
   const error = snapshot.error ?? (atMs === undefined ? undefined : history.error);
   // Hide the problems after an error, because the last list may be out of date, and for a past time, because the leader keeps no past
   // problems.
-  const problemsError = listed.error ?? error;
-  const problems = problemsError === undefined && atMs === undefined ? listed.data?.problems : undefined;
-  const domains = routed.error === undefined && atMs === undefined ? routed.data : undefined;
+  const current = (listed.error ?? error ?? atMs) === undefined ? listed.data : undefined;
+  const problems = current?.problems;
+  // Without a quorum, the banner alone says so. The requests that need a leader fail for the same reason, and show no error of their own.
+  const lacksQuorum = error === undefined && snapshot.data?.lacksQuorum === true;
+  const problemsError = lacksQuorum ? undefined : (listed.error ?? error);
+  const { list, quorum } = lacksQuorum && current ? withoutQuorumEntry(current) : { list: current };
+  const domains = routed.error === undefined && atMs === undefined && !lacksQuorum ? routed.data : undefined;
   const model = useMemo(
     () => snapshot.data && modelOf(snapshot.data, problems, domains),
     [snapshot.data, problems, domains],
@@ -66,7 +72,8 @@ export function App(): VNode {
     () => (model && isMap(view) && query.trim() ? search(model, query) : undefined),
     [model, view, query],
   );
-  const liveStatus = model?.warnings.length || listed.error !== undefined ? 'Incomplete' : 'Live';
+  const isIncomplete = model?.warnings.length || lacksQuorum || listed.error !== undefined || list?.gap;
+  const liveStatus = isIncomplete ? 'Incomplete' : 'Live';
   const status = error ? 'Disconnected' : snapshot.isLoading ? 'Loading' : atMs === undefined ? liveStatus : 'History';
 
   const select = (next?: Selection): void => {
@@ -76,7 +83,7 @@ export function App(): VNode {
   const reveal = (next: Selection): void => {
     select(next);
     const isOutside = model?.services.some((one) => 'id' in next && one.id === next.id && one.stack !== stack);
-    if (isMap(view)) navigate({ view: mapOf[viewOf(next)], stack: isOutside ? undefined : stack });
+    if (isMap(view) || !('id' in next)) navigate({ view: mapOf[viewOf(next)], stack: isOutside ? undefined : stack });
   };
   const onStack = (next: string | undefined): void => navigate({ view, stack: next, sort: route.sort });
   useKeys({ Escape: () => select() });
@@ -88,7 +95,7 @@ export function App(): VNode {
   useLayoutEffect(() => select(), [isMap(view) || view]);
 
   const content = (page: Page): VNode => {
-    const panel = <Panel {...{ page, selection, results, problems, problemsError }} onClose={() => select()} />;
+    const panel = <Panel {...{ page, selection, results, problemsError }} onClose={() => select()} />;
     if (!isMap(view)) {
       const Table = pages[view];
       return (
@@ -113,6 +120,9 @@ export function App(): VNode {
   const page: Page | undefined = model && {
     model,
     history,
+    list,
+    spanMs,
+    setSpanMs,
     atMs,
     stack,
     theme,
@@ -121,7 +131,7 @@ export function App(): VNode {
     openLogs: (id) => navigate({ view: 'logs', stack, service: model.services.find((one) => one.id === id)?.name }),
     actions: (target) =>
       access?.actor !== undefined && (
-        <ActionButtons {...{ model, target }} isLive={status === liveStatus} onChoose={setIntent} />
+        <ActionButtons {...{ model, target }} isLive={status === liveStatus && !lacksQuorum} onChoose={setIntent} />
       ),
   };
 
@@ -138,6 +148,14 @@ export function App(): VNode {
           <b>Connection lost.</b> {model && `This is the state at ${clockTime(model.atMs)}.`} Retrying: {error}
         </p>
       )}
+      {lacksQuorum && (
+        <p class="banner" role="alert">
+          <b>{quorum ? capitalized(quorum.title) : 'No quorum'}.</b>{' '}
+          {quorum?.cause ?? 'The connected manager cannot reach a leader, so nothing is deployed or replaced'}. This
+          page shows as running only what the hosts still report. Run <code>{quorum?.command ?? 'tsctl status'}</code>
+        </p>
+      )}
+      {page && !isMap(view) && error === undefined && <ProblemBar page={page} error={problemsError} />}
       <main class={`${isMap(view) ? '' : 'full'} ${error ? 'stale' : ''}`}>{page && content(page)}</main>
       {isMap(view) && <TimeSlider history={history.data} atMs={atMs} onChange={setPastMs} />}
       {intent && (

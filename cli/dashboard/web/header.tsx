@@ -6,7 +6,7 @@ import { viewOf } from '../view/graph.ts';
 import { worstHealth } from '../view/health.ts';
 import type { Model } from '../view/model.ts';
 import { selectionOf } from '../view/problems.ts';
-import { byName, counted } from '../view/text.ts';
+import { byName, capitalized, counted } from '../view/text.ts';
 import { hrefOf, isMap, mapOf, views, type Navigate, type Route, type View } from './route.ts';
 import type { Theme } from './theme.ts';
 import { useKeys } from './use-keys.ts';
@@ -63,7 +63,7 @@ export function Header(props: HeaderProps): VNode {
     });
     return (
       <a aria-current={view === name ? 'page' : undefined} href={hrefOf({ view: name, stack })}>
-        {name.charAt(0).toUpperCase() + name.slice(1)}{' '}
+        {capitalized(name)}{' '}
         {own.length > 0 && (
           <span class={`badge ${worstHealth(own)}`} title={counted(own.length, 'problem')}>
             {own.length}

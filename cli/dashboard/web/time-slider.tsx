@@ -12,8 +12,8 @@ interface TimeSliderProps {
   readonly onChange: (atMs: number | undefined) => void;
 }
 
-const dayMs = 86_400_000;
-const spansMs = [900_000, 3_600_000, dayMs / 4, dayMs];
+export const dayMs = 86_400_000;
+export const spansMs = [900_000, 3_600_000, dayMs / 4, dayMs];
 const stepMs = 1000;
 const jumpMs = 10_000;
 

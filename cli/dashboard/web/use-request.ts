@@ -15,6 +15,8 @@ const retryMs = 2000;
 /** The delay before a request is sent, so that dragging the slider does not send a request for every step. */
 const debounceMs = 80;
 const readTimeoutMs = 15_000;
+/** The graphs have a longer timeout, because the manager reads a day of every node's reports for them. */
+const usageTimeoutMs = 90_000;
 /** The timeouts of the POST requests. `apply` has a day, because a drain waits for the node's volumes to move. */
 const postTimeoutsMs: Partial<Record<keyof Responses, number>> = { trace: 90_000, plan: 90_000, apply: 86_400_000 };
 
@@ -57,7 +59,7 @@ export async function request<T>(
   query: string,
   stopped?: AbortSignal,
 ): Promise<{ data: T } | { error: string }> {
-  const timeout = AbortSignal.timeout(postTimeoutsMs[path] ?? readTimeoutMs);
+  const timeout = AbortSignal.timeout(postTimeoutsMs[path] ?? (path === 'usage' ? usageTimeoutMs : readTimeoutMs));
   const signal = stopped ? AbortSignal.any([stopped, timeout]) : timeout;
   try {
     const response = await fetch(`api/${path}?${query}`, { method: path in postTimeoutsMs ? 'POST' : 'GET', signal });

@@ -39,16 +39,11 @@ const events = [
 
 /** Made-up usage, volumes, domains, events and logs for a sample cluster. The first of each have faults. */
 export function sampleTables({ services, hosts }: Snapshot): Tables {
-  const ofService = ({ id, domains }: Service, index: number): [string, ServiceUsage] => [
+  const ofService = ({ id }: Service, index: number): [string, ServiceUsage] => [
     id,
     {
       cpuPercent: (index * 37.3) % 140,
       memoryBytes: (20 + ((index * 173) % 1500)) * mib,
-      ...(domains.length > 0 && {
-        requestsPerSecond: 3 + index * 1.7,
-        errorPercent: index ? 0 : 4.2,
-        latencyP95Ms: 38,
-      }),
     },
   ];
   const ofHost = (index: number): HostUsage => ({

@@ -4,6 +4,7 @@ import type { Box } from '../../view/geometry.ts';
 import type { CardLine, MapNode } from '../../view/graph.ts';
 import { card } from '../../view/grid.ts';
 import { isFaulty, worstFirst } from '../../view/health.ts';
+import { requestFigures, requestHealth } from '../../view/requests.ts';
 import { describeChange } from '../../view/rollout.ts';
 import { HealthIcon } from '../icons.tsx';
 import { Mark } from '../panel/mark.tsx';
@@ -36,7 +37,9 @@ export function placeAt(box: Box | undefined): Record<string, string> {
 }
 
 export function NodeBox({ node, box, isSelected, isDimmed, isHovered, onOpen, onReach, onLeave }: NodeProps): VNode {
-  const { kind, health, name, shortName = name, detail, dots, progress, lines = [] } = node;
+  const { kind, health, name, shortName = name, detail, dots, progress, note, requests, lines = [] } = node;
+  const figures = requests && requestFigures(requests);
+  const label = [detail, note, ...(figures ?? [])].filter(Boolean).join(', ');
   const { width = 0, height = 0 } = box ?? {};
   const lineCount = Math.floor((height - card.headerHeight) / card.lineHeight);
   const isList = lines.length > 0 && lineCount >= 2;
@@ -48,7 +51,7 @@ export function NodeBox({ node, box, isSelected, isDimmed, isHovered, onOpen, on
     <button
       class={['node', kind, health, ...classes].filter(Boolean).join(' ')}
       style={placeAt(box)}
-      aria-label={`${kind} ${name}${detail && `: ${detail}`}`}
+      aria-label={`${kind} ${name}${label && `: ${label}`}`}
       aria-pressed={isSelected}
       onClick={onOpen}
       onFocus={onReach}
@@ -65,6 +68,16 @@ export function NodeBox({ node, box, isSelected, isDimmed, isHovered, onOpen, on
           {!isList && marks.map((mark) => <Mark mark={mark} />)}
         </small>
       )}
+      {figures && (
+        <small class={`figures ${requestHealth(requests)}`}>
+          <span>{figures.join(' · ')}</span>
+        </small>
+      )}
+      {note && !progress && !isCompact && (
+        <small>
+          <span>{note}</span>
+        </small>
+      )}
       {progress && !isCompact && (
         <small>
           <span>{(progress.state !== 'updating' && progress.message) || describeChange(progress)}</span>
@@ -72,7 +85,9 @@ export function NodeBox({ node, box, isSelected, isDimmed, isHovered, onOpen, on
       )}
       {progress && <VersionBar progress={progress} />}
       {isList && <Lines lines={lines} countMax={lineCount} />}
-      {!progress && !isList && !isCompact && <Dots dots={dots} countMax={(width - padding) / dotPitch} />}
+      {!progress && !note && !figures && !isList && !isCompact && (
+        <Dots dots={dots} countMax={(width - padding) / dotPitch} />
+      )}
     </button>
   );
 }

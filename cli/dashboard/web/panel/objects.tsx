@@ -2,14 +2,18 @@ import type { VNode } from 'preact';
 import { otherPeers } from '../../api.ts';
 import { connectionEntry, linkEntry, serviceEntry, taskEntry } from '../../view/entries.ts';
 import { worstFirst } from '../../view/health.ts';
+import { ofHost } from '../../view/problems.ts';
+import { Graphs } from './graphs.tsx';
 import { EntryList, Facts, Missing, type Page } from './parts.tsx';
+import { OwnEntries } from './problems.tsx';
 
 export interface ObjectProps {
   readonly page: Page;
   readonly id: string;
 }
 
-export function HostPanel({ page: { model, reveal, actions }, id }: ObjectProps): VNode {
+export function HostPanel({ page, id }: ObjectProps): VNode {
+  const { model, reveal, actions } = page;
   const host = model.hostsById.get(id);
   if (host === undefined) return <Missing noun="host" />;
   const links = model.links.filter(({ from, to }) => from === host || to === host);
@@ -18,7 +22,9 @@ export function HostPanel({ page: { model, reveal, actions }, id }: ObjectProps)
     <>
       <h2>{host.name}</h2>
       {actions?.({ kind: 'host', id })}
+      <OwnEntries page={page} select={(entries) => ofHost(entries, host)} />
       <Facts facts={{ State: host.state, Role: host.role, Address: host.address, Labels: host.labels.join('\n') }} />
+      <Graphs page={page} kind="host" id={id} />
       <EntryList title="Links" entries={links.map(linkEntry)} onOpen={reveal} />
       <EntryList title="Tasks" entries={tasks} onOpen={reveal} />
     </>

@@ -1,25 +1,21 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { Problem } from '../../api.ts';
-import { connectionEntry, serviceEntry, type Entry } from '../../view/entries.ts';
+import { connectionEntry, hostEntry, markedEntries, serviceEntry, type Entry } from '../../view/entries.ts';
 import type { Selection } from '../../view/graph.ts';
 import { isFaulty, worstFirst } from '../../view/health.ts';
 import { momentOf, outageEntry } from '../../view/outages.ts';
-import { markedEntries } from '../../view/problems.ts';
 import { describeProgress } from '../../view/rollout.ts';
 import { clockTime, counted } from '../../view/text.ts';
 import { ConnectionPanel, LinkPanel } from './edges.tsx';
 import { HostPanel, NetworkPanel, PeerPanel } from './objects.tsx';
 import { EntryList, type Page } from './parts.tsx';
-import { ProblemList } from './problems.tsx';
+import { AllEntries } from './problems.tsx';
 import { ServicePanel } from './service.tsx';
 
 interface PanelProps {
   readonly page: Page;
   readonly selection: Selection | undefined;
   readonly results: readonly Entry[] | undefined;
-  /** The leader's list of problems. Undefined while the list loads or cannot be read, and while the page shows the past. */
-  readonly problems: readonly Problem[] | undefined;
   readonly problemsError: string | undefined;
   readonly onClose: () => void;
 }
@@ -79,17 +75,17 @@ function Details({ page, selection }: { readonly page: Page; readonly selection:
   }
 }
 
-function headline({ page, problems, problemsError }: PanelProps): string {
-  if (page.atMs !== undefined) return `The cluster at ${clockTime(page.atMs)}`;
-  if (problems === undefined) return problemsError === undefined ? 'Looking for problems…' : 'Problems are unknown';
-  if (problems.length > 0) return 'Needs attention';
-  if (page.model.connections.some(isFaulty)) return 'Some traffic is failing';
-  return page.model.warnings.length === 0 ? 'No problems found' : 'Some data is missing';
+function headline({ page: { atMs, list, model }, problemsError }: PanelProps): string {
+  if (atMs !== undefined) return `The cluster at ${clockTime(atMs)}`;
+  if (model.lacksQuorum || (list !== undefined && list.problems.length > 0)) return 'Needs attention';
+  if (list === undefined && problemsError === undefined) return 'Looking for problems…';
+  if (list === undefined || list.gap !== '') return 'Problems are unknown';
+  return list.unchecked.length === 0 ? 'No problems found' : 'Not everything was checked';
 }
 
 function Overview(props: PanelProps): VNode {
-  const { page, problems, problemsError } = props;
-  const { history } = page;
+  const { page, problemsError } = props;
+  const { history, list } = page;
   const { hosts, services, tasks, links } = page.model;
   const outages = history.data?.outages.filter(({ endMs }) => endMs !== undefined) ?? [];
   const measured = links.filter(({ health }) => health !== 'unknown');
@@ -103,6 +99,7 @@ function Overview(props: PanelProps): VNode {
       ? { ...serviceEntry(service), mark: 'rollout' as const, detail: describeProgress(service.progress) }
       : [],
   );
+  const unconfirmed = [...hosts.map(hostEntry), ...services.map(serviceEntry)].filter(({ health }) => health !== 'ok');
   const openOutage = (selection: Selection, index: number): void => {
     page.travel(outages.map(momentOf)[index]);
     page.reveal(selection);
@@ -117,10 +114,11 @@ function Overview(props: PanelProps): VNode {
       {problemsError !== undefined && page.atMs === undefined && (
         <p class="warning degraded">The leader's list of problems cannot be read: {problemsError}</p>
       )}
-      {problems && <ProblemList page={page} problems={problems} />}
+      {list && <AllEntries page={page} list={list} />}
       {(page.atMs ?? problemsError) !== undefined && (
         <EntryList title="Marked on the maps" entries={markedEntries(page.model)} onOpen={page.reveal} />
       )}
+      {page.model.lacksQuorum && <EntryList title="Not confirmed" entries={unconfirmed} onOpen={page.reveal} />}
       <EntryList title="Failing traffic" entries={failing.map(connectionEntry)} onOpen={page.reveal} />
       <EntryList title="Denied by policy" entries={denied.map(connectionEntry)} onOpen={page.reveal} />
       <EntryList title="Rollouts" entries={rollouts} onOpen={page.reveal} />

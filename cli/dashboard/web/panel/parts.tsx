@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { History } from '../../api.ts';
+import type { History, ProblemList } from '../../api.ts';
 import type { Entry } from '../../view/entries.ts';
 import type { Selection } from '../../view/graph.ts';
 import type { Model } from '../../view/model.ts';
@@ -12,6 +12,11 @@ import { Mark } from './mark.tsx';
 export interface Page {
   readonly model: Model;
   readonly history: Result<History>;
+  /** The leader's list of problems. Undefined while the list loads or cannot be read, and while the page shows the past. */
+  readonly list: ProblemList | undefined;
+  /** The length of the graphs' range. */
+  readonly spanMs: number;
+  readonly setSpanMs: (spanMs: number) => void;
   /** The past time that the page shows, or undefined for the present. */
   readonly atMs: number | undefined;
   /** The stack filter. */

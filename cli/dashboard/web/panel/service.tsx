@@ -1,17 +1,19 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { binarySize } from '../../../output/units.ts';
 import type { Autoscale, Policy } from '../../api.ts';
 import { networkEntry, taskEntry } from '../../view/entries.ts';
 import { isFaulty, worstFirst } from '../../view/health.ts';
-import { clockTime, latency } from '../../view/text.ts';
+import { jobFacts } from '../../view/jobs.ts';
+import { ofService } from '../../view/problems.ts';
+import { clockTime } from '../../view/text.ts';
 import { useRequest } from '../use-request.ts';
-import { Chart } from './chart.tsx';
+import { Graphs } from './graphs.tsx';
 import { Connections, type ObjectProps } from './objects.tsx';
 import { EntryList, Facts, Missing } from './parts.tsx';
+import { OwnEntries } from './problems.tsx';
 import { RolloutDetails } from './rollout.tsx';
 
-const periodMs = { usage: 5000, logs: 1000 };
+const logsPeriodMs = 1000;
 
 export function ServicePanel(props: ObjectProps): VNode {
   const { model, reveal, actions } = props.page;
@@ -29,10 +31,12 @@ export function ServicePanel(props: ObjectProps): VNode {
     <>
       <h2>{service.name}</h2>
       {actions?.({ kind: 'service', id: service.id })}
+      <OwnEntries page={props.page} select={(entries) => ofService(entries, service.id)} />
       {service.progress && <RolloutDetails progress={service.progress} />}
       <Facts
         facts={{
           State: service.state,
+          ...(service.job && jobFacts(service.job)),
           Rollout: service.progress || service.rollout === 'none' ? '' : service.rollout,
           Image: service.progress ? '' : service.image,
           Domains: domains.join('\n'),
@@ -40,9 +44,9 @@ export function ServicePanel(props: ObjectProps): VNode {
           'DNS errors': lookups.map(({ name, reason, count }) => `${name}: ${reason} (${count}×)`).join('\n'),
         }}
       />
+      <Graphs page={props.page} kind="service" id={service.id} />
       {service.autoscale && <Autoscaler autoscale={service.autoscale} />}
       {service.policy && <Rules policy={service.policy} />}
-      <Usage {...props} />
       <EntryList title="Tasks" entries={tasks} onOpen={reveal} />
       <Logs {...props} />
       <Connections {...props} />
@@ -76,32 +80,8 @@ function Rules({ policy: { allowFrom, allowTo, isAudit } }: { readonly policy: P
   );
 }
 
-function Usage({ page: { atMs, theme }, id }: ObjectProps): VNode {
-  const {
-    data = [],
-    error,
-    isLoading,
-  } = useRequest('usage', { service: id, at: atMs }, atMs ? undefined : periodMs.usage);
-  if (error || data.length === 0)
-    return <p class="hint">CPU and memory: {error ?? (isLoading ? 'loading…' : 'no samples')}</p>;
-  return (
-    <div class="charts" key={theme}>
-      <Chart title="CPU" samples={data} field="cpuPercent" format={(value) => `${value.toFixed(1)}%`} />
-      <Chart title="Memory" samples={data} field="memoryBytes" format={binarySize} />
-      {data[0]?.requestsPerSecond !== undefined && (
-        <>
-          <Chart title="Requests" samples={data} field="requestsPerSecond" format={(rate) => `${rate.toFixed(1)}/s`} />
-          <Chart title="5xx errors" samples={data} field="errorPercent" format={(value) => `${value.toFixed(1)}%`} />
-          <Chart title="Latency p50" samples={data} field="latencyP50Ms" format={latency} />
-          <Chart title="Latency p95" samples={data} field="latencyP95Ms" format={latency} />
-        </>
-      )}
-    </div>
-  );
-}
-
 function Logs({ page: { atMs, openLogs }, id }: ObjectProps): VNode {
-  const { data, error } = useRequest('logs', { service: id, at: atMs }, atMs ? undefined : periodMs.logs);
+  const { data, error } = useRequest('logs', { service: id, at: atMs }, atMs ? undefined : logsPeriodMs);
   const box = useRef<HTMLPreElement>(null);
   const isAtEnd = !box.current || box.current.scrollHeight - box.current.scrollTop - box.current.clientHeight < 8;
   useLayoutEffect(() => {

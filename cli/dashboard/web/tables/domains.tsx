@@ -1,35 +1,49 @@
 import type { VNode } from 'preact';
-import type { Domain, ServiceUsage } from '../../tables-api.ts';
-import { counted, latency } from '../../view/text.ts';
+import type { Requests, Service } from '../../api.ts';
+import type { Domain } from '../../tables-api.ts';
+import { ofService, rated } from '../../view/problems.ts';
+import { errorPercentOf } from '../../view/requests.ts';
+import { counted, latency, percent, perSecond } from '../../view/text.ts';
 import { HealthIcon } from '../icons.tsx';
 import { useRequest } from '../use-request.ts';
 import { FloatingIps } from './floating-ips.tsx';
-import { FaultChips, severity, State, Table, usagePeriodMs, type Column, type TableProps } from './table.tsx';
+import { FaultChips, severity, State, Table, type Column, type TableProps } from './table.tsx';
 
-type Row = Domain & ServiceUsage & { readonly id: string; readonly words: string[] };
+type Row = Domain & Pick<Service, 'id' | 'health' | 'requests'> & { readonly words: string[] };
 
 const periodMs = 5000;
 const dayMs = 86_400_000;
 
-function figure(title: string, field: keyof ServiceUsage, format: (value: number) => string): Column<Row> {
-  return {
-    title,
-    class: 'number',
-    key: (row) => row[field],
-    cell: ({ [field]: value }) => (value === undefined ? undefined : format(value)),
+function figure(
+  title: string,
+  valueOf: (requests: Requests) => number | undefined,
+  format: (value: number) => string,
+): Column<Row> {
+  const key = ({ requests }: Row): number | undefined => requests && valueOf(requests);
+  const cell = (row: Row): string | undefined => {
+    const value = key(row);
+    return value === undefined ? undefined : format(value);
   };
+  return { title, class: 'number', key, cell };
 }
 
 export function DomainTable(props: TableProps): VNode {
   const { page, onOpen } = props;
   const domains = useRequest('domains', {}, periodMs);
-  const resources = useRequest('resources', {}, usagePeriodMs);
-  const rows = domains.data?.map((domain) => ({
-    ...domain,
-    ...resources.data?.services[domain.serviceId],
-    id: `${domain.serviceId} ${domain.name}`,
-    words: [domain.name, domain.service, domain.route.text, domain.certificate.text, ...domain.options],
-  }));
+  const problems = page.list?.problems ?? [];
+  const rows = domains.data?.map((domain): Row => {
+    const { name, serviceId, service, route, certificate, options } = domain;
+    // The object of a certificate's problem is the host name.
+    const own = [...ofService(problems, serviceId), ...problems.filter(({ object }) => object === name.split('/')[0])];
+    const row = {
+      ...domain,
+      id: `${serviceId} ${name}`,
+      health: route.health,
+      requests: page.model.services.find(({ id }) => id === serviceId)?.requests,
+      words: [name, service, route.text, certificate.text, ...options],
+    };
+    return rated(row, own);
+  });
   const expiry = (atMs: number): string =>
     atMs < page.model.atMs
       ? new Date(atMs).toDateString().slice(4)
@@ -69,20 +83,20 @@ export function DomainTable(props: TableProps): VNode {
         certificate.expiresAtMs && <small title={certificate.issuer}> {expiry(certificate.expiresAtMs)}</small>,
       ],
     },
-    figure('Requests', 'requestsPerSecond', (rate) => `${rate.toFixed(1)}/s`),
-    figure('5xx errors', 'errorPercent', (percent) => `${percent.toFixed(1)}%`),
-    figure('Latency p95', 'latencyP95Ms', latency),
+    figure('Requests', (requests) => requests.perSecond, perSecond),
+    figure('5xx errors', errorPercentOf, percent),
+    figure('Latency p95', ({ latencyP95Ms }) => latencyP95Ms, latency),
   ];
   const summary = (shown: readonly Row[]): VNode => (
     <>
       <small>{counted(shown.length, 'domain')}</small>
       <FaultChips rows={shown} />
-      <small class="aside">Requests are counted per service, over all its domains</small>
+      <small class="aside">Requests of the last minute, counted per service, over all its domains</small>
     </>
   );
   const empty = 'No domains. Give a service the label tallship.domain.';
   return (
-    <Table {...{ ...props, rows, columns, summary, empty }} title="Domains" error={domains.error ?? resources.error}>
+    <Table {...{ ...props, rows, columns, summary, empty }} title="Domains" error={domains.error} needsLeader>
       <FloatingIps />
     </Table>
   );

@@ -2,10 +2,21 @@ import type { VNode } from 'preact';
 import { binarySize } from '../../../output/units.ts';
 import type { Host } from '../../api.ts';
 import type { HostUsage, Share } from '../../tables-api.ts';
+import { ofHost } from '../../view/problems.ts';
 import { counted } from '../../view/text.ts';
 import { HealthIcon } from '../icons.tsx';
 import { useRequest } from '../use-request.ts';
-import { Chip, FaultChips, isInStack, Meter, Table, usagePeriodMs, type Column, type TableProps } from './table.tsx';
+import {
+  Chip,
+  FaultChips,
+  isInStack,
+  Meter,
+  Table,
+  Titles,
+  usagePeriodMs,
+  type Column,
+  type TableProps,
+} from './table.tsx';
 
 type Row = Host & Partial<HostUsage> & { readonly tasks: number; readonly words: string[] };
 
@@ -24,7 +35,8 @@ function meter(title: string, field: keyof HostUsage, describe: (share: Share) =
 export function HostTable(props: TableProps): VNode {
   const { page, route, onOpen } = props;
   const { data, error } = useRequest('resources', {}, usagePeriodMs);
-  const floatingIps = useRequest('floating-ips', {}, usagePeriodMs).data ?? [];
+  const held = useRequest('floating-ips', {}, usagePeriodMs);
+  const floatingIps = (held.error === undefined && !page.model.lacksQuorum && held.data) || [];
   const serviceIds = new Set(page.model.services.filter(({ stack }) => isInStack(route, stack)).map(({ id }) => id));
   const rows = page.model.hosts
     .map((host) => ({
@@ -34,6 +46,7 @@ export function HostTable(props: TableProps): VNode {
       words: [host.name, host.address, host.role, host.state, ...host.labels],
     }))
     .filter(({ tasks }) => route.stack === undefined || tasks > 0);
+  const entries = [...(page.list?.problems ?? []), ...(page.list?.risks ?? [])];
   const columns: Column<Row>[] = [
     {
       title: 'Host',
@@ -48,9 +61,10 @@ export function HostTable(props: TableProps): VNode {
     {
       title: 'State',
       key: ({ state }) => state,
-      cell: ({ state, availability }) => [
+      cell: ({ id, name, state, availability }) => [
         state !== availability && `${state} `,
         availability && <span class="chip degraded">{availability === 'drain' ? 'drained' : 'paused'}</span>,
+        <Titles entries={ofHost(entries, { id, name })} />,
       ],
     },
     { title: 'Role', key: ({ role }) => role, cell: ({ role }) => role },

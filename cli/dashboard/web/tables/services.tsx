@@ -3,6 +3,9 @@ import { binarySize } from '../../../output/units.ts';
 import type { Service } from '../../api.ts';
 import type { ServiceUsage } from '../../tables-api.ts';
 import { isFaulty } from '../../view/health.ts';
+import { describeLastRun, describeNextRun } from '../../view/jobs.ts';
+import { ofService } from '../../view/problems.ts';
+import { requestFigures } from '../../view/requests.ts';
 import { byteRate, counted } from '../../view/text.ts';
 import { HealthIcon } from '../icons.tsx';
 import { RolloutBar } from '../panel/rollout.tsx';
@@ -57,8 +60,12 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
     {
       title: 'Replicas',
       key: ({ replicas }) => replicas?.wanted,
-      cell: ({ replicas, state }) =>
-        replicas ? [`${replicas.running}/${replicas.wanted}`, replicas.isGlobal && <small> global</small>] : state,
+      cell: ({ replicas, state, job }) => {
+        if (job) return [<div>{describeLastRun(job)}</div>, <small>{describeNextRun(job)}</small>];
+        return replicas
+          ? [`${replicas.running}/${replicas.wanted}`, replicas.isGlobal && <small> global</small>]
+          : state;
+      },
     },
     {
       title: 'Autoscaling',
@@ -79,10 +86,12 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
       cell: ({ id, image, progress }) => {
         if (progress) return <RolloutBar progress={progress} />;
         const fault = page.model.tasksOf(id).find(isFaulty);
+        const [problem] = ofService(page.list?.problems ?? [], id);
+        const reason = fault ? [fault.state, fault.message].filter(Boolean).join(': ') : problem?.title;
         // Replace the image's registry and path with an ellipsis, because the end of the name is the most informative part.
         return [
           <div title={image}>{image.replace(/^[^/]*[.:].*\//, '…/')}</div>,
-          fault && <small title={fault.message}>{[fault.state, fault.message].filter(Boolean).join(': ')}</small>,
+          reason && <small title={reason}>{reason}</small>,
         ];
       },
     },
@@ -98,10 +107,7 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
       key: ({ memoryBytes }) => memoryBytes,
       cell: ({ memoryBytes: used, memoryLimitBytes: limit }) =>
         used === undefined ? undefined : (
-          <span title={limit ? `Limit: ${binarySize(limit)}` : 'No limit'}>
-            {limit !== undefined && used >= 0.9 * limit && <HealthIcon health="degraded" label="near its limit" />}
-            {binarySize(used)}
-          </span>
+          <span title={limit ? `Limit: ${binarySize(limit)}` : 'No limit'}>{binarySize(used)}</span>
         ),
     },
     {
@@ -114,12 +120,13 @@ function columnsOf({ page, route: { stack }, onOpen }: TableProps): Column<Row>[
       title: 'Domain',
       class: 'text',
       key: ({ domains }) => domains[0],
-      cell: ({ domains }) =>
-        domains[0] && (
+      cell: ({ domains, requests }) =>
+        domains[0] && [
           <div title={domains.join('\n')}>
             {domains[0]} {domains.length > 1 && <small>+{domains.length - 1}</small>}
-          </div>
-        ),
+          </div>,
+          requests && <small>{requestFigures(requests).join(' · ')}</small>,
+        ],
     },
     {
       title: '',

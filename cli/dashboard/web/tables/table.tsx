@@ -1,11 +1,13 @@
 import type { ComponentChildren, VNode } from 'preact';
-import type { Health } from '../../api.ts';
+import type { Health, Problem } from '../../api.ts';
 import type { Rated, Share } from '../../tables-api.ts';
 import type { Selection } from '../../view/graph.ts';
 import { isFaulty } from '../../view/health.ts';
 import { byName } from '../../view/text.ts';
 import { HealthIcon } from '../icons.tsx';
+import { Mark } from '../panel/mark.tsx';
 import type { Page } from '../panel/parts.tsx';
+import { markOf } from '../panel/problems.tsx';
 import type { Navigate, Route } from '../route.ts';
 
 export interface TableProps {
@@ -46,6 +48,8 @@ interface Props<Row> extends TableProps {
   /** Shown between the summary and the table. */
   readonly children?: ComponentChildren;
   readonly error?: string | undefined;
+  /** Whether the rows come from the leader. They are then hidden while there is none, because they would be out of date. */
+  readonly needsLeader?: boolean;
   /** Shown in place of an empty table. */
   readonly empty: string;
   readonly summary: (rows: readonly Row[]) => ComponentChildren;
@@ -63,7 +67,9 @@ export function isInStack(route: Route, stack: string | undefined): boolean {
  * stacks by their first row.
  */
 export function Table<Row extends Listed>(props: Props<Row>): VNode {
-  const { title, rows, columns, error, empty, summary, route, navigate, query } = props;
+  const { title, columns, empty, summary, route, navigate, query } = props;
+  const isUnknown = props.needsLeader === true && props.page.model.lacksQuorum === true;
+  const { rows, error, children } = isUnknown ? ({} as Partial<Props<Row>>) : props;
   const isReversed = route.sort?.startsWith('-') === true;
   const sorted = columns.find((column) => column.key && column.title === route.sort?.replace(/^-/, ''));
   const keyOf = sorted?.key ?? ((row: Row) => (isFaulty(row) && !props.isOrdered ? severity[row.health] : 0));
@@ -82,7 +88,7 @@ export function Table<Row extends Listed>(props: Props<Row>): VNode {
         {rows && summary(shown)}
       </div>
       {error && <p class="warning degraded">Missing or out of date: {error}</p>}
-      {props.children}
+      {children}
       {shown.length > 0 && (
         <table>
           <thead>
@@ -125,7 +131,9 @@ export function Table<Row extends Listed>(props: Props<Row>): VNode {
       {shown.length === 0 && !error && (
         <p class="nothing">
           {rows === undefined
-            ? 'Loading…'
+            ? isUnknown
+              ? 'Unknown at present'
+              : 'Loading…'
             : rows.length === 0
               ? empty
               : 'Nothing matches the stack filter and the search'}
@@ -163,11 +171,20 @@ export function FaultChips({ rows }: { readonly rows: readonly Listed[] }): VNod
 export function Meter({ share, text }: { readonly share: Share; readonly text: string }): VNode {
   const percent = Math.min(100, Math.round((100 * share.used) / share.total));
   return (
-    <span class={`meter ${percent >= 90 ? 'failed' : percent >= 80 ? 'degraded' : ''}`}>
+    <span class="meter">
       <b>{percent}%</b> <small>{text}</small>
       <span>
         <i style={{ width: `${percent}%` }} />
       </span>
     </span>
   );
+}
+
+/** The titles of a row's problems and risks. */
+export function Titles({ entries }: { readonly entries: readonly Problem[] }): VNode[] {
+  return entries.map((entry) => (
+    <div class={`reason listed ${markOf(entry)}`} title={entry.cause}>
+      <Mark mark={markOf(entry)} /> {entry.title}
+    </div>
+  ));
 }

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import type { Outage } from '../../api.ts';
 import type { TimelineEvent } from '../../tables-api.ts';
 import { outageEntry } from '../../view/outages.ts';
-import { clockTime, counted } from '../../view/text.ts';
+import { capitalized, clockTime, counted } from '../../view/text.ts';
 import { HealthIcon } from '../icons.tsx';
 import { useRequest } from '../use-request.ts';
 import { Table, type Column, type TableProps } from './table.tsx';
@@ -57,7 +57,7 @@ export function TimelineTable(props: TableProps): VNode {
       class: 'prose',
       cell: ({ health, title, detail }) => [
         <HealthIcon health={health} label={iconLabels[health]} />,
-        <b> {title.charAt(0).toUpperCase() + title.slice(1)}</b>,
+        <b> {capitalized(title)}</b>,
         detail && <div class="reason">{detail}</div>,
       ],
     },

@@ -1,14 +1,16 @@
 import type { VNode } from 'preact';
 import { decimalSize } from '../../../output/units.ts';
+import type { Problem } from '../../api.ts';
 import type { Volume } from '../../tables-api.ts';
 import { worstFirst } from '../../view/health.ts';
+import { rated } from '../../view/problems.ts';
 import { byName, counted } from '../../view/text.ts';
 import { useRequest } from '../use-request.ts';
-import { Chip, severity, State, Table, type Column, type TableProps } from './table.tsx';
+import { Chip, severity, State, Table, Titles, type Column, type TableProps } from './table.tsx';
 
 const periodMs = 5000;
 
-const columns: Column<Volume>[] = [
+const columns: Column<Volume & { readonly entries: readonly Problem[] }>[] = [
   {
     title: 'Protection',
     key: ({ verdict }) => severity[verdict.health],
@@ -50,7 +52,13 @@ const columns: Column<Volume>[] = [
         [<State {...backup} />, <small> {decimalSize(backup.bytes)}</small>]
       ),
   },
-  { title: 'Details', cell: ({ reasons }) => reasons.map((reason) => <div class="reason">{reason}</div>) },
+  {
+    title: 'Details',
+    cell: ({ entries, reasons }) => [
+      <Titles entries={entries} />,
+      reasons.map((reason) => <div class="reason">{reason}</div>),
+    ],
+  },
 ];
 
 export function VolumeTable(props: TableProps): VNode {
@@ -62,10 +70,14 @@ export function VolumeTable(props: TableProps): VNode {
     const own = new Set(volume.services.flatMap((name) => stacks.get(name) ?? []));
     return own.size > 0 ? [...own] : [volume.stack ?? ''];
   };
+  const { problems = [], risks = [] } = props.page.list ?? {};
+  const about = (entries: readonly Problem[], { name, source }: Volume): Problem[] =>
+    entries.filter(({ object }) => object === source || object === name);
   const rows = data?.volumes.toSorted(byName).map((volume) => ({
     ...volume,
     id: `${volume.host} ${volume.source}`,
-    health: volume.verdict.health,
+    health: rated(volume.verdict, about(problems, volume)).health,
+    entries: about([...problems, ...risks], volume),
     stack: stacksOf(volume).find((stack) => stack === props.route.stack) ?? stacksOf(volume)[0] ?? '',
     words: [volume.name, volume.host, volume.verdict.text, ...volume.services],
   }));
@@ -79,5 +91,7 @@ export function VolumeTable(props: TableProps): VNode {
       <span class="aside">{data && <State {...data.backups} />}</span>
     </>
   );
-  return <Table {...{ ...props, rows, columns, error, summary }} isGrouped title="Volumes" empty="No volumes" />;
+  return (
+    <Table {...{ ...props, rows, columns, error, summary }} isGrouped needsLeader title="Volumes" empty="No volumes" />
+  );
 }
