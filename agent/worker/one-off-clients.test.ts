@@ -8,16 +8,25 @@ import { oneOffLabel } from '../../proto/model/services/service-options.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { OneOffClients } from './one-off-clients.ts';
 
-function setUp({ openStdin = true, labels = { [oneOffLabel]: 'shop' } as Task['labels'] } = {}) {
-  const input = { id: 't', labels, spec: { container: { openStdin } }, status: { state: 'RUNNING' } } as const;
-  const [clock, stopped] = [new VirtualClock(), [] as string[]];
-  const clients = new OneOffClients(clock, (id) => stopped.push(id));
-  return { clock, stopped, clients, task: decode('Task', encode('Task', input)) };
+function setUp({
+  openStdin = true,
+  labels = { [oneOffLabel]: 'shop' } as Task['labels'],
+  state = 'TASK_READY' as Task['status']['state'],
+} = {}) {
+  const input = { id: 't', labels, spec: { container: { openStdin } }, status: { state } } as const;
+  const [clock, stopped, ended] = [new VirtualClock(), [] as string[], [] as string[]];
+  const task = decode('Task', encode('Task', input));
+  const clients = new OneOffClients(clock, {
+    find: () => task,
+    stop: ({ id }) => stopped.push(id),
+    endInput: ({ id }) => ended.push(id),
+  });
+  return { clock, stopped, ended, clients, task };
 }
 
 const never = new AbortController().signal;
 
-test('a one-off task starts with the first keepalive, and is stopped after the last', async () => {
+test('a one-off task is admitted with the first keepalive, and is stopped if it has not started by the last', async () => {
   const { clock, stopped, clients, task } = setUp();
   const admitted = clients.admit(task, never).then(() => 'admitted');
   assert.equal(await Promise.race([admitted, setImmediate('waiting')]), 'waiting');
@@ -31,7 +40,17 @@ test('a one-off task starts with the first keepalive, and is stopped after the l
   assert.deepEqual(stopped, ['t']);
 });
 
-test('a restarted agent stops a one-off task whose client is gone, and a stopped agent does not', async () => {
+test('a running command whose client is gone gets the end of its input until it has ended, and is not stopped', async () => {
+  const { clock, stopped, ended, clients, task } = setUp({ state: 'RUNNING' });
+  clients.adopt(task);
+  await clock.advance(2 * keepaliveTimeoutMs);
+  assert.deepEqual([stopped, ended], [[], ['t', 't']]);
+  task.status.state = 'COMPLETE';
+  await clock.advance(3 * keepaliveTimeoutMs);
+  assert.deepEqual(ended, ['t', 't']);
+});
+
+test('a restarted agent stops a waiting one-off task whose client is gone, and a stopped agent does not', async () => {
   for (const isClosed of [false, true]) {
     const { clock, stopped, clients, task } = setUp();
     clients.adopt(task);

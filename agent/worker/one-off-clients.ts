@@ -1,6 +1,9 @@
+import { finished } from 'node:stream/promises';
+import { promisify } from 'node:util';
 import { untilAborted, type Clock } from '../../proto/base/index.ts';
 import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import { keepaliveTimeoutMs, needsClient } from '../../proto/model/stacks/one-off.ts';
+import type { Runtime } from '../runtime/index.ts';
 
 interface Client {
   readonly attached: PromiseWithResolvers<void>;
@@ -8,17 +11,36 @@ interface Client {
 }
 
 /**
- * Ties each task of `tsctl stack run` to the client that started it, so that no output is lost and no container is left when the client is
- * killed.
+ * Ends a command's input. A terminal cannot be closed, so it gets Ctrl-D, which ends a shell once that shell has finished its command.
+ */
+export async function endInput(runtime: Pick<Runtime, 'attach'>, { spec, status }: Task): Promise<void> {
+  const streams = await runtime.attach(status.containerId);
+  try {
+    if (spec.container.tty) await promisify(streams.stdin.write.bind(streams.stdin, '\x04', 'utf8'))();
+    else await finished(streams.stdin.end());
+  } finally {
+    streams.close();
+  }
+}
+
+export interface OneOffTasks {
+  find(taskId: string): Task | undefined;
+  stop(task: Task): void;
+  endInput(task: Task): void;
+}
+
+/**
+ * Ties each task of `tsctl stack run` to the client that started it. The command starts only once the client has attached, so that no output
+ * is lost. If the client goes away, a command that has started gets the end of its input and runs to its end, because it may be a migration.
  */
 export class OneOffClients {
   readonly #clock: Clock;
-  readonly #stopTask: (taskId: string) => void;
+  readonly #tasks: OneOffTasks;
   readonly #clients = new Map<string, Client>();
 
-  constructor(clock: Clock, stopTask: (taskId: string) => void) {
+  constructor(clock: Clock, tasks: OneOffTasks) {
     this.#clock = clock;
-    this.#stopTask = stopTask;
+    this.#tasks = tasks;
   }
 
   /** Resolves when the client has attached to the task's container. */
@@ -41,13 +63,21 @@ export class OneOffClients {
     this.#clients.clear();
   }
 
+  #expire(taskId: string): void {
+    const task = this.#tasks.find(taskId);
+    if (task?.status.state === 'RUNNING') {
+      // Repeat after each timeout, because each Ctrl-D ends only one of several nested shells.
+      this.#renew(taskId);
+      return this.#tasks.endInput(task);
+    }
+    this.#clients.delete(taskId);
+    if (task !== undefined) this.#tasks.stop(task);
+  }
+
   #renew(taskId: string): Client {
     const known = this.#clients.get(taskId);
     known?.cancelTimeout();
-    const cancelTimeout = this.#clock.after(keepaliveTimeoutMs, () => {
-      this.#clients.delete(taskId);
-      this.#stopTask(taskId);
-    });
+    const cancelTimeout = this.#clock.after(keepaliveTimeoutMs, () => this.#expire(taskId));
     const client = { attached: known?.attached ?? Promise.withResolvers<void>(), cancelTimeout };
     this.#clients.set(taskId, client);
     return client;

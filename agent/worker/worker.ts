@@ -16,7 +16,7 @@ import { Fence, type FenceOptions } from './fence.ts';
 import { stopMsMaxOf } from './hooks.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import type { NetworkSync } from './network-sync.ts';
-import { OneOffClients } from './one-off-clients.ts';
+import { endInput, OneOffClients } from './one-off-clients.ts';
 import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
 import { TaskDependencies } from './task-dependencies.ts';
@@ -26,7 +26,8 @@ import { WriterGate } from './writer-gate.ts';
 
 export interface WorkerOptions extends FenceOptions, Omit<LogShipperPorts, 'nodeId' | 'runtime'> {
   readonly node: { readonly nodeId: string; readonly hostname: string };
-  readonly runtime: TaskRuntime & Pick<Runtime, 'subscribe' | 'list' | 'kill' | 'rewriteFiles' | 'logSource'>;
+  readonly runtime: TaskRuntime &
+    Pick<Runtime, 'subscribe' | 'list' | 'kill' | 'attach' | 'rewriteFiles' | 'logSource'>;
   readonly processEnd?: typeof processEnd;
   readonly images: TaskImages;
   readonly content: Pick<Content, 'localize'>;
@@ -58,7 +59,14 @@ export class Worker {
     this.#store = new TaskStore(join(options.directory, 'tasks'), options.log);
     this.#images = new ImageFetcher(options.images, options.clock);
     this.#writers = new WriterGate({ ...options, runnerOf: (taskId) => this.#runners.get(taskId) });
-    this.oneOffs = new OneOffClients(options.clock, (taskId) => void this.#runners.get(taskId)?.stop());
+    this.oneOffs = new OneOffClients(options.clock, {
+      find: (taskId) => this.#runners.get(taskId)?.task,
+      stop: ({ id }) => void this.#runners.get(id)?.stop(),
+      endInput: (task) =>
+        void endInput(options.runtime, task).catch((error: unknown) =>
+          options.log.warn({ err: error, task: task.id }, 'cannot end the input of a one-off command'),
+        ),
+    });
     this.logs = new LogShipper({ ...options, nodeId: options.node.nodeId });
   }
 

@@ -14,11 +14,13 @@ test('one-off jobs are removed when they have ended or found no node, and others
       ['ended', oneOff, 'n', 'FAILED', true],
       ['unplaced', oneOff, '', 'PENDING', true],
       ['detached', oneOff, 'n', 'COMPLETE', false],
+      ['abandoned', oneOff, 'n', 'COMPLETE', true],
       ['running', oneOff, 'n', 'RUNNING', true],
       ['ordinary', {}, 'n', 'COMPLETE', true],
     ] as const) {
       const { id: serviceId } = tx.create('SERVICE', { spec: { name, labels } });
-      tx.create('TASK', { serviceId, slot: 1, labels, nodeId, status: { state }, spec: { container: { openStdin } } });
+      const status = { state, ...(state === 'COMPLETE' && { exitCode: 0 }) };
+      tx.create('TASK', { serviceId, slot: 1, labels, nodeId, status, spec: { container: { openStdin } } });
     }
   });
   const collector = startOneOffCollector({ store, clock, log: createLog({ component: 'test' }) });
@@ -31,5 +33,5 @@ test('one-off jobs are removed when they have ended or found no node, and others
   assert.deepEqual(await removedAfter(1000), []);
   assert.deepEqual(await removedAfter(30_000), ['ended']);
   assert.deepEqual(await removedAfter(60_000), ['ended', 'unplaced']);
-  assert.deepEqual(await removedAfter(7_200_000), ['detached', 'ended', 'unplaced']);
+  assert.deepEqual(await removedAfter(7_200_000), ['abandoned', 'detached', 'ended', 'unplaced']);
 });

@@ -3,9 +3,9 @@ import { isFinal, type Service, type Task } from '../../../proto/model/index.ts'
 import { needsClient } from '../../../proto/model/stacks/one-off.ts';
 import type { SweeperOptions } from '../network/network-sweeper.ts';
 
-/** How long an attached one-off job is kept after it ends, so that its client can learn why the task failed. */
+/** How long an attached one-off job that never ran is kept, so that its client can learn why the task failed. */
 const endedMsMax = 15_000;
-/** How long a job of `run --detach` is kept after it ends, so that its logs stay readable. */
+/** How long a job is kept after it ends if it was detached or has lost its client, so that its logs stay readable. */
 const endedDetachedMsMax = 3_600_000;
 const unplacedMsMax = 60_000;
 
@@ -37,6 +37,9 @@ export function startOneOffCollector({ store, clock, log }: SweeperOptions): Run
 
 function expiryOf({ createdAtMs }: Service, tasks: readonly Task[]): number {
   const ended = tasks.find(({ status }) => isFinal(status.state));
-  if (ended !== undefined) return ended.updatedAtMs + (needsClient(ended) ? endedMsMax : endedDetachedMsMax);
+  if (ended !== undefined)
+    return (
+      ended.updatedAtMs + (needsClient(ended) && ended.status.exitCode === undefined ? endedMsMax : endedDetachedMsMax)
+    );
   return tasks.some(({ nodeId }) => nodeId !== '') ? Infinity : createdAtMs + unplacedMsMax;
 }

@@ -142,6 +142,10 @@ export class FakeRuntime implements WorkerRuntime {
     this.#containers.note(this.#get(reference), 'rewrite');
   }
 
+  async attach(reference: string): Promise<never> {
+    throw new AppError('unsupported', `cannot attach to ${reference}: simulated containers have no streams`);
+  }
+
   async remove(reference: string, { force = false }: { readonly force?: boolean } = {}): Promise<void> {
     this.#get(reference);
     await this.#perform('remove', reference, 20);

@@ -64,6 +64,8 @@ export class OneOffJob {
    * instead.
    */
   #signalContainer: ((signal: NodeJS.Signals) => void) | undefined;
+  /** Whether the command has started and was not seen to end. A failure of this client then leaves the job in place. */
+  #mayBeRunning = false;
 
   constructor(context: Context, control: Control, job: Service) {
     this.#context = context;
@@ -96,7 +98,13 @@ export class OneOffJob {
     try {
       await work().finally(release);
     } catch (error) {
-      await remove();
+      const { name } = this.#job.spec;
+      if (!this.#mayBeRunning) await remove();
+      else
+        note(
+          context.io,
+          `${name} may still be running; see \`tsctl service logs ${name}\`, or end it with \`tsctl service rm ${name}\``,
+        );
       throw error;
     }
     if (removes) await remove();
@@ -116,9 +124,13 @@ export class OneOffJob {
     open.defer(() => waiting.destroy());
     // Ignore error events for now. Both streams are read only after the container has started, and report an earlier failure then.
     for (const one of [stream.socket, waiting]) one.on('error', () => undefined);
-    open.defer(this.#keepAlive(task));
+    const stopKeepalives = this.#keepAlive(task);
+    open.defer(stopKeepalives);
     await this.#started();
-    this.#signalContainer = signalSender(engine, id);
+    this.#mayBeRunning = true;
+    const forward = signalSender(engine, id);
+    // SIGHUP means that the terminal has gone away, which is no request to stop the command.
+    this.#signalContainer = (signal) => (signal === 'SIGHUP' ? stopKeepalives() : forward(signal));
     const { tty } = task.spec.container;
     if (!interactive) stream.socket.end();
     try {
@@ -139,6 +151,7 @@ export class OneOffJob {
     note(this.#context.io, `${lost}; waiting for it to end`);
     this.#signalContainer = undefined;
     const { exitCode } = (await this.#reach('COMPLETE')).status;
+    this.#mayBeRunning = false;
     this.#context.exitCode = exitCode || notStarted;
     throw new AppError(
       'unavailable',
@@ -215,7 +228,7 @@ function failureCode(task: Task | undefined, error: string): number {
 }
 
 /**
- * Returns a function that forwards signals to a container. The first Ctrl-C only signals the program. Any other signal stops the container,
+ * Returns a function that forwards signals to a container. The first Ctrl-C only signals the program. A later one, or SIGTERM, stops the container,
  * which is killed after its grace period, and the third signal kills it at once.
  */
 function signalSender(engine: Engine, id: string): (signal: NodeJS.Signals) => void {
