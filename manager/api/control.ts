@@ -36,6 +36,7 @@ import { find } from '../../proto/rpc/objects/find.ts';
 import { listRevisions, recordRevision } from './stacks/stack-history.ts';
 import { restoreRevision } from './stacks/restore-revision.ts';
 import { redactedVariables, stackVariables, updateVariables } from './stacks/stack-variables.ts';
+import { rollbackWarnings } from './services/change-service.ts';
 import { serveSync } from './objects/sync.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
 import { adoptVolume, forgetVolume, mergeVolume, moveVolume, planVolumes, updateVolume } from './data/volumes.ts';
@@ -101,7 +102,7 @@ function objectMethods({ store, raft, openTunnel, leasedRead = () => raft.linear
         const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' && tx.get(kind, object.id)) || []);
         const effects = findSideEffects(tx.view, services, { isRollback });
         refuse([...findDuplicateRoutes(tx.view, services), ...effects.errors]);
-        routeWarnings = effects.warnings;
+        routeWarnings = [...effects.warnings, ...(isRollback ? rollbackWarnings(tx.view, services) : [])];
       }, actorOf(context));
       const view = store.view();
       const status = raft.status();
@@ -110,8 +111,7 @@ function objectMethods({ store, raft, openTunnel, leasedRead = () => raft.linear
       return {
         objects,
         warnings: [
-          ...warnings,
-          ...routeWarnings,
+          ...new Set([...warnings, ...routeWarnings]),
           ...changeWarnings(view, serviceIds),
           ...stoppedWarnings(serviceIds.flatMap((id) => view.get('SERVICE', id) ?? [])),
         ],

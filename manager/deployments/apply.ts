@@ -12,7 +12,7 @@ import { planStack } from '../../proto/model/stacks/stack-plan.ts';
 import { withNames, withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import { isActive, isServing, slotOf } from '../../proto/model/services/task-status.ts';
 import { AppError, decode } from '../../proto/rpc/index.ts';
-import { acceptRelease, declareReplicas, retainSettings, rollBack } from '../orchestrator/index.ts';
+import { acceptRelease, declareReplicas, protectionLostBy, retainSettings, rollBack } from '../orchestrator/index.ts';
 import { clusterVersion, sinceVersion5, type Transaction } from '../store/index.ts';
 import { retryPreparationFor } from '../volumes/index.ts';
 import { performLifecycle, resume } from './lifecycle.ts';
@@ -72,7 +72,7 @@ export class DeploymentUpdate {
       case 'fail':
         this.#setStatus({ progress: [...decision.progress] });
         for (const id of decision.brokenIds ?? []) this.#followFailureAction(id, decision.error.message);
-        return decision.blamesUnchanged ? this.#halt(decision.error) : this.#fail(decision.error);
+        return decision.blamesUnchanged ? this.#halt(decision.error) : this.#fail(decision.error, decision.isUnchanged);
       case 'report':
         this.#report(decision.results);
         this.#warn(decision.warnings);
@@ -279,7 +279,10 @@ export class DeploymentUpdate {
     } as const;
     rollBack(this.#tx, service, update, this.#tx.nowMs);
     if (this.#tx.get('SERVICE', id)?.update.state === 'ROLLING_BACK')
-      this.#warn([`service ${service.spec.name} is being rolled back, because its failure_action is rollback`]);
+      this.#warn([
+        `service ${service.spec.name} is being rolled back, because its failure_action is rollback`,
+        ...protectionLostBy(this.#tx.view, service, service.previousSpec ?? service.spec),
+      ]);
   }
 
   /** Fails a deploy without a rollback after an unchanged dependency did not become ready. A rollback could not repair that service. */
@@ -289,10 +292,11 @@ export class DeploymentUpdate {
     this.#end('DEPLOYMENT_FAILED');
   }
 
-  #fail(error: DeploymentError): void {
+  #fail(error: DeploymentError, isUnchanged = false): void {
     const { options, recorded, status, steps } = this.#deployment;
     this.#setError(error);
     if (
+      isUnchanged ||
       recorded === 'healthy' ||
       recorded === 'exempt' ||
       isRunningCheck(steps[0]) ||

@@ -17,6 +17,7 @@ import { copyOn, currentCopies, newCopy, Volumes, withCopy } from '../volumes/vo
 import { projectsDirectories } from '../volumes/inventory/written-files.ts';
 import { DeploymentUpdate } from './apply.ts';
 import { cloneRequestOf, planClones, type Clone, type ClonePlan } from './clone-plan.ts';
+import { explainJobHold, unfinishedJobWarnings } from './job-wait.ts';
 import type { DeployerOptions } from './loop.ts';
 import { deadlineOf, errorOf } from './plan.ts';
 import { builtImagesOf } from './preview-removal.ts';
@@ -88,12 +89,14 @@ function intentOf(view: View, deployment: Deployment): Intent {
     const plan = planClones(view, request);
     const hold = plan.clones
       .map(({ original, node }) => holdOn(original, view)?.reason ?? explainBlocked(original, node.id, view))
+      .concat(plan.clones.length === 0 ? [] : explainJobHold(view, request.from))
       .find(Boolean);
+    const warnings = [...plan.warnings, ...(plan.clones.length === 0 ? [] : unfinishedJobWarnings(view, request.from))];
     const copies = plan.clones.map(({ original, source, node }) => {
       const { generation = 0 } = { ...view.get('VOLUME', original) };
       return [original, source, node.id, generation];
     });
-    return { ...plan, hold, key: JSON.stringify([hold, copies]) };
+    return { ...plan, warnings, hold, key: JSON.stringify([hold, copies]) };
   } catch (cause) {
     const error = toAppError(cause);
     return { clones: [], warnings: [], error, key: error.message };

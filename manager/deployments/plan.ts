@@ -8,8 +8,10 @@ import { stuckMs } from '../../proto/model/services/convergence.ts';
 import { monitoredUntil, monitorMsDefault } from '../../proto/model/services/monitor-period.ts';
 import { withoutRegistryAuth } from '../../proto/model/stacks/stack.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
+import { describeJobWait } from '../orchestrator/index.ts';
 import { awaitsVerdict, hasReported, recoveryMs } from '../routes/index.ts';
 import type { View } from '../store/index.ts';
+import { awaitedJob } from './job-wait.ts';
 import { assess, isOpen, type Assessment } from './progress.ts';
 import { awaitsOldTasks } from './release.ts';
 import { disprovedRevision, routesBefore, routesDown, successorDeadline } from './routes.ts';
@@ -61,6 +63,8 @@ export type Decision =
       readonly progress: readonly WaitProgress[];
       /** Whether only dependencies that the deploy did not change have failed. */
       readonly blamesUnchanged?: boolean;
+      /** Whether the deployment has not written any service, so that there is nothing to record or to roll back. */
+      readonly isUnchanged?: boolean;
       /** The changed services whose update has completed, but whose routes are down. */
       readonly brokenIds?: readonly string[];
     }
@@ -81,7 +85,25 @@ export function decide(view: View, deployment: Deployment, moment: Moment): Deci
   if (message !== undefined) return { type: 'superseded', message };
   const routes = routesBefore(view, deployment, moment.proxies);
   if (routes !== undefined) return noteRoutes(view, deployment, routes, moment);
-  return step.action === 'STEP_WAIT' ? decideWait(view, deployment, step, moment) : { type: 'perform', step };
+  if (step.action === 'STEP_WAIT') return decideWait(view, deployment, step, moment);
+  const job = awaitedJob(view, deployment);
+  return job === undefined ? { type: 'perform', step } : waitForJob(deployment, job, moment);
+}
+
+/**
+ * Waits for a job until the step times out. An automatic rollback has no timeout here, because the deploy that it undoes may have failed
+ * only by being slower than that timeout.
+ */
+function waitForJob(deployment: Deployment, job: Task, { nowMs, leaderSinceMs }: Moment): Decision {
+  const { status, services, startVersion } = deployment;
+  const untilMs = status.error === undefined ? deadlineOf(deployment, leaderSinceMs) : nowMs + defaultTimeoutMs;
+  if (nowMs < untilMs) return { type: 'wait', untilMs, stable: { key: '', sinceMs: nowMs } };
+  return {
+    type: 'fail',
+    error: errorOf('timeout', `timed out ${describeJobWait(job)}`),
+    progress: [],
+    isUnchanged: services.every(({ specVersion }) => specVersion !== 0 && specVersion <= startVersion),
+  };
 }
 
 /**

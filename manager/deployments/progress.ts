@@ -19,10 +19,12 @@ import {
 } from '../../proto/model/services/convergence.ts';
 import { awaitsOtherPort } from '../../proto/model/routes/routes.ts';
 import { hasFailed, isActive } from '../../proto/model/services/task-status.ts';
+import { commandToEnd, runningJobsOf } from '../orchestrator/index.ts';
 import type { View } from '../store/index.ts';
 import { preparationFor } from '../volumes/index.ts';
 import { cloneRequestOf, clonesAnything } from './clone-plan.ts';
 import { holdsOldPort } from './handover.ts';
+import { awaitedJob, explainJobHold, progressOfJob } from './job-wait.ts';
 import { hasOldTask } from './release.ts';
 
 /** The progress of one condition of a wait step. */
@@ -67,9 +69,13 @@ export function isOpen({ condition, state }: Assessment): boolean {
 export function statusOf(view: View, deployment: Deployment): DeploymentStatus {
   const request = cloneRequestOf(deployment);
   if (request !== undefined && clonesAnything(view, request)) {
-    const shown = { name: request.from, summary: `${request.from}: cloning its data`, detail: '', warning: '' };
-    return { ...deployment.status, progress: [shown] };
+    const summary = `${request.from}: ${explainJobHold(view, request.from) ?? 'cloning its data'}`;
+    return { ...deployment.status, progress: [{ name: request.from, summary, detail: '', warning: '' }] };
   }
+  // A detached client stays until a rollback has restored the specs, because only then can it print what the rollback changes.
+  const mayDetach = deployment.status.rollback?.restored !== false;
+  const job = awaitedJob(view, deployment);
+  if (job !== undefined) return { ...deployment.status, progress: [progressOfJob(job)], waiting: mayDetach };
   const assessments = assess(view, deployment);
   if (assessments.length === 0) return deployment.status;
   // A detached client returns once `waiting` is true. Waiting for a network's removal does not count, because the client stays until the
@@ -77,7 +83,7 @@ export function statusOf(view: View, deployment: Deployment): DeploymentStatus {
   const waiting = assessments.some(
     (one) => isOpen(one) && !(deployment.options.detach && one.condition.until === 'UNTIL_NETWORK_REMOVED'),
   );
-  return { ...deployment.status, progress: assessments.map(({ shown }) => shown), waiting };
+  return { ...deployment.status, progress: assessments.map(({ shown }) => shown), waiting: waiting && mayDetach };
 }
 
 function assessOne(view: View, deployment: Deployment, condition: WaitCondition): Assessment {
@@ -195,7 +201,9 @@ function assessService(view: View, deployment: Deployment, condition: WaitCondit
   }
   const { canary } = service.update;
   const isPreparing = canary?.state === 'CANARY_RUNNING' && canary.startedAtMs !== 0;
-  const problem = progressProblem(service.spec, progress);
+  const [job] = state === 'working' && progress.waitsFor === undefined ? runningJobsOf(view, service) : [];
+  const advice = job === undefined ? '' : `; the job keeps running; if it hangs, end it with \`${commandToEnd(job)}\``;
+  const problem = progressProblem(service.spec, progress) + advice;
   return { condition, state, problem, shown, isUnplaced, failedTask, isPreparing };
 }
 

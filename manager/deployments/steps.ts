@@ -82,7 +82,8 @@ export function deploySteps(view: View, stack: string, desired: DesiredStack, op
   const prunedIds = desired.prune ? extrasOf(plan.services) : [];
   const optionalServices = optionalServicesOf(desired);
   const judged = new Set([...changed, ...options.unverified]);
-  const verify = verifyStep(desired.services, judged, optionalServices);
+  const jobs = desired.dependencies.flatMap(({ on }) => (on.until === 'UNTIL_COMPLETED' ? on.name : []));
+  const verify = verifyStep(desired.services, judged, optionalServices, jobs);
   const unchanged = desired.services
     .filter(({ name, mode }) => !judged.has(name) && !isJob(mode))
     .flatMap(({ name }) => view.byName('SERVICE', name) ?? []);
@@ -337,15 +338,18 @@ function handoverSteps({ specs, conditions }: Handover): DeploymentStepInput[] {
   ];
 }
 
+/** The wait for the `judged` services to be healthy. Those among `jobs` must complete, even if no service that waits for them has changed. */
 function verifyStep(
   specs: readonly ServiceSpec[],
   judged: ReadonlySet<string>,
   optional: readonly string[],
+  jobs: readonly string[] = [],
 ): DeploymentStepInput {
   const conditions = specs.map(({ name }) => ({
     name,
     optional: optional.includes(name),
     unchanged: !judged.has(name),
+    ...(judged.has(name) && jobs.includes(name) && { until: 'UNTIL_COMPLETED' as const }),
   }));
   return { action: 'STEP_WAIT', conditions, settleMs: conditions.some(({ unchanged }) => !unchanged) ? settleMs : 0 };
 }

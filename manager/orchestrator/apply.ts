@@ -21,6 +21,7 @@ import {
   type Transaction,
 } from '../store/index.ts';
 import type { Action, StartAction } from './action.ts';
+import { protectionLostBy } from './lost-protection.ts';
 import { retainSettings } from './retention.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';
 import { OutageFacts } from './outage-facts.ts';
@@ -215,7 +216,18 @@ export function rollBack(tx: Transaction, planned: Service, update: Service['upd
     return;
   }
   // Give the restored spec a new version, so that the tasks of the failed spec do not appear newer than their service.
-  const begun = { ...update, startedAtMs: nowMs, specVersion: 0 };
+  const begun = {
+    ...withLosses(update, protectionLostBy(tx.view, service, previousSpec)),
+    startedAtMs: nowMs,
+    specVersion: 0,
+  };
   tx.update('SERVICE', { ...service, spec: previousSpec, specVersion: 0, update: begun });
   retainSettings(tx, service);
+}
+
+/** Adds the protection that an automatic rollback removes to the update's status, which is the only output that such a rollback has. */
+function withLosses(update: Service['update'], losses: readonly string[]): Service['update'] {
+  if (losses.length === 0) return update;
+  const sequel = `; with the rollback, ${losses.join('; ')}`;
+  return { ...update, message: update.message + sequel, failure: (update.failure ?? update.message) + sequel };
 }

@@ -25,6 +25,8 @@ export interface CanaryContext {
   readonly isDirty: IsDirty;
   readonly requests: Pick<RequestTally, 'startedAtMs' | 'between'> | undefined;
   readonly regression: RegressionCheck;
+  /** The slots that only the previous version has. They get no canary, but their requests count. */
+  readonly spare: readonly Slot[];
   readonly nowMs: number;
   readonly plan: Plan;
 }
@@ -82,7 +84,7 @@ function assess(
   const isOver =
     !canaries.some(context.regression) &&
     plan.isDue(Math.max(startedAtMs + policy.durationMs, (requests?.startedAtMs ?? 0) + listenMsMin), nowMs);
-  const counted = count({ ...stored, startedAtMs }, slots, canaries, isOver, context);
+  const counted = count({ ...stored, startedAtMs }, [...slots, ...context.spare], canaries, isOver, context);
   const { percent, durationMs } = policy;
   const isSticky = domainOf(context.service)?.sticky === true;
   const verdict = judgeCanary(counted.canary, counted.previous, { isOver, percent: isSticky ? 0 : percent });

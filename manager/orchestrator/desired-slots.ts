@@ -12,16 +12,24 @@ export interface DesiredSlots {
  * Chooses the slots of a replicated service. Scaling down first removes replicas that are not running yet, and then those on the nodes with
  * the most tasks of the service, so that the rest stay spread out. Scaling up uses the lowest free slot numbers. A service with data
  * instead keeps and refills its `claimed` slots, which are tied to a copy of a volume, oldest first. Scaling down to one replica then
- * always leaves the original copy.
+ * always leaves the original copy. Without claims, the slots for which `isPreferred` holds are kept first.
  */
-export function replicatedSlots(service: Service, slots: readonly Slot[], claimed?: readonly number[]): DesiredSlots {
+export function replicatedSlots(
+  service: Service,
+  slots: readonly Slot[],
+  claimed?: readonly number[],
+  isPreferred: (slot: Slot) => boolean = () => false,
+): DesiredSlots {
   const { replicas } = service.spec;
   // A slot whose tasks are all being removed is no longer one of the service's.
   const { present = [], leaving = [] } = Object.groupBy(slots, (slot) =>
     slot.tasks.some((task) => task.desiredState !== 'REMOVE') ? 'present' : 'leaving',
   );
   if (present.length > replicas) {
-    const ranked = claimed === undefined ? rankForKeeping(present) : rankByClaim(present, claimed);
+    const ranked =
+      claimed === undefined
+        ? rankForKeeping(present).toSorted((a, b) => Number(isPreferred(b)) - Number(isPreferred(a)))
+        : rankByClaim(present, claimed);
     return { slots: ranked.slice(0, replicas), surplus: [...ranked.slice(replicas), ...leaving] };
   }
   const taken = new Set(present.map((slot) => slot.number));

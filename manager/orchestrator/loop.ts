@@ -16,9 +16,11 @@ import {
 } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
+import type { IsDirty } from './dirty.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
 import { RequestTally } from './request-tally.ts';
+import { jobBlockingUpdate } from './running-jobs.ts';
 import { preparationOf } from './succession.ts';
 import { Turns } from './member-turns.ts';
 import { isGood } from './slot.ts';
@@ -121,6 +123,10 @@ function planAll(
     const claimed = claimedSlots(view, service);
     const isDeploying = deploying.has(stackOf(service.spec) ?? '');
     const turns = groupKeyOf(service) === undefined ? undefined : allTurns;
+    const jobs = {
+      blocking: (isOld: IsDirty) => jobBlockingUpdate(view, service, isOld),
+      isExplained: clusterVersion(view) >= 4,
+    };
     const plan = planService(
       {
         service,
@@ -135,6 +141,7 @@ function planAll(
         turns,
         proxies,
         storesBaseline,
+        jobs,
       },
       nowMs,
     );

@@ -15,6 +15,7 @@ import { planOutage } from './outage.ts';
 import { restorableTask } from './restorable-task.ts';
 import { attemptsUntil, crashesUntil, delayOf, restartTime } from './restart.ts';
 import { mayWithdraw } from './retention.ts';
+import { describeJobWait } from './running-jobs.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
 import {
   describeSlot,
@@ -27,7 +28,8 @@ import {
   type FindNode,
   type Slot,
 } from './slot.ts';
-import { incumbentOf, mustGiveWay, withoutFailedSuccessors } from './succession.ts';
+import { incumbentOf, mustGiveWay, withoutFailedSuccessors, type SuccessionContext } from './succession.ts';
+import { updatedSlots, type UpdatedSlots } from './spare-slots.ts';
 import type { Turns } from './member-turns.ts';
 import { settleTimes } from './settle-times.ts';
 import { globalSlots, replicatedSlots } from './desired-slots.ts';
@@ -53,14 +55,23 @@ export interface ServiceSnapshot {
   readonly proxies?: (() => readonly IngressNodeState[]) | undefined;
   /** Limits how many members of a group are stopped at once. It is set only if the service's tasks are members of a group. */
   readonly turns?: Turns | undefined;
+  readonly jobs?: {
+    /** Returns the running job that an update of the service must wait for; see `jobBlockingUpdate`. */
+    readonly blocking: (isOld: IsDirty) => Task | undefined;
+    /** Whether the cluster's format version can store the reason for the wait in `Task.waitsFor`. */
+    readonly isExplained: boolean;
+  };
 }
+
+/** How often an update that waits for a job is planned again. The job may belong to another service, whose changes trigger no plan. */
+const jobPollMs = 1000;
 
 interface PlanContext extends Pick<ServiceSnapshot, 'service' | 'findNode' | 'nodes' | 'outage'> {
   readonly nowMs: number;
   readonly plan: Plan;
   /** The slots that must wait for their node to return or for a lease to expire; see `planOutage`. */
   readonly held: ReadonlySet<Slot>;
-  /** Why the member in a slot may not be stopped yet, by slot number. */
+  /** Why the task in a slot may not be stopped yet, by slot number. */
   readonly waits: Map<number, string>;
 }
 
@@ -89,22 +100,21 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
   const isPerNode = isGlobal(service.spec.mode);
   const strays = slots.filter((slot) => (slot.number === 0) !== isPerNode);
   const own = slots.filter((slot) => (slot.number === 0) === isPerNode);
-  const wanted = isPerNode
-    ? globalSlots(service, own, snapshot.nodes(), findNode)
-    : replicatedSlots(service, own, snapshot.claimed);
+  const common = { service, findNode, nowMs, plan, nodes: snapshot.nodes, outage: snapshot.outage };
+  const wanted = chooseSlots(own, snapshot.claimed, common);
+  const kept = [...wanted.slots, ...wanted.spare];
   for (const slot of strays) removeSlot(slot, 'REMOVE', plan);
   for (const slot of wanted.surplus) {
     const mayReturn = isPerNode && findNode(slot.nodeId) !== undefined;
     removeSlot(slot, mayReturn ? 'SHUTDOWN' : 'REMOVE', plan);
   }
 
-  const common = { service, findNode, nowMs, plan, nodes: snapshot.nodes, outage: snapshot.outage };
-  const held = new Set(wanted.slots.filter((slot) => planOutage(slot, common)));
+  const held = new Set(kept.filter((slot) => planOutage(slot, common)));
   const context = { ...common, held, waits: new Map<number, string>() };
   if (service.stopped) for (const slot of wanted.slots) stopAll(slot.runners, plan);
-  else if (isJob(service.spec.mode)) planJob(wanted.slots, context);
-  else keepRunning(wanted.slots, context, snapshot);
-  for (const slot of wanted.slots) {
+  else if (isJob(service.spec.mode)) runJob(wanted.slots, context, snapshot);
+  else keepRunning(wanted, context, snapshot);
+  for (const slot of kept) {
     endCrashSeries(slot, context);
     explainWait(slot, context);
     forgetOld(slot, Math.max(snapshot.historyMax, 1), plan);
@@ -112,18 +122,55 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
   return plan;
 }
 
-function keepRunning(
+function chooseSlots(
   slots: readonly Slot[],
-  base: PlanContext,
-  { isDeploying, requests, turns, proxies, storesBaseline }: ServiceSnapshot,
-): void {
+  claimed: ServiceSnapshot['claimed'],
+  context: SuccessionContext,
+): UpdatedSlots {
+  const { service, nodes, findNode } = context;
+  if (isGlobal(service.spec.mode)) return { ...globalSlots(service, slots, nodes(), findNode), spare: [] };
+  if (isJob(service.spec.mode)) return { ...replicatedSlots(service, slots, claimed), spare: [] };
+  return updatedSlots(slots, claimed, context);
+}
+
+/** Returns the running job that keeps the slots' outdated tasks from being replaced, and notes the reason for those slots. */
+function awaitJob(
+  slots: readonly Slot[],
+  isOld: IsDirty,
+  context: PlanContext,
+  { jobs }: ServiceSnapshot,
+): Task | undefined {
+  const outdated = slots.filter(({ runners }) => runners.some(isOld));
+  const job = outdated.length === 0 ? undefined : jobs?.blocking(isOld);
+  if (job === undefined) return undefined;
+  for (const { number } of jobs?.isExplained ? outdated : []) context.waits.set(number, describeJobWait(job));
+  context.plan.wakeAt(context.nowMs + jobPollMs);
+  return job;
+}
+
+function runJob(slots: readonly Slot[], context: PlanContext, snapshot: ServiceSnapshot): void {
+  const { service, findNode } = context;
+  const isOld = (task: Task): boolean => task.specVersion !== service.specVersion && !isDrained(task, findNode);
+  if (service.waits || awaitJob(slots, isOld, context, snapshot) === undefined) planJob(slots, context);
+  else
+    for (const { runners } of slots)
+      stopAll(
+        runners.filter((task) => isDrained(task, findNode)),
+        context.plan,
+      );
+}
+
+function keepRunning({ slots, spare }: UpdatedSlots, base: PlanContext, snapshot: ServiceSnapshot): void {
+  const { isDeploying, requests, turns, proxies, storesBaseline } = snapshot;
   const { service, findNode, nowMs, plan } = base;
   const isDirty = dirtyCheck(service, findNode);
   const comparison = { service, isDirty, proxies, requests, isDeploying, nowMs, plan };
-  if (storesBaseline && planBaseline(slots, comparison)) return;
-  const regression = regressionCheck(slots, comparison);
-  const canary = { ...base, isDirty, requests, regression };
-  const free = updateOrder(slots).filter((slot) => !base.held.has(slot) && !withdrawCanaries(slot, canary));
+  if (storesBaseline && planBaseline([...slots, ...spare], comparison)) return;
+  const regression = regressionCheck([...slots, ...spare], comparison);
+  const canary = { ...base, isDirty, requests, regression, spare };
+  const isFree = (slot: Slot): boolean => !base.held.has(slot) && !withdrawCanaries(slot, canary);
+  const free = updateOrder(slots).filter(isFree);
+  keepPrevious(spare.filter(isFree), canary);
   if (planCanary(slots, canary)) return keepPrevious(free, canary);
   const rollout = assessRollout(service, slots, isDirty, nowMs, plan, regression, isDeploying, (update) =>
     slots.some((slot) => {
@@ -136,6 +183,7 @@ function keepRunning(
     service.update.state === 'UPDATE_PAUSED' && rollout.keepsOldSpec
       ? slots.flatMap(({ runners }) => runners).find((task) => isDirty(task) && isGood(task))
       : undefined;
+  const job = rollout.keepsOldSpec ? undefined : awaitJob(slots, isDirty, base, snapshot);
   let { allowance } = rollout;
   for (const slot of free) {
     promoteCanaries(slot, canary);
@@ -152,13 +200,15 @@ function keepRunning(
     const isDown = turns !== undefined && !rollout.keepsOldSpec && !slot.runners.some(isGood);
     // Always plan the move of a group member. `turns.admit` delays the move if necessary, and reports the reason.
     if (turns !== undefined) context.mayMove = true;
-    if (reconcileSlot(own, allowance > 0 || isDown, context)) allowance -= 1;
+    // A task that is not healthy is of no use to another service's job, so it is replaced without waiting.
+    const isNeeded = job !== undefined && (job.serviceId === service.id || slot.runners.some(isGood));
+    if (reconcileSlot(own, !isNeeded && (allowance > 0 || isDown), context)) allowance -= 1;
     const reason = turns?.admit(slot, plan, first, nowMs);
     if (reason !== undefined) base.waits.set(slot.number, reason);
   }
 }
 
-/** During a canary, keeps every slot running the previous version, including slots that are new. */
+/** Keeps slots running the previous version: the spare slots, and during a canary all others too, including those that are new. */
 function keepPrevious(slots: readonly Slot[], base: PlanContext & CanaryContext): void {
   const isOld = (task: Task): boolean => base.isDirty(task) && !isCanary(task);
   const context = { ...base, rollout: { allowance: 0, keepsOldSpec: true, startFirst: true }, mayMove: false };

@@ -17,7 +17,7 @@ import { isDrained, isGood, isUp, type FindNode, type Slot } from './slot.ts';
  */
 const blockedMsMax = 5000;
 
-interface Context {
+export interface SuccessionContext {
   readonly service: Service;
   readonly findNode: FindNode;
   readonly nodes: () => readonly Node[];
@@ -40,13 +40,13 @@ export function preparationOf({ status }: Task): 'preparing' | 'prepared' | 'nee
  * Returns the incumbent: the running, outdated task that keeps serving until its replacement is prepared. A task that must leave its node
  * does not qualify, and stops without waiting.
  */
-export function incumbentOf(tasks: readonly Task[], { service, findNode }: Context): Task | undefined {
+export function incumbentOf(tasks: readonly Task[], { service, findNode }: SuccessionContext): Task | undefined {
   const old = tasks.filter((task) => isUp(task) && !isUpToDate(task, service) && !isDrained(task, findNode));
   return old.find(isGood) ?? old[0];
 }
 
 /** Whether the slot's old task must stop now, because its replacement is prepared or cannot be prepared while the old task runs. */
-export function mustGiveWay(incumbent: Task, successor: Task, context: Context): boolean {
+export function mustGiveWay(incumbent: Task, successor: Task, context: SuccessionContext): boolean {
   const preparation = preparationOf(successor);
   if (preparation === 'preparing') return false;
   if (preparation === 'prepared' || successor.storage?.stopFirst === true) return true;
@@ -58,7 +58,11 @@ export function mustGiveWay(incumbent: Task, successor: Task, context: Context):
 }
 
 /** Whether some node could run the replacement if that node were empty. If none could, stopping the old task would not help. */
-function couldBePlaced(successor: Task, { nodeId }: Task, { service, findNode, nodes, outage }: Context): boolean {
+function couldBePlaced(
+  successor: Task,
+  { nodeId }: Task,
+  { service, findNode, nodes, outage }: SuccessionContext,
+): boolean {
   const isBound = successor.slot === 0 || outage.pinOf({ ...successor, nodeId }) !== undefined;
   const { memoryBytes, nanoCpus } = successor.spec.reservations;
   return (isBound ? [findNode(nodeId)] : nodes()).some(

@@ -166,6 +166,16 @@ test('a rollback names its target and the changed settings, but not their values
   assert.doesNotMatch(text, /secret|PASSWORD/);
 });
 
+test('a rollback names the protection that it removes', async (t) => {
+  const { manager, actions } = await open(t);
+  const labels = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80' };
+  const guarded = { ...labels, 'tallship.domain.password': 'staff', 'tallship.allow-to': 'db' };
+  const { id } = manager.put('SERVICE', { spec: { ...spec, labels: guarded }, previousSpec: { ...spec, labels } });
+  const text = await shown(actions, { action: 'rollback', id });
+  assert.match(text, /route shop.test: no longer needs a password/);
+  assert.match(text, /loses its tallship.allow-to/);
+});
+
 test('a restart says when the service goes down, and a name is never read as a flag', async (t) => {
   const { manager, actions } = await open(t);
   const restart = (fields: object): Promise<string> =>

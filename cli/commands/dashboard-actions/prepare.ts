@@ -1,5 +1,7 @@
 import type { VolumePlan } from '../../../proto/gen/tallship/v1/VolumePlan.ts';
 import type { Service } from '../../../proto/model/index.ts';
+import { describeLostProtection } from '../../../proto/model/stacks/lost-protection.ts';
+import { stackLabel, stackOf } from '../../../proto/model/stacks/stack.ts';
 import { setReplicas } from '../service/update.ts';
 import { copiesOn } from '../volume/move.ts';
 import type { Context } from '../../context.ts';
@@ -50,10 +52,24 @@ async function specChange(context: Context, service: Service, { replicas }: Acti
   const step = replicas === undefined ? rollbackStep(service, target) : scaleStep(service, replicas);
   const control = await context.control();
   const preview = (spec: Service['spec']): Promise<VolumePlan | undefined> =>
-    callIfSupported(control, 'planVolumes', { services: [spec], dryRun: true });
+    callIfSupported(control, 'planVolumes', {
+      services: [spec],
+      dryRun: true,
+      ...(replicas === undefined && { isRollback: true }),
+    });
   const [before, after] = await Promise.all([preview(service.spec), preview(target)]);
   // Refuse only for errors that the new spec introduces, so that an existing problem does not block a change that may fix it.
   const errors = after?.errors.filter((error) => !before?.errors.includes(error)) ?? [];
   if (errors.length > 0) refuse(errors.join('\n'));
-  return { ...step, warnings: [...step.warnings, ...(after?.warnings ?? [])] };
+  const lost =
+    replicas === undefined ? describeLostProtection(service.spec, target, await othersOf(context, service)) : [];
+  return { ...step, warnings: [...step.warnings, ...lost, ...(after?.labelChanges ?? []), ...(after?.warnings ?? [])] };
+}
+
+/** The specs of the other services in a service's stack. */
+async function othersOf(context: Context, { id, spec }: Service): Promise<Service['spec'][]> {
+  const stack = stackOf(spec);
+  if (stack === undefined) return [];
+  const services = await (await context.control()).list('SERVICE', { labels: [`${stackLabel}=${stack}`] });
+  return services.flatMap((one) => (one.id === id || one.removing ? [] : one.spec));
 }

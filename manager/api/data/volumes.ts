@@ -27,9 +27,12 @@ import {
 import { updateVolumeLabels } from '../../volumes/settings/index.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 
-export async function planVolumes(store: Store, { stack, services, dryRun }: PlanVolumesRequest): Promise<VolumePlan> {
+export async function planVolumes(
+  store: Store,
+  { stack, services, dryRun, isRollback }: PlanVolumesRequest,
+): Promise<VolumePlan> {
   const preview = new DataPreview(store.view(), services);
-  const plan = preview.plan();
+  const plan = preview.plan({ isRollback });
   if (!dryRun && plan.errors.length === 0) await store.update((tx) => announceServices(tx, stack, preview.grouped()));
   return plan;
 }

@@ -1,12 +1,13 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, optionsOf, type Service } from '../../../proto/model/index.ts';
-import { allowFromLabel, allowToLabel, pickPolicyLabels } from '../../../proto/model/network/policy-labels.ts';
+import { pickPolicyLabels } from '../../../proto/model/network/policy-labels.ts';
 import {
   hostsWithoutPolicies,
   isEnforced,
   problemsOfNetworkPolicy,
   warningsOfPolicy,
 } from '../../../proto/model/network/policy-problems.ts';
+import { describeLostPolicy } from '../../../proto/model/stacks/lost-protection.ts';
 import type { Transaction, View } from '../../store/index.ts';
 
 /**
@@ -61,17 +62,8 @@ export function policyWarnings(view: View, specs: readonly ServiceSpec[], others
  */
 export function lostPolicyWarnings(before: View, specs: readonly ServiceSpec[]): string[] {
   return specs.flatMap((spec) => {
-    const { policy, oneOffService } = optionsOf(spec);
-    const stored = before.byName('SERVICE', oneOffService ?? spec.name);
-    const old = stored && optionsOf(stored).policy;
-    const lost = [
-      old?.allowFrom && !policy?.allowFrom && allowFromLabel,
-      old?.allowTo && !policy?.allowTo && allowToLabel,
-    ];
-    const labels = lost.filter(Boolean).join(' and ');
-    const subject = oneOffService === undefined ? `service ${spec.name} loses` : `this job of ${oneOffService} lacks`;
-    if (labels !== '') return `${subject} its ${labels}; if the rules are in an override file, pass that file too`;
-    return isEnforced(old) && policy?.audit ? `${subject} its protection: audit mode blocks nothing` : [];
+    const stored = before.byName('SERVICE', optionsOf(spec).oneOffService ?? spec.name);
+    return stored === undefined ? [] : describeLostPolicy(stored.spec, spec);
   });
 }
 

@@ -48,7 +48,8 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
   refuse(claimRoutes(tx, services));
   refuse(policyErrors(tx, services));
   refuse(new DataPreview(tx.view, specs).errors(removed));
-  refuse(applyMountLabels(tx, services));
+  const isRollback = requests.every(({ action, isRestored }) => action === 'ROLLBACK' || isRestored);
+  refuse(applyMountLabels(tx, services, isRollback));
   dropHistoryOfEmptyStacks(tx, services);
   return changed;
 }

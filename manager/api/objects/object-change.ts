@@ -11,6 +11,8 @@ export interface ObjectChange<K extends KnownKind> {
   readonly force: boolean;
   /** Whether the change is a step of a stack's deploy or rollback. */
   readonly isDeployed?: boolean;
+  /** Whether the change is part of a stack's rollback. */
+  readonly isRestored?: boolean;
 }
 
 export type AnyObjectChange = { [K in KnownKind]: ObjectChange<K> }[KnownKind];

@@ -20,11 +20,13 @@ import {
   declareReplicas,
   retainSettings,
   problemsOfSchedule,
+  protectionLostBy,
   rollbackTarget,
   scaleService,
 } from '../../orchestrator/index.ts';
-import { clusterVersion, type Transaction } from '../../store/index.ts';
+import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { followProjectData, keepProjectData } from '../../volumes/index.ts';
+import { describeVolumeRollback } from '../../volumes/settings/index.ts';
 import { refuse, type ObjectChange } from '../objects/object-change.ts';
 import { reloadTasks } from './reload-tasks.ts';
 import type { References } from '../objects/references.ts';
@@ -176,6 +178,15 @@ export function rollBackService(tx: Transaction, service: Service, references: R
   }
   const spec = followProjectData(tx.view, prepare(previousSpec, references), service.spec);
   replaceSpec(tx, service, { spec, update: rollbackStatus(spec) });
+}
+
+/** The protection that a rollback of services removes or keeps. `restored` are the services in their state after the rollback. */
+export function rollbackWarnings(view: View, restored: readonly Service[]): string[] {
+  const lost = restored.flatMap(({ id, spec }) => {
+    const stored = view.get('SERVICE', id);
+    return stored === undefined ? [] : protectionLostBy(view, stored, spec);
+  });
+  return [...lost, ...describeVolumeRollback(view, restored)];
 }
 
 export const noUpdate: UpdateStatus = {

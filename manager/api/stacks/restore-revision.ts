@@ -11,6 +11,7 @@ import { stoppedWarnings } from '../../../proto/model/stacks/stack-changes.ts';
 import { namesIn, stopped, updateStack } from '../../deployments/index.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import { announceServices, followProjectData, hasAnonymousVolumes } from '../../volumes/index.ts';
+import { describeVolumeRollback } from '../../volumes/settings/index.ts';
 import { declareReplicas } from '../../orchestrator/index.ts';
 import { clusterVersion, type Transaction, type View } from '../../store/index.ts';
 import { planChanges } from '../objects/change.ts';
@@ -40,9 +41,9 @@ export function restoreRevision(
       object: { service: { id: service.id, spec: stopped(service.spec) } },
     })),
   ];
-  planChanges(
+  const changed = planChanges(
     tx,
-    changes.map((change) => parseDeployedChange(decode('Change', encode('Change', change)))),
+    changes.map((change) => ({ ...parseDeployedChange(decode('Change', encode('Change', change))), isRestored: true })),
     raft,
   );
   for (const { id, spec, update } of live) {
@@ -65,7 +66,14 @@ export function restoreRevision(
     .map(
       ({ spec: { name } }) => `service ${name} stays scaled to 0; start it with \`tsctl service scale ${name}=COUNT\``,
     );
-  return [...warnings, ...idle, ...lostPolicyWarnings(view, wanted.services), ...stoppedWarnings(restored)];
+  const written = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' && tx.get(kind, object.id)) || []);
+  return [
+    ...warnings,
+    ...idle,
+    ...describeVolumeRollback(view, written),
+    ...lostPolicyWarnings(view, wanted.services),
+    ...stoppedWarnings(restored),
+  ];
 }
 
 function restoringChanges(view: View, revision: Revision, live: readonly Service[]): ChangeInput[] {

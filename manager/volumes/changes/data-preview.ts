@@ -117,7 +117,7 @@ export class DataPreview {
     });
   }
 
-  plan(): VolumePlan {
+  plan({ isRollback = false } = {}): VolumePlan {
     const volumes = this.#volumes;
     const uses = this.#users.flatMap((user) =>
       (isGlobal(user.spec.mode) ? [0] : slotsOf(user, volumes.view))
@@ -143,9 +143,14 @@ export class DataPreview {
       copies: copiesOf(source, volumes),
     }));
     // Take only the warnings about volume labels here. Errors come from the deploy's transactions, which know what the deploy removes.
-    const settings = previewSettings(volumes.view, this.#users);
+    const settings = previewSettings(volumes.view, this.#users, { isRollback });
     const labelChanges = describeSettingsChanges(volumes.view, settings);
-    return { volumes: planned, warnings: [...new Set([...warnings, ...settings.warnings])], errors, labelChanges };
+    return {
+      volumes: planned,
+      warnings: [...new Set([...warnings, ...settings.warnings, ...settings.kept])],
+      errors,
+      labelChanges,
+    };
   }
 
   /** The specs that affect where another service is placed, for example because the two share a volume. */

@@ -7,6 +7,7 @@ import { describeData } from '../inventory/node-inventory.ts';
 import { explainUnplaceable, moveGroupOf } from '../move/group.ts';
 import { hasMember } from '../move/state.ts';
 import { settingsOf } from '../settings/labels.ts';
+import { copiesInForce } from '../settings/release.ts';
 import { isLive, unfinishedTasks } from '../tasks.ts';
 import { mountsOfTask } from '../inventory/users.ts';
 import { copyOn, Volumes } from '../volumes.ts';
@@ -33,7 +34,7 @@ export interface Group {
 }
 
 export function wantsCopies(source: string, view: View): boolean {
-  return settingsOf(view, source).copies > 1;
+  return copiesInForce(view, source) > 1;
 }
 
 /**
@@ -66,7 +67,7 @@ export function groupOf(source: string, view: View): Group | undefined {
     members,
     unreplicated: all.filter((one) => !sources.includes(one)),
     problem: sources.map((one) => ownerProblemOf(one, view)).find(Boolean),
-    standbysWanted: Math.max(...settings.map(({ copies }) => copies)) - 1,
+    standbysWanted: Math.max(...sources.map((one) => copiesInForce(view, one))) - 1,
     intervalMs: Math.min(...settings.map(({ intervalMs }) => intervalMs)),
     maxAgeMs: Math.min(...settings.map(({ maxAgeMs }) => maxAgeMs)),
     isFast: settings.some(({ isFast }) => isFast),

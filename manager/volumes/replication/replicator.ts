@@ -110,12 +110,18 @@ class Replicator {
         ? []
         : this.#tracked.keys();
     if (kind === 'SERVICE') {
-      const isSame = !isSpecChanged(object, previous) && object.stopped === previous?.stopped && action !== 'removed';
+      const isSame =
+        !isSpecChanged(object, previous) &&
+        object.stopped === previous?.stopped &&
+        object.update.state === previous?.update.state &&
+        action !== 'removed';
       return isSame ||
         object.spec.task.container.mounts.length + (previous?.spec.task.container.mounts.length ?? 0) === 0
         ? []
         : this.#tracked.keys();
     }
+    // The end of a deployment may accept a release that lowered a volume's number of copies.
+    if (kind === 'DEPLOYMENT') return object.status.state === previous?.status.state ? [] : this.#tracked.keys();
     return kind === 'VOLUME_MOVE' || kind === 'RESTORE' ? this.#tracked.keys() : [];
   }
 

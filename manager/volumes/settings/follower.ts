@@ -5,6 +5,7 @@ import { isBeingRestored } from '../../../proto/model/backups/restore.ts';
 import { clusterVersion, type ChangeEvent, type Store, type Transaction, type View } from '../../store/index.ts';
 import { changedDeclarations, declarationsOf, namedMountsOf, noSettings, withDeclaration } from './labels.ts';
 import { isKnownVolume, liveServices } from './presence.ts';
+import { afterRollback } from './update.ts';
 
 export interface SettingsFollowerOptions {
   readonly store: Store;
@@ -90,7 +91,9 @@ function seedsOfNode(nodeId: string, view: View): Write[] {
 function redeclare([id, declared]: [string, Labels]): Write {
   return (tx) => {
     const before = tx.get('VOLUME_SETTINGS', id) ?? noSettings;
-    if (!isEqual(before.declared, declared)) tx.put('VOLUME_SETTINGS', { id, ...withDeclaration(before, declared) });
+    if (isEqual(before.declared, declared)) return;
+    const settings = afterRollback(tx.view, id, withDeclaration(before, declared), liveServices(tx.view));
+    tx.put('VOLUME_SETTINGS', { id, ...settings });
   };
 }
 

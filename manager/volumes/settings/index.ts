@@ -1,5 +1,11 @@
 export { startSettingsFollower } from './follower.ts';
 export { labelsOfVolume, settingsOf } from './labels.ts';
-export { applyMountLabels, describeSettingsChanges, previewSettings, updateVolumeLabels } from './update.ts';
+export {
+  applyMountLabels,
+  describeSettingsChanges,
+  describeVolumeRollback,
+  previewSettings,
+  updateVolumeLabels,
+} from './update.ts';
 export { addReplicationMetrics, protectionOf, withProtection } from './protection.ts';
 export { isUp, shortfallsByVolume } from './shortfalls.ts';

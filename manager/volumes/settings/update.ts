@@ -18,10 +18,19 @@ import {
   type Settings,
 } from './labels.ts';
 import { isKnownVolume, liveServices } from './presence.ts';
+import { describeKept, labelsAfterRollback } from './release.ts';
 
 export interface SettingsPreview extends Findings {
   /** The new settings of the volumes that would change, by volume name. */
   readonly changed: ReadonlyMap<string, Settings>;
+  /** For a rollback, one line for each volume that keeps labels which the restored specs lack. */
+  readonly kept: readonly string[];
+}
+
+export interface SettingsChange {
+  /** The names of the services that the same change removes. */
+  readonly removed?: readonly string[];
+  readonly isRollback?: boolean;
 }
 
 const tooOld = 'the managers are too old for replication and backup labels; upgrade all of them';
@@ -31,37 +40,55 @@ function storedSettings(view: View, name: string): Settings {
   return { labels, declared };
 }
 
-/** Predicts how storing the specs would change the labels of their volumes. `removed` names the services that the same change removes. */
+/** Predicts how storing the specs would change the labels of their volumes. */
 export function previewSettings(
   view: View,
   written: readonly VolumeUser[],
-  removed: readonly string[] = [],
+  { removed = [], isRollback = false }: SettingsChange = {},
 ): SettingsPreview {
   const declarations = written.flatMap((user) =>
     changedDeclarations(user, view.byName('SERVICE', user.spec.name), view),
   );
   const changed = new Map<string, Settings>();
-  for (const [name, labels] of declarations) {
-    const next = withDeclaration(storedSettings(view, name), labels);
+  const kept: string[] = [];
+  const replaced = new Set([...removed, ...written.map(({ spec }) => spec.name)]);
+  const usersAfter = (): VolumeUser[] => [
+    ...written,
+    ...liveServices(view).filter(({ spec }) => !replaced.has(spec.name)),
+  ];
+  for (const [name, labels] of new Map(declarations)) {
+    const declared = withDeclaration(storedSettings(view, name), labels);
+    const next = isRollback ? afterRollback(view, name, declared, usersAfter()) : declared;
+    kept.push(...describeKept(name, next.labels, declared.labels));
     if (!isEqual(next, storedSettings(view, name))) changed.set(name, next);
   }
   const labelsOf = (name: string): Labels => changed.get(name)?.labels ?? labelsOfVolume(view, name);
   const mounted = new Set(written.flatMap((user) => namedMountsOf(user, view).map(([name]) => name)));
   const names = [...mounted].filter((name) => changed.has(name) || view.get('VOLUME_SETTINGS', name) !== undefined);
-  if (names.length === 0) return { changed, errors: [], warnings: [] };
-  if (clusterVersion(view) < 3) return { changed, errors: [`volume ${names.join(', ')}: ${tooOld}`], warnings: [] };
-  const replaced = new Set([...removed, ...written.map(({ spec }) => spec.name)]);
-  const users = [...written, ...liveServices(view).filter(({ spec }) => !replaced.has(spec.name))];
+  if (names.length === 0) return { changed, kept, errors: [], warnings: [] };
+  if (clusterVersion(view) < 3)
+    return { changed, kept, errors: [`volume ${names.join(', ')}: ${tooOld}`], warnings: [] };
+  const users = usersAfter();
   const findings = names.map((name) => checkSettings(name, { view, users, labelsOf }));
   const declared = written.flatMap((user) => [...declarationsOf(user, view)]);
   return {
     changed,
+    kept,
     errors: [...conflicts(declarations), ...findings.flatMap(({ errors }) => errors)],
     warnings: [
       ...findings.flatMap(({ warnings }) => warnings),
-      ...declared.flatMap(([name, labels]) => overrideWarnings(name, labels, labelsOf(name))),
+      ...(isRollback ? [] : declared).flatMap(([name, labels]) => overrideWarnings(name, labels, labelsOf(name))),
     ],
   };
+}
+
+/** The settings that a rollback gives a volume, if its specs declare `restored`. `users` are all services after the rollback. */
+export function afterRollback(view: View, name: string, restored: Settings, users: readonly VolumeUser[]): Settings {
+  const works = (labels: Labels): boolean => {
+    const labelsOf = (other: string): Labels => (other === name ? labels : labelsOfVolume(view, other));
+    return checkSettings(name, { view, users, labelsOf }).errors.length === 0;
+  };
+  return { ...restored, labels: labelsAfterRollback(view, name, restored.labels, works) };
 }
 
 function conflicts(declarations: readonly [string, Labels][]): string[] {
@@ -83,15 +110,26 @@ function overrideWarnings(name: string, declared: Labels, effective: Labels): st
  * Stores the volume labels that the services declare in the same transaction as their specs, so that no task starts before the labels
  * apply. Returns the errors for which the specs must be refused.
  */
-export function applyMountLabels(tx: Transaction, services: readonly Service[]): string[] {
-  const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
-  const written = services.filter(({ removing }) => !removing);
-  const { changed, errors } = previewSettings(tx.view, written, removed);
+export function applyMountLabels(tx: Transaction, services: readonly Service[], isRollback = false): string[] {
+  const { changed, errors } = previewWritten(tx.view, services, isRollback);
   for (const [id, settings] of errors.length === 0 ? changed : []) {
     tx.put('VOLUME_SETTINGS', { id, ...settings });
     retryPreparation(tx, id);
   }
   return errors;
+}
+
+function previewWritten(view: View, services: readonly Service[], isRollback: boolean): SettingsPreview {
+  const removed = services.filter(({ removing }) => removing).map(({ spec }) => spec.name);
+  // Pass only the specs, because a written service's `options` are derived again only when its transaction is applied.
+  const written = services.flatMap(({ id, spec, removing }) => (removing ? [] : { id, spec }));
+  return previewSettings(view, written, { removed, isRollback });
+}
+
+/** What a rollback does to the labels of volumes. `services` are in their state after the rollback, and `view` in its state before. */
+export function describeVolumeRollback(view: View, services: readonly Service[]): string[] {
+  const preview = previewWritten(view, services, true);
+  return [...describeSettingsChanges(view, preview), ...preview.kept];
 }
 
 /** One line for each volume label that would change. */

@@ -44,7 +44,7 @@ export interface Progress {
   readonly isUnplaced?: boolean;
   /** Describes the progress or the outcome of the update's canary release. */
   readonly canary?: string;
-  /** Why a member of a clustered application, whose members stop one at a time, has not been replaced yet. */
+  /** Why an outdated task has not been replaced yet: it waits for a running job, or for its turn among the members of a group. */
   readonly waitsFor?: string | undefined;
 }
 
@@ -132,7 +132,8 @@ export function judge(
   const held = live.filter(({ waitsFor }) => waitsFor !== undefined);
   // A member of a clustered application whose replacement waits for another member counts as started. That other member may depend on this
   // service, and so may not be deployed yet.
-  if (goal === 'started' && held.length > 0) return { state: 'done', ...shown, detail: '' };
+  if (goal === 'started' && held.length > 0 && optionsOf(service).memberOf !== undefined)
+    return { state: 'done', ...shown, detail: '' };
   const done =
     running >= wanted && (skipsUpdate || (settled && live.length === current.length && live.length <= wanted));
   if (done) return { state: 'done', ...shown, detail: '' };
@@ -208,9 +209,14 @@ function updateFailure(service: Service, before: Service): string | undefined {
   if (update.specVersion === specVersion && ['UPDATE_PAUSED', 'ROLLBACK_PAUSED'].includes(update.state)) {
     return update.message;
   }
-  // If the canary failed, take the reason from the canary's status. The old tasks still run, so the rollback completes at once and
-  // overwrites the update's message.
-  const reason = update.canary?.state === 'CANARY_FAILED' ? describeCanary(update.canary) : update.message;
+  // Prefer the stored failure once the rollback has completed and overwritten the update's message. If the old tasks still run, as after a
+  // canary, that happens at once.
+  const reason =
+    update.canary?.state === 'CANARY_FAILED'
+      ? (update.failure ?? describeCanary(update.canary))
+      : update.state === 'ROLLBACK_COMPLETED'
+        ? (update.failure ?? update.message)
+        : update.message;
   return isRolledBack(service, before.specVersion) ? `the update failed and was rolled back (${reason})` : undefined;
 }
 

@@ -84,7 +84,7 @@ export function describeUpdate(
 
 type PlannedRoute = Inheriting & { readonly spec: ServiceSpec };
 
-function routesOf(specs: readonly ServiceSpec[]): PlannedRoute[] {
+export function routesOf(specs: readonly ServiceSpec[]): PlannedRoute[] {
   const routes = specs.flatMap((spec) => optionsOf(spec).domain?.routes.map((route) => ({ ...route, spec })) ?? []);
   return withInheritedProtection(routes, ({ spec }) => spec.labels);
 }

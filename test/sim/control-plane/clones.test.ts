@@ -120,6 +120,25 @@ class Scene {
 }
 
 describe("a deploy with another stack's data", { concurrency: true }, () => {
+  it('waits for a running job of the original, and warns if that job does not complete', async (t) => {
+    const scene = await Scene.start(t);
+    const { sim } = scene.cluster;
+    const job = specOf('shop_migrate', [], { labels: labelsOf('shop'), mode: 'REPLICATED_JOB' });
+    const id = await sim.create({ ...job, task: { ...job.task, restart: { condition: 'RESTART_NONE' } } });
+    await scene.cluster.settle();
+    const number = await scene.stack.submit({ desired: preview });
+    await sim.clock.advance(20_000);
+    assert.equal(scene.stack.status(number).progress[0]?.summary, 'shop: waiting for job shop_migrate to end');
+    assert.deepEqual(scene.clonesOn(2), []);
+    const [task = assert.fail()] = sim.tasks(id);
+    sim.agents.find(({ nodeId }) => nodeId === task.nodeId)?.containers.exit(task.status.containerId, 1);
+    const { warnings } = await scene.stack.ended(number);
+    assert.deepEqual(warnings, [
+      'the last run of job shop_migrate did not complete, so the cloned data may be half changed',
+    ]);
+    assert.deepEqual(scene.seenBy('shop-pr_db'), original);
+  });
+
   it('starts on clones of all of it, keeps them on the next deploy, and leaves the original alone', async (t) => {
     const scene = await Scene.start(t);
     const [tasks, copies] = [scene.cluster.agent(2).running(), scene.cluster.copies()];

@@ -354,6 +354,7 @@ describe('everyday stack commands', { concurrency: 3 }, () => {
     }
     await shop.run(`${deploy} --timeout 5s`, 5);
     assert.deepEqual(await verdict(), ['stopped', 'its deploy ended before starting it', 'tsctl stack deploy']);
+    await shop.run('stack stop migrate');
     await shop.write({ db, migrate, web });
     const output = await shop.run(deploy);
     assert.equal(shop.running(), 'db web:1 web:1');

@@ -10,6 +10,10 @@ export interface PlanVolumesRequestInput {
    * If false, the scheduler remembers the services, so that those deployed first land where the later ones can run too.
    */
   'dryRun'?: (boolean);
+  /**
+   * If true, the services are the targets of a rollback, which keeps the volumes' standby copies and backups.
+   */
+  'isRollback'?: (boolean);
 }
 
 export interface PlanVolumesRequest {
@@ -19,4 +23,8 @@ export interface PlanVolumesRequest {
    * If false, the scheduler remembers the services, so that those deployed first land where the later ones can run too.
    */
   'dryRun': (boolean);
+  /**
+   * If true, the services are the targets of a rollback, which keeps the volumes' standby copies and backups.
+   */
+  'isRollback'?: (boolean);
 }

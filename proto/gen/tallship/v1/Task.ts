@@ -91,7 +91,7 @@ export interface TaskInput {
    */
   'hasUntrustedFiles'?: (boolean);
   /**
-   * Why the task keeps running although it is due to stop: another member of its group has to be healthy first.
+   * Why the task keeps running although it is due to stop: another member of its group has to be healthy first, or a job has to end.
    */
   'waitsFor'?: (string);
   /**
@@ -192,7 +192,7 @@ export interface Task {
    */
   'hasUntrustedFiles'?: (boolean);
   /**
-   * Why the task keeps running although it is due to stop: another member of its group has to be healthy first.
+   * Why the task keeps running although it is due to stop: another member of its group has to be healthy first, or a job has to end.
    */
   'waitsFor'?: (string);
   /**

@@ -1,0 +1,198 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { describe, it, type TestContext } from 'node:test';
+import { formatVersion } from '../../../proto/model/cluster/format-version.ts';
+import { attachCli, suggestion } from './cli-cluster.ts';
+import { SimulatedCluster } from './cluster.ts';
+
+const awaits = (job: string): object => ({ depends_on: { [job]: { condition: 'service_completed_successfully' } } });
+const db = { image: 'db:1' };
+const web = { image: 'web:1', ...awaits('migrate') };
+const release = (image: string, more: object = {}): object => ({
+  db,
+  migrate: { image, depends_on: ['db'] },
+  web,
+  ...more,
+});
+const waiting = /waiting for job shop_migrate to end; if it hangs, end it with `tsctl stack stop -p shop shop_migrate`/;
+
+/** The project `shop`. An image that begins with `quick` completes at once, and `slow` runs until the test ends it. */
+async function start(t: TestContext, services = release('quick')) {
+  const cluster = await SimulatedCluster.start({ seed: 1, nodes: 1 });
+  await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion }));
+  cluster.fate = ({ spec }) => (spec.container.image.startsWith('quick') ? 'COMPLETE' : 'RUNNING');
+  const cli = await attachCli(cluster);
+  t.after(() => cli.stop().then(() => cluster.stop()));
+  const host = cluster.agents[0] ?? assert.fail();
+  const run = async (line: string, status = 0): Promise<string> => {
+    const { code, out, err } = await cli.tsctl(line);
+    assert.equal(code, status, `${line}: ${out}${err}`);
+    return out + err;
+  };
+  const deploy = async (all: object, flags = '', status = 0): Promise<string> => {
+    await writeFile(`${cli.directory}/compose.yaml`, JSON.stringify({ name: 'shop', services: all }));
+    return run(`stack deploy --no-resolve-image ${flags}`.trim(), status);
+  };
+  const sleep = (ms: number): Promise<void> => new Promise((resolve) => void cluster.clock.after(ms, resolve));
+  const running = (): string[] =>
+    host
+      .running()
+      .map(({ id, spec }) => `${spec.container.image} ${id}`)
+      .toSorted();
+  const images = (): string =>
+    running()
+      .map((one) => one.split(' ')[0])
+      .join(' ');
+  const until = async (holds: () => boolean): Promise<void> => {
+    for (let count = 0; !holds(); count += 1) {
+      assert.ok(count < 600, images());
+      await sleep(500);
+    }
+  };
+  const startJob = async (all = release('slow')): Promise<void> => {
+    await deploy(all, '--detach');
+    await until(() => images().includes('slow'));
+  };
+  /** Checks that no container stops or starts for a while, and then lets the job complete. */
+  const outlast = async (): Promise<void> => {
+    const before = running();
+    await sleep(20_000);
+    assert.deepEqual(running(), before);
+    const job = host.running().find(({ spec }) => spec.container.image === 'slow') ?? assert.fail();
+    host.containers.exit(job.status.containerId, 0);
+  };
+  await deploy(services);
+  return { cluster, run, deploy, sleep, running, images, until, startJob, outlast };
+}
+
+describe('a running job', { concurrency: 4 }, () => {
+  const renamed = { db, schema: { image: 'quick' }, web: { image: 'web:2', ...awaits('schema') } };
+  for (const [what, services, flags, after] of [
+    ['changes it', release('quick:2', { web: { ...web, image: 'web:2' } }), '', 'db:1 web:2'],
+    ['prunes it', { db, web: { image: 'web:2' } }, '--prune', 'db:1 web:2'],
+    ['renames it', renamed, '', 'db:1 web:2'],
+    ['replaces its database', release('slow', { db: { image: 'db:2' } }), '', 'db:2 web:1'],
+  ] as const)
+    it(`outlasts a later deploy that ${what}, also under a new leader`, async (t) => {
+      const shop = await start(t);
+      await shop.startJob();
+      const before = shop.running();
+      assert.match(await shop.deploy(services, `--detach ${flags}`), waiting);
+      await shop.cluster.abdicate();
+      shop.cluster.lead();
+      await shop.sleep(5000);
+      assert.deepEqual(shop.running(), before);
+      await shop.outlast();
+      await shop.run('stack wait');
+      assert.equal(shop.images(), after);
+    });
+
+  for (const [what, job, database] of [
+    ['names it', { environment: { URL: 'postgres://app@db:5432/app' } }, {}],
+    ['may use its data', {}, { volumes: ['/data'] }],
+  ] as const)
+    it(`keeps a database that it does not depend on, if it ${what}, and holds up no other service`, async (t) => {
+      const file = (image: string, dbImage: string, webImage: string): object => ({
+        db: { image: dbImage, ...database },
+        migrate: { image, ...job, deploy: { mode: 'replicated-job' } },
+        web: { image: webImage },
+      });
+      const shop = await start(t, file('quick', 'db:1', 'web:1'));
+      await shop.startJob(file('slow', 'db:1', 'web:1'));
+      await shop.deploy(file('slow', 'db:1', 'web:2'), '--detach');
+      await shop.until(() => shop.images() === 'db:1 slow web:2');
+      assert.match(await shop.deploy(file('slow', 'db:2', 'web:2'), '--detach'), waiting);
+      await shop.outlast();
+      await shop.until(() => shop.images() === 'db:2 web:2');
+    });
+
+  for (const [command, migrate, after] of [
+    ['service update --no-resolve-image --image other shop_migrate', {}, 'db:1 other web:1'],
+    [
+      'service update --no-resolve-image --image other shop_migrate',
+      { deploy: { mode: 'replicated-job' } },
+      'db:1 other web:1',
+    ],
+    ['service update --no-resolve-image --image db:2 shop_db', {}, 'db:2 web:1'],
+    ['service rollback shop_migrate', {}, 'db:1 web:1'],
+    ['stack restart migrate', {}, 'db:1 slow web:1'],
+    ['stack restart db', {}, 'db:1 web:1'],
+  ] as const)
+    it(`outlasts \`${command}\`${'deploy' in migrate ? ' as a replicated job' : ''}`, async (t) => {
+      const file = (image: string): object => release(image, { migrate: { image, depends_on: ['db'], ...migrate } });
+      const shop = await start(t, file('quick'));
+      assert.match(
+        await shop.deploy(file('slow'), '--timeout 10s', 5),
+        /the job keeps running; if it hangs, end it with/,
+      );
+      const before = shop.running();
+      const said = await shop.run(`${command} --detach`);
+      await shop.sleep(3000);
+      assert.match(
+        command.startsWith('stack') ? said : await shop.run('service ps --no-trunc shop_migrate shop_db'),
+        waiting,
+      );
+      assert.deepEqual(shop.running(), before);
+      await shop.outlast();
+      await shop.sleep(20_000);
+      assert.equal(shop.images(), after);
+      if (command.endsWith('db')) assert.notEqual(shop.running()[0], before[0]);
+    });
+
+  it('outlasts the rollback after its own timeout, however long it takes', async (t) => {
+    const shop = await start(t);
+    const deploying = shop.deploy(release('slow'), '--timeout 5s --rollback-on-failure', 6);
+    await shop.until(() => shop.images().includes('slow'));
+    await shop.outlast();
+    assert.match(await deploying, waiting);
+  });
+
+  it('outlasts a rollback that the user asks for', async (t) => {
+    const shop = await start(t);
+    await shop.startJob();
+    const rollback = shop.run('stack rollback');
+    await shop.until(() => shop.cluster.store.view().get('DEPLOYMENT', 'shop/3') !== undefined);
+    await shop.outlast();
+    assert.match(await rollback, waiting);
+  });
+
+  it('is known by its earlier run if nothing waits for it, unlike a server that does not restart', async (t) => {
+    const file = (image: string, server: string): object => ({
+      migrate: { image, restart: 'no' },
+      web: { image: server, restart: 'no' },
+    });
+    const shop = await start(t, file('quick', 'web:1'));
+    await shop.deploy(file('slow', 'web:2'));
+    await shop.deploy(file('slow', 'web:3'));
+    assert.match(await shop.deploy(file('quick', 'web:3'), '--detach'), waiting);
+    await shop.outlast();
+    await shop.run('stack wait');
+  });
+
+  it('of `stack run` holds up a deploy until the suggested command ends it', async (t) => {
+    const file = (image: string): object => ({ db: { image }, web: { image: 'web:1', depends_on: ['db'] } });
+    const shop = await start(t, file('db:1'));
+    await shop.run('stack run --detach --pull missing web ./migrate');
+    const said = await shop.deploy(file('db:2'), '--detach');
+    await shop.sleep(20_000);
+    assert.equal(shop.images(), 'db:1 web:1 web:1');
+    await shop.run(suggestion(said, 'service rm'));
+    await shop.run('stack wait');
+    assert.equal(shop.images(), 'db:2 web:1');
+  });
+
+  it('that hangs times a later deploy out without any change, and ends with the suggested command or with `stack rm`', async (t) => {
+    const shop = await start(t);
+    await shop.startJob();
+    const next = release('quick:2', { web: { ...web, image: 'web:2' } });
+    const said = await shop.deploy(next, '--timeout 10s --rollback-on-failure', 5);
+    assert.equal(shop.images(), 'db:1 slow web:1');
+    await shop.run(suggestion(said, 'stack stop'));
+    assert.equal(shop.images(), 'db:1 web:1');
+    await shop.deploy(next);
+    assert.equal(shop.images(), 'db:1 web:2');
+    await shop.startJob();
+    await shop.run('stack rm shop');
+    assert.equal(shop.images(), '');
+  });
+});
