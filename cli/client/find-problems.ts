@@ -36,7 +36,9 @@ const call = serviceCall(
 /** How long the usual connection has to itself, before all other hosts are asked too. */
 const headStartMs = 1000;
 /** Until this time, a report of a lost quorum is held back for a leader's answer, because the host that sent it may only be cut off. */
-const secondOpinionMs = 3000;
+const secondOpinionMs = 3500;
+/** The same limit for a host that has accepted the connection, and so is known to be up. */
+const connectedOpinionMs = 7000;
 
 /**
  * Lists a cluster's problems without waiting for hosts that are down. If the usual connection is slow or finds no leader, every host that
@@ -48,6 +50,8 @@ export class ProblemFinder implements Disposable {
   readonly #signal: AbortSignal;
   /** The source that has answered, which later calls use too. */
   #source: Source | undefined;
+  /** The answers of the other hosts that have accepted the connection. */
+  readonly #connected: Promise<Answer>[] = [];
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -66,7 +70,8 @@ export class ProblemFinder implements Disposable {
 
   async #search(): Promise<Answer> {
     const after = (delayMs: number): Promise<void> => sleep(systemClock, delayMs, this.#signal).catch(() => undefined);
-    const [headStart, secondOpinion] = [after(headStartMs), after(secondOpinionMs)];
+    const [headStart, limit] = [after(headStartMs), after(connectedOpinionMs)];
+    const secondOpinion = after(secondOpinionMs).then(() => Promise.race([Promise.allSettled(this.#connected), limit]));
     const usual = askManager(this.#cluster);
     const early = await Promise.race([usual.catch(() => undefined), headStart]);
     if (early !== undefined && !isLost(early)) return early;
@@ -74,7 +79,8 @@ export class ProblemFinder implements Disposable {
     const led = Promise.any(
       answers.map(async (answer) => (isLost(await answer) ? Promise.reject(new Error('no leader')) : answer)),
     );
-    const best = await Promise.race([led.catch(() => undefined), secondOpinion]);
+    // Sleep once more, so that a leader's answer that has just ended the wait is seen first.
+    const best = await Promise.race([led.catch(() => undefined), secondOpinion.then(() => after(0))]);
     return best ?? Promise.any(answers).catch(() => usual);
   }
 
@@ -88,7 +94,9 @@ export class ProblemFinder implements Disposable {
       const source = await open();
       this.#signal.addEventListener('abort', () => source.close());
       if (this.#signal.aborted) source.close();
-      return source.hasManager ? askManager(source) : askWorker(source, this.#signal);
+      const answer = source.hasManager ? askManager(source) : askWorker(source, this.#signal);
+      this.#connected.push(answer);
+      return answer;
     });
   }
 }

@@ -130,7 +130,7 @@ export async function allReady(cluster: Cluster): Promise<void> {
   await eventually('all nodes are ready', async () => {
     const nodes = await listNodes(cluster);
     const voters = nodes.filter((node) => node.manager?.voter === true && node.manager.reachability !== 'UNREACHABLE');
-    return nodes.filter((node) => node.status.state === 'READY').length === spec.hostCount && voters.length === 3;
+    return nodes.filter((node) => node.status.state === 'READY').length === cluster.hosts.length && voters.length === 3;
   });
 }
 

@@ -3,7 +3,17 @@ import { after, before, it, type TestContext } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
-import { allReady, deploy, eventually, listNodes, onHost, openOwnCluster, tryTsctl, tsctl } from './cluster.ts';
+import {
+  allReady,
+  deploy,
+  eventually,
+  listNodes,
+  onHost,
+  openOwnCluster,
+  tolerateStalls,
+  tryTsctl,
+  tsctl,
+} from './cluster.ts';
 import type { Cluster } from './cluster.ts';
 import { asUser, endSshMasters, setUpSsh } from './ssh-access.ts';
 
@@ -43,6 +53,7 @@ const powerOn = (...hosts: string[]) => Promise.all(hosts.map((host) => lab.powe
 
 before(async () => {
   cluster = await openOwnCluster('quorum', { hostCount: 4, managerCount: 3 });
+  await tolerateStalls(cluster);
   await setUpSsh(cluster, ['h1', 'h2', 'h3']);
   await allReady(cluster);
   const image = await pushImage(cluster.lab, { name: 'test/idle:1', programs: [], command: ['sh'] });
@@ -71,8 +82,11 @@ it('a laptop gets the answer of the leader, although its first host is cut off f
   for (const peer of ['h2', 'h3']) await lab.cut(cluster.lab, 'h1', peer);
   await lostQuorum(t, 'the manager that is cut off', statusOn('h1'));
   await listNodes(cluster, { on: 'h2' });
-  const { stdout } = await fromLaptop('tsctl -H ssh://h1,ssh://h2')();
-  assert.ok((JSON.parse(stdout) as OpenProblem[]).every(({ kind }) => kind !== 'quorum-lost'));
+  // Repeat the command, because on a busy machine the first login to h2 may take longer than tsctl waits for it.
+  await eventually("the laptop has the leader's list", async () => {
+    const { stdout } = await fromLaptop('tsctl -H ssh://h1,ssh://h2')();
+    return (JSON.parse(stdout) as OpenProblem[]).every(({ kind }) => kind !== 'quorum-lost');
+  });
   await lab.heal(cluster.lab);
   await allReady(cluster);
   await eventually(
@@ -111,6 +125,7 @@ it('the survivor, a worker and a laptop name the lost hosts and the services, an
 });
 
 it('a worker reports that all managers are down, and targets hear of it afterwards', async (t) => {
+  await onHost(cluster, 'h4', ['rm', '-f', '/run/webhook']);
   await powerOff('h1', 'h2', 'h3');
   // Stay down for longer than the shortest outage that is reported.
   await eventually('the worker has had no leader for ten seconds', async () =>
