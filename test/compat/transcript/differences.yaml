@@ -126,3 +126,8 @@
   differences:
     - 2-deploy-lookup | IMAGE=registry:5000/box:absent tsctl stack diff -c app.yaml looked | .exit was 0, is 1 | b18d9c5f
     - 2-deploy-lookup | tsctl service update -d --image registry:5000/box:absent looked_app | .exit was 0, is 1 | b18d9c5f
+
+- reason: 0.3.0 stopped a migration halfway when a second deploy replaced it.
+  upgrading: and can reach their `--timeout` meanwhile
+  differences:
+    - 2-deploy-job | tsctl stack deploy --timeout 15s -c app.yaml -c migrate.yaml migrating | .exit was 0, is 5 | b18d9c5f
