@@ -16,7 +16,7 @@ interface Chat {
   readonly accepted: string[];
   rule: (message: Payload) => Failure | undefined;
   stored(): NotifyTarget;
-  passTest(): Promise<void>;
+  passTest(): Promise<unknown>;
 }
 
 async function start(t: TestContext, rule: Chat['rule'], formatVersion = 5): Promise<Chat> {
