@@ -151,7 +151,10 @@ describe(
     it("shows a route's port, protections and maintenance", async () => {
       await open(25, '#domains');
       await page.getByRole('row', { name: /port 8080 · allow-from 192\.0\.2\.0\/24 .* · password/ }).waitFor();
-      await page.locator('tr.degraded').getByText('maintenance').waitFor();
+      await page.locator('.state.degraded').getByText('maintenance').waitFor();
+      // Maintenance is not in the leader's list, so only the row of the failing service is coloured.
+      await page.locator('tr.degraded').getByText('billing_web').waitFor();
+      assert.equal(await page.locator('tr.degraded').count(), 1);
     });
 
     it('shows each floating IP with its state and holder', async () => {

@@ -24,7 +24,7 @@ import { trace } from './trace.ts';
 import { describeTraffic } from './traffic.ts';
 import { deploysOf, requestsSpanMs, samplesOf, withRequests } from './usage.ts';
 import { describeVolumes } from './volumes.ts';
-import { confirmedOnly } from './without-quorum.ts';
+import { confirmedOnly, freshReports } from './without-quorum.ts';
 
 /** The options for calls to the manager. Calls are not retried here, because the page reports a failure at once and then asks again. */
 const callOptions = { timeoutMs: 5000 };
@@ -167,7 +167,8 @@ export class ClusterSource implements Source, Tables {
       this.#presentObjects([]),
       this.#reports.stat.read().catch(this.#explain),
     ]);
-    return resourcesOf(objects, reports(), this.#nowMs());
+    const nowMs = this.#nowMs();
+    return resourcesOf(objects, objects.lacksQuorum ? freshReports(reports(), nowMs) : reports(), nowMs);
   }
 
   async volumes(): Promise<Volumes> {

@@ -99,7 +99,7 @@ test('without a quorum, only what a node has just reported counts as running', a
   const objects = objectsWith(...['a', 'b'].map((id, slot) => ({ ...running, id, nodeId: id, slot: slot + 1 })));
   const snapshotWith = async (...agesMs: number[]): Promise<unknown> => {
     const reports = ['a', 'b'].map((id, index) =>
-      report(id, nowMs - 5000 - (agesMs[index] ?? 0), { containers: [{ taskId: id, service: 'web' }] }),
+      report(id, nowMs - 5000 - (agesMs[index] ?? 0), { stats: {}, containers: [{ taskId: id, service: 'web' }] }),
     );
     const read = async function* (): AsyncGenerator<object> {
       yield { reports, packedReports: [], caughtUp: true };
@@ -114,6 +114,10 @@ test('without a quorum, only what a node has just reported counts as running', a
     const source = new ClusterSource({} as Context, control as unknown as Control);
     const snapshot = await source.snapshot({ atMs: undefined, signal: control.signal });
     assert.deepEqual([snapshot.lacksQuorum, snapshot.warnings], [true, []]);
+    assert.deepEqual(
+      Object.keys((await source.resources()).hosts),
+      snapshot.hosts.filter(({ state }) => state === 'reporting').map(({ id }) => id),
+    );
     return [snapshot.hosts, snapshot.tasks, snapshot.services].map((all) => all.map(({ state }) => state).join());
   };
   assert.deepEqual(await snapshotWith(0, 0), ['reporting,reporting', 'running,running', '2/2 running']);

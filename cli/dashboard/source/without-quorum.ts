@@ -7,6 +7,10 @@ type Objects = Pick<Snapshot, 'hosts' | 'services' | 'tasks'>;
 /** For how many report periods a report confirms that its node and its containers run. */
 const freshPeriods = 3;
 
+export function freshReports(reports: readonly NodeReport[], nowMs: number): NodeReport[] {
+  return reports.filter((report) => nowMs - report.endMs <= freshPeriods * periodOf(report));
+}
+
 /**
  * Keeps only the states that the nodes' reports confirm. Without a quorum the store does not change, so it has a dead host as ready and its
  * tasks as running. The reports still arrive, because the event bus needs no quorum. They are given oldest first.
@@ -16,8 +20,7 @@ export function confirmedOnly(
   reports: readonly NodeReport[],
   nowMs: number,
 ): Objects {
-  const fresh = reports.filter((report) => nowMs - report.endMs <= freshPeriods * periodOf(report));
-  const latest = new Map(fresh.map((report) => [report.nodeId, report]));
+  const latest = new Map(freshReports(reports, nowMs).map((report) => [report.nodeId, report]));
   const seen = new Set([...latest.values()].flatMap(({ containers }) => containers.map(({ taskId }) => taskId)));
   const confirmed = tasks.map((task): Task => {
     if (seen.has(task.id)) return task;

@@ -1,7 +1,7 @@
 import type { Health, Host, Network, Service, Task } from '../api.ts';
-import type { Selection } from './graph.ts';
+import type { Denial, Selection } from './graph.ts';
 import { isFaulty } from './health.ts';
-import { describeFlows, describeTunnel, type Connection, type Denial, type Link, type Model } from './model.ts';
+import { describeFlows, describeTunnel, type Connection, type Link, type Model } from './model.ts';
 import { shortList } from './text.ts';
 
 /** A row in one of the side panel's lists. */

@@ -50,11 +50,12 @@ test("only the leader's list makes a service or a host faulty, and a host is not
   const { hosts, services } = modelOf(snapshot, [
     { ...common, kind: 'disk-low', serviceIds: [], nodeIds: ['h1'] },
     { ...common, kind: 'link-down', serviceIds: [], nodeIds: ['h2', 'h3'] },
+    { ...common, kind: 'quorum-lost', serviceIds: ['blog_web'], nodeIds: ['h2'] },
     { ...common, kind: 'domain-failing', serviceIds: ['blog_web'], nodeIds: ['h4'] },
   ]);
   assert.deepEqual(
     [...hosts, ...services].filter(isFaulty).map(({ name, health }) => `${name} ${health}`),
-    ['h1 degraded', 'blog_web degraded'],
+    ['h1 degraded', 'h2 degraded', 'blog_web degraded'],
   );
 });
 

@@ -1,5 +1,7 @@
 import type { Health, Network, Progress, Requests } from '../api.ts';
-import type { Denial } from './model.ts';
+
+/** How a network policy treated traffic: `denied` if it blocked the traffic, `audit` if it would have. Neither counts as a fault. */
+export type Denial = 'denied' | 'audit';
 
 export type ViewName = 'services' | 'hosts';
 

@@ -1,5 +1,6 @@
 import type { Flow, Health, Host, Peer, Problem, Snapshot, Task, Traffic, Tunnel } from '../api.ts';
 import type { Domain } from '../tables-api.ts';
+import type { Denial } from './graph.ts';
 import { isFaulty, worstFirst, worstHealth } from './health.ts';
 import { ofHost, ofService, rated } from './problems.ts';
 import { byName, byteRate, latency } from './text.ts';
@@ -7,9 +8,6 @@ import { byName, byteRate, latency } from './text.ts';
 export interface RatedFlow extends Flow {
   readonly health: Health;
 }
-
-/** How a network policy treated traffic: `denied` if it blocked the traffic, `audit` if it would have. Neither counts as a fault. */
-export type Denial = 'denied' | 'audit';
 
 /** All tunnels and traffic between two hosts. */
 export interface Link {

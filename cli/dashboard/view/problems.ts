@@ -22,9 +22,9 @@ export function ofService(entries: readonly Problem[], id: string): Problem[] {
 
 /** The entries about a host itself. An entry about a link or a service also names nodes, but says nothing against them. */
 export function ofHost(entries: readonly Problem[], { id, name }: Named): Problem[] {
-  return entries.filter(
-    (entry) => entry.nodeIds.includes(id) && (entry.object === name || selectionOf(entry)?.kind === 'host'),
-  );
+  const isOfHost = (entry: Problem): boolean =>
+    entry.object === name || entry.kind === quorumLostKind || selectionOf(entry)?.kind === 'host';
+  return entries.filter((entry) => entry.nodeIds.includes(id) && isOfHost(entry));
 }
 
 /** Gives an object the severity of the worst of its problems, and no fault if it has none. It stays as it is if they are unknown. */

@@ -149,8 +149,8 @@ export function App(): VNode {
         </p>
       )}
       {lacksQuorum && (
-        <p class="banner" role="alert">
-          <b>{quorum ? capitalized(quorum.title) : 'No quorum'}.</b>{' '}
+        <p class="banner no-quorum failed" role="alert">
+          <b>{quorum ? capitalized(quorum.title) : 'No quorum'}</b>
           {quorum?.cause ?? 'The connected manager cannot reach a leader, so nothing is deployed or replaced'}. This
           page shows as running only what the hosts still report. Run <code>{quorum?.command ?? 'tsctl status'}</code>
         </p>

@@ -3,6 +3,7 @@ import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Service } from '../api.ts';
 import { logEntriesMax, type LogBatch, type LogEntry } from '../tables-api.ts';
 import { clockTime } from '../view/text.ts';
+import { errorText } from './panel/parts.tsx';
 import { isInStack, type TableProps } from './tables/table.tsx';
 import { useKeys } from './use-keys.ts';
 import { useLog } from './use-log.ts';
@@ -120,7 +121,8 @@ function Log({ page: { model }, route, navigate, service, services }: LogProps):
         )}
       </div>
       <p class={`log-state ${log.end?.error ? 'failed' : ''}`}>
-        {summaryOf({ ...log, entries }, search)} · {log.end?.error ?? (isReading ? 'reading…' : state)}
+        {summaryOf({ ...log, entries }, search)} ·{' '}
+        {log.end?.error === undefined ? (isReading ? 'reading…' : state) : errorText(model, log.end.error)}
       </p>
     </section>
   );

@@ -60,6 +60,11 @@ export function Facts({ facts }: { readonly facts: Readonly<Record<string, strin
   return <dl>{Object.entries(facts).map(([name, value]) => value && [<dt>{name}</dt>, <dd>{value}</dd>])}</dl>;
 }
 
+/** The text for the error of a request that needs a leader. Without a quorum, the banner has already given the reason. */
+export function errorText({ lacksQuorum }: Model, error: string): string {
+  return lacksQuorum ? 'Unavailable at present' : error;
+}
+
 export function Missing({ noun }: { readonly noun: string }): VNode {
   return <p class="hint">This {noun} does not exist at the selected time.</p>;
 }

@@ -9,7 +9,7 @@ import { clockTime } from '../../view/text.ts';
 import { useRequest } from '../use-request.ts';
 import { Graphs } from './graphs.tsx';
 import { Connections, type ObjectProps } from './objects.tsx';
-import { EntryList, Facts, Missing } from './parts.tsx';
+import { EntryList, errorText, Facts, Missing } from './parts.tsx';
 import { OwnEntries } from './problems.tsx';
 import { RolloutDetails } from './rollout.tsx';
 
@@ -80,7 +80,7 @@ function Rules({ policy: { allowFrom, allowTo, isAudit } }: { readonly policy: P
   );
 }
 
-function Logs({ page: { atMs, openLogs }, id }: ObjectProps): VNode {
+function Logs({ page: { model, atMs, openLogs }, id }: ObjectProps): VNode {
   const { data, error } = useRequest('logs', { service: id, at: atMs }, atMs ? undefined : logsPeriodMs);
   const box = useRef<HTMLPreElement>(null);
   const isAtEnd = !box.current || box.current.scrollHeight - box.current.scrollTop - box.current.clientHeight < 8;
@@ -90,9 +90,9 @@ function Logs({ page: { atMs, openLogs }, id }: ObjectProps): VNode {
   return (
     <section aria-label="Logs">
       <h3>Logs {openLogs && <button onClick={() => openLogs(id)}>Open and search</button>}</h3>
-      {error && <p class="hint">{error}</p>}
+      {error && <p class="hint">{errorText(model, error)}</p>}
       <pre ref={box} tabIndex={0}>
-        {data?.length === 0 && <small>No output</small>}
+        {data?.length === 0 && !error && <small>No output</small>}
         {data?.map((line) => (
           <div>
             <small>
