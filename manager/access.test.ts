@@ -71,6 +71,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Control.UpdateStackVariables': deployers,
   'Control.CreateCredential': admins,
   'Control.ListCredentials': admins,
+  'Control.UpdateCredential': admins,
   'Control.RevokeCredential': admins,
   // Once a stream is open, Raft's own gate checks the sender of each message against the members.
   'RaftTransport.Stream': ['manager', 'demoted'],
@@ -87,6 +88,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Backups.ConfigureBackups': admins,
   'Backups.GetRecoveryKey': admins,
   'Backups.RunBackup': admins,
+  'Backups.RunStackBackup': deployers,
   'Backups.RemoveBackup': admins,
   'Backups.VerifyBackups': admins,
   'Restores.GetRestore': readers,

@@ -97,7 +97,12 @@ describe('the recovery of a cluster', () => {
       SubmitDeployment: never,
       WatchDeployment: never,
     };
-    const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never };
+    const clients = {
+      CreateCredential: never,
+      ListCredentials: never,
+      RevokeCredential: never,
+      UpdateCredential: never,
+    };
     const volumes = {
       ListVolumes: never,
       ListData: never,

@@ -22,6 +22,7 @@ export function credentialCommand(context: Context): Command {
     .description('Manage client credentials for people and pipelines')
     .addCommand(createCommand(context))
     .addCommand(listCommand(context))
+    .addCommand(updateCommand(context))
     .addCommand(revokeCommand(context));
 }
 
@@ -58,7 +59,8 @@ function createCommand(context: Context): Command {
 async function create(context: Context, name: string, flags: CreateFlags): Promise<void> {
   const { role, expires, endpoint } = flags;
   const lifetimeMs = parseLifetimeMs(expires);
-  const scope = scopeOf(flags);
+  const given = scopeOf(flags.stack, flags.domain, flags.grant);
+  const scope = role === 'deployer' || entriesOf(given).length > 0 ? given : undefined;
   const control = await context.control();
   const addresses = endpoint ?? (await control.list('NODE')).flatMap(({ manager }) => manager?.address ?? []);
   const endpoints = addresses.map((address) =>
@@ -81,10 +83,9 @@ async function create(context: Context, name: string, flags: CreateFlags): Promi
   note(context.io, 'Store it securely: it contains a private key and cannot be shown again.');
 }
 
-function scopeOf({ role, stack = [], domain = [], grant = [] }: CreateFlags): CredentialScope | undefined {
-  if (role !== 'deployer' && [...stack, ...domain, ...grant].length === 0) return undefined;
+function scopeOf(stacks: string[] = [], domains: string[] = [], grants: string[] = []): CredentialScope {
   // Store domain patterns in lower case, because domain names are not case-sensitive.
-  return { stacks: stack, domains: domain.map((pattern) => pattern.toLowerCase()), grants: grant };
+  return { stacks, domains: domains.map((pattern) => pattern.toLowerCase()), grants };
 }
 
 function parseLifetimeMs(text: string): number {
@@ -114,6 +115,48 @@ function listCommand(context: Context): Command {
     const list = await callOrRefuse(await context.control(), 'listCredentials', {});
     await printList(context.io, listing, list.credentials, flags);
   });
+}
+
+const scopeKinds = ['stack', 'domain', 'grant'] as const;
+
+type UpdateFlags = Partial<Record<`${(typeof scopeKinds)[number]}${'' | 'Add' | 'Rm'}`, string[]>>;
+
+function updateCommand(context: Context): Command {
+  const command = new Command('update')
+    .description('Change the stacks, domains and grants of a credential; its holder needs no new one')
+    .argument('<name>');
+  for (const kind of scopeKinds) {
+    const value = kind === 'grant' ? '<kind:name>' : '<pattern>';
+    command
+      .addOption(repeated(`--${kind}-add ${value}`, `add a ${kind}`))
+      .addOption(repeated(`--${kind}-rm ${value}`, `remove a ${kind}`))
+      // Refusals name the options of `credential create`, so those work here too.
+      .addOption(repeated(`--${kind} ${value}`, `alias for --${kind}-add`));
+  }
+  return command.action((name: string, flags: UpdateFlags) => update(context, name, flags));
+}
+
+async function update(context: Context, name: string, flags: UpdateFlags): Promise<void> {
+  const given = (...suffixes: readonly ('' | 'Add' | 'Rm')[]): CredentialScope => {
+    const [stack, domain, grant] = scopeKinds.map((kind) => suffixes.flatMap((end) => flags[`${kind}${end}`] ?? []));
+    return scopeOf(stack, domain, grant);
+  };
+  const [add, remove] = [given('', 'Add'), given('Rm')];
+  if ([add, remove].flatMap(entriesOf).length === 0)
+    throw new AppError('invalid', 'nothing to change; use an option such as --grant-add or --grant-rm');
+  const control = await context.control();
+  const { credentials } = await callOrRefuse(control, 'listCredentials', {});
+  const { scope } = { ...credentials.find((one) => one.name === name) };
+  // Refuse to remove an entry that does not exist, because a typing mistake would otherwise leave the right in place unnoticed.
+  const missing = scope && entriesOf(remove).find((entry) => !entriesOf(scope).includes(entry));
+  if (missing !== undefined)
+    throw new AppError('notFound', `credential ${name} has no ${missing}; see \`tsctl credential ls\``);
+  await callOrRefuse(control, 'updateCredential', { name, add, remove });
+  print(context.io, name);
+}
+
+function entriesOf(scope: CredentialScope): string[] {
+  return scopeKinds.flatMap((kind) => scope[`${kind}s`].map((entry) => `${kind} ${entry}`));
 }
 
 function revokeCommand(context: Context): Command {

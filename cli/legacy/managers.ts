@@ -24,6 +24,7 @@ const refusals = {
   createCredential: noCredentials,
   listCredentials: noCredentials,
   revokeCredential: noCredentials,
+  updateCredential: 'the managers are too old to update a credential; upgrade all of them',
   listStackRevisions: noStackHistory,
   recordStackRevision: noStackHistory,
   getStackVariables: noVariables,

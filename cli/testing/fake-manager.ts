@@ -191,6 +191,7 @@ export class FakeManager {
       CreateCredential: unsupported,
       ListCredentials: unsupported,
       RevokeCredential: unsupported,
+      UpdateCredential: unsupported,
       PlanRemoval: unsupported,
       GetStackVariables: async () => ({}),
       ListPreviews: async () => ({}),

@@ -8,7 +8,7 @@ import { AppError, type Implementation } from '../../proto/rpc/index.ts';
 import { select } from '../../proto/rpc/objects/select.ts';
 import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
-import { createCredential, createToken, listCredentials, revokeCredential } from '../ca/index.ts';
+import { createCredential, createToken, listCredentials, revokeCredential, updateCredential } from '../ca/index.ts';
 import { planRemoval } from '../deployments/index.ts';
 import { listPreviews } from '../previews/index.ts';
 import { listData, listShortfalls } from '../protection/index.ts';
@@ -147,6 +147,7 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
     },
     CreateCredential: (request, context) => createCredential(store, request, actorOf(context)),
     ListCredentials: async () => ({ credentials: listCredentials(store.view()) }),
+    UpdateCredential: (request, context) => updateCredential(store, request, actorOf(context)),
     RevokeCredential: ({ name }, context) => revokeCredential(store, name, actorOf(context)),
     async Rebalance({ services, dryRun }, context) {
       const view = store.view();

@@ -6,7 +6,14 @@ import type { ConfigureBackupsRequest } from '../../proto/gen/tallship/v1/Config
 import type { ConfigureBackupsResponse } from '../../proto/gen/tallship/v1/ConfigureBackupsResponse.ts';
 import { problemOfKey } from '../../proto/rpc/backups/backup-keys.ts';
 import { problemOfTarget } from '../../proto/model/backups/backup-target.ts';
-import { backupConfigId, isFinished, isRestorable, newestFirst, problemOf } from '../../proto/model/backups/backups.ts';
+import {
+  backupConfigId,
+  isFinished,
+  isRestorable,
+  isWhole,
+  newestFirst,
+  problemOf,
+} from '../../proto/model/backups/backups.ts';
 import type { BackupRun } from '../../proto/model/backups/backups.ts';
 import { operationAdvice } from '../../proto/model/data/operations.ts';
 import type { Restore } from '../../proto/model/backups/restore.ts';
@@ -14,6 +21,7 @@ import { AppError, NotLeaderError } from '../../proto/rpc/index.ts';
 import { clusterVersion, type Batch, type Transaction, type View } from '../store/index.ts';
 import { JobSet, untilStored } from '../store/jobs.ts';
 import { configureTarget } from './configure.ts';
+import { hasStackData } from './plan.ts';
 import { RepositoryClient } from './repository.ts';
 import { applySettings, checkSettings, nextRetry, nextRunAfter, requireConfig, requireOn } from './settings.ts';
 import { endRun, executeRun, forgetRuns, type RunPorts } from './run.ts';
@@ -79,19 +87,27 @@ export class BackupLeader implements Running {
     return this.#exclusive(signal, (either) => configureTarget(this.#options, { ...request, target }, actor, either));
   }
 
-  /** Queues a backup run with this ID, or returns the existing one. If another run is already queued, that run is returned instead. */
-  async run(id: string, actor: string): Promise<BackupRun> {
+  /**
+   * Queues a backup run with this ID, or returns the existing one. If another run of the same extent is already queued, that run is
+   * returned instead. With `stack`, the run saves only that stack.
+   */
+  async run(id: string, actor: string, stack?: string): Promise<BackupRun> {
     const { store } = this.#options;
     const find = (view: View): BackupRun | undefined =>
-      view.get('BACKUP_RUN', id) ?? view.list('BACKUP_RUN').find(({ state }) => state === 'BACKUP_QUEUED');
+      view.get('BACKUP_RUN', id) ??
+      view.list('BACKUP_RUN').find((one) => one.state === 'BACKUP_QUEUED' && one.stack === stack);
     let run = store.view().get('BACKUP_RUN', id);
-    if (run !== undefined) return run;
-    if (!/^[a-z\d]{25}$/.test(id)) throw new AppError('invalid', 'a backup needs an ID of 25 letters and digits');
-    await store.update((tx) => {
-      requireOn(requireConfig(tx));
-      run = find(tx.view) ?? tx.create('BACKUP_RUN', { id });
-    }, actor);
-    return run ?? assert.fail('no run was queued');
+    if (run === undefined) {
+      if (!/^[a-z\d]{25}$/.test(id)) throw new AppError('invalid', 'a backup needs an ID of 25 letters and digits');
+      await store.update((tx) => {
+        requireOn(requireConfig(tx));
+        if (stack !== undefined) requireStack(tx.view, stack);
+        run = find(tx.view) ?? tx.create('BACKUP_RUN', { id, ...(stack !== undefined && { stack }) });
+      }, actor);
+    }
+    assert.ok(run, 'no run was queued');
+    if (run.stack !== stack) throw new AppError('alreadyExists', `another backup has the ID ${id}`);
+    return run;
   }
 
   /** Removes a backup. Unlike retention, this removes it even if it is the last backup of an item. */
@@ -156,7 +172,8 @@ export class BackupLeader implements Running {
     const run = this.#currentRun(view);
     this.#jobs.runOnly(run === undefined ? [] : [{ key: run.id, run: (signal) => this.#execute(run.id, signal) }]);
     const config = view.get('BACKUP_CONFIG', backupConfigId);
-    if (config?.target === undefined || run !== undefined) return undefined;
+    // Keep scheduling while a stack is backed up, so that a series of such runs cannot hold back the scheduled one.
+    if (config?.target === undefined || (run !== undefined && unfinishedRuns(view).some(isWhole))) return undefined;
     if (config.paused !== '') {
       const reason = `backups are off (${config.paused})`;
       if (unfinishedRuns(view).length > 0)
@@ -215,6 +232,14 @@ export class BackupLeader implements Running {
   }
 }
 
+function requireStack(view: View, stack: string): void {
+  // An older manager would take the run for one of the whole cluster.
+  if (clusterVersion(view) < 5)
+    throw new AppError('unsupported', 'the managers are too old to back up one stack; upgrade all of them');
+  if (view.lookup('SERVICE', 'stack', stack).length === 0 && !hasStackData(view, stack))
+    throw new AppError('notFound', `stack ${stack} has no services or data; see \`tsctl stack ls\``);
+}
+
 function unfinishedRuns(view: View): BackupRun[] {
   return newestFirst(view.list('BACKUP_RUN').filter((run) => !isFinished(run)));
 }
@@ -223,8 +248,12 @@ function adviceOn(run: BackupRun): string {
   return operationAdvice(run.id, { canCancel: !isRestorable(run) });
 }
 
-/** Deletes the oldest failed runs beyond `failedRunsMax`. Failed runs are kept only to show their errors. */
+/**
+ * Deletes the oldest failed runs beyond `failedRunsMax`. Failed runs are kept only to show their errors. Those of stacks are counted
+ * separately, so that they cannot hide a failure of the cluster's backup.
+ */
 function tidy(tx: Transaction): void {
   const failed = newestFirst(tx.view.list('BACKUP_RUN')).filter(({ state }) => state === 'BACKUP_FAILED');
-  for (const { id } of failed.slice(failedRunsMax)) tx.remove('BACKUP_RUN', id);
+  for (const runs of Map.groupBy(failed, isWhole).values())
+    for (const { id } of runs.slice(failedRunsMax)) tx.remove('BACKUP_RUN', id);
 }

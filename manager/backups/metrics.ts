@@ -1,11 +1,18 @@
 import type { Scrape } from '../../proto/base/scrape.ts';
-import { backupConfigId, isFinished, isRestorable, isSaved, newestFirst } from '../../proto/model/backups/backups.ts';
+import {
+  backupConfigId,
+  isFinished,
+  isRestorable,
+  isSaved,
+  isWhole,
+  newestFirst,
+} from '../../proto/model/backups/backups.ts';
 import type { View } from '../store/index.ts';
 
 export function addBackupMetrics(scrape: Scrape, view: View): void {
   const config = view.get('BACKUP_CONFIG', backupConfigId);
   if (config?.target === undefined) return;
-  const runs = newestFirst(view.list('BACKUP_RUN')).filter(isFinished);
+  const runs = newestFirst(view.list('BACKUP_RUN').filter(isWhole)).filter(isFinished);
   const [last] = runs;
   const complete = runs.find(({ state }) => state === 'BACKUP_COMPLETE');
   const { verification } = config;

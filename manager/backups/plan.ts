@@ -7,13 +7,17 @@ import { contentOf, isWithin } from '../../proto/model/images/content.ts';
 import { isBindSource, optionsOf, type Service } from '../../proto/model/index.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';
 import { retainedContainers, type View } from '../store/index.ts';
+import { stacksOfVolume } from '../volumes/index.ts';
 import { usesSource } from '../volumes/inventory/data-inventory.ts';
 import { dataCopiesOf, type DataCopy } from './copies.ts';
 
 export const stateItemName = 'cluster state';
 
-/** Plans the files and dumps of a backup run. An item that is skipped or has an error is listed too, but needs no step on a node. */
-export function planData(view: View): CaptureRequest[] {
+/**
+ * Plans the files and dumps of a backup run, or only those of `stack`. An item that is skipped or has an error is listed too, but needs no
+ * step on a node.
+ */
+export function planData(view: View, stack?: string): CaptureRequest[] {
   const copies = dataCopiesOf(view);
   const { dumps, undumped } = planDumps(view, copies);
   const parents = parentsOf(view);
@@ -31,7 +35,18 @@ export function planData(view: View): CaptureRequest[] {
       parentId: parents.get(`${nodeId} ${name}`),
     };
   });
-  return withUniqueNames([...data, ...dumps]);
+  const requests = withUniqueNames([...data, ...dumps]);
+  return stack === undefined ? requests : requests.filter(({ item }) => isOfStack(view, item, stack));
+}
+
+export function hasStackData(view: View, stack: string): boolean {
+  return planData(view, stack).length > 0;
+}
+
+/** Whether one of the stack's services uses the item's data, or the stack owns it and no service uses it. */
+function isOfStack(view: View, { services, stacks, sources }: BackupItem, stack: string): boolean {
+  if (services.length > 0) return stacks.includes(stack);
+  return sources.some(({ source }) => stacksOfVolume(view, source).includes(stack));
 }
 
 /**
@@ -137,9 +152,9 @@ function withUniqueNames(requests: readonly CaptureRequest[]): CaptureRequest[] 
   }));
 }
 
-/** The built images and project files that the services, or a rollback of them, need. */
-export function neededContent(view: View): string[] {
-  return [...new Set(retainedContainers(view).flatMap(contentOf))];
+/** The built images and project files that the services, or a rollback of them, need. With `stack`, only that stack's services count. */
+export function neededContent(view: View, stack?: string): string[] {
+  return [...new Set(retainedContainers(view, stack).flatMap(contentOf))];
 }
 
 export interface Holder {

@@ -1,7 +1,7 @@
 /**
  * Decides which backup runs to remove. A run is kept or removed as a whole, so a kept run still has its cluster state, images and files.
  */
-import { isRestorable, isSaved, newestFirst } from '../../proto/model/backups/backups.ts';
+import { isRestorable, isSaved, isWhole, newestFirst } from '../../proto/model/backups/backups.ts';
 import type { BackupItem, BackupRetention, BackupRun } from '../../proto/model/backups/backups.ts';
 
 export const defaultRetention: BackupRetention = { last: 3, hourly: 0, daily: 7, weekly: 4, monthly: 6, yearly: 0 };
@@ -24,9 +24,25 @@ const periods: Readonly<Record<keyof BackupRetention, (run: BackupRun) => string
   yearly: ({ startedAtMs }) => new Date(startedAtMs).getUTCFullYear(),
 };
 
-/** The runs that the retention policy removes. Runs of other clusters never expire. */
+/**
+ * The runs that the retention policy removes. Runs of other clusters never expire. The policy applies separately to the runs of the whole
+ * cluster and to those of each stack, so that a run never takes the place of one that covers more.
+ */
 export function expiredRuns(all: readonly BackupRun[], clusterId: string, retention: BackupRetention): BackupRun[] {
   const runs = newestFirst(all.filter((run) => isRestorable(run) && run.clusterId === clusterId));
+  const completeWhole = runs.filter((run) => isWhole(run) && run.items.every(({ error }) => error === ''));
+  // A stack's runs end once a complete run of the cluster is much newer than all of them, and a second one confirms the date. Otherwise
+  // every removed stack would keep some runs forever.
+  const hasEnded = ([last]: readonly BackupRun[]): boolean =>
+    last !== undefined &&
+    completeWhole.filter(({ startedAtMs }) => startedAtMs - last.startedAtMs >= deletedDataDays * dayMs).length >= 2;
+  return [...Map.groupBy(runs, ({ stack }) => stack)].flatMap(([stack, series]) =>
+    stack !== undefined && hasEnded(series) ? series : expiredInSeries(series, retention),
+  );
+}
+
+/** The expired runs among `runs`, which all have the same extent and are sorted newest first. */
+function expiredInSeries(runs: readonly BackupRun[], retention: BackupRetention): BackupRun[] {
   const complete = runs.filter(({ items }) => items.every(({ error }) => error === ''));
   const kept = new Set([
     ...runs.slice(0, 1),

@@ -47,7 +47,7 @@ export async function executeRun(
     if (run.attempts >= attemptsMax) throw new AppError('unavailable', `it was interrupted ${run.attempts} times`);
     const started = { attempts: run.attempts + 1, startedAtMs: Math.floor(clock.now()), clusterId: client.clusterId };
     await patch({ ...started, state: 'BACKUP_RUNNING' });
-    const items = await saveItems(store, client, id);
+    const items = await saveItems(store, client, run);
     await patch({ items });
     if (!items.some(isSaved)) throw new AppError('failedPrecondition', items[0]?.error ?? '');
     const finished = { ...run, ...started, items, state: stateOf(items), finishedAtMs: Math.floor(clock.now()) };

@@ -1,7 +1,7 @@
 /** Tells the nodes to save the items of a backup run. */
 import { mapLimited } from '../../proto/base/map-limited.ts';
 import type { CaptureRequest } from '../../proto/model/backups/backup-steps.ts';
-import { backupItem, dumpFor, isSaved, type BackupItem } from '../../proto/model/backups/backups.ts';
+import { backupItem, dumpFor, isSaved, type BackupItem, type BackupRun } from '../../proto/model/backups/backups.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import type { Store } from '../store/index.ts';
 import { currentNodes } from '../volumes/inventory/node-inventory.ts';
@@ -9,7 +9,11 @@ import { neededContent, planContent, planData, stateItemName, type Holder } from
 import { nodesAtOnce, type RepositoryClient } from './repository.ts';
 
 /** Saves all items of a run, and returns the outcome of each. A node or an item that fails does not stop the others. */
-export async function saveItems(store: Store, client: RepositoryClient, runId: string): Promise<BackupItem[]> {
+export async function saveItems(
+  store: Store,
+  client: RepositoryClient,
+  { id: runId, stack }: BackupRun,
+): Promise<BackupItem[]> {
   const failures = new Map<string, string>();
   const save = async (nodeId: string, requests: readonly CaptureRequest[]): Promise<readonly BackupItem[]> => {
     const fail = (error: string): BackupItem[] => requests.map(({ item }) => ({ ...item, error }));
@@ -34,14 +38,14 @@ export async function saveItems(store: Store, client: RepositoryClient, runId: s
         .catch((error: unknown) => void failures.set(nodeId, toAppError(error).message));
       return { nodeId, hostname, digests: reply?.digests ?? [] };
     });
-  const before = neededContent(store.view());
+  const before = neededContent(store.view(), stack);
   let holders = await prepare(before);
   const state = await saveState(store, failures, save);
   // Look for needed images and files again, because a concurrent deploy may have added some that the saved state refers to.
-  const digests = [...new Set([...before, ...neededContent(store.view())])];
+  const digests = [...new Set([...before, ...neededContent(store.view(), stack)])];
   if (digests.length > before.length) holders = await prepare(digests);
   const content = planContent(store.view(), digests, holders).map((item) => ({ item, freezeTimeoutMs: 0 }));
-  const requests = [...planData(store.view()), ...content];
+  const requests = [...planData(store.view(), stack), ...content];
   const isOpen = ({ item }: CaptureRequest): boolean => item.error === '' && item.skipped === '';
   const items = requests.filter((request) => !isOpen(request)).map(({ item }) => item);
   // Save on one node at a time, because an old restic stalls for a minute if another process removes its lock while restic is reading the

@@ -7,6 +7,7 @@ import {
   describeTarget,
   isFinished,
   isRestorable,
+  isWhole,
   newestFirst,
   type BackupConfig,
   type BackupTarget,
@@ -42,7 +43,9 @@ export function nextRunAfter(schedule: string, nowMs: number): number {
  * The retry that the last scheduled run needs, if any. The retry is derived from the stored runs, so every leader computes the same one.
  */
 export function nextRetry(view: View): { atMs: number; retryOf: string[] } | undefined {
-  const runs = view.list('BACKUP_RUN').filter(({ isScheduled, state }) => isScheduled || state === 'BACKUP_COMPLETE');
+  const runs = view
+    .list('BACKUP_RUN')
+    .filter((run) => run.isScheduled || (isWhole(run) && run.state === 'BACKUP_COMPLETE'));
   const [last, ...older] = newestFirst(runs);
   if (last === undefined || !isFinished(last) || last.state === 'BACKUP_COMPLETE') return undefined;
   if (wasCancelled(last)) return undefined;

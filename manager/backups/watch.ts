@@ -1,5 +1,5 @@
 import type { BackupEvent } from '../../proto/gen/tallship/v1/BackupEvent.ts';
-import { problemOf, statusOf } from '../../proto/model/backups/backups.ts';
+import { problemOf, statusOf, type BackupRun } from '../../proto/model/backups/backups.ts';
 import type { Store } from '../store/index.ts';
 
 const restoreActions: Readonly<Record<string, string>> = {
@@ -16,7 +16,7 @@ export async function* watchBackups(store: Store, signal: AbortSignal): AsyncGen
     for (const { kind, action, object, previous } of events) {
       const base = { id: object.id, version: object.version, atMs: object.updatedAtMs };
       if (kind === 'BACKUP_RUN' && action === 'updated' && object.state !== previous?.state)
-        yield { ...base, type: 'backup', action: statusOf(object), message: problemOf(object) };
+        yield { ...base, type: 'backup', action: statusOf(object), message: messageOf(object) };
       if (kind !== 'RESTORE' || action === 'removed' || object.status.phase === previous?.status.phase) continue;
       const { phase, subject, error } = object.status;
       const name = restoreActions[phase];
@@ -24,4 +24,8 @@ export async function* watchBackups(store: Store, signal: AbortSignal): AsyncGen
         yield { ...base, type: 'restore', action: name, message: subject + (error && `: ${error}`) };
     }
   }
+}
+
+function messageOf(run: BackupRun): string {
+  return [run.stack && `stack ${run.stack}`, problemOf(run)].filter(Boolean).join(': ');
 }

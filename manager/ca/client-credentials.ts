@@ -1,11 +1,13 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import type { ClientCredential } from '../../proto/gen/tallship/v1/ClientCredential.ts';
 import type { CreateCredentialRequest } from '../../proto/gen/tallship/v1/CreateCredentialRequest.ts';
+import type { CredentialScope } from '../../proto/gen/tallship/v1/CredentialScope.ts';
+import type { UpdateCredentialRequest } from '../../proto/gen/tallship/v1/UpdateCredentialRequest.ts';
 import { isEqual } from '../../proto/model/index.ts';
-import { credentialRoles } from '../../proto/model/rights/rights.ts';
+import { credentialRoles, isScoped } from '../../proto/model/rights/rights.ts';
 import { problemsOfScope } from '../../proto/model/rights/validate-scope.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { clusterVersion, type Store, type View } from '../store/index.ts';
+import { clusterVersion, type Store, type Transaction, type View } from '../store/index.ts';
 
 // A client's certificate is self-signed, and valid only while its fingerprint is stored. The root never signs it,
 // so everything that trusts the root rejects it: Raft, the dispatcher, certificate renewal, NATS and older managers.
@@ -58,12 +60,50 @@ export async function createCredential(
       id: name,
       details: { name, role, fingerprint, createdBy: actor, ...times, ...(scope && { scope }) },
     });
-    const cluster = tx.view.cluster();
-    if (role !== 'deployer' || scope === undefined || cluster === undefined) return;
-    const stacks = [...new Set([...(cluster.delegated?.stacks ?? []), ...scope.stacks])];
-    tx.patch('CLUSTER', cluster.id, { delegated: { stacks, domains: [], grants: [] } });
+    recordDelegation(tx, request);
   }, actor);
   return requireCredential(store.view(), name);
+}
+
+/** Adds entries to a credential's scope and removes others. The call is idempotent. */
+export async function updateCredential(
+  store: Store,
+  { name, add, remove }: UpdateCredentialRequest,
+  actor: string,
+): Promise<ClientCredential> {
+  await store.update((tx) => {
+    // An older manager would keep using the scope that the credential had when its holder connected.
+    if (clusterVersion(tx.view) < 5)
+      throw new AppError('unsupported', 'the managers are too old to update a credential; upgrade all of them');
+    const stored = requireCredential(tx.view, name);
+    if (!isScoped(stored))
+      throw new AppError('failedPrecondition', `credential ${name} is not limited to stacks, so it has no grants`);
+    if (stored.expiresAtMs <= tx.nowMs)
+      throw new AppError('failedPrecondition', `credential ${name} has expired; create a new one`);
+    const entriesOf = (field: keyof CredentialScope): string[] => {
+      const both = add[field].find((entry) => remove[field].includes(entry));
+      if (both !== undefined) throw new AppError('invalid', `${both} cannot be both added and removed`);
+      return [...new Set([...stored.scope[field], ...add[field]])].filter((entry) => !remove[field].includes(entry));
+    };
+    const scope = { stacks: entriesOf('stacks'), domains: entriesOf('domains'), grants: entriesOf('grants') };
+    if (scope.stacks.length === 0)
+      throw new AppError('invalid', `credential ${name} would have no stack; revoke it instead`);
+    const problems = problemsOfScope(scope);
+    if (problems.length > 0) throw new AppError('invalid', problems.join('\n'));
+    if (isEqual(scope, stored.scope)) return;
+    const details = { ...stored, scope };
+    tx.patch('CREDENTIAL', name, { details });
+    recordDelegation(tx, details);
+  }, actor);
+  return requireCredential(store.view(), name);
+}
+
+/** Records in the cluster that a deployer has had access to these stacks. The record outlasts the credential. */
+function recordDelegation(tx: Transaction, { role, scope }: Pick<ClientCredential, 'role' | 'scope'>): void {
+  const cluster = tx.view.cluster();
+  if (role !== 'deployer' || scope === undefined || cluster === undefined) return;
+  const stacks = [...new Set([...(cluster.delegated?.stacks ?? []), ...scope.stacks])];
+  tx.patch('CLUSTER', cluster.id, { delegated: { stacks, domains: [], grants: [] } });
 }
 
 export async function revokeCredential(store: Store, name: string, actor: string): Promise<ClientCredential> {

@@ -6,6 +6,7 @@ export {
   isCredentialValid,
   listCredentials,
   revokeCredential,
+  updateCredential,
 } from './client-credentials.ts';
 export { startRootRotation } from './rotation.ts';
 export { requireManagerVersion } from './manager-version.ts';

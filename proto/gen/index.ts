@@ -366,6 +366,7 @@ import type * as SnapshotEnd_ from './tallship/v1/SnapshotEnd.ts';
 import type * as SnapshotRecord_ from './tallship/v1/SnapshotRecord.ts';
 import type * as SnapshotRequest_ from './tallship/v1/SnapshotRequest.ts';
 import type * as Stack_ from './tallship/v1/Stack.ts';
+import type * as StackBackupRequest_ from './tallship/v1/StackBackupRequest.ts';
 import type * as StackChange_ from './tallship/v1/StackChange.ts';
 import type * as StackHistory_ from './tallship/v1/StackHistory.ts';
 import type * as StackRevision_ from './tallship/v1/StackRevision.ts';
@@ -409,6 +410,7 @@ import type * as TxtRecord_ from './tallship/v1/TxtRecord.ts';
 import type * as Ulimit_ from './tallship/v1/Ulimit.ts';
 import type * as UnfinishedClone_ from './tallship/v1/UnfinishedClone.ts';
 import type * as UpcomingService_ from './tallship/v1/UpcomingService.ts';
+import type * as UpdateCredentialRequest_ from './tallship/v1/UpdateCredentialRequest.ts';
 import type * as UpdatePolicy_ from './tallship/v1/UpdatePolicy.ts';
 import type * as UpdateStackVariablesRequest_ from './tallship/v1/UpdateStackVariablesRequest.ts';
 import type * as UpdateStackVariablesResponse_ from './tallship/v1/UpdateStackVariablesResponse.ts';
@@ -811,6 +813,7 @@ export interface MessageTypes {
   SnapshotRecord: { input: SnapshotRecord_.SnapshotRecordInput; output: SnapshotRecord_.SnapshotRecord };
   SnapshotRequest: { input: SnapshotRequest_.SnapshotRequestInput; output: SnapshotRequest_.SnapshotRequest };
   Stack: { input: Stack_.StackInput; output: Stack_.Stack };
+  StackBackupRequest: { input: StackBackupRequest_.StackBackupRequestInput; output: StackBackupRequest_.StackBackupRequest };
   StackChange: { input: StackChange_.StackChangeInput; output: StackChange_.StackChange };
   StackHistory: { input: StackHistory_.StackHistoryInput; output: StackHistory_.StackHistory };
   StackRevision: { input: StackRevision_.StackRevisionInput; output: StackRevision_.StackRevision };
@@ -854,6 +857,7 @@ export interface MessageTypes {
   Ulimit: { input: Ulimit_.UlimitInput; output: Ulimit_.Ulimit };
   UnfinishedClone: { input: UnfinishedClone_.UnfinishedCloneInput; output: UnfinishedClone_.UnfinishedClone };
   UpcomingService: { input: UpcomingService_.UpcomingServiceInput; output: UpcomingService_.UpcomingService };
+  UpdateCredentialRequest: { input: UpdateCredentialRequest_.UpdateCredentialRequestInput; output: UpdateCredentialRequest_.UpdateCredentialRequest };
   UpdatePolicy: { input: UpdatePolicy_.UpdatePolicyInput; output: UpdatePolicy_.UpdatePolicy };
   UpdateStackVariablesRequest: { input: UpdateStackVariablesRequest_.UpdateStackVariablesRequestInput; output: UpdateStackVariablesRequest_.UpdateStackVariablesRequest };
   UpdateStackVariablesResponse: { input: UpdateStackVariablesResponse_.UpdateStackVariablesResponseInput; output: UpdateStackVariablesResponse_.UpdateStackVariablesResponse };
@@ -899,6 +903,7 @@ export interface ServiceTypes {
     GetBackups: { kind: 'unary'; request: 'GetBackupsRequest'; response: 'BackupOverview' };
     GetRecoveryKey: { kind: 'unary'; request: 'GetRecoveryKeyRequest'; response: 'RecoveryKey' };
     RunBackup: { kind: 'unary'; request: 'BackupRunRequest'; response: 'BackupRun' };
+    RunStackBackup: { kind: 'unary'; request: 'StackBackupRequest'; response: 'BackupRun' };
     RemoveBackup: { kind: 'unary'; request: 'BackupRunRequest'; response: 'BackupRun' };
     WatchBackups: { kind: 'serverStream'; request: 'GetBackupsRequest'; response: 'BackupEvent' };
     VerifyBackups: { kind: 'unary'; request: 'VerifyBackupsRequest'; response: 'BackupVerification' };
@@ -925,6 +930,7 @@ export interface ServiceTypes {
     RotateToken: { kind: 'unary'; request: 'RotateTokenRequest'; response: 'Cluster' };
     CreateCredential: { kind: 'unary'; request: 'CreateCredentialRequest'; response: 'ClientCredential' };
     ListCredentials: { kind: 'unary'; request: 'ListCredentialsRequest'; response: 'CredentialList' };
+    UpdateCredential: { kind: 'unary'; request: 'UpdateCredentialRequest'; response: 'ClientCredential' };
     RevokeCredential: { kind: 'unary'; request: 'RevokeCredentialRequest'; response: 'ClientCredential' };
     Rebalance: { kind: 'unary'; request: 'RebalanceRequest'; response: 'RebalanceAnswer' };
     Snapshot: { kind: 'serverStream'; request: 'SnapshotRequest'; response: 'SnapshotChunk' };

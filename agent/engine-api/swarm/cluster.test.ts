@@ -22,7 +22,7 @@ async function clusterThatThrows(t: TestContext, errorOf: () => AppError): Promi
     SubmitDeployment: never,
     WatchDeployment: never,
   };
-  const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never };
+  const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never, UpdateCredential: never };
   const volumes = {
     ListVolumes: never,
     ListData: never,

@@ -29,7 +29,7 @@ const runListing: Listing<BackupRun> = {
   columns: [
     { title: 'ID', value: ({ id }, full) => shortId(id, full) },
     { title: 'TIME', value: ({ startedAtMs, createdAtMs }) => formatTime(startedAtMs || createdAtMs) },
-    { title: 'STATUS', value: statusOf },
+    { title: 'STATUS', value: (run) => statusOf(run) + (run.stack === undefined ? '' : ` (stack ${run.stack})`) },
     {
       title: 'ITEMS',
       value: ({ items }) => `${items.filter(isSaved).length}/${items.filter(({ skipped }) => skipped === '').length}`,
@@ -86,7 +86,11 @@ export function listCommand(context: Context): Command {
     );
     if (unlistedRuns > 0) note(context.io, `warning: ${describeUnlisted(unlistedRuns)}`);
     if (reference === undefined) await printList(context.io, runListing, runs, flags);
-    else await printList(context.io, itemListing, findRun(runs, reference).items, flags);
+    else {
+      const { items, stack } = findRun(runs, reference);
+      await printList(context.io, itemListing, items, flags);
+      if (stack !== undefined) note(context.io, `This backup has only stack ${stack}.`);
+    }
     if (repository === '') note(context.io, 'Backups are not configured. See `tsctl backup configure --help`.');
     else if (paused !== '') note(context.io, `Backups are off (${paused}).`);
   });

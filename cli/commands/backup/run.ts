@@ -1,8 +1,9 @@
 import { Command } from 'commander';
 import { newId } from '../../../proto/base/index.ts';
-import { isFinished, labelOf, problemOf, type BackupRun } from '../../../proto/model/backups/backups.ts';
+import { isFinished, labelOf, problemOf, stackSuffixOf, type BackupRun } from '../../../proto/model/backups/backups.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note, print } from '../../base/io.ts';
+import { serviceCall } from '../../client/call-service.ts';
 import type { Context } from '../../context.ts';
 import { printList } from '../../output/list.ts';
 import { shortId } from '../../output/units.ts';
@@ -19,10 +20,12 @@ const pollPeriodMs = 500;
 export function runCommand(context: Context): Command {
   const { io } = context;
   return new Command('run')
-    .description('Back up everything now; fails unless every item was saved')
+    .description('Back up everything, or one stack, now; fails unless every item was saved')
     .option('-d, --detach', 'print the ID of the backup without waiting')
-    .action(async ({ detach }: { detach?: boolean }) => {
-      const queued = await ask(context, newId());
+    .option('--stack <name>', "back up only this stack's data; its deployer may do this too")
+    .action(async ({ detach, stack }: { detach?: boolean; stack?: string }) => {
+      if (stack === '') throw new AppError('invalid', '--stack is empty');
+      const queued = await ask(context, newId(), stack);
       if (detach) return print(io, shortId(queued.id));
       const run = await waitForRun(context, queued);
       const items = run.items.map((item) => ({ ...item, name: labelOf(item) }));
@@ -31,8 +34,11 @@ export function runCommand(context: Context): Command {
     });
 }
 
-function ask(context: Context, id: string): Promise<BackupRun> {
-  return callBackups(context, (api, options) => api.runBackup({ id }, options));
+const callStackBackups = serviceCall('Backups', 'to back up one stack');
+
+function ask(context: Context, id: string, stack: string | undefined): Promise<BackupRun> {
+  if (stack === undefined) return callBackups(context, (api, options) => api.runBackup({ id }, options));
+  return callStackBackups(context, (api, options) => api.runStackBackup({ id, stack }, options));
 }
 
 function waitForRun(context: Context, queued: BackupRun): Promise<BackupRun> {
@@ -41,7 +47,7 @@ function waitForRun(context: Context, queued: BackupRun): Promise<BackupRun> {
   return followOperation(context.io, queued, {
     kind: 'backup',
     id,
-    poll: () => ask(context, id),
+    poll: () => ask(context, id, queued.stack),
     stageOf: (run) => (isFinished(run) ? 'ended' : 'running'),
     // Detect a backup run that was removed. The leader then answers with another queued run, or queues a new run under the same ID.
     isReplaced: (run) => run.id !== id || run.createdAtMs !== createdAtMs,
@@ -51,7 +57,7 @@ function waitForRun(context: Context, queued: BackupRun): Promise<BackupRun> {
 
 /** Reports the outcome of a run that has finished. */
 function requireComplete({ io }: Context, run: BackupRun): void {
-  const id = shortId(run.id);
+  const id = shortId(run.id) + stackSuffixOf(run);
   if (run.state === 'BACKUP_FAILED') throw new AppError('failedPrecondition', `backup ${id} failed: ${problemOf(run)}`);
   if (run.retentionError !== '') note(io, `warning: old backups were not removed: ${run.retentionError}`);
   if (run.state === 'BACKUP_PARTIAL')

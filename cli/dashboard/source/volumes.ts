@@ -1,7 +1,14 @@
 import type { BackupOverview } from '../../../proto/gen/tallship/v1/BackupOverview.ts';
 import type { DataStatus } from '../../../proto/gen/tallship/v1/DataStatus.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
-import { isFinished, isRestorable, isSaved, itemsBySource, problemOf } from '../../../proto/model/backups/backups.ts';
+import {
+  isFinished,
+  isRestorable,
+  isSaved,
+  isWhole,
+  itemsBySource,
+  problemOf,
+} from '../../../proto/model/backups/backups.ts';
 import type { BackupItem, BackupRun } from '../../../proto/model/backups/backups.ts';
 import { ago } from '../../output/units.ts';
 import type { Rated, Volume, Volumes } from '../tables-api.ts';
@@ -52,10 +59,12 @@ export function describeVolumes(
     const isOnly = copy.status !== 'stale' && inUse.get(copy.source)?.length === 1;
     const own = (items.get(copy.source) ?? []).filter(({ item }) => isOnly || item.nodeId === copy.nodeId);
     const users = uses.get(keyOf(copy)) ?? [];
+    // A backup of one stack counts only for the volumes that it lists.
+    const last = runs.find((run) => isWhole(run) || own.some((one) => one.run === run));
     // Do not show the volume as excluded if the last run saved it anyway. A dump can save data whose files are excluded.
-    const isDumped = own.some(({ run, item }) => run === runs[0] && isSaved(item));
+    const isDumped = own.some(({ run, item }) => run === last && isSaved(item));
     const exclusion = !isDumped && users[0]?.exclusion && `Left out of backups: ${users[0].exclusion}`;
-    return describeVolume(copy, users, backupOf(own, runs[0], exclusion || lapse, nowMs), overview?.servedBy);
+    return describeVolume(copy, users, backupOf(own, last, exclusion || lapse, nowMs), overview?.servedBy);
   });
   return { volumes, backups: summaryOf(overview, lapse, nowMs) };
 }
@@ -77,7 +86,7 @@ function lapseOf({ paused }: BackupOverview): string {
 function summaryOf(overview: BackupOverview | undefined, lapse: string, nowMs: number): Rated {
   if (!overview?.repository) return unknown(`${lapse}. Set them up with: tsctl backup configure`);
   if (lapse !== '') return unknown(lapse);
-  const [last, damage] = [overview.runs.find(isFinished), overview.verification?.errors[0]];
+  const [last, damage] = [overview.runs.filter(isWhole).find(isFinished), overview.verification?.errors[0]];
   if (damage !== undefined) return failed(`The backups failed verification: ${damage}`);
   if (last === undefined) return unknown(`No backup to ${overview.repository} has finished yet`);
   const text = `Last backup ${ago(last.finishedAtMs, nowMs)}, to ${overview.repository}`;
@@ -132,8 +141,8 @@ function describeVolume(
     if (use?.exclusion && backup.problem && standbys.length === 0) return unknown('Left out');
     // A standby copy is no backup, because an accidental deletion is replicated to the standby within seconds.
     if (!hasBackup) return unknown(hasCopy ? 'No backup' : 'Unprotected');
-    const isWhole = known.length === 0 && !use?.problems.length;
-    return (isWhole ? ok : unknown)(hasCopy ? 'Copied, backed up' : 'Backed up');
+    const isSound = known.length === 0 && !use?.problems.length;
+    return (isSound ? ok : unknown)(hasCopy ? 'Copied, backed up' : 'Backed up');
   };
   // Add the leader's problems only if no problem with a copy or a backup is listed, because they would repeat it in other words.
   const reasons = ofCopies.length > 0 || (hasBackup && backup.problem) ? known : [...known, ...(use?.problems ?? [])];

@@ -26,7 +26,7 @@ const routineMethods = /^(Get|List|Watch|Read|Plan)([A-Z]|$)|^(Logs|Metrics|Sync
 const optionalMethods = new Set(['WatchBackups', 'WatchCertificates', 'WatchFloatingIps']);
 
 /** Methods that a client polls by repeating the request with the same ID. Only the first request is audited. */
-const polledMethods = new Set(['MoveVolume', 'Promote', 'RunBackup', 'StartRestore']);
+const polledMethods = new Set(['MoveVolume', 'Promote', 'RunBackup', 'RunStackBackup', 'StartRestore']);
 
 /** Runs a call, and records it if it is a change, reads a key, or is refused. */
 export function auditCall(call: Call, run: Run, audit: Pick<AuditLog, 'record'>, store: Store): Promise<unknown> {

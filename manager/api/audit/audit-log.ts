@@ -21,7 +21,7 @@ export interface AuditLogOptions {
 const batchPeriodMs = 500;
 const appendTimeoutMs = 10_000;
 const pendingMax = 10_000;
-const textLengthMax = 300;
+export const textLengthMax = 300;
 const repeatWindowMs = 60_000;
 /** How many failures are recorded for each actor within `repeatWindowMs`. */
 const failuresMax = 20;

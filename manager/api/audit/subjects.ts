@@ -5,16 +5,18 @@
 import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { ChangeRequest } from '../../../proto/gen/tallship/v1/ChangeRequest.ts';
 import type { CreateCredentialRequest } from '../../../proto/gen/tallship/v1/CreateCredentialRequest.ts';
+import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
 import type { GetRequest } from '../../../proto/gen/tallship/v1/GetRequest.ts';
 import type { ReportActionRequest } from '../../../proto/gen/tallship/v1/ReportActionRequest.ts';
 import type { SetMaintenanceRequest } from '../../../proto/gen/tallship/v1/SetMaintenanceRequest.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import type { UpdateCredentialRequest } from '../../../proto/gen/tallship/v1/UpdateCredentialRequest.ts';
 import { unwrap, type KnownKind, type ObjectOfKind, type Task } from '../../../proto/model/index.ts';
 import { find, nameOf } from '../../../proto/rpc/objects/find.ts';
 import type { View } from '../../store/index.ts';
 import { stacksOfVolume } from '../../volumes/index.ts';
 import { stackOfObject } from '../rights/ownership.ts';
-import type { AuditRecord } from './audit-log.ts';
+import { textLengthMax, type AuditRecord } from './audit-log.ts';
 
 export type Subject = Pick<AuditRecord, 'action' | 'stack' | 'object'>;
 
@@ -36,6 +38,8 @@ export function subjectsOf(method: string, request: object, view: View): Subject
     }
     case 'CreateCredential':
       return [credentialSubject(request as CreateCredentialRequest)];
+    case 'UpdateCredential':
+      return credentialUpdateSubjects(request as UpdateCredentialRequest);
     case 'SubmitDeployment':
       return [deploymentSubject(request as SubmitDeploymentRequest)];
     case 'SetMaintenance':
@@ -114,10 +118,30 @@ function objectSubject(verb: string, { kind, object }: KindedObject, view: View)
 }
 
 function credentialSubject({ name, role, scope }: CreateCredentialRequest): Subject {
-  const options = Object.entries({ stack: scope?.stacks, grant: scope?.grants, domain: scope?.domains }).flatMap(
-    ([option, values = []]) => values.map((value) => `--${option} ${value}`),
+  return { action: 'create credential', stack: '', object: [name, role, ...scopeOptions(scope)].join(' ') };
+}
+
+function credentialUpdateSubjects({ name, add, remove }: UpdateCredentialRequest): Subject[] {
+  const options = [...scopeOptions(add, '-add'), ...scopeOptions(remove, '-rm')];
+  return fitInEntries(options, name, ' ').map((object) => ({ action: 'update credential', stack: '', object }));
+}
+
+function scopeOptions(scope: CredentialScope | undefined, suffix = ''): string[] {
+  return Object.entries({ stack: scope?.stacks, grant: scope?.grants, domain: scope?.domains }).flatMap(
+    ([option, values = []]) => values.map((value) => `--${option}${suffix} ${value}`),
   );
-  return { action: 'create credential', stack: '', object: [name, role, ...options].join(' ') };
+}
+
+/** Joins the words into as few texts as fit into entries uncut. Each text starts with `prefix`. */
+function fitInEntries(words: readonly string[], prefix: string, separator: string): string[] {
+  const textOf = (group: readonly string[]): string => `${prefix} ${group.join(separator)}`.trim();
+  const groups: string[][] = [[]];
+  for (const word of words) {
+    const last = groups.at(-1) ?? [];
+    if (last.length === 0 || textOf([...last, word]).length <= textLengthMax) last.push(word);
+    else groups.push([word]);
+  }
+  return groups.map(textOf);
 }
 
 function deploymentSubject({ stack, desired, rollbackTo, lifecycle, removal }: SubmitDeploymentRequest): Subject {

@@ -22,6 +22,7 @@ export function backupsService({ store, backups }: BackupsServiceOptions): Backu
     GetBackups: async () => overviewOf(store.view()),
     GetRecoveryKey: async () => ({ key: requireConfig(store.view()).recoveryKey }),
     RunBackup: ({ id }, context) => current().run(id, actorOf(context)),
+    RunStackBackup: ({ id, stack }, context) => current().run(id, actorOf(context), stack),
     RemoveBackup: ({ id }, context) => current().remove(id, actorOf(context), context.signal),
     WatchBackups: (_, { signal }) => watchBackups(store, signal),
     VerifyBackups: ({ readPercent }, { signal }) => current().verify(readPercent, signal),

@@ -127,7 +127,8 @@ function conversionsOf(record: Replication, view: View): OperationRecord[] {
 
 function backupOf(run: BackupRun): OperationRecord {
   const { id, startedAtMs, createdAtMs } = run;
-  const base = { id, kind: 'backup', subject: 'the cluster', sources: [], startedAtMs: startedAtMs || createdAtMs };
+  const subject = run.stack === undefined ? 'the cluster' : `stack ${run.stack}`;
+  const base = { id, kind: 'backup', subject, sources: [], startedAtMs: startedAtMs || createdAtMs };
   if (isFinished(run))
     return {
       ...base,

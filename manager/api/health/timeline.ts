@@ -3,7 +3,7 @@
  * own.
  */
 import type { TimelineInput } from '../../../proto/gen/tallship/v1/Timeline.ts';
-import { isFinished, problemOf, type BackupRun } from '../../../proto/model/backups/backups.ts';
+import { isFinished, problemOf, stackSuffixOf, type BackupRun } from '../../../proto/model/backups/backups.ts';
 import type { ObjectOfKind } from '../../../proto/model/index.ts';
 import { newestEvents, type TimelineEvent } from '../../../proto/model/health/telemetry.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
@@ -94,7 +94,13 @@ function backupEvent(run: BackupRun): TimelineEvent {
     run.state === 'BACKUP_QUEUED' ? 'is queued' : 'is running',
   ];
   const atMs = (isFinished(run) && run.finishedAtMs) || run.startedAtMs || run.createdAtMs;
-  return { atMs, type: 'backup', outcome, title: `backup ${run.id.slice(0, 12)} ${text}`, detail: problemOf(run) };
+  return {
+    atMs,
+    type: 'backup',
+    outcome,
+    title: `backup ${run.id.slice(0, 12)}${stackSuffixOf(run)} ${text}`,
+    detail: problemOf(run),
+  };
 }
 
 function restoreEvent({ status, createdAtMs, updatedAtMs }: ObjectOfKind['RESTORE']): TimelineEvent {

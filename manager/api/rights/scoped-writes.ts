@@ -1,5 +1,6 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { domainOptionsOf } from '../../../proto/model/routes/domain-labels.ts';
+import { hasStack } from '../../../proto/model/rights/rights.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { statusOf } from '../../deployments/index.ts';
 import { conceal, concealText } from './conceal.ts';
@@ -38,6 +39,19 @@ export const scopedWrites: Rules = {
       return { ...plan, kept: conceal(store.view(), credential.scope, plan.kept ?? []) };
     },
     UpdateStackVariables: (request, { next }) => next(request),
+  },
+  Backups: {
+    async RunStackBackup(request, call) {
+      const { scope } = call.credential;
+      const { items = [], ...run } = await concealingErrors(call, request);
+      // A granted volume names the other stacks that use it, and its labels name its owner. Retention concerns the whole repository.
+      const own = items.map((item) => ({
+        ...item,
+        stacks: item.stacks?.filter((stack) => hasStack(scope, stack)) ?? [],
+        sources: item.sources?.map((source) => ({ ...source, labels: {}, options: {} })) ?? [],
+      }));
+      return conceal(call.store.view(), scope, { ...run, items: own, retentionError: '' });
+    },
   },
   Ingress: {
     SetMaintenance: (request, call) => concealingErrors(call, request),

@@ -55,6 +55,9 @@ export const writeChecks: Checks = {
     PlanRemoval: (_, credential, { stack }) => requireStack(credential, stack),
     UpdateStackVariables: (_, credential, { stack }) => requireStack(credential, stack),
   },
+  Backups: {
+    RunStackBackup: (_, credential, { stack }) => requireStack(credential, stack),
+  },
   Ingress: {
     SetMaintenance(view, { scope }, { domains }) {
       for (const domain of domains) {

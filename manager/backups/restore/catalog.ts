@@ -10,6 +10,7 @@ import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';
 import { readyNodes } from '../repository.ts';
 import { candidatesOf, describeScope, explainPassedOver, itemsIn, type Choice, type Scope } from './choose.ts';
+import { covers, describeNewerStackRuns, runsCovering } from './stack-runs.ts';
 import { resolveNames, type Names } from './names.ts';
 import { savedServices } from './objects.ts';
 import { explainOlderParts, withLaterData } from './removed-stack.ts';
@@ -97,7 +98,9 @@ interface Match extends Omit<Chosen, 'names'> {
   readonly base: BackupRun | undefined;
 }
 
-async function chooseRun(runs: readonly BackupRun[], given: Choice, reader: RunReader): Promise<Chosen> {
+async function chooseRun(all: readonly BackupRun[], given: Choice, { stateOf, history }: RunReader): Promise<Chosen> {
+  const runs = runsCovering(all, given);
+  const reader = { stateOf, history: async () => (await history()).filter((run) => covers(run, given)) };
   const names = resolveNames(runs, given);
   const request = { ...given, ...names };
   const match = await newestMatch(runs, request, reader);
@@ -110,7 +113,11 @@ async function chooseRun(runs: readonly BackupRun[], given: Choice, reader: RunR
     run,
     state,
     names,
-    warnings: run === base ? warnings : [explainOlderParts(run, base, request), ...warnings],
+    warnings: [
+      ...(run === base ? [] : [explainOlderParts(run, base, request)]),
+      ...warnings,
+      ...describeNewerStackRuns(all, run, given),
+    ],
   };
 }
 

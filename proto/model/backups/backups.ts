@@ -75,12 +75,22 @@ export function isRestorable({ manifestId }: BackupRun): boolean {
   return manifestId !== '';
 }
 
+/** Whether a run covers the whole cluster. Only such a run says whether the cluster is backed up. */
+export function isWhole({ stack }: BackupRun): boolean {
+  return stack === undefined;
+}
+
 export function isFinished({ state }: BackupRun): boolean {
   return state !== 'BACKUP_QUEUED' && state !== 'BACKUP_RUNNING';
 }
 
 export function statusOf({ state }: BackupRun): string {
   return state.slice('BACKUP_'.length).toLowerCase();
+}
+
+/** The words that follow "backup ID" to say that a run covers only one stack. Empty for a run of the whole cluster. */
+export function stackSuffixOf({ stack }: BackupRun): string {
+  return stack === undefined ? '' : ` of stack ${stack}`;
 }
 
 export function newestFirst(runs: readonly BackupRun[]): BackupRun[] {
@@ -113,7 +123,7 @@ export function backupProblem(
   nowMs: number,
 ): string | undefined {
   if (config?.target === undefined || config.paused !== '') return undefined;
-  const last = newestFirst(runs).find(isFinished);
+  const last = newestFirst(runs.filter(isWhole)).find(isFinished);
   if (last?.state === 'BACKUP_FAILED') return `the last backup failed: ${problemOf(last)}`;
   if (last?.state === 'BACKUP_PARTIAL') return `the last backup is incomplete: ${problemOf(last)}`;
   if (config.nextRunAtMs > 0 && nowMs - config.nextRunAtMs > overdueMs)

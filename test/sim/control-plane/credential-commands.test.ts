@@ -83,3 +83,60 @@ for (const [formatVersion, calls] of [
     assert.deepEqual(listCredentials(cluster.store.view()), []);
   });
 }
+
+test('`credential update` takes effect on a connection that is already open', async (t) => {
+  const { tsctl, cluster } = await start(t, 5);
+  const holder = await attachCli(
+    cluster,
+    {},
+    undefined,
+    {},
+    { name: 'ci', role: 'deployer', scope: { stacks: ['shop'] } },
+  );
+  const file = { services: { web: { image: 'web', ports: ['8080:80'] } } };
+  const plan = async (stack: string): Promise<string> =>
+    (await holder.tsctl(`stack diff --no-resolve-image -c - ${stack}`, file)).err;
+  const update = async (flags: string): Promise<void> => {
+    const { code, out, err } = await tsctl(`credential update ${flags} ci`);
+    assert.deepEqual([code, out], [0, 'ci\n'], err);
+  };
+  try {
+    const [advice = assert.fail()] = /--grant \S+/.exec(await plan('shop')) ?? [];
+    await update(advice);
+    assert.doesNotMatch(await plan('shop'), /permission denied/);
+    await update('--stack-add blog --stack-rm shop --domain-add *.Example.org');
+    assert.doesNotMatch(await plan('blog'), /permission denied/);
+    assert.match(await plan('shop'), /do not include shop/);
+    await update('--grant-rm port:8080');
+    assert.match(await plan('blog'), /--grant port:8080/);
+    assert.match((await holder.tsctl('credential update --grant-add port:8080 ci')).err, /needs an admin credential/);
+  } finally {
+    await holder.stop();
+  }
+  const view = cluster.store.view();
+  const [{ scope, fingerprint } = assert.fail()] = listCredentials(view);
+  assert.deepEqual([scope, fingerprint], [{ stacks: ['blog'], domains: ['*.example.org'], grants: [] }, 'ci']);
+  assert.deepEqual(view.cluster()?.delegated?.stacks, ['shop', 'blog']);
+});
+
+test('`credential update` refuses a mistake, and changes nothing then', async (t) => {
+  const { tsctl, cluster } = await start(t, 5);
+  await tsctl(`${create} --role deployer --stack shop --grant port:80 ci`);
+  await tsctl(`${create} --role read-only viewer`);
+  const before = listCredentials(cluster.store.view());
+  const assertRefused = async (line: string, message: RegExp): Promise<void> => {
+    const { code, err } = await tsctl(`credential update ${line}`);
+    assert.notEqual(code, 0, line);
+    assert.match(err, message);
+    assert.deepEqual(listCredentials(cluster.store.view()), before);
+  };
+  await assertRefused('ci', /nothing to change/);
+  await assertRefused('--grant-add port:81 --grant-rm port:8 ci', /has no grant port:8;/);
+  await assertRefused('--grant-add port:81 --grant-add node:h1 ci', /invalid --grant "node:h1"/);
+  await assertRefused('--grant-add port:80 --grant-rm port:80 ci', /both added and removed/);
+  await assertRefused('--stack-rm shop ci', /would have no stack/);
+  await assertRefused('--stack-add shop viewer', /is not limited to stacks/);
+  await assertRefused('--stack-add shop nobody', /does not exist/);
+  await cluster.store.update((tx) => void tx.patch('CLUSTER', 'c', { formatVersion: 4 }));
+  await assertRefused('--grant-add port:81 ci', /too old to update a credential/);
+});

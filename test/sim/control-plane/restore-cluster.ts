@@ -97,12 +97,12 @@ export class RestoreCluster {
   }
 
   /** Saves what the leader's plan for a run lists. */
-  async backUp(failing = ''): Promise<BackupRun> {
+  async backUp(failing = '', stack?: string): Promise<BackupRun> {
     const { store, clock, agents } = this.data.sim;
     await store.update((tx) => tx.put('BACKUP_CONFIG', { id: backupConfigId, schedule: '0 3 * * *', ...repository }));
     const view = store.view();
     const [id, capturedAtMs] = [newId(), clock.now()];
-    const items = planData(view).map(({ item }): BackupItem => {
+    const items = planData(view, stack).map(({ item }): BackupItem => {
       if (item.name === failing) return { ...item, error: 'the disk is broken' };
       const snapshotId = `${id}/${item.name}`;
       const host = agents.find(({ nodeId }) => nodeId === item.nodeId) ?? assert.fail();
@@ -117,7 +117,7 @@ export class RestoreCluster {
     );
     this.bucket.states.set(id, encode('SnapshotRecord', { objects }).toString('base64'));
     items.push(backupItem({ kind: 'BACKUP_STATE', name: 'cluster state', snapshotId: id, capturedAtMs }));
-    const run = { id, items, clusterId: 'old', startedAtMs: capturedAtMs, manifestId: id };
+    const run = { id, items, clusterId: 'old', startedAtMs: capturedAtMs, manifestId: id, ...(stack && { stack }) };
     await store.update(
       (tx) => void this.bucket.runs.push(tx.create('BACKUP_RUN', { ...run, state: 'BACKUP_COMPLETE' })),
     );

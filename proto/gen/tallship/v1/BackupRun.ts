@@ -43,6 +43,10 @@ export interface BackupRunInput {
    * True if a user cancelled the run. `error` says so too.
    */
   'isCancelled'?: (boolean);
+  /**
+   * The only stack whose data the run saves. Absent for a run of the whole cluster.
+   */
+  'stack'?: (string);
 }
 
 /**
@@ -83,4 +87,8 @@ export interface BackupRun {
    * True if a user cancelled the run. `error` says so too.
    */
   'isCancelled'?: (boolean);
+  /**
+   * The only stack whose data the run saves. Absent for a run of the whole cluster.
+   */
+  'stack'?: (string);
 }
