@@ -1,5 +1,5 @@
 /** The rules that routes apply to a credential that is limited to stacks. An object outside the scope is reported as not found. */
-import { isImageGranted, ownsImage } from '../../proto/model/rights/image-rights.ts';
+import { describeImageWrite, isImageGranted, ownsImage } from '../../proto/model/rights/image-rights.ts';
 import { hasStack } from '../../proto/model/rights/rights.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { deniedToScope, type RequestScope } from '../../proto/rpc/rights/request-scope.ts';
@@ -115,9 +115,7 @@ export function buildScopeOf(context: ImageContext, scope: RequestScope): BuildS
 
 function requireOwnName(reference: string, scope: RequestScope): void {
   if (ownsImage(scope.credential.scope, reference, scope.foreignImages)) return;
-  const advice =
-    'in `image` and `build.tags`, use a name like STACK-SERVICE that neither another stack nor a service with access to the host uses';
-  throw deniedToScope(scope, `write the image ${reference}: ${advice}`);
+  throw deniedToScope(scope, describeImageWrite(reference));
 }
 
 /**

@@ -12,3 +12,4 @@ export { withServices } from './preview-removal.ts';
 export { beginRemoval, planRemoval } from './removal.ts';
 export { recordInputs, updateStack } from './stack.ts';
 export { startVolumeDeleter } from './volume-deleter.ts';
+export { probationMs } from './routes.ts';

@@ -17,7 +17,7 @@ import type { Assessment } from './progress.ts';
 type LiveProxies = () => readonly IngressNodeState[];
 
 /** How long after a deploy a route failure is blamed on its revision. A later failure likely has another cause. */
-const probationMs = 600_000;
+export const probationMs = 600_000;
 /** Docker's default health check interval and retries. */
 const checkDefaults = { intervalMs: 30_000, retries: 3 };
 

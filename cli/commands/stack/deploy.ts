@@ -1,7 +1,6 @@
 import { Command } from 'commander';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { isUpToDate, isWanted, type Task } from '../../../proto/model/index.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Project } from '../../compose/project.ts';
 import { problemsIfKnown, warnOfProblems } from '../shared/problems.ts';
@@ -55,8 +54,6 @@ export function deployCommand(context: Context): Command {
 }
 
 export async function deploy(context: Context, flags: DeployFlags, report: Report): Promise<void> {
-  if (flags.detach && flags.rollbackOnFailure)
-    throw new AppError('invalid', '--rollback-on-failure waits for the tasks and cannot be used with --detach');
   const prepared = await prepareStack(context, flags, report);
   const { project, specs, desired } = prepared;
   // Add registry credentials only after planning. The API never returns them, so the plan would always show them as a change.

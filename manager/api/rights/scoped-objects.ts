@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
 import type { ObjectInput } from '../../../proto/gen/tallship/v1/Object.ts';
 import type { WatchEventInput } from '../../../proto/gen/tallship/v1/WatchEvent.ts';
@@ -6,14 +7,15 @@ import { find } from '../../../proto/rpc/objects/find.ts';
 import type { View } from '../../store/index.ts';
 import { conceal } from './conceal.ts';
 import type { Rules } from './rule.ts';
-import { isObjectVisible, isVolumeVisible, visibleIndex } from './visibility.ts';
+import { isObjectVisible, isUsedInScope, isVolumeVisible, visibleIndex } from './visibility.ts';
 
 export const objectReads: Rules['Control'] = {
   async Get({ kind, reference }, { next, store, credential: { scope } }) {
     const view = store.view();
     // An unknown kind is passed on without a lookup, because `Get` itself refuses it.
-    const id = Object.hasOwn(fieldOfKind, kind) ? find(visibleIndex(view, scope), kind as KnownKind, reference).id : '';
-    return withConcealedMessages(view, scope, await next({ kind, reference: id }));
+    const index = visibleIndex(view, scope, { includesUsed: true });
+    const id = Object.hasOwn(fieldOfKind, kind) ? find(index, kind as KnownKind, reference).id : '';
+    return show(view, scope, await next({ kind, reference: id })) ?? assert.fail('a found object is hidden');
   },
   // Filter every page, because the page token may have been issued to another caller.
   async List(request, { next, store, credential: { scope } }) {
@@ -85,9 +87,16 @@ class WatchFilter {
  */
 function show(view: View, scope: CredentialScope, object: ObjectInput): ObjectInput | undefined {
   const found = unwrap(object as StoredObject);
-  return found && isObjectVisible(view, scope, found.kind, found.object)
-    ? withConcealedMessages(view, scope, object)
-    : undefined;
+  if (found === undefined) return undefined;
+  if (isObjectVisible(view, scope, found.kind, found.object)) return withConcealedMessages(view, scope, object);
+  return isUsedInScope(view, scope, found.object.id) ? withoutContent(object) : undefined;
+}
+
+/** A network, secret or config outside the scope, without its data and without the labels that name its owner. */
+function withoutContent({ network, secret, config }: ObjectInput): ObjectInput {
+  if (network) return { network: { ...network, spec: { ...network.spec, labels: {} }, error: '' } };
+  const data = secret ?? config;
+  return { [secret ? 'secret' : 'config']: { ...data, spec: { ...data?.spec, labels: {}, data: Buffer.alloc(0) } } };
 }
 
 /**

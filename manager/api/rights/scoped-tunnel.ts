@@ -1,5 +1,5 @@
 import type { TunnelTarget } from '../../../proto/gen/tallship/v1/TunnelTarget.ts';
-import { foreignImagesOf } from '../../../proto/model/rights/image-rights.ts';
+import { foreignImagesOf, type ForeignImages } from '../../../proto/model/rights/image-rights.ts';
 import { contentOf, imageContentOf, imagesOf } from '../../../proto/model/images/content.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
 import { imageNameOf } from '../../../proto/model/rights/image-rights.ts';
@@ -75,16 +75,23 @@ function scopeFor(view: View, credential: ScopedCredential, tasks: readonly Task
   // Check the services' specs only for requests that may run a command. The check is slow, and neither a read nor an upload starts a
   // command.
   const mayRunCommand = line.method !== 'GET' && !/^\/content\/\w+$/.test(line.path);
-  const { stacks, names } = foreignImagesOf(view.list('SERVICE'), credential.scope);
   return {
     credential,
     tasks: tasks.map((task) => ({
       id: task.id,
       refusal: mayRunCommand ? refusalOf(view, credential, task) : undefined,
     })),
-    foreignImages: { stacks, names: [...names, ...(mayRunCommand ? unconfinedImages(view, credential) : [])] },
+    foreignImages: mayRunCommand
+      ? protectedImages(view, credential)
+      : foreignImagesOf(view.list('SERVICE'), credential.scope),
     hasDigest: digest !== null && view.list('SERVICE').some(hasContent),
   };
+}
+
+/** The images whose tags the credential must not write. */
+export function protectedImages(view: View, credential: ScopedCredential): ForeignImages {
+  const { stacks, names } = foreignImagesOf(view.list('SERVICE'), credential.scope);
+  return { stacks, names: [...names, ...unconfinedImages(view, credential)] };
 }
 
 /**

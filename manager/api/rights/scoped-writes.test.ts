@@ -249,3 +249,29 @@ test('a scope is refused if an entry could never match', () => {
   const grants = ['db', 'node:h1', 'constructor:a', 'bind:srv', 'bind:/srv/', 'port:0', 'key:image', 'volume:a*'];
   assert.equal(problemsOfScope({ stacks: ['', 'a/b'], domains: ['Shop.test', 'a.test/b'], grants }).length, 12);
 });
+
+test('a dry run refuses the builds that a node would refuse', async () => {
+  const planBuild = (tag: string): Promise<unknown> => {
+    const request = encode('PlanDeploymentRequest', {
+      stack: 'shop',
+      desired: { services: [service()] },
+      builds: [tag],
+    });
+    return ci.control.PlanDeployment(decode('PlanDeploymentRequest', request), ci.context);
+  };
+  assert.deepEqual(await refusalsOf(planBuild('shop-web:latest')), []);
+  for (const tag of ['nginx', 'journal']) await assertRefused(() => planBuild(tag), /cannot write the image/);
+});
+
+test('a deploy cannot fall back to an older revision with access by taking the newest one down', async () => {
+  const outcome = { status: 'healthy', message: '', error: '', restored: 0, optionalServices: [], keep: 0 };
+  const record = (): Promise<unknown> =>
+    leader.store.update((tx) => void recordRevision(tx, { stack: 'shop', action: 'deploy', ...outcome }, 'root'));
+  const routed = { labels: domain, task: { networks: [{ network: 'proxy' }] } };
+  await leader.root.change(create(service({ privileged: true }, routed)));
+  await record();
+  await leader.root.change(update(service({}, routed)));
+  await record();
+  const request = { desired: { services: [service({}, routed)] }, options: { rollbackOnFailure: true } };
+  await assertRefused(() => submit(request), /^revision 1: service shop_web: privileged/);
+});

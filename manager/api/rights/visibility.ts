@@ -35,17 +35,29 @@ export function isVolumeVisible(view: View, scope: CredentialScope, source: stri
   );
 }
 
+/**
+ * Whether one of the scope's services uses this network, secret or config, as it may without a grant if an admin has deployed it. A client
+ * needs the name of such an object to compare the service with its Compose file.
+ */
+export function isUsedInScope(view: View, scope: CredentialScope, id: string): boolean {
+  return view.servicesUsing(id).some((service) => isObjectVisible(view, scope, 'SERVICE', service));
+}
+
 export function visibleServices(view: View, scope: CredentialScope): Service[] {
   return view.list('SERVICE').filter((service) => isObjectVisible(view, scope, 'SERVICE', service));
 }
 
 /**
  * An index of the visible objects only. With it, `find` never returns a hidden object, and never reports a prefix as ambiguous because of
- * one.
+ * one. With `includesUsed`, the index also has the objects of `isUsedInScope`.
  */
-export function visibleIndex(view: View, scope: CredentialScope): ObjectIndex {
+export function visibleIndex(view: View, scope: CredentialScope, { includesUsed = false } = {}): ObjectIndex {
   const keep = <T extends ObjectOfKind[KnownKind]>(kind: KnownKind, objects: readonly (T | undefined)[]): T[] =>
-    objects.filter((object): object is T => object !== undefined && isObjectVisible(view, scope, kind, object));
+    objects.filter(
+      (object): object is T =>
+        object !== undefined &&
+        (isObjectVisible(view, scope, kind, object) || (includesUsed && isUsedInScope(view, scope, object.id))),
+    );
   return {
     get: (kind, id) => keep(kind, [view.get(kind, id)])[0],
     list: (kind) => keep(kind, view.list(kind)),

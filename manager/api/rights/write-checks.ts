@@ -3,9 +3,11 @@
  * and again in each of the call's transactions, so a check must depend only on its arguments.
  */
 import type { Change } from '../../../proto/gen/tallship/v1/Change.ts';
-import type { DesiredStack } from '../../../proto/gen/tallship/v1/DesiredStack.ts';
 import type { RemovalPlan } from '../../../proto/gen/tallship/v1/RemovalPlan.ts';
+import type { StackRevision } from '../../../proto/gen/tallship/v1/StackRevision.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
+import { describeImageWrite, ownsImage } from '../../../proto/model/rights/image-rights.ts';
+import { domainOptionsOf } from '../../../proto/model/routes/domain-labels.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { fieldOfKind, type Deployment } from '../../../proto/model/index.ts';
 import { createdForLabel } from '../../../proto/model/labels/table.ts';
@@ -14,7 +16,7 @@ import { hasDomain, type ScopedCredential } from '../../../proto/model/rights/ri
 import { isStackName } from '../../../proto/model/rights/validate-scope.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
-import { planRemoval } from '../../deployments/index.ts';
+import { planRemoval, probationMs } from '../../deployments/index.ts';
 import type { View } from '../../store/index.ts';
 import { deploymentsOf, historyAtSubmission } from '../stacks/deployments.ts';
 import { parseChange } from '../objects/object-change.ts';
@@ -25,6 +27,7 @@ import { requirePreviewRights } from './previews.ts';
 import { describeRefusal, type Refusal } from './refusal.ts';
 import { changeRefusals, deployedServiceRefusals, deployRefusals, revisionRefusals } from './request-refusals.ts';
 import { denied, requireStackInScope, type Checks } from './rule.ts';
+import { protectedImages } from './scoped-tunnel.ts';
 import { visibleIndex } from './visibility.ts';
 
 export const writeChecks: Checks = {
@@ -44,9 +47,10 @@ export const writeChecks: Checks = {
       // A transaction that finds the submission already stored changes nothing.
       if (storedSubmission(view, request) === undefined) checkSubmission(view, credential, request);
     },
-    PlanDeployment(view, credential, { stack, desired }) {
+    PlanDeployment(view, credential, { stack, desired, rollbackOnFailure = false, builds }) {
       requireStack(credential, stack);
-      checkDesired(view, credential, stack, desired);
+      if (credential.role === 'deployer') checkBuilds(view, credential, builds);
+      checkSubmission(view, credential, { stack, desired, options: { rollbackOnFailure } });
     },
     PlanVolumes(view, credential, { stack, services, dryRun }) {
       if (!dryRun) requireStack(credential, stack);
@@ -124,24 +128,50 @@ function withOwner(view: View, { scope }: ScopedCredential, change: Change): Cha
   return { ...change, object: { [fieldOfKind[kind]]: { ...object, spec } } };
 }
 
-function checkDesired(view: View, credential: ScopedCredential, stack: string, desired: DesiredStack): void {
-  requirePreviewRights(view, credential, stack, desired);
-  refuseAll(credential, deployRefusals(view, credential.scope, stack, desired));
+/** Refuses the image names that a node would refuse to build. */
+function checkBuilds(view: View, credential: ScopedCredential, tags: readonly string[]): void {
+  if (tags.length === 0) return;
+  const foreign = protectedImages(view, credential);
+  const refused = tags.find((tag) => !ownsImage(credential.scope, tag, foreign));
+  if (refused !== undefined) throw denied(credential, `cannot ${describeImageWrite(refused)}`);
 }
 
-/** Authorizes a submission, including the revision that its rollback would restore. */
-function checkSubmission(view: View, credential: ScopedCredential, request: SubmitDeploymentRequest): void {
+type Submission = Omit<SubmitDeploymentRequest, 'requestId' | 'options'> & {
+  readonly options: Pick<SubmitDeploymentRequest['options'], 'rollbackOnFailure'>;
+};
+
+/** Authorizes a submission or its dry run, including the revisions that its rollback may restore. */
+function checkSubmission(view: View, credential: ScopedCredential, request: Submission): void {
   const { stack, desired, rollbackTo, removal, options } = request;
-  if (desired !== undefined) checkDesired(view, credential, stack, desired);
+  if (desired !== undefined) {
+    requirePreviewRights(view, credential, stack, desired);
+    refuseAll(credential, deployRefusals(view, credential.scope, stack, desired));
+  }
   if (removal?.confirmed !== undefined) checkRemoval(view, credential, stack, removal.confirmed);
   if (rollbackTo === undefined && !options.rollbackOnFailure) return;
   const history = historyAtSubmission(view, stack, rollbackTo ?? 0);
   const { revisions } = listRevisions(view, stack, history);
-  const choice =
-    rollbackTo === undefined ? { target: lastWorking(revisions) } : chooseRevision(stack, revisions, rollbackTo);
+  const targets =
+    rollbackTo === undefined ? fallbacksOf(view, stack, revisions) : [chosen(stack, revisions, rollbackTo)];
+  for (const target of history.filter(({ summary }) => targets.some((one) => one?.revision === summary.revision)))
+    refuseAll(credential, revisionRefusals(view, credential.scope, target));
+}
+
+function chosen(stack: string, revisions: readonly StackRevision[], rollbackTo: number): StackRevision {
+  const choice = chooseRevision(stack, revisions, rollbackTo);
   if ('code' in choice) throw new AppError(choice.code, choice.message);
-  const target = history.find(({ summary }) => summary.revision === choice.target?.revision);
-  if (target !== undefined) refuseAll(credential, revisionRefusals(view, credential.scope, target));
+  return choice.target;
+}
+
+/**
+ * The revisions to which a failed deploy may return. The leader chooses one later, and passes over a recent revision if it finds that
+ * revision's domain down.
+ */
+function fallbacksOf(view: View, stack: string, revisions: readonly StackRevision[]): (StackRevision | undefined)[] {
+  const last = revisions.at(-1);
+  const hasDomains = view.lookup('SERVICE', 'stack', stack).some(({ spec }) => domainOptionsOf(spec.labels));
+  const mayBePassedOver = hasDomains && last !== undefined && Date.now() - last.createdAtMs <= probationMs;
+  return [lastWorking(revisions), mayBePassedOver ? lastWorking(revisions.slice(0, -1)) : undefined];
 }
 
 /**

@@ -42,6 +42,13 @@ export function ownsImage(scope: CredentialScope, reference: string, foreign: Fo
   return owner !== undefined && !isForeign(owner);
 }
 
+/** The refused action and the advice for an image that `ownsImage` rejects. It completes "the credential cannot ...". */
+export function describeImageWrite(reference: string): string {
+  const advice =
+    'in `image` and `build.tags`, use a name like STACK-SERVICE that neither another stack nor a service with access to the host uses';
+  return `write the image ${reference}: ${advice}`;
+}
+
 /** Whether the scope has a grant for the image. A grant without a tag covers all tags. */
 export function isImageGranted(scope: CredentialScope, reference: string): boolean {
   const names = [reference, reference.replace(/@.*/, ''), repositoryOf(reference)];

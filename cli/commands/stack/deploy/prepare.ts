@@ -59,6 +59,7 @@ export interface PlanFlags
   readonly scale?: string[];
   readonly deps?: boolean;
   readonly forceRecreate?: boolean;
+  readonly rollbackOnFailure?: boolean;
 }
 
 export function withServiceFlags(command: Command): Command {
@@ -86,6 +87,8 @@ export interface PreparedStack {
 /** Loads a project, builds and sends its content, and prints the plan. A dry run changes nothing. */
 export async function prepareStack(context: Context, flags: PlanFlags, report: Report): Promise<PreparedStack> {
   const { dryRun = false, prune = false } = flags;
+  if (flags.detach && flags.rollbackOnFailure)
+    throw new AppError('invalid', '--rollback-on-failure waits for the tasks and cannot be used with --detach');
   const named = namedStack(flags, report.stack ?? undefined);
   const preview = previewRequestOf(flags);
   const read = await readCompose(context, flags, { stack: named, preview: preview?.name, hasPlan: true });
@@ -171,7 +174,12 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
     volumes?.catch(() => undefined);
     // From here on, an error is the cluster's rejection of the deploy.
     if (!dryRun) report.outcome = 'failed';
-    const rehearsal = await callIfSupported(control, 'planDeployment', { stack: project.name, desired });
+    const rehearsal = await callIfSupported(control, 'planDeployment', {
+      stack: project.name,
+      desired,
+      ...(flags.rollbackOnFailure && { rollbackOnFailure: true }),
+      builds: dryRun && flags.build ? buildOrder(project).flatMap(({ tags }) => tags) : [],
+    });
     for (const warning of rehearsal?.warnings ?? (dryRun ? [noRehearsal] : [])) note(context.io, `warning: ${warning}`);
     await showVolumePlan(context, specs.services, volumes ?? askVolumes());
   });
