@@ -13,6 +13,7 @@ import type { AuditLog } from './audit-log.ts';
 import { auditTunnel } from './audit-tunnel.ts';
 import { outcomeOfError, succeeded, type Outcome } from './outcome.ts';
 import { requestedObject, subjectsOf } from './subjects.ts';
+import { readVariables } from './variable-names.ts';
 
 type Run = (input: unknown) => Promise<unknown>;
 
@@ -28,7 +29,7 @@ const optionalMethods = new Set(['WatchBackups', 'WatchCertificates', 'WatchFloa
 /** Methods that a client polls by repeating the request with the same ID. Only the first request is audited. */
 const polledMethods = new Set(['MoveVolume', 'Promote', 'RunBackup', 'RunStackBackup', 'StartRestore']);
 
-/** Runs a call, and records it if it is a change, reads a key, or is refused. */
+/** Runs a call, and records it if it is a change, reads a key or the values of variables, or is refused. */
 export function auditCall(call: Call, run: Run, audit: Pick<AuditLog, 'record'>, store: Store): Promise<unknown> {
   const { name, method, input, context } = call;
   // The follower that forwarded the call records it, so the leader does not record it a second time.
@@ -36,20 +37,24 @@ export function auditCall(call: Call, run: Run, audit: Pick<AuditLog, 'record'>,
   if (optionalMethods.has(name)) return run(input);
   if (name === 'Tunnel') return auditTunnel(input as Frames, run, { audit, store, actor: actorOf(context) });
   const isAction = isRecorded(call, store.view());
-  if (!isAction && context.peer === 'local') return run(input);
+  const mayReadValues = name === 'GetStackVariables';
+  if (!isAction && !mayReadValues && context.peer === 'local') return run(input);
   // Take a view of the store only for calls that are audited, so that a long read stream does not keep an old view in memory.
   const before = isAction ? store.view() : undefined;
-  const settle = (outcome: Outcome | undefined): void => {
-    if (outcome === undefined || (!isAction && outcome.outcome !== 'refused')) return;
+  const settle = (outcome: Outcome | undefined, response?: unknown): void => {
+    const isNotable = isAction || (mayReadValues && readVariables(response).length > 0);
+    if (outcome === undefined || (!isNotable && outcome.outcome !== 'refused')) return;
     const actor = actorOf(context);
     const view = before ?? store.view();
-    audit.record(() => subjectsOf(name, input as object, view).map((subject) => ({ actor, ...subject, ...outcome })));
+    audit.record(() =>
+      subjectsOf(name, input as object, view, response).map((subject) => ({ actor, ...subject, ...outcome })),
+    );
   };
   const isStream = method.responseStream && !method.requestStream;
   return run(input).then(
     (response) => {
       if (isStream) return settleAtStart(response as AsyncIterable<unknown>, settle);
-      settle(succeeded);
+      settle(succeeded, response);
       return response;
     },
     (error: unknown) => {

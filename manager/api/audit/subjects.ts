@@ -11,12 +11,14 @@ import type { ReportActionRequest } from '../../../proto/gen/tallship/v1/ReportA
 import type { SetMaintenanceRequest } from '../../../proto/gen/tallship/v1/SetMaintenanceRequest.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import type { UpdateCredentialRequest } from '../../../proto/gen/tallship/v1/UpdateCredentialRequest.ts';
+import type { UpdateStackVariablesRequest } from '../../../proto/gen/tallship/v1/UpdateStackVariablesRequest.ts';
 import { unwrap, type KnownKind, type ObjectOfKind, type Task } from '../../../proto/model/index.ts';
 import { find, nameOf } from '../../../proto/rpc/objects/find.ts';
 import type { View } from '../../store/index.ts';
 import { stacksOfVolume } from '../../volumes/index.ts';
 import { stackOfObject } from '../rights/ownership.ts';
 import { textLengthMax, type AuditRecord } from './audit-log.ts';
+import { changedVariables, readVariables } from './variable-names.ts';
 
 export type Subject = Pick<AuditRecord, 'action' | 'stack' | 'object'>;
 
@@ -27,9 +29,24 @@ interface KindedObject {
 
 const namingFields = ['name', 'source', 'domain', 'address', 'reference', 'role', 'node'];
 
-/** Describes a request for the audit log. `view` is the state before the call, which still has the objects that the call removes. */
-export function subjectsOf(method: string, request: object, view: View): Subject[] {
+/**
+ * Describes a request for the audit log. `view` is the state before the call, which still has the objects that the call removes.
+ * `response` is absent if the call failed.
+ */
+export function subjectsOf(method: string, request: object, view: View, response?: unknown): Subject[] {
   switch (method) {
+    case 'GetStackVariables':
+    case 'UpdateStackVariables': {
+      const general = generalSubject(method, request, view);
+      const lists =
+        method === 'UpdateStackVariables'
+          ? changedVariables(request as UpdateStackVariablesRequest)
+          : { '': readVariables(response) };
+      const objects = Object.entries(lists).flatMap(([verb, names]) =>
+        names.length === 0 ? [] : fitInEntries(names, verb, ', '),
+      );
+      return objects.length === 0 ? [general] : objects.map((object) => ({ ...general, object }));
+    }
     case 'Change':
       return changeSubjects(request as ChangeRequest, view);
     case 'Get': {

@@ -137,3 +137,23 @@ test('the retention is validated, and survives an update by a client that does n
   await update({ taskHistory: 2 });
   assert.equal(managers.store.view().cluster()?.spec.auditRetentionMs, 7_200_000);
 });
+
+test('the variables that are changed or read are named, however many there are, and no value is', async (t) => {
+  const { managers, tsctl, audit, control } = await start(t);
+  await tsctl('stack env set -p shop PASSWORD=hidden MODE=hidden');
+  await tsctl('stack env ls -p shop');
+  managers.elect(2);
+  await tsctl('stack env ls --show-values -p shop');
+  await tsctl('stack env unset -p shop MODE');
+  await assert.rejects(control.updateStackVariables({ stack: 'shop', set: { 'A=hidden': '' } }));
+  assert.deepEqual(await audit(), [
+    'update stack variables|shop|set MODE, PASSWORD|ok',
+    'get stack variables|shop|MODE, PASSWORD|ok',
+    'update stack variables|shop|unset MODE|ok',
+    'update stack variables|shop||failed',
+  ]);
+  const names = Array.from({ length: 60 }, (_, at) => `SETTING_${at + 10}`);
+  await tsctl(`stack env set -p blog ${names.map((name) => `${name}=hidden`).join(' ')}`);
+  assert.deepEqual((await audit('--filter stack=blog')).join().match(/SETTING_\d+/g), names);
+  assert.doesNotMatch(JSON.stringify(managers.store.view().list('AUDIT_ENTRY')), /hidden/);
+});
