@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
-import { parse } from 'yaml';
 import { execResult, type RunResult } from '../../deploy/lab/index.ts';
 import {
   closeCluster,
@@ -17,52 +15,15 @@ import {
   withFile,
   type Cluster,
 } from './cluster.ts';
+import { createSecrets, runWorkflowJob, workflow, type Job } from './workflow.ts';
 
-interface Workflow {
-  readonly env: { readonly STACK: string };
-  readonly jobs: Record<
-    'diff' | 'preview' | 'deploy',
-    { readonly steps: readonly { run?: string; env?: Record<string, string> }[] }
-  >;
-}
-
-const workflow: Workflow = parse(
-  await readFile(new URL('../../deploy/stacks/github-actions.yaml', import.meta.url), 'utf8'),
-);
 /** A worker, which can change the cluster only with a credential. No other host sees its /run. */
 const runner = 'h5';
 const directory = `/run/pipeline-${process.pid}`;
 const stack = `${workflow.env.STACK}${process.pid}`;
-/** The values of the workflow's expressions. */
-const values = new Map([['${{ github.event.pull_request.number }}', '42']]);
-const credentials = {
-  TALLSHIP_READ_ONLY: `--role read-only --stack ${stack}`,
-  TALLSHIP_DEPLOYER: `--role deployer --stack ${stack}`,
-  TALLSHIP_PREVIEW: `--role deployer --stack ${stack}-pr-* --grant data:${stack} --grant secret:preview-password`,
-};
-
 let cluster: Cluster;
 before(async () => (cluster = await openCluster()));
 after(() => closeCluster(cluster));
-
-/** Runs the steps that have a credential. The others check out the project and install tsctl. */
-async function runJob(job: keyof Workflow['jobs']): Promise<RunResult[]> {
-  const results: RunResult[] = [];
-  for (const { run, env } of workflow.jobs[job].steps) {
-    if (run === undefined || env === undefined) continue;
-    const variables = [
-      `STACK=${stack}`,
-      'GITHUB_SHA=0123456789abcdef',
-      'GITHUB_ACTOR=bot',
-      `RUNNER_TEMP=${directory}`,
-      `GITHUB_STEP_SUMMARY=${directory}/summary`,
-      ...Object.entries(env).map(([name, value]) => `${name}=${values.get(value) ?? value}`),
-    ];
-    const command = ['env', '-C', `${directory}/checkout`, ...variables, 'bash', '--norc', '-ec', run];
-    results.push(await execResult(cluster.lab, runner, command, { timeoutMs: waitLimitMs }));
-  }
-  return results;
-}
 
 /** Puts the version into a built image, a project file and a secret. */
 async function checkOut(version: string, moreServices: object = {}): Promise<void> {
@@ -96,12 +57,10 @@ async function inApp(script: string, name = stack): Promise<string> {
 }
 
 test('the GitHub Actions example shows a diff, deploys, previews, and rolls the stack back after a bad commit', async () => {
-  for (const [secret, flags] of Object.entries(credentials)) {
-    const line = await tsctl(cluster, ['credential', 'create', ...flags.split(' '), secret]);
-    values.set(`\${{ secrets.${secret} }}`, line.trim());
-  }
+  const secrets = await createSecrets(cluster, stack);
+  const runJob = (job: Job): Promise<RunResult[]> =>
+    runWorkflowJob(cluster, job, { runner, directory, stack, secrets });
   await tsctl(cluster, ['stack', 'env', 'set', '-p', stack, 'GREETING=hello']);
-  await withFile('login', 'team:password', (path) => tsctl(cluster, ['secret', 'create', 'preview-password', path]));
   await checkOut('1');
   for (const { code, stderr } of await runJob('deploy')) assert.equal(code, 0, stderr);
   await inApp('printf rows >/data/table');
@@ -111,7 +70,7 @@ test('the GitHub Actions example shows a diff, deploys, previews, and rolls the 
   assert.equal(preview?.code, 0, preview?.stderr);
   const script = 'printf more >>/data/table; cat /built /mounted /run/secrets/key /data/table; printf $GREETING';
   assert.equal(await inApp(script, `${stack}-pr-42`), '222rowsmorehello');
-  const env = ['env', `TALLSHIP_CREDENTIAL=${values.get('${{ secrets.TALLSHIP_PREVIEW }}')}`];
+  const env = ['env', `TALLSHIP_CREDENTIAL=${secrets['TALLSHIP_PREVIEW']}`];
   const scaled = await execResult(cluster.lab, runner, [...env, 'tsctl', 'service', 'scale', `${stack}_app=0`]);
   assert.equal(scaled.code, 3, scaled.stderr);
   await tsctl(cluster, ['stack', 'rm', `${stack}-pr-42`]);
