@@ -57,6 +57,7 @@ export class IngressNode {
       ...options,
       files: proxyFiles(runDirectory),
       namespacePath: this.#namespace.path,
+      onSelection: () => this.#applying.markDirty(),
     });
     this.#proxy = new Proxy({
       clock,
@@ -148,7 +149,7 @@ export class IngressNode {
         ({ serviceId, networkId }) => [serviceId, errors.get(networkId) ?? ''] as const,
       );
       this.#unreachable = Object.fromEntries(reasons.filter(([, reason]) => reason !== ''));
-      await this.#proxy.apply({ ...config, servers });
+      await this.#proxy.apply({ ...config, servers: this.requests.tasks.select(servers) });
       const services = config.services.map((one) => ({ ...one, routes: one.standby?.routes ?? one.routes }));
       this.requests.tasks.update({ ...config, services, servers });
       await this.requests.update(config.services);

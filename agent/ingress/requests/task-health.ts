@@ -1,6 +1,7 @@
 import type { Clock } from '../../../proto/base/index.ts';
 import { isEqual } from '../../../proto/model/index.ts';
 import type { Answer, Failure, ProbeResult } from './task-probe.ts';
+import type { Member } from './task-rotation.ts';
 import { isWorking, VisitorRecord, type Traffic } from './visitor-record.ts';
 
 export interface TaskHealthOptions {
@@ -80,6 +81,12 @@ export class TaskHealth {
   /** The probe's failure, even if real requests succeed. A failed connection is omitted, because it may be this node's fault. */
   get flaw(): Failure | undefined {
     return this.#probed?.kind === 'unreachable' ? undefined : this.#probed;
+  }
+
+  /** The probe's verdict, for comparing the task with its peers. */
+  get standing(): Member['probe'] {
+    if (this.flaw !== undefined && !this.#isOverruled) return 'failed';
+    return this.#isUnprobed || this.#unconfirmed !== undefined ? 'doubtful' : 'passed';
   }
 
   observe(traffic: Traffic): void {

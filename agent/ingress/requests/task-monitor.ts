@@ -1,23 +1,29 @@
 import type { Clock, Log } from '../../../proto/base/index.ts';
 import type { IngressConfig } from '../../../proto/gen/tallship/v1/IngressConfig.ts';
+import type { IngressServer } from '../../../proto/gen/tallship/v1/IngressServer.ts';
 import type { RouteFaultKind } from '../../../proto/gen/tallship/v1/RouteFaultKind.ts';
 import type { TaskFault } from '../../../proto/gen/tallship/v1/TaskFault.ts';
 import type { TaskFindings } from '../../../proto/gen/tallship/v1/TaskFindings.ts';
+import { addCounts, noRequests } from '../../../proto/model/health/request-health.ts';
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { attemptsBetween, type Reading } from './counters.ts';
 import type { Site } from './route-visit.ts';
 import { failingRequests, TaskHealth } from './task-health.ts';
 import { probeTask, type Failure, type ProbeResult, type ProbeTarget } from './task-probe.ts';
+import { TaskRotation, type Member } from './task-rotation.ts';
 
 export interface TaskMonitorOptions {
   readonly namespacePath: string;
   readonly clock: Clock;
   readonly log: Pick<Log, 'debug'>;
   readonly onChange: () => void;
+  /** Called when the result of `select` has changed. */
+  readonly onSelection?: () => void;
 }
 
 interface Watched {
   readonly taskId: string;
+  readonly backendId: string;
   readonly routes: string[];
   readonly target: ProbeTarget & { isInMaintenance: boolean; site: Site };
   /** A key that changes when different clients begin to reach the task, for example after maintenance or a rename. */
@@ -26,12 +32,17 @@ interface Watched {
 }
 
 const dropping: Failure = { kind: 'closed', reason: 'some requests get no response from the task' };
+const ejected: Failure = {
+  kind: 'errors',
+  reason: 'the task fails far more requests than its peers, so the proxy avoids it',
+};
 
-/** Keeps a `TaskHealth` for each server of this node's proxy. */
+/** Keeps a `TaskHealth` for each server of this node's proxy, and a `TaskRotation` for each backend. */
 export class TaskMonitor {
   readonly #options: TaskMonitorOptions;
   /** The monitored tasks, by `<backend>/<task>`. */
   #watched = new Map<string, Watched>();
+  #rotations = new Map<string, { readonly rotation: TaskRotation; readonly isCompared: boolean }>();
 
   constructor(options: TaskMonitorOptions) {
     this.#options = options;
@@ -65,9 +76,24 @@ export class TaskMonitor {
       if (known !== undefined) Object.assign(known.target, { isInMaintenance, site });
       if (known !== undefined && known.role !== role) known.health.renew();
       const probed = known ?? { target, health: this.#watch(target) };
-      this.#watched.set(`${serviceId}/${taskId}`, { ...probed, taskId, role, routes: routes.map(formatRoute) });
+      this.#watched.set(`${serviceId}/${taskId}`, {
+        ...probed,
+        taskId,
+        backendId: serviceId,
+        role,
+        routes: routes.map(formatRoute),
+      });
     }
     for (const health of unused) health.stop();
+    const rotationOf = (id: string): TaskRotation => this.#rotations.get(id)?.rotation ?? new TaskRotation();
+    this.#rotations = new Map(services.map(({ id, canary }) => [id, { rotation: rotationOf(id), isCompared: canary }]));
+  }
+
+  /** The servers that the proxy is to use, which are all but those that fail while their peers succeed. */
+  select(servers: readonly IngressServer[]): IngressServer[] {
+    return [...Map.groupBy(servers, ({ serviceId }) => serviceId)].flatMap(
+      ([id, own]) => this.#rotations.get(id)?.rotation.select(own) ?? own,
+    );
   }
 
   /** Whether a task still needs a baseline reading. A task's requests count only from the first reading after it was added. */
@@ -80,12 +106,18 @@ export class TaskMonitor {
    * started.
    */
   observe(before: Reading | undefined, after: Reading): void {
+    const traffic = new Map<string, Pick<Member, 'counts' | 'isDown'>>();
     for (const [slot, server] of after.servers) {
       const earlier = before?.servers.get(slot);
-      const health = this.#watched.get(`${server.backend}/${server.taskId}`)?.health;
+      const key = `${server.backend}/${server.taskId}`;
+      const health = this.#watched.get(key)?.health;
       // Skip a slot whose task has changed between the readings, because some of the requests may belong to the previous task.
       if (earlier !== undefined && earlier.taskId !== server.taskId && health?.hasBaseline) continue;
       const attempts = attemptsBetween(earlier, server);
+      // Add up the slots, because a task that returns to the rotation may get another one.
+      const { counts = noRequests, isDown = false } = traffic.get(key) ?? {};
+      if (health?.hasBaseline)
+        traffic.set(key, { counts: addCounts(counts, attempts), isDown: isDown || server.state === 'down' });
       health?.observe({
         ...attempts,
         dropped: attempts.requests - (server.answered - (earlier?.answered ?? 0)),
@@ -94,6 +126,21 @@ export class TaskMonitor {
         isDown: server.state === 'down',
       });
     }
+    this.#rotate(traffic);
+  }
+
+  #rotate(traffic: ReadonlyMap<string, Pick<Member, 'counts' | 'isDown'>>): void {
+    const { clock, onChange, onSelection } = this.#options;
+    const changed = [...Map.groupBy(this.#watched, ([, { backendId }]) => backendId)].filter(([id, tasks]) => {
+      const { rotation, isCompared = false } = this.#rotations.get(id) ?? {};
+      const members = tasks.map(([key, { taskId, health }]) => {
+        return { taskId, probe: health.standing, counts: noRequests, isDown: false, ...traffic.get(key) };
+      });
+      return rotation?.observe(members, { isCompared, nowMs: clock.now() });
+    });
+    if (changed.length === 0) return;
+    onSelection?.();
+    onChange();
   }
 
   findings(): TaskFindings {
@@ -103,7 +150,11 @@ export class TaskMonitor {
       .filter(({ health }) => health.failure === undefined && health.visitors.failedRequests > 0)
       .map((one) => faultOf(one, failingRequests));
     const served = new Set(all.flatMap(({ routes, health }) => (health.visitors.isServing ? routes : [])));
-    const flaws = all.flatMap((one) => (one.health.flaw ? faultOf(one, one.health.flaw) : []));
+    const flaws = all.flatMap((one) => {
+      const isEjected = this.#rotations.get(one.backendId)?.rotation.isFailing(one.taskId);
+      const flaw = one.health.flaw ?? (isEjected ? ejected : undefined);
+      return flaw ? faultOf(one, flaw) : [];
+    });
     const drops = all
       .filter(({ health }) => health.visitors.droppedRequests > 0)
       .map((one) => ({ ...faultOf(one, dropping), failedRequests: one.health.visitors.droppedRequests }));

@@ -3,7 +3,7 @@
  * health check and the dashboard all use them, so that they agree.
  */
 import type { RequestCounts } from '../../gen/tallship/v1/RequestCounts.ts';
-import { failedRequestsMin, statusClasses } from '../routes/request-stats.ts';
+import { failedRequestsMin, latencyBoundsMs, quantile, statusClasses } from '../routes/request-stats.ts';
 
 export const noRequests: RequestCounts = { requests: 0, errors: 0 };
 
@@ -61,4 +61,47 @@ function gStatistic(a: RequestCounts, b: RequestCounts): number {
   const of = ({ requests, errors }: RequestCounts): number =>
     term(errors, requests * rate) + term(requests - errors, requests * (1 - rate));
   return of(a) + of(b);
+}
+
+/** From this error rate on, requests count as failing even if the service has always had it. */
+export const failingShare = 0.1;
+
+/** Whether a service fails too many requests: a tenth of them, or clearly more than in its `past`. */
+export function isFailing(counts: RequestCounts, past: RequestCounts = noRequests): boolean {
+  if (counts.errors >= failedRequestsMin && errorShare(counts) >= failingShare) return true;
+  return past.requests >= requestsMin && isClearlyWorse(counts, past);
+}
+
+/** Rates an error share from 0 to 1, for a view that has neither the counts nor the past. `elevated` is failing if the past was better. */
+export function errorLevel(share: number): 'normal' | 'elevated' | 'failing' {
+  if (share >= failingShare) return 'failing';
+  return share >= errorShareMargin ? 'elevated' : 'normal';
+}
+
+/** A faster response never counts as slow. */
+export const slowMsMin = 500;
+/** A response is slow if it takes this many times as long as the service's median. */
+const slowFactor = 4;
+/** The number of responses that show how fast a service usually is. */
+const latencySampleMin = 100;
+
+/** The time from which a response is slow, given the service's past `RequestStats.latencies`. Undefined if they are too few. */
+export function slowMsOf(pastLatencies: readonly number[]): number | undefined {
+  if (countSlow(pastLatencies, 0).requests < latencySampleMin) return undefined;
+  const lowestMs = Math.max(slowMsMin, slowFactor * (quantile(pastLatencies, 0.5) ?? 0));
+  return latencyBoundsMs.find((boundMs) => boundMs >= lowestMs);
+}
+
+/** Counts the responses that took `slowMs` or longer as errors, so that latencies are compared as error rates are. */
+export function countSlow(latencies: readonly number[], slowMs: number): RequestCounts {
+  const isSlow = (at: number): boolean => (latencyBoundsMs[at - 1] ?? 0) >= slowMs;
+  return {
+    requests: latencies.reduce((sum, count) => sum + count, 0),
+    errors: latencies.reduce((sum, count, at) => (isSlow(at) ? sum + count : sum), 0),
+  };
+}
+
+/** Whether a service has become slow: a tenth of its responses are, and clearly more than in its `past`. Both come from `countSlow`. */
+export function isSlowed(counts: RequestCounts, past: RequestCounts): boolean {
+  return errorShare(counts) >= failingShare && isClearlyWorse(counts, past);
 }
