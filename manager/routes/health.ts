@@ -37,6 +37,8 @@ export interface RouteFault {
   readonly nodeIds?: readonly string[];
   /** Whether a proxy cannot connect to the task. */
   readonly isUnreachable?: boolean;
+  /** For each connection that fails, the nodes of the proxy and of the task. */
+  readonly links?: readonly (readonly [string, string])[];
 }
 
 /** The status of each proxy, by node ID. Nodes with nothing to report may be left out. */
@@ -202,28 +204,38 @@ function judgeRequests(
   route: DomainRoute,
   statuses: ProxyStatuses,
 ): RouteFault | undefined {
-  const confirmed = reportsOf(view, service, route, statuses, 'faults');
+  const isServed = statuses.values().some(({ tasks }) => tasks?.servedRoutes.includes(formatRoute(route)));
+  // Visitors who are served overrule a failed probe, whichever proxy serves them.
+  const confirmed = reportsOf(view, service, route, statuses, 'faults').filter(
+    ({ isUnreachable, failedRequests }) => !isServed || isUnreachable || failedRequests > 0,
+  );
   const reports = [...confirmed, ...reportsOf(view, service, route, statuses, 'suspects')];
   const failed = reports.reduce((sum, { failedRequests }) => sum + failedRequests, 0);
-  const isServed = statuses.values().some(({ tasks }) => tasks?.servedRoutes.includes(formatRoute(route)));
+  const flaws = evidentFlaws(view, service, route, statuses);
+  const ready = view.tasksOfService(service.id).filter(isServing).length;
+  // Failed requests say nothing about the other tasks if those that got them are known to differ from their peers.
+  const flawed = new Set(flaws.map(({ task }) => task.id));
+  const isConfined = flawed.size < ready && reports.every(({ task }) => flawed.has(task.id));
   const [worst] = reports;
-  if (worst !== undefined && worst.failedRequests > 0 && failed >= failedRequestsMin && !isServed)
+  if (worst !== undefined && worst.failedRequests > 0 && failed >= failedRequestsMin && !isServed && !isConfined)
     return {
       health: 'down',
       error: worst.reason,
       kind: routeFaultKindOf(worst.kind, worst.reason),
       nodeIds: [...statuses.keys()],
     };
-  const faults = confirmed.length > 0 ? confirmed : evidentFlaws(view, service, route, statuses);
+  const faults = confirmed.length > 0 ? confirmed : flaws;
   const [first] = faults;
   if (first === undefined) return undefined;
-  const ready = view.tasksOfService(service.id).filter(isServing).length;
   const nameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
   const nodeIds = [...new Set(faults.map(({ nodeId }) => nodeId))];
   const failing = new Set(faults.map(({ task }) => task.id)).size;
   // Attribute the fault to particular proxies only if they cannot connect. Failed requests do not show that, because a proxy without
-  // clients sees none fail.
-  const isLocal = first.isUnreachable && nodeIds.length < proxiesOf(view).length;
+  // clients sees none fail. When a link between nodes is down, every proxy may miss some tasks and still reach others.
+  const proxies = proxiesOf(view).length;
+  const isLocal = Map.groupBy(faults, ({ task }) => task.id)
+    .values()
+    .some((own) => own.length < proxies && own.every(({ isUnreachable }) => isUnreachable));
   // Failed requests make the route only degraded if some clients are served, because one client that repeats a failing request can
   // outnumber all the others.
   const isPartial = confirmed.length === 0 || (isServed && first.failedRequests > 0);
@@ -236,5 +248,6 @@ function judgeRequests(
     kind: routeFaultKindOf(first.kind, first.reason),
     nodeIds,
     isUnreachable: first.isUnreachable,
+    links: faults.flatMap(({ isUnreachable, nodeId, task }) => (isUnreachable ? [[nodeId, task.nodeId] as const] : [])),
   };
 }

@@ -194,7 +194,7 @@ const states = {
 function failing(
   { id, spec }: Service,
   routes: readonly DomainRoute[],
-  { health, error, nodeIds = [] }: Omit<RouteFault, 'health'> & { health: keyof typeof states },
+  { health, error, nodeIds = [], links = [] }: Omit<RouteFault, 'health'> & { health: keyof typeof states },
   command: string,
 ): Failing {
   const title = `${routesText(routes)} ${states[health]}`;
@@ -206,6 +206,7 @@ function failing(
     serviceIds: [id],
     nodeIds,
     parts: routes.map(formatRoute),
+    causedBy: [...new Set(links.map((link) => `link-down/${link.toSorted().join('/')}`))],
     isCritical: health === 'inactive' || health === 'down',
   };
   return { state: 'failing', description };
