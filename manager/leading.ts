@@ -54,6 +54,7 @@ export interface LeadingOptions {
   readonly bus: Pick<Bus, 'publish' | 'addresses'>;
   readonly reports: NotifierOptions['reports'];
   readonly stats?: NotifierOptions['reports'];
+  readonly pastStats?: NotifierOptions['pastStats'];
   readonly latestReports?: LatestReports;
   readonly audit?: Pick<AuditLog, 'record'>;
   readonly ownNodeId?: string;
@@ -70,6 +71,7 @@ export function startLeading({
   bus,
   reports,
   stats,
+  pastStats,
   latestReports,
   audit,
   ownNodeId,
@@ -122,6 +124,7 @@ export function startLeading({
     ...common('notifications'),
     reports,
     stats: stats ?? { subscribe: () => () => {} },
+    pastStats,
     proxies: dispatcher.ingress,
     confirmTerm,
     send: sendWebhook,

@@ -66,6 +66,7 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
         bus,
         reports,
         stats,
+        pastStats: (sinceMs) => bus.telemetry.stat.since(sinceMs),
         latestReports: () => flow.latest(),
         audit,
         ownNodeId: config.nodeId,

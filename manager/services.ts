@@ -92,7 +92,16 @@ export function createServices({
     Telemetry: telemetryService(store, bus),
     Notifications: notificationsService(store, detector),
     Certificates: certificatesService(store),
-    Ingress: createIngress({ store, openTunnel, dnsHook, proxies: () => dispatcher()?.ingress.nodes() ?? [] }),
+    Ingress: createIngress({
+      store,
+      openTunnel,
+      dnsHook,
+      proxies: () => dispatcher()?.ingress.nodes() ?? [],
+      problems() {
+        const { problems = [], acknowledged = [] } = detector()?.list() ?? {};
+        return [...problems, ...acknowledged];
+      },
+    }),
     Backups: backupsService({ store, backups }),
     VolumeReplication: volumeReplication(store, latestReports),
     Restores: restoresService({ restores }),

@@ -12,6 +12,7 @@ import { ProxyReports } from './checks/domains.ts';
 import { createChecks } from './checks/index.ts';
 import { ProblemList, type Listed } from './problem-list.ts';
 import { acknowledge, isNews, problemsMax, recordFindings, type Finding } from './record-findings.ts';
+import type { PastReports } from './request-history.ts';
 import { audienceOf } from './message-queue.ts';
 
 export interface DetectorOptions {
@@ -22,6 +23,8 @@ export interface DetectorOptions {
   readonly reports: { subscribe(onReport: (report: NodeReport) => void): () => void };
   /** The nodes' reports of resource usage and requests. */
   readonly stats: DetectorOptions['reports'];
+  /** Reads the earlier reports of `stats`, from which a new leader learns each service's past. */
+  readonly pastStats?: PastReports | undefined;
   readonly proxies: {
     readonly changes: { subscribe(onChange: (nodeId: string) => void): () => void };
     statusOf(nodeId: string): ProxyStatus | undefined;
@@ -85,7 +88,7 @@ export class Detector {
     };
     this.#options = options;
     this.#startedAtMs = clock.now();
-    this.#checks = createChecks({ proxyReports });
+    this.#checks = createChecks({ proxyReports, pastStats: options.pastStats });
     this.#reconciler = new Reconciler({
       reconcile: () => this.#reconcile(),
       clock,

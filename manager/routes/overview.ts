@@ -2,6 +2,7 @@
 import type { DomainRoute } from '../../proto/gen/tallship/v1/DomainRoute.ts';
 import type { IngressNodeStatus } from '../../proto/gen/tallship/v1/IngressNodeStatus.ts';
 import type { IngressOverview } from '../../proto/gen/tallship/v1/IngressOverview.ts';
+import type { OpenProblem } from '../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { RouteStatus } from '../../proto/gen/tallship/v1/RouteStatus.ts';
 import { certificateStatus } from '../../proto/model/routes/certificates.ts';
 import { formatRoute } from '../../proto/model/routes/domain-name.ts';
@@ -27,7 +28,13 @@ import { servedRoutes } from './served.ts';
 
 const httpsNames = { HTTPS_REDIRECT: 'redirect', HTTPS_OPTIONAL: 'optional', HTTPS_OFF: 'off' } as const;
 
-export function ingressOverview(view: View, proxies: readonly IngressNodeState[], nowMs: number): IngressOverview {
+/** `problems` are the entries of the health list, whose verdicts on a service's requests degrade its routes. */
+export function ingressOverview(
+  view: View,
+  proxies: readonly IngressNodeState[],
+  nowMs: number,
+  problems: readonly OpenProblem[] = [],
+): IngressOverview {
   const settings = ingressSettingsOf(view);
   const services = view.routedServices();
   const served = Map.groupBy(servedRoutes(view), ({ service }) => service.id);
@@ -43,6 +50,8 @@ export function ingressOverview(view: View, proxies: readonly IngressNodeState[]
     const { id, spec } = service;
     const counts = countTasks(view, service);
     const tasks = judgeTasks(view, service, nowMs);
+    const entry = problems.find(({ kind, serviceIds }) => kind.startsWith('requests-') && serviceIds.includes(id));
+    const ofRequests: RouteFault | undefined = entry && { health: 'degraded', error: entry.cause };
     const probing = awaitsVerdict(view.tasksOfService(id), proxies);
     const common = { serviceId: id, service: spec.name, stack: ownerOf(spec), ...counts };
     const active = new Map(served.get(id)?.map((route) => [formatRoute(route), route]));
@@ -52,6 +61,7 @@ export function ingressOverview(view: View, proxies: readonly IngressNodeState[]
       const { sticky, accessLog, stripPrefix } = options;
       const unclaimed = judgeClaim(view, service, route);
       const faults = [
+        needsTasks(view, route) ? ofRequests : undefined,
         needsTasks(view, route) ? (judgeRetained(view, route) ?? tasks) : undefined,
         judgeReports(view, service, route, statuses),
         ofNodes,

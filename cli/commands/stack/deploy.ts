@@ -87,7 +87,7 @@ export async function deploy(context: Context, flags: DeployFlags, report: Repor
   if (flags.detach) return;
   // Leave out problems with domains, because `reportUrls` names them too, and without the problem list's delay.
   const isNews = ({ kind }: OpenProblem): boolean =>
-    !['domain-failing', 'proxy-failed', 'certificate-failed'].includes(kind);
+    !['domain-failing', 'proxy-failed', 'requests-failing', 'requests-slow', 'certificate-failed'].includes(kind);
   warnOfProblems(context, problems.filter(isNews));
   const urls = await reportUrls(context, specs.services, flags.quiet);
   if (urls.length > 0) report.urls = urls;

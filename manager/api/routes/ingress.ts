@@ -1,3 +1,4 @@
+import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import type { IngressNodeState } from '../../../proto/model/routes/ingress-nodes.ts';
 import type { Implementation } from '../../../proto/rpc/index.ts';
 import type { DnsHook } from '../../certificates/index.ts';
@@ -20,11 +21,13 @@ export interface IngressOptions {
   readonly openTunnel: OpenTunnel;
   readonly dnsHook: Pick<DnsHook, 'check'>;
   readonly proxies: () => readonly IngressNodeState[];
+  /** The entries of the health list, acknowledged or not. */
+  readonly problems?: () => readonly OpenProblem[];
 }
 
-export function createIngress({ store, openTunnel, dnsHook, proxies }: IngressOptions): Ingress {
+export function createIngress({ store, openTunnel, dnsHook, proxies, problems }: IngressOptions): Ingress {
   return {
-    GetIngress: async () => ingressOverview(store.view(), proxies(), Date.now()),
+    GetIngress: async () => ingressOverview(store.view(), proxies(), Date.now(), problems?.()),
     async ConfigureIngress(request, context) {
       const view = store.view();
       const change = { before: view, after: view, settings: settingsAfter(view, request) };

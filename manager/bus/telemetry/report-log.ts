@@ -30,6 +30,7 @@ const detailBytesMax = 16 * 1024 * 1024;
 const followerBacklogMax = 10_000;
 const batchBytes = 64 * 1024;
 const reportsPerTurn = 20;
+const readMsMax = 120_000;
 
 type Batch = Omit<ReportBatch, 'packedReports'> & { packedReports?: Buffer[] };
 
@@ -100,6 +101,15 @@ export class ReportLog {
     }
     // The archive ends its records early for an aborted call, and a part of the range must not pass for the whole.
     if (!signal.aborted) yield* totals.series();
+  }
+
+  /** The reports since a time, for this manager's own use. The event loop gets a turn between them. */
+  async *since(startMs: number): AsyncGenerator<NodeReport> {
+    let count = 0;
+    for await (const { reports } of this.#stored({ startMs, endMs: Infinity }, false, AbortSignal.timeout(readMsMax))) {
+      yield* reports;
+      if (++count % reportsPerTurn === 0) await setImmediate();
+    }
   }
 
   /** Drops old reports from memory, and archives and forgets the reports of removed nodes. Call this every few seconds. */

@@ -1,4 +1,5 @@
 import type { Check } from '../check.ts';
+import type { PastReports } from '../request-history.ts';
 import { backupFailed } from './backups.ts';
 import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
@@ -8,6 +9,7 @@ import { floatingIpDown } from './floating-ips.ts';
 import { diskLow, managerUnreachable, nodeDown, poolLow } from './nodes.ts';
 import { notifyFailing } from './notify-targets.ts';
 import { moveFailed, restoreFailed } from './operations.ts';
+import { requestChecks } from './requests.ts';
 import { crashLoop, deployFailed, updateFailed } from './services.ts';
 import { tasksFailing } from './tasks.ts';
 import { copyLate, failover, volumeUnavailable } from './volumes.ts';
@@ -15,10 +17,11 @@ import { copyLate, failover, volumeUnavailable } from './volumes.ts';
 /** What the checks read besides the store and the nodes' reports. */
 export interface CheckSources {
   readonly proxyReports: ProxyReports;
+  readonly pastStats: PastReports | undefined;
 }
 
 /** The checks of one leader term. Entries are listed in this order, so a cause comes before its effects. */
-export function createChecks({ proxyReports }: CheckSources): Check[] {
+export function createChecks({ proxyReports, pastStats }: CheckSources): Check[] {
   const denials = new Denials();
   const ofDomains = domainFailing(proxyReports, denials);
   return [
@@ -38,6 +41,7 @@ export function createChecks({ proxyReports }: CheckSources): Check[] {
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
       observeProxy: (view) => ofDomains.subjects(view),
     },
+    ...requestChecks(ofDomains, pastStats),
     certificateFailed,
     certificateExpiring,
     deployFailed,

@@ -39,6 +39,7 @@ export class Notified {
   readonly clock: TestClock;
   readonly #statuses = new Map<string, ProxyStatus>();
   readonly #proxies = { changes: new Notifier<string>(), statusOf: (nodeId: string) => this.#statuses.get(nodeId) };
+  readonly #pastStats: NodeReport[] = [];
   readonly #others: Others | undefined;
   #running: ReturnType<typeof startNotifier>;
   #seen = 0;
@@ -81,6 +82,12 @@ export class Notified {
   reportProxy(nodeId: string, status: Partial<ProxyStatus>): void {
     this.#statuses.set(nodeId, { serving: true, error: '', refused: {}, ...status });
     this.#proxies.changes.notify(nodeId);
+  }
+
+  /** Like `stats.notify`, but a later leader finds the report in its history. */
+  reportStats(report: NodeReport): void {
+    this.#pastStats.push(report);
+    this.stats.notify(report);
   }
 
   get detector(): HealthList {
@@ -128,6 +135,7 @@ export class Notified {
 
   #lead(): ReturnType<typeof startNotifier> {
     const { store, clock, reports, stats } = this;
+    const past = [...this.#pastStats];
     const send: SendWebhook = async (request, signal) => {
       const target = new URL(request.url).pathname.slice(1);
       const payload = request.body === undefined ? undefined : (JSON.parse(request.body) as Payload);
@@ -141,6 +149,9 @@ export class Notified {
       log,
       reports,
       stats,
+      async *pastStats() {
+        yield* past;
+      },
       proxies: this.#proxies,
       send,
       confirmTerm: () => this.confirmTerm(),

@@ -95,15 +95,16 @@ export function statusOf(service: Service, tasks: readonly Task[], view: StackVi
   };
 }
 
-/** The kinds of problem that take a service's domains down although its tasks run. */
-export const domainKinds = ['domain-failing', 'proxy-failed'];
+/** The kinds of problem that harm a service's visitors although its tasks run. */
+export const domainKinds = ['domain-failing', 'proxy-failed', 'requests-failing', 'requests-slow'];
 
 /**
  * Pure. Adds the problems that the leader reports for a service to its row. A domain problem becomes the row's cause only if nothing is
  * wrong with the tasks.
  */
 export function withProblems(row: ServiceStatus, problems: readonly OpenProblem[]): ServiceStatus {
-  const problem = problems.findLast(({ kind }) => domainKinds.includes(kind));
+  const own = problems.filter(({ kind }) => domainKinds.includes(kind));
+  const problem = own.findLast(({ kind }) => !kind.startsWith('requests-')) ?? own[0];
   if (problem === undefined) return { ...row, problems };
   const cause = `${problem.title}: ${problem.cause}`;
   if (row.health !== 'healthy' && row.health !== 'running')

@@ -1,0 +1,158 @@
+import type { RequestCounts } from '../../../proto/gen/tallship/v1/RequestCounts.ts';
+import {
+  countResponses,
+  countSlow,
+  errorShare,
+  requestsMin,
+  slowMsMin,
+} from '../../../proto/model/health/request-health.ts';
+import { reportPeriodMs } from '../../../proto/model/health/telemetry.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import { maintenanceOf } from '../../../proto/model/routes/maintenance.ts';
+import type { RequestStats } from '../../../proto/model/routes/request-stats.ts';
+import { domainOf } from '../../../proto/model/routes/routes.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
+import type { View } from '../../store/index.ts';
+import { covered, durationText, flapMs, tsctl, unknown, type Check, type Description } from '../check.ts';
+import { RequestHistory, type PastReports } from '../request-history.ts';
+import {
+  countSince,
+  errors,
+  findIncident,
+  isOver,
+  slowResponses,
+  type Incident,
+  type Symptom,
+} from '../request-incident.ts';
+import { routesText } from './services.ts';
+
+interface Kind {
+  readonly kind: string;
+  readonly symptom: Symptom;
+  /** Whether a report has requests that may show the symptom. */
+  readonly isShownBy: (stats: RequestStats) => boolean;
+  readonly state: string;
+  readonly recovery: string;
+}
+
+const kinds: readonly Kind[] = [
+  {
+    kind: 'requests-failing',
+    symptom: errors,
+    isShownBy: ({ responses }) => countResponses(responses).errors > 0,
+    state: 'failing many requests',
+    recovery: 'its requests no longer fail',
+  },
+  {
+    kind: 'requests-slow',
+    symptom: slowResponses,
+    isShownBy: ({ latencies }) => countSlow(latencies, slowMsMin).errors > 0,
+    state: 'slow',
+    recovery: 'it responds as fast as usual',
+  },
+];
+
+/** An entry's cause gives the counts of at most this last period. */
+const shownMs = 5 * 60_000;
+/** An entry's cause mentions an update that started at most this long before the incident. */
+const afterUpdateMs = 10 * 60_000;
+/** A new leader without stored reports needs this long to tell whether an open incident continues. */
+const listenMs = 60_000;
+
+/** Detects services whose visitors get errors or slow responses. It leaves out a domain that is down, which `ofDomains` reports. */
+export function requestChecks(ofDomains: Check, pastReports: PastReports | undefined): Check[] {
+  const history = new RequestHistory(pastReports);
+  /** Until when a service's requests are ignored, because its domain was down or in maintenance. */
+  const excusedUntil = new Map<string, number>();
+  let startedAtMs: number | undefined;
+  const isExcused = (view: View, service: Service, nowMs: number): boolean => {
+    const verdict = ofDomains.judge(view, service.id, { nowMs, isOpen: false });
+    return (
+      (verdict.state === 'failing' && verdict.description.isCritical === true) ||
+      !view.tasksOfService(service.id).some(isServing) ||
+      (domainOf(service)?.routes ?? []).some((route) => maintenanceOf(view, route) !== undefined)
+    );
+  };
+  return kinds.map((kind): Check => {
+    const incidents = new Map<string, Incident>();
+    /** When a service's last incident ended. The requests before that must not start another one. */
+    const endedAt = new Map<string, number>();
+    return {
+      kind: kind.kind,
+      delayMs: () => flapMs,
+      listDelayMs: 0,
+      subjects: ofDomains.subjects,
+      affected: ({ kind: changed, object }) => (changed === 'SERVICE' ? [object.id] : []),
+      observeStats(_, { requests }, nowMs) {
+        // The checks share the history, so only the first one adds to it.
+        const isCounted = ({ serviceId }: RequestStats): boolean => !isWithin(excusedUntil.get(serviceId), nowMs);
+        if (kind === kinds[0]) history.add(requests.filter(isCounted), nowMs);
+        return requests.filter(kind.isShownBy).map(({ serviceId }) => serviceId);
+      },
+      judge(view, id, { nowMs, isOpen }) {
+        startedAtMs ??= nowMs;
+        const service = view.get('SERVICE', id);
+        if (service === undefined || domainOf(service) === undefined || service.stopped === true) {
+          for (const map of [incidents, endedAt, excusedUntil]) map.delete(id);
+          return { state: 'removed', cause: service?.stopped ? 'the service was stopped' : 'the domain was removed' };
+        }
+        const expiresAtMs = nowMs + reportPeriodMs;
+        if (isExcused(view, service, nowMs)) {
+          incidents.delete(id);
+          endedAt.set(id, nowMs);
+          excusedUntil.set(id, nowMs + 2 * reportPeriodMs);
+          return { ...covered, ...(isOpen && { expiresAtMs }) };
+        }
+        const buckets = history.of(id, nowMs);
+        const sinceMs = Math.min(endedAt.get(id) ?? 0, nowMs);
+        const incident = incidents.get(id) ?? findIncident(buckets, kind.symptom, sinceMs, nowMs);
+        if (incident !== undefined && !isOver(buckets, kind.symptom, incident, nowMs)) {
+          incidents.set(id, incident);
+          const fromMs = Math.max(incident.startMs, nowMs - shownMs);
+          const recent = countSince(buckets, incident.measure, fromMs);
+          const counts = recent.errors > 0 ? recent : countSince(buckets, incident.measure, incident.startMs);
+          const durationMs = nowMs - (recent.errors > 0 ? fromMs : incident.startMs);
+          return { state: 'failing', description: describe(service, kind, incident, counts, durationMs), expiresAtMs };
+        }
+        incidents.delete(id);
+        if (incident !== undefined) endedAt.set(id, nowMs);
+        if (history.isLoading) return { ...unknown, expiresAtMs: nowMs + 1000 };
+        const isEarly = isOpen && incident === undefined && !endedAt.has(id) && nowMs < startedAtMs + listenMs;
+        return isEarly ? { ...unknown, expiresAtMs } : { state: 'ok', cause: kind.recovery };
+      },
+    };
+  });
+}
+
+/** Whether an excuse is in force. One that ends implausibly late is not, because the clock was set back. */
+function isWithin(untilMs: number | undefined, nowMs: number): boolean {
+  return untilMs !== undefined && nowMs < untilMs && untilMs - nowMs <= 2 * reportPeriodMs;
+}
+
+function describe(
+  service: Service,
+  { state }: Kind,
+  { startMs, measure: { past, slowMs } }: Incident,
+  counts: RequestCounts,
+  durationMs: number,
+): Description {
+  const { id, spec, update } = service;
+  const percent = (one: RequestCounts): string => `${Number((100 * errorShare(one)).toPrecision(2))}%`;
+  const what = slowMs === undefined ? 'got a 5xx status or no response' : `took longer than ${slowMs / 1000}s`;
+  const usual = past.requests >= requestsMin ? `, compared with ${percent(past)} before` : '';
+  const sinceUpdateMs = startMs + reportPeriodMs - update.startedAtMs;
+  const hint = sinceUpdateMs >= 0 && sinceUpdateMs < afterUpdateMs ? '; that began after the last update' : '';
+  const routes = domainOf(service)?.routes.filter(({ redirectTo }) => redirectTo === undefined) ?? [];
+  return {
+    object: spec.name,
+    title: `${routesText(routes)} ${state}`,
+    cause: `${counts.errors} of ${counts.requests} requests (${percent(counts)}) in the last ${durationText(durationMs)} ${what}${usual}${hint}`,
+    command:
+      slowMs === undefined
+        ? tsctl('service', 'logs', '--tail', '50', spec.name)
+        : tsctl('service', 'stats', '--since', '1h', spec.name),
+    serviceIds: [id],
+    grade: errorShare(counts) >= 0.5 ? 1 : 0,
+    causedBy: ['crash-loop', 'tasks-failing', 'domain-failing'].map((cause) => `${cause}/${id}`),
+  };
+}

@@ -1,0 +1,127 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { Notified } from '../../../manager/notifications/testing/notified.ts';
+import { ingressOverview, setMaintenance } from '../../../manager/routes/index.ts';
+import { ingressCapability } from '../../../proto/model/routes/ingress-nodes.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { chain, labels, service, Stack } from './stack.ts';
+
+/** The requests of one proxy in one report. */
+interface Traffic {
+  readonly ok?: number;
+  readonly slow?: number;
+  readonly notFound?: number;
+  readonly failed?: number;
+}
+
+async function start(t: TestContext, replicas = 1) {
+  const stack = await Stack.start(t);
+  const { cluster } = stack;
+  for (const agent of cluster.agents) agent.capabilities.push(ingressCapability);
+  await cluster.abdicate();
+  cluster.lead();
+  await cluster.clock.advance(5000);
+  const notified = await Notified.start(t, cluster.store, cluster.clock, cluster);
+  const domain = { 'tallship.domain': 'shop.test', 'tallship.domain.port': '80', 'tallship.domain.https': 'off' };
+  await stack.mustDeploy(
+    chain({ ...service('web', 'v1', { network: 'net' }), replicas, labels: { ...labels, ...domain } }),
+  );
+  const { id: serviceId } = stack.services()[0] ?? assert.fail();
+  const lines = (): string =>
+    notified
+      .problems()
+      .map(({ title, cause }) => `${title}: ${cause}`)
+      .join('\n');
+  /** Sends traffic through every proxy. Returns the kinds that were listed, once for each change. */
+  const visit = async (seconds: number, { ok = 0, slow = 0, notFound = 0, failed = 0 }: Traffic): Promise<string[]> => {
+    const seen: string[] = [];
+    for (let at = 0; at < seconds; at += 5) {
+      await cluster.clock.advance(5000);
+      const latencies = Array.from(
+        { length: 19 },
+        (_, bucket) => ({ 5: ok + notFound + failed, 14: slow })[bucket] ?? 0,
+      );
+      const requests = [{ serviceId, responses: [0, ok + slow, 0, notFound, failed], latencies }];
+      for (const { nodeId } of cluster.agents)
+        notified.reportStats(
+          decode('NodeReport', encode('NodeReport', { nodeId, endMs: cluster.clock.now(), requests })),
+        );
+      await cluster.clock.advance(0);
+      const kinds = notified
+        .problems()
+        .map(({ kind }) => kind)
+        .join();
+      if (kinds !== seen.at(-1)) seen.push(kinds);
+    }
+    return seen;
+  };
+  return { cluster, notified, serviceId, lines, visit };
+}
+
+test('errors are summed over the proxies, listed within 30 s, and sent once although the leader changes', async (t) => {
+  const { cluster, notified, lines, visit } = await start(t);
+  const fifth = { ok: 4, failed: 1 };
+  assert.deepEqual(await visit(30, fifth), ['', 'requests-failing']);
+  assert.match(lines(), /^shop.test is failing many requests: \d+ of \d+ requests \(20%\) in the last .* 5xx status/);
+  const { routes } = ingressOverview(cluster.store.view(), [], cluster.clock.now(), notified.problems());
+  assert.equal(routes[0]?.health, 'degraded');
+  assert.deepEqual(await visit(60, fifth), ['requests-failing']);
+  await notified.elect();
+  assert.deepEqual(await visit(60, fifth), ['requests-failing']);
+  assert.deepEqual(await visit(110, { ok: 5 }), ['requests-failing', '']);
+  await notified.expect(0, ['started requests-failing web', 'ended requests-failing web']);
+});
+
+test('a new leader compares errors and latency with the past that it reads from the history', async (t) => {
+  const { notified, lines, visit } = await start(t);
+  await visit(120, { ok: 100 });
+  await notified.elect();
+  assert.equal((await visit(30, { ok: 65, slow: 30, failed: 5 })).at(-1), 'requests-failing,requests-slow');
+  assert.match(lines(), /\(5%\).*, compared with 0% before\nshop.test is slow: .*\(30%\) .* took longer than 0.5s/);
+});
+
+test("a scanner's 404s, a short outage and a maintenance page list nothing", async (t) => {
+  const { cluster, visit } = await start(t);
+  const domains = [{ host: 'shop.test', path: '' }];
+  assert.deepEqual(await visit(60, { ok: 1, notFound: 50 }), ['']);
+  assert.deepEqual([await visit(15, { failed: 20 }), await visit(60, { ok: 20 })], [[''], ['']]);
+  await cluster.store.update((tx) => setMaintenance(tx, { domains, page: '' }));
+  assert.deepEqual(await visit(90, { failed: 20 }), ['']);
+});
+
+test('a domain that is down is one entry, which ends with the outage', async (t) => {
+  const { cluster, serviceId, visit } = await start(t);
+  await cluster.update(serviceId, (spec) => ({ ...spec, replicas: 0 }));
+  assert.deepEqual(await visit(90, { failed: 20 }), ['', 'domain-failing']);
+  await cluster.update(serviceId, (spec) => ({ ...spec, replicas: 1 }));
+  assert.deepEqual([(await visit(5, { failed: 20 })).at(-1), await visit(60, { ok: 20 })], ['', ['']]);
+});
+
+test('a site is not down while every proxy reaches a task, or visitors are served', async (t) => {
+  const { cluster, notified, serviceId, lines } = await start(t, 3);
+  const tasks = cluster.tasks(serviceId).filter(isServing);
+  const fault = { routes: ['shop.test'], reason: 'no answer' };
+  const linesAfter = async (findingsOf: (nodeId: string, at: number) => object): Promise<string> => {
+    for (const [at, { nodeId }] of cluster.agents.entries())
+      notified.reportProxy(
+        nodeId,
+        decode('ProxyStatus', encode('ProxyStatus', { serving: true, tasks: findingsOf(nodeId, at) })),
+      );
+    await cluster.clock.advance(15_000);
+    return lines();
+  };
+  const all = tasks.map(({ id, nodeId }) => ({ ...fault, taskId: id, nodeId }));
+  const unreachable = all.map((one) => ({ ...one, isUnreachable: true }));
+  const split = (nodeId: string): object => ({ faults: unreachable.filter((one) => one.nodeId !== nodeId) });
+  assert.match(await linesAfter(split), /^shop.test is failing in part: no answer \(seen from/);
+  assert.match(await linesAfter(() => ({ faults: unreachable })), /^shop.test is down/);
+  // The probed page fails, which only the proxies without visitors take for a fault.
+  assert.equal(
+    await linesAfter((_, at) => ({ flaws: all, ...(at === 0 ? { servedRoutes: ['shop.test'] } : { faults: all }) })),
+    '',
+  );
+  // One task was ejected, and no visitor has come since.
+  const ejected = all.slice(0, 1).map((one) => ({ ...one, failedRequests: 5 }));
+  assert.match(await linesAfter(() => ({ faults: ejected, flaws: ejected })), /^shop.test is failing in part: 1 of 3/);
+});
