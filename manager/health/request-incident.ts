@@ -95,8 +95,17 @@ export function findIncident(
   return undefined;
 }
 
-/** Whether an incident has ended. That takes more evidence than its start did, so that an entry does not come and go. */
-export function isOver(buckets: readonly Bucket[], symptom: Symptom, incident: Incident, nowMs: number): boolean {
+/**
+ * Whether an incident has ended. That takes more evidence than its start did, so that an entry does not come and go. `replacedAtMs` is
+ * when the service's oldest task began to serve. If all tasks are newer than the incident, only their requests count, so a fix shows soon.
+ */
+export function isOver(
+  buckets: readonly Bucket[],
+  symptom: Symptom,
+  incident: Incident,
+  nowMs: number,
+  replacedAtMs = 0,
+): boolean {
   const { startMs, measure, evidence } = incident;
   const bad = buckets.filter((one) => one.atMs >= startMs && measure.count(one).errors > 0);
   const lastMs = bad.reduce((latest, { atMs }) => Math.max(latest, atMs), startMs);
@@ -105,7 +114,7 @@ export function isOver(buckets: readonly Bucket[], symptom: Symptom, incident: I
     return true;
   // Judge a change that has lasted as long as the whole past against that past, because it has become the service's usual state.
   if (nowMs - startMs > pastMs && findIncident(buckets, symptom, 0, nowMs) === undefined) return true;
-  const latest = countSince(buckets, measure, nowMs - recoveryMs);
+  const latest = countSince(buckets, measure, Math.max(nowMs - recoveryMs, replacedAtMs > startMs ? replacedAtMs : 0));
   return latest.requests >= 2 * requestsMin && !isHigh(latest, measure) && isWorse(evidence, latest);
 }
 

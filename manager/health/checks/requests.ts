@@ -106,7 +106,7 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
         const buckets = history.of(id, nowMs);
         const sinceMs = Math.min(endedAt.get(id) ?? 0, nowMs);
         const incident = incidents.get(id) ?? findIncident(buckets, kind.symptom, sinceMs, nowMs);
-        if (incident !== undefined && !isOver(buckets, kind.symptom, incident, nowMs)) {
+        if (incident !== undefined && !isOver(buckets, kind.symptom, incident, nowMs, replacedAtMs(view, id))) {
           incidents.set(id, incident);
           const fromMs = Math.max(incident.startMs, nowMs - shownMs);
           const recent = countSince(buckets, incident.measure, fromMs);
@@ -122,6 +122,12 @@ export function requestChecks(ofDomains: Check, pastReports: PastReports | undef
       },
     };
   });
+}
+
+/** The time from which the reports hold only requests to the service's present tasks. */
+function replacedAtMs(view: View, serviceId: string): number {
+  const serving = view.tasksOfService(serviceId).filter(isServing);
+  return serving.reduce((first, { status }) => Math.min(first, status.goodSinceMs), Infinity) + reportPeriodMs;
 }
 
 /** Whether an excuse is in force. One that ends implausibly late is not, because the clock was set back. */

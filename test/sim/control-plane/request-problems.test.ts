@@ -73,6 +73,17 @@ test('errors are summed over the proxies, listed within 30 s, and sent once alth
   await notified.expect(0, ['started requests-failing web', 'ended requests-failing web']);
 });
 
+test('errors end soon after the tasks were replaced with working ones', async (t) => {
+  const { cluster, serviceId, visit } = await start(t);
+  await visit(40, { ok: 8, failed: 2 });
+  await cluster.update(serviceId, (spec) => ({
+    ...spec,
+    update: { ...spec.update, order: 'START_FIRST' },
+    task: { ...spec.task, container: { image: 'v2' } },
+  }));
+  assert.deepEqual(await visit(25, { ok: 10 }), ['requests-failing', '']);
+});
+
 test('a new leader compares errors and latency with the past that it reads from the history', async (t) => {
   const { notified, lines, visit } = await start(t);
   await visit(120, { ok: 100 });
