@@ -85,8 +85,10 @@ async function repoDigestsOnNodes(context: Context, image: string): Promise<stri
   const ask = async (nodeId: string | undefined): Promise<string[][]> => {
     signal.throwIfAborted();
     const engine = await context.engine(nodeId);
-    const { RepoDigests } = await engine.json<{ RepoDigests: string[] }>('GET', `/images/${image}/json`, { signal });
-    return [RepoDigests];
+    const { RepoDigests } = await engine.json<{ RepoDigests?: string[] | null }>('GET', `/images/${image}/json`, {
+      signal,
+    });
+    return [RepoDigests ?? []];
   };
   // The only node of a cluster is the connected one, which needs no tunnel.
   const others = nodes.length === 1 ? [] : nodes.filter(({ status }) => status.state === 'READY').map(({ id }) => id);
