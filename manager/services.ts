@@ -20,6 +20,7 @@ import { operationsService } from './api/data/operations.ts';
 import { restoresService, type RestoresServiceOptions } from './api/backups/restores.ts';
 import { stateEncryption } from './api/cluster/state-encryption.ts';
 import { volumeReplication } from './api/data/volume-replication.ts';
+import { jobsService } from './api/services/run-job.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
 import { DnsHook } from './certificates/index.ts';
@@ -106,6 +107,7 @@ export function createServices({
     VolumeReplication: volumeReplication(store, latestReports),
     Restores: restoresService({ restores }),
     Operations: operationsService(store),
+    Jobs: jobsService(store),
     StateEncryption: stateEncryption(store, raft),
     FloatingIps,
   };

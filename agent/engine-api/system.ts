@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism, hostname, machine, release, totalmem, version as kernelVersion } from 'node:os';
 import { familiarName } from '../../proto/model/images/registry.ts';
+import { diskAccountType } from '../../proto/model/data/disk-account.ts';
 import { commit } from '../../proto/base/version.ts';
 import * as z from 'zod';
 import { parseNodeResources } from '../../proto/model/services/generic-resources.ts';
@@ -10,6 +11,7 @@ import { parseRegistryAuth } from '../image/index.ts';
 import { isRunning } from './containers/show.ts';
 import { showSummary } from './containers/list.ts';
 import { runtimeNames, type ApiContext } from './context.ts';
+import { accountForDisks } from './disk-account.ts';
 import { defined } from './defined.ts';
 import type { Exchange } from './http/exchange.ts';
 import { fromRegistry } from './images/registry.ts';
@@ -162,6 +164,11 @@ export function showInfo({ runtime, images, host, clock }: ApiContext, version: 
 
 async function diskUsage(context: ApiContext, exchange: Exchange): Promise<void> {
   const types = exchange.query.getAll('type');
+  if (types.includes(diskAccountType)) {
+    const paths = { stateDirectory: context.host.rootDirectory, snapshotRoot: context.volumes.pool?.snapshotRoot };
+    exchange.send(200, { Disks: await accountForDisks(paths, exchange.signal) });
+    return;
+  }
   const wants = (type: string): boolean => types.length === 0 || types.includes(type);
   const usage = await context.images.diskUsage();
   const sizes = new Map(usage.roots.map(({ containerId, bytes }) => [containerId, bytes]));

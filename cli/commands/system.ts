@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { diskAccountType, type DiskAccount } from '../../proto/model/data/disk-account.ts';
 import type { Context } from '../context.ts';
 import { print } from '../base/io.ts';
 import { renderTable } from '../output/table.ts';
@@ -82,6 +83,20 @@ function rowsOf({
   ];
 }
 
+/** Renders what a file system's space is used for. The rows add up to the used space. */
+function diskLines({ MountPoint, UsedBytes, FreeBytes, Parts }: DiskAccount): string[] {
+  const rest = Math.max(0, UsedBytes - Parts.reduce((total, { Bytes }) => total + Bytes, 0));
+  const rows = [...Parts.toSorted((a, b) => b.Bytes - a.Bytes), { Name: "Not Tallship's", Path: '', Bytes: rest }];
+  return [
+    '',
+    `File system ${MountPoint}: ${decimalSize(UsedBytes)} used, ${decimalSize(FreeBytes)} free`,
+    ...renderTable(
+      ['USED BY', 'SIZE', 'PATH'],
+      rows.map(({ Name, Bytes, Path }) => [Name, decimalSize(Bytes), Path]),
+    ),
+  ];
+}
+
 function diskCommand(context: Context): Command {
   return new Command('df')
     .description('Show disk usage and reclaimable space')
@@ -109,6 +124,9 @@ function diskCommand(context: Context): Command {
       });
       for (const line of renderTable(['TYPE', 'TOTAL', 'ACTIVE', 'SIZE', 'RECLAIMABLE'], lines))
         print(context.io, line);
+      const query = { type: diskAccountType };
+      const { Disks: disks = [] } = await engine.json<{ Disks?: DiskAccount[] }>('GET', '/system/df', { query });
+      for (const line of disks.flatMap(diskLines)) print(context.io, line);
       if (!verbose) return;
       for (const { type, items } of rows) {
         print(context.io, `\n${type}`);

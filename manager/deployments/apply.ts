@@ -6,6 +6,7 @@ import type { DeploymentStep } from '../../proto/gen/tallship/v1/DeploymentStep.
 import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import { isEqual, isGlobal, type Deployment, type Service, type Task } from '../../proto/model/index.ts';
 import { isRolledBack } from '../../proto/model/services/convergence.ts';
+import { describeRollbackHazard, isUpgradedDatabase } from '../../proto/model/services/rollback-hazard.ts';
 import { lastWorking, routeDownError } from '../../proto/model/stacks/revisions.ts';
 import { listChanges, planLines } from '../../proto/model/stacks/stack-changes.ts';
 import { planStack } from '../../proto/model/stacks/stack-plan.ts';
@@ -305,13 +306,25 @@ export class DeploymentUpdate {
       return this.#end('DEPLOYMENT_FAILED');
     const working = lastWorkingOf(this.#record('failed', error.message));
     if (status.rollback !== undefined) return this.#end('DEPLOYMENT_FAILED');
+    const upgraded = working === undefined || options.rollbackOnFailure ? [] : this.#upgradedDatabases(working);
+    this.#warn(upgraded.map(describeRollbackHazard));
     this.#setStatus({
-      workingRevision: working === undefined || this.#isBackAt(working) ? 0 : working.summary.revision,
+      workingRevision:
+        working === undefined || upgraded.length > 0 || this.#isBackAt(working) ? 0 : working.summary.revision,
     });
     if (!options.rollbackOnFailure) return this.#end('DEPLOYMENT_FAILED');
     if (working !== undefined) return this.beginRollback(working);
     this.#warn([`stack ${status.stack} has no earlier revision that worked; it is left as it is`]);
     this.#end('DEPLOYMENT_FAILED');
+  }
+
+  /** The names of the databases on whose files a rollback to `working` would start an earlier image. */
+  #upgradedDatabases(working: Revision): string[] {
+    const { view } = this.#tx;
+    return working.services.flatMap(({ name, task }) => {
+      const service = view.byName('SERVICE', name);
+      return service && isUpgradedDatabase(service, view.tasksOfService(service.id), task.container.image) ? name : [];
+    });
   }
 
   /**

@@ -80,7 +80,7 @@ export function lifecycleSteps(
       (service) =>
         isScheduled(service) && request.action === 'LIFECYCLE_RESTART' && request.services.includes(service.spec.name),
     )
-    .map(({ spec }) => `${spec.name} runs only on its schedule; to run it now, use \`tsctl stack run\``);
+    .map(({ spec }) => `${spec.name} runs only on its schedule; to run it now, use \`tsctl service run ${spec.name}\``);
   return { services, warnings, steps: [...steps, ...healthy(services)].map(completeStep) };
 }
 

@@ -2,4 +2,4 @@ export { durationText, timeText } from './check.ts';
 export { Detector, type DetectorOptions, type HealthList } from './detector.ts';
 export { enqueue, listeners, messageId, wants } from './message-queue.ts';
 export { recordFindings, type Finding } from './record-findings.ts';
-export { maintenanceNotes } from './notes.ts';
+export { maintenanceNotes, stoppedNotes } from './notes.ts';

@@ -4,6 +4,8 @@ import { coversRoute } from '../../proto/model/routes/maintenance.ts';
 import { activeRoutes, ownerOf } from '../../proto/model/routes/routes.ts';
 import type { View } from '../store/index.ts';
 import { tsctl } from './check.ts';
+import { startCommand } from './checks/causes.ts';
+import { outageText } from './checks/services.ts';
 
 /** One reminder for each domain in maintenance: in the cluster, or in one stack. */
 export function maintenanceNotes(view: View, stack: string): string[] {
@@ -12,5 +14,14 @@ export function maintenanceNotes(view: View, stack: string): string[] {
     if (stack !== '' && !routes.some(({ service }) => ownerOf(service.spec) === stack)) return [];
     const name = formatRoute(scope);
     return [`${name} is in maintenance; end that with \`${tsctl('ingress', 'maintenance', 'off', name)}\``];
+  });
+}
+
+/** One reminder for each service that a user has stopped, and whose domains are down for that reason. */
+export function stoppedNotes(view: View, isShown: (stack: string) => boolean = () => true): string[] {
+  return view.routedServices().flatMap((service) => {
+    const command = service.stopped === true && isShown(ownerOf(service.spec)) && startCommand(view, service);
+    const outage = command ? outageText(view, service) : '';
+    return outage === '' ? [] : [`service ${service.spec.name} is stopped${outage}; start it with \`${command}\``];
   });
 }

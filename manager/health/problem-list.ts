@@ -113,20 +113,28 @@ export class ProblemList {
       acknowledged: [],
       unchecked: [...new Set(this.#unchecked.values())],
     };
-    /** The entry under which each listed entry is shown, which is the entry itself if it has no listed cause. */
-    const roots = new Map<string, string>();
+    const open = new Map<string, { readonly problem: OpenProblem; readonly description: Description }>();
     for (const [id, entry] of due) {
       const problem = describe(view, id, entry, stack);
       if (problem === undefined) continue;
-      const { causedBy = [], isRisk = false } = entry.verdict.description;
-      if (isAcknowledged(view.get('PROBLEM', id), entry.verdict)) {
-        listed.acknowledged.push(problem);
-        continue;
-      }
-      const root = causedBy.map((cause) => roots.get(cause)).find((one) => one !== undefined);
-      // A risk is never a root, because a problem must not be hidden under a risk.
-      if (!isRisk) roots.set(id, root ?? id);
-      listed[isRisk ? 'risks' : 'problems'].push(root === undefined ? problem : { ...problem, causedBy: root });
+      if (isAcknowledged(view.get('PROBLEM', id), entry.verdict)) listed.acknowledged.push(problem);
+      else open.set(id, { problem, description: entry.verdict.description });
+    }
+    const parents = new Map<string, string>();
+    const rootOf = (id: string): string => {
+      const parent = parents.get(id);
+      return parent === undefined ? id : rootOf(parent);
+    };
+    for (const [id, { description }] of open) {
+      // A problem must not be hidden under a risk, and two entries that name each other must not form a cycle.
+      const parent = description.causedBy?.find(
+        (cause) => open.has(cause) && open.get(cause)?.description.isRisk !== true && rootOf(cause) !== id,
+      );
+      if (parent !== undefined) parents.set(id, parent);
+    }
+    for (const [id, { problem, description }] of open) {
+      const entry = parents.has(id) ? { ...problem, causedBy: rootOf(id) } : problem;
+      listed[description.isRisk === true ? 'risks' : 'problems'].push(entry);
     }
     return listed;
   }

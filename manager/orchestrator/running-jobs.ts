@@ -74,17 +74,21 @@ export function runningJobs(view: View, stack: string): Task[] {
  * environment, or the service stores data.
  */
 export function mayUse(view: View, job: Task, service: Service): boolean {
-  const { name, labels, task } = service.spec;
+  const { name, labels } = service.spec;
   if (service.id === job.serviceId || !view.tasksOfService(service.id).some(isServing)) return false;
   const origin = optionsOf(job).oneOffService ?? job.serviceName;
   if ([...(job.dependsOn?.names ?? []), ...dependenciesOf(view, { serviceName: origin, labels })].includes(name))
     return true;
   if (dependenciesOf(view, { serviceName: name, labels }).includes(origin)) return false;
-  const { env, command, args } = job.spec.container;
-  const words = new Set([...env, ...command, ...args].flatMap((text) => text.split(/[^\w-]+/)));
-  if ([name, ...task.networks.flatMap(({ aliases }) => aliases)].some((one) => words.has(one))) return true;
+  if (namesService(job.spec, service)) return true;
   // A one-off job mounts the data of the service that it was made from, so it does not need that service's tasks to reach the data.
   return name !== origin && storesData(view, service);
+}
+
+/** Whether a task's command or environment has the name of the service, or one of its aliases. */
+export function namesService({ container: { env, command, args } }: Task['spec'], { spec }: Service): boolean {
+  const words = new Set([...env, ...command, ...args].flatMap((text) => text.split(/[^\w-]+/)));
+  return [spec.name, ...spec.task.networks.flatMap(({ aliases }) => aliases)].some((one) => words.has(one));
 }
 
 function storesData(view: View, { spec: { name, task } }: Service): boolean {

@@ -344,6 +344,8 @@ import type * as RotateTokenRequest_ from './tallship/v1/RotateTokenRequest.ts';
 import type * as RouteNames_ from './tallship/v1/RouteNames.ts';
 import type * as RouteRules_ from './tallship/v1/RouteRules.ts';
 import type * as RouteStatus_ from './tallship/v1/RouteStatus.ts';
+import type * as RunJobRequest_ from './tallship/v1/RunJobRequest.ts';
+import type * as RunJobResponse_ from './tallship/v1/RunJobResponse.ts';
 import type * as S3Target_ from './tallship/v1/S3Target.ts';
 import type * as SavedIngress_ from './tallship/v1/SavedIngress.ts';
 import type * as Secret_ from './tallship/v1/Secret.ts';
@@ -791,6 +793,8 @@ export interface MessageTypes {
   RouteNames: { input: RouteNames_.RouteNamesInput; output: RouteNames_.RouteNames };
   RouteRules: { input: RouteRules_.RouteRulesInput; output: RouteRules_.RouteRules };
   RouteStatus: { input: RouteStatus_.RouteStatusInput; output: RouteStatus_.RouteStatus };
+  RunJobRequest: { input: RunJobRequest_.RunJobRequestInput; output: RunJobRequest_.RunJobRequest };
+  RunJobResponse: { input: RunJobResponse_.RunJobResponseInput; output: RunJobResponse_.RunJobResponse };
   S3Target: { input: S3Target_.S3TargetInput; output: S3Target_.S3Target };
   SavedIngress: { input: SavedIngress_.SavedIngressInput; output: SavedIngress_.SavedIngress };
   Secret: { input: Secret_.SecretInput; output: Secret_.Secret };
@@ -984,6 +988,9 @@ export interface ServiceTypes {
     GetIngress: { kind: 'unary'; request: 'GetIngressRequest'; response: 'IngressOverview' };
     ConfigureIngress: { kind: 'unary'; request: 'ConfigureIngressRequest'; response: 'ConfigureIngressResponse' };
     SetMaintenance: { kind: 'unary'; request: 'SetMaintenanceRequest'; response: 'SetMaintenanceResponse' };
+  };
+  Jobs: {
+    RunJob: { kind: 'unary'; request: 'RunJobRequest'; response: 'RunJobResponse' };
   };
   LogStore: {
     Append: { kind: 'unary'; request: 'AppendLogsRequest'; response: 'AppendLogsResponse' };

@@ -88,7 +88,7 @@ const steps: readonly Step[] = [
   ['images', /committed/],
   ['image rm all:imported', /all:imported/],
   ['rmi all:built all:committed $REGISTRY/test/all:1', /all:built/],
-  ['system df', /Local Volumes/],
+  ['system df', /Local Volumes[^]*\nFile system [^]*\nNot Tallship's +\d/],
   ['info', /Host: h1/],
   ['context show', /^default$/m],
   ['credential revoke all', /^all$/m],

@@ -53,7 +53,7 @@ export function restartStep(service: Service, downHosts: readonly string[]): Ste
   const { name, labels, mode, replicas, update } = service.spec;
   const stack = labels[stackLabel];
   if (optionsOf(service).schedule !== undefined)
-    refuse(`${name} runs only on its schedule; to run it now, use \`tsctl stack run\``);
+    refuse(`${name} runs only on its schedule; to run it now, use \`tsctl service run ${name}\``);
   if (!isGlobal(mode) && replicas === 0) refuse(`${name} has no task to restart; scale it up instead`);
   const isAtOnce = update.parallelism === 0 || (!isGlobal(mode) && update.parallelism >= replicas);
   const pace = isAtOnce ? 'all at once' : 'in batches, and waits for each batch to be healthy';

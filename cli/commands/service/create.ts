@@ -2,6 +2,7 @@ import { Command, Option } from 'commander';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, optionsOf, serviceModes, type Service } from '../../../proto/model/index.ts';
 import { relocateLabels } from '../../../proto/model/labels/check.ts';
+import { isUpgradedDatabase } from '../../../proto/model/services/rollback-hazard.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { objectOfKind } from '../../client/object-of-kind.ts';
@@ -76,11 +77,13 @@ export async function follow(
 
 /**
  * The rollback commands to suggest, one for each service whose update is unfinished. A service that has already rolled back gets none,
- * because the command would restore the failed spec or do nothing.
+ * because the command would restore the failed spec or do nothing. Neither does a database whose new image may have converted its files.
  */
 async function rollbackCommands(control: Control, services: readonly Service[]): Promise<string[]> {
   const current = await Promise.all(services.map(({ id }) => control.get('SERVICE', id)));
+  const tasks = await control.list('TASK', { serviceIds: current.map(({ id }) => id) });
   return current
+    .filter((service) => !isUpgradedDatabase(service, tasks, service.previousSpec?.task.container.image))
     .filter(({ previousSpec, update }) => previousSpec && ['UPDATING', 'UPDATE_PAUSED'].includes(update.state))
     .map(({ spec }) => `tsctl service rollback ${spec.name}`);
 }

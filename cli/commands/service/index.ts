@@ -6,6 +6,7 @@ import { serviceStatsCommand } from '../stats/index.ts';
 import { createCommand } from './create.ts';
 import { logsCommand } from './logs.ts';
 import { rebalanceCommand } from './rebalance.ts';
+import { runCommand } from './run.ts';
 import { listCommand, tasksCommand } from './show.ts';
 import { rollbackCommand, scaleCommand, updateCommand } from './update.ts';
 import { prettyService } from './pretty.ts';
@@ -29,6 +30,7 @@ export function serviceCommand(context: Context): Command {
     .addCommand(updateCommand(context))
     .addCommand(rollbackCommand(context))
     .addCommand(rebalanceCommand(context))
+    .addCommand(runCommand(context))
     .addCommand(logsCommand(context))
     .addCommand(serviceStatsCommand(context))
     .addCommand(removeObjectCommand(context, 'SERVICE').description('Remove services and their tasks'));

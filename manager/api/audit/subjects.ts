@@ -8,6 +8,7 @@ import type { CreateCredentialRequest } from '../../../proto/gen/tallship/v1/Cre
 import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialScope.ts';
 import type { GetRequest } from '../../../proto/gen/tallship/v1/GetRequest.ts';
 import type { ReportActionRequest } from '../../../proto/gen/tallship/v1/ReportActionRequest.ts';
+import type { RunJobRequest } from '../../../proto/gen/tallship/v1/RunJobRequest.ts';
 import type { SetMaintenanceRequest } from '../../../proto/gen/tallship/v1/SetMaintenanceRequest.ts';
 import type { SubmitDeploymentRequest } from '../../../proto/gen/tallship/v1/SubmitDeploymentRequest.ts';
 import type { UpdateCredentialRequest } from '../../../proto/gen/tallship/v1/UpdateCredentialRequest.ts';
@@ -61,6 +62,10 @@ export function subjectsOf(method: string, request: object, view: View, response
       return [deploymentSubject(request as SubmitDeploymentRequest)];
     case 'SetMaintenance':
       return [maintenanceSubject(request as SetMaintenanceRequest, view)];
+    case 'RunJob': {
+      const found = requestedObject({ kind: 'SERVICE', reference: (request as RunJobRequest).id }, view);
+      return [found ? objectSubject('run', found, view) : generalSubject(method, request, view)];
+    }
     case 'ReportAction': {
       const { action, container } = request as ReportActionRequest;
       return [containerSubject(action, container, view)];

@@ -1,6 +1,6 @@
 import { newId } from '../../../proto/base/index.ts';
 import { NotLeaderError, type Implementation } from '../../../proto/rpc/index.ts';
-import { maintenanceNotes, type HealthList } from '../../health/index.ts';
+import { maintenanceNotes, stoppedNotes, type HealthList } from '../../health/index.ts';
 import {
   findTarget,
   overviewOf,
@@ -42,7 +42,9 @@ export function notificationsService(store: Store, detector: () => HealthList | 
     GetNotifications: async () => overviewOf(store.view()),
     async ListProblems({ stack }) {
       const current = leading();
-      return { ...current.list(stack), gap: current.gap(), notes: maintenanceNotes(store.view(), stack) };
+      // A stack's own status has a row for each stopped service, so it needs no note about them.
+      const notes = [...maintenanceNotes(store.view(), stack), ...(stack === '' ? stoppedNotes(store.view()) : [])];
+      return { ...current.list(stack), gap: current.gap(), notes };
     },
     async Acknowledge({ name, undo }, context) {
       await store.update((tx) => leading().acknowledge(tx, name, { undo }), actorOf(context));

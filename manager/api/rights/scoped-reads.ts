@@ -2,7 +2,7 @@ import type { CredentialScope } from '../../../proto/gen/tallship/v1/CredentialS
 import type { OpenProblemInput } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
 import { hasStack, isGranted, type ScopedCredential } from '../../../proto/model/rights/rights.ts';
 import { ownerOf } from '../../../proto/model/routes/routes.ts';
-import { maintenanceNotes } from '../../health/index.ts';
+import { maintenanceNotes, stoppedNotes } from '../../health/index.ts';
 import type { View } from '../../store/index.ts';
 import { conceal } from './conceal.ts';
 import { stackOfObject } from './ownership.ts';
@@ -105,5 +105,9 @@ function narrowProblem(view: View, scope: CredentialScope, problem: OpenProblemI
 
 function notesOf(view: View, scope: CredentialScope): string[] {
   const stacks = new Set(view.routedServices().map(({ spec }) => ownerOf(spec)));
-  return [...stacks].filter((stack) => hasStack(scope, stack)).flatMap((stack) => maintenanceNotes(view, stack));
+  const isShown = (stack: string): boolean => hasStack(scope, stack);
+  return [
+    ...[...stacks].filter(isShown).flatMap((stack) => maintenanceNotes(view, stack)),
+    ...stoppedNotes(view, isShown),
+  ];
 }

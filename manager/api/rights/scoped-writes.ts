@@ -53,6 +53,9 @@ export const scopedWrites: Rules = {
       return conceal(call.store.view(), scope, { ...run, items: own, retentionError: '' });
     },
   },
+  Jobs: {
+    RunJob: (request, { next }) => next(request),
+  },
   Ingress: {
     SetMaintenance: (request, call) => concealingErrors(call, request),
   },

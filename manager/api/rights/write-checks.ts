@@ -62,6 +62,14 @@ export const writeChecks: Checks = {
   Backups: {
     RunStackBackup: (_, credential, { stack }) => requireStack(credential, stack),
   },
+  Jobs: {
+    RunJob(view, credential, request) {
+      const { scope } = credential;
+      const service = find(visibleIndex(view, scope), 'SERVICE', request.id);
+      if (!owns({ view, scope }, service)) throw denied(credential, `cannot run service ${service.spec.name}`);
+      return { ...request, id: service.id };
+    },
+  },
   Ingress: {
     SetMaintenance(view, { scope }, { domains }) {
       for (const domain of domains) {

@@ -11,8 +11,6 @@ import { domainOf } from '../../../proto/model/routes/routes.ts';
 import type { ChangeEvent, View } from '../../store/index.ts';
 import { timeText, tsctl, unknown, type Check } from '../check.ts';
 
-const command = tsctl('ingress', 'cert', 'ls');
-
 /** Detects domains whose certificate cannot be obtained or renewed. Its subjects are domain names. */
 export const certificateFailed: Check = {
   kind: 'certificate-failed',
@@ -30,6 +28,7 @@ export const certificateFailed: Check = {
         ? { state: 'ok', cause: 'the domain has a valid certificate' }
         : unknown;
     const title = `the certificate of ${host} cannot be ${source === '' ? 'obtained' : 'renewed'}`;
+    const command = tsctl('ingress', 'cert', 'renew', host);
     const scope = { serviceIds: view.routedServices(host).map(({ id }) => id), isCritical: source === '' };
     return { state: 'failing', description: { object: host, title, cause: error, command, ...scope } };
   },
@@ -61,7 +60,9 @@ export const certificateExpiring: Check = {
     const hasExpired = nowMs >= expiresAtMs;
     const title = `the certificate ${object} ${hasExpired ? 'expired' : 'expires'} at ${timeText(expiresAtMs)}`;
     const cause = isOwn ? 'it is your own, so it is not renewed for you' : 'it has not been renewed in time';
-    const description = { object, title, cause, command, serviceIds, isCritical: hasExpired };
+    const command = isOwn ? tsctl('ingress', 'cert', 'ls') : tsctl('ingress', 'cert', 'renew', object);
+    const causedBy = [`certificate-failed/${object}`];
+    const description = { object, title, cause, command, causedBy, serviceIds, isCritical: hasExpired };
     return { state: 'failing', description, ...(!hasExpired && { expiresAtMs }) };
   },
 };

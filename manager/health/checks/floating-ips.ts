@@ -8,9 +8,10 @@ export const floatingIpDown: Check = {
   judge(view, address) {
     const ip = view.get('FLOATING_IP', address);
     if (ip === undefined || ip.removing) return { state: 'removed', cause: 'the floating IP was removed' };
+    const causedBy = ip.lease === undefined ? [] : [`node-down/${ip.lease.nodeId}`];
     const failing = (title: string, cause: string): Verdict => ({
       state: 'failing',
-      description: { object: address, title, cause, command: tsctl('ingress', 'ip', 'ls'), isCritical: true },
+      description: { object: address, title, cause, command: tsctl('ingress', 'ip', 'ls'), isCritical: true, causedBy },
     });
     if (ip.lease === undefined || ip.lease.durationMs === 0)
       return failing(`no node holds floating IP ${address}`, ip.releaseReason || 'no node has taken it');

@@ -1,15 +1,18 @@
 import type { Check } from '../check.ts';
 import type { PastReports } from '../request-history.ts';
 import { backupFailed } from './backups.ts';
+import { withCauses } from './causes.ts';
 import { certificateExpiring, certificateFailed } from './certificates.ts';
 import { Denials } from './denials.ts';
 import { domainFailing, proxyFailed, type ProxyReports } from './domains.ts';
+import { jobFailing, jobLate } from './jobs.ts';
 import { LinkCheck } from './links.ts';
 import { floatingIpDown } from './floating-ips.ts';
 import { diskLow, managerUnreachable, nodeDown, poolLow } from './nodes.ts';
 import { notifyFailing } from './notify-targets.ts';
 import { moveFailed, restoreFailed } from './operations.ts';
 import { requestChecks } from './requests.ts';
+import { restarting } from './restarts.ts';
 import { crashLoop, deployFailed, updateFailed } from './services.ts';
 import { tasksFailing } from './tasks.ts';
 import { copyLate, failover, volumeUnavailable } from './volumes.ts';
@@ -34,14 +37,13 @@ export function createChecks({ proxyReports, pastStats }: CheckSources): Check[]
     { ...proxyFailed(proxyReports), observeProxy: (_, nodeId) => [nodeId] },
     floatingIpDown,
     volumeUnavailable,
-    crashLoop,
-    tasksFailing,
-    {
+    ...[crashLoop, restarting, tasksFailing, jobFailing, jobLate].map(withCauses),
+    withCauses({
       ...ofDomains,
       observeFlows: (view, report, nowMs) => denials.observe(view, report, nowMs),
       observeProxy: (view) => ofDomains.subjects(view),
-    },
-    ...requestChecks(ofDomains, pastStats),
+    }),
+    ...requestChecks(ofDomains, pastStats).map(withCauses),
     certificateFailed,
     certificateExpiring,
     deployFailed,

@@ -6,15 +6,21 @@ import { wasCancelled } from '../../../proto/model/legacy/error-kinds.ts';
 import { describeSource } from '../../../proto/model/index.ts';
 import { failureListedMs } from '../../../proto/model/data/operations.ts';
 import type { Restore } from '../../../proto/model/backups/restore.ts';
-import type { View } from '../../store/index.ts';
+import type { ChangeEvent, View } from '../../store/index.ts';
 import { tsctl, type Check, type Verdict } from '../check.ts';
 
 const over: Verdict = { state: 'removed', cause: 'it was repeated, or is a day old' };
 
+/** Whether a change can repair data, or decide whether an operation on it can be repeated. */
+function changesData({ kind, object, previous }: ChangeEvent): boolean {
+  return kind === 'VOLUME' || (kind === 'NODE' && object.status.state !== previous?.status.state);
+}
+
 export const moveFailed: Check = {
   kind: 'move-failed',
   subjects: (view) => view.list('VOLUME_MOVE').map(({ id }) => id),
-  affected: ({ kind, object }) => (kind === 'VOLUME_MOVE' ? [object.id] : []),
+  affected: (event, view) =>
+    event.kind === 'VOLUME_MOVE' ? [event.object.id] : changesData(event) ? moveFailed.subjects(view) : [],
   judge(view, id, { nowMs }) {
     const move = view.get('VOLUME_MOVE', id);
     if (move?.failedAtMs === undefined || nowMs >= move.failedAtMs + failureListedMs) return over;
@@ -24,11 +30,14 @@ export const moveFailed: Check = {
     const source = sources.find((one) => view.get('VOLUME', one)?.anonymous === undefined) ?? sources[0] ?? '';
     const { copies = [], anonymous } = { ...view.get('VOLUME', source) };
     const isSplit = copies.filter(({ state }) => state !== 'COPY_STALE').length > 1;
+    const absentIds = [move.fromId, move.toId].filter((nodeId) => view.get('NODE', nodeId)?.status.state !== 'READY');
+    const retry = tsctl('volume', 'move', ...(isSplit ? ['--from', from] : []), source, to);
     const description = {
       object: source,
       title: `the move of ${describeSource(source, anonymous)} to ${to} failed`,
       cause: `${error}; the data stays on ${from}`,
-      command: tsctl('volume', 'move', ...(isSplit ? ['--from', from] : []), source, to),
+      command: absentIds.length === 0 ? retry : tsctl('node', 'ls'),
+      causedBy: absentIds.map((nodeId) => `node-down/${nodeId}`),
       serviceIds: members.map(({ serviceId }) => serviceId),
     };
     const occurrence = { id, atMs: failedAtMs, end: undefined };
@@ -39,25 +48,58 @@ export const moveFailed: Check = {
 export const restoreFailed: Check = {
   kind: 'restore-failed',
   subjects: restoreIds,
-  affected: ({ kind, object }, view) => (kind === 'RESTORE' ? [object.id, ...restoreIds(view)] : []),
+  affected: (event, view) =>
+    event.kind === 'RESTORE' ? [event.object.id, ...restoreIds(view)] : changesData(event) ? restoreIds(view) : [],
   judge(view, id, { nowMs }) {
     const restore = view.get('RESTORE', id);
     if (restore === undefined || !hasFailed(restore)) return over;
     const expiresAtMs = restore.updatedAtMs + failureListedMs;
     if (nowMs >= expiresAtMs || view.list('RESTORE').some((other) => repeats(other, restore))) return over;
+    if (isRepaired(view, restore)) return { state: 'removed', cause: 'the data was recovered in another way' };
     const { subject, error, items } = restore.status;
+    const dismiss = tsctl('status', 'ack', `restore-failed/${id}`);
     const names = items.flatMap(({ claims }) => claims.map(({ service }) => service));
     const description = {
       object: subject,
       title: `the restore of ${subject} failed`,
-      cause: error,
-      command: tsctl('operation', 'wait', id),
+      cause: `${error}; if the data needs no restore any more, run \`${dismiss}\``,
+      command: nextCommand(view, restore),
       serviceIds: [...new Set(names)].flatMap((name) => view.byName('SERVICE', name)?.id ?? []),
     };
     const occurrence = { id, atMs: restore.updatedAtMs, end: undefined };
     return { state: 'failing', description, occurrence, expiresAtMs };
   },
 };
+
+/** Whether all the data of a failed restore has since got another current copy, or has come back with the node that was down. */
+function isRepaired(view: View, { status, startedAtMs, updatedAtMs, readyNodeIds }: Restore): boolean {
+  // A restore that has switched made its own copies current, which is no repair.
+  const afterMs = status.isSwitched ? updatedAtMs : startedAtMs;
+  const isBack = ({ data, nodeId, previousNodeId }: Restore['status']['items'][number]): boolean => {
+    const { copies = [], ownerNodeId = '' } = { ...view.get('VOLUME', data.source) };
+    const current = copies.find((copy) => copy.nodeId === ownerNodeId);
+    if (current?.state !== 'COPY_PRESENT' || view.get('NODE', ownerNodeId)?.status.state !== 'READY') return false;
+    const hasReturned = ownerNodeId === previousNodeId && ownerNodeId !== nodeId && !readyNodeIds.includes(ownerNodeId);
+    return hasReturned || (current.sinceMs ?? 0) > afterMs;
+  };
+  return status.items.length > 0 && status.items.every(isBack);
+}
+
+/**
+ * Suggests repeating a restore that has changed nothing, which asks for confirmation first. After the switch, the restored data may have
+ * newer writes, so the command only shows why the services did not start.
+ */
+function nextCommand(view: View, { id, status }: Restore): string {
+  const { subject, backupId, isSwitched, stoppedServices } = status;
+  if (isSwitched) {
+    const names = stoppedServices.filter((name) => view.byName('SERVICE', name) !== undefined);
+    return names.length === 0 ? tsctl('operation', 'wait', id) : tsctl('service', 'ps', '--no-trunc', ...names);
+  }
+  const [, noun, name = '', copy] = /^(volume|stack) (\S+)(?: as (\S+))?$/.exec(subject) ?? [];
+  if (noun === undefined || view.get('BACKUP_RUN', backupId) === undefined) return tsctl('backup', 'ls');
+  const target = [...(copy === undefined ? [] : ['--as', copy]), ...(noun === 'stack' ? ['--stack'] : []), name];
+  return tsctl('backup', 'restore', '--backup', backupId, ...target);
+}
 
 function restoreIds(view: View): string[] {
   return view.list('RESTORE').map(({ id }) => id);

@@ -159,6 +159,6 @@ function describe(
         : tsctl('service', 'stats', '--since', '1h', spec.name),
     serviceIds: [id],
     grade: errorShare(counts) >= 0.5 ? 1 : 0,
-    causedBy: ['crash-loop', 'tasks-failing', 'domain-failing'].map((cause) => `${cause}/${id}`),
+    causedBy: ['crash-loop', 'restarting', 'tasks-failing', 'domain-failing'].map((cause) => `${cause}/${id}`),
   };
 }

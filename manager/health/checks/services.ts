@@ -3,14 +3,21 @@ import { crashLoopFailuresMin } from '../../../proto/model/services/crash-loop.t
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { isGlobal, optionsOf, type Deployment, type Service, type Task } from '../../../proto/model/index.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
+import { ranOutOfMemory } from '../../../proto/model/legacy/error-kinds.ts';
 import { stackOf } from '../../../proto/model/stacks/stack.ts';
 import { isWanted } from '../../../proto/model/services/task-state.ts';
 import { hasFailed, isServing, slotOf } from '../../../proto/model/services/task-status.ts';
 import { isStandby, needsTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
+import { deployAdvice, updateAdvice } from './release-advice.ts';
 import { covered, flapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
 
 export const serviceRemoved: Verdict = { state: 'removed', cause: 'the service was removed' };
+
+export const leftToJobChecks: Verdict = {
+  state: 'removed',
+  cause: 'the runs of a scheduled job are reported as job-failing',
+};
 
 export function serviceOf(view: View, id: string): Service | undefined {
   const service = view.get('SERVICE', id);
@@ -18,6 +25,12 @@ export function serviceOf(view: View, id: string): Service | undefined {
 }
 
 export const allServices = (view: View): string[] => view.list('SERVICE').map(({ id }) => id);
+
+/** The subjects of a check that judges each service by its tasks. */
+export const ofServiceTasks: Pick<Check, 'subjects' | 'affected'> = {
+  subjects: allServices,
+  affected: ({ kind, object }) => (kind === 'TASK' ? [object.serviceId] : kind === 'SERVICE' ? [object.id] : []),
+};
 
 /**
  * The start of a sentence about routes, such as `shop.test is` or `shop.test and 2 more domains are`. It says "routes" if any has a path.
@@ -47,25 +60,36 @@ export function traceCommand(service: Service, route: DomainRoute): string {
   return tsctl('network', 'trace', `${scheme}://${formatRoute(route).replace(/^\*/, 'any')}`);
 }
 
-/** The command to suggest for a failed task: `service logs`, or `service ps` for a rejected task, which has never run and so has no log. */
-export function failureCommand(service: string, task: Task | undefined): string {
-  return task?.status.state === 'REJECTED'
-    ? tsctl('service', 'ps', '--no-trunc', service)
-    : tsctl('service', 'logs', '--tail', '50', service);
+export function logsCommand(service: string): string {
+  return tsctl('service', 'logs', '--tail', '50', service);
+}
+
+/**
+ * The command to suggest for a failed task. That is usually `service logs`, but a rejected task has no log, and a task that was killed for
+ * lack of memory could not write the cause to its log.
+ */
+export function failureCommand({ spec }: Service, task: Task | undefined): string {
+  const { name } = spec;
+  if (task?.status.state === 'REJECTED') return tsctl('service', 'ps', '--no-trunc', name);
+  if (task === undefined || !ranOutOfMemory(task.status)) return logsCommand(name);
+  const { memoryBytes } = task.spec.limits;
+  if (memoryBytes === 0) return tsctl('node', 'stats');
+  if (memoryBytes !== spec.task.limits.memoryBytes) return tsctl('service', 'ps', '--no-trunc', name);
+  return tsctl('service', 'update', '--limit-memory', `${2 * Math.ceil(memoryBytes / 2 ** 20)}M`, name);
 }
 
 export const crashLoop: Check = {
   kind: 'crash-loop',
   // Delay the end of the problem, because a new spec resets the count of crashes and needs time to show whether it works.
   delayMs: (_, state) => (state === 'ok' ? flapMs : 0),
-  subjects: allServices,
-  affected: ({ kind, object }) => (kind === 'TASK' ? [object.serviceId] : kind === 'SERVICE' ? [object.id] : []),
+  ...ofServiceTasks,
   judge(view, id, { isOpen }) {
     const service = serviceOf(view, id);
     if (service === undefined) return serviceRemoved;
     const { name, mode, replicas } = service.spec;
     if (service.stopped === true || (!isGlobal(mode) && replicas === 0))
       return { state: 'removed', cause: 'the service was stopped' };
+    if (optionsOf(service).schedule !== undefined) return leftToJobChecks;
     if (!isCrashing(view, service)) {
       const { running, completed } = view.taskCounts(service);
       const works = isOpen && running + completed > 0 && !hasCrashes(view.tasksOfService(id), 0);
@@ -77,7 +101,7 @@ export const crashLoop: Check = {
       object: name,
       title: `service ${name} keeps failing${outageText(view, service)}`,
       cause: `a task failed ${crashLoopFailuresMin} or more times in a row${reasonText(last?.status)}`,
-      command: failureCommand(name, last),
+      command: failureCommand(service, last),
       serviceIds: [id],
       isCritical: true,
     };
@@ -139,9 +163,12 @@ const servicesOf = (view: View, stack: string): Service[] =>
 export const deployFailed: Check = {
   kind: 'deploy-failed',
   subjects: (view) => view.list('DEPLOYMENT').map(({ status }) => status.stack),
-  affected({ kind, action, object }) {
+  affected({ kind, action, object, previous }) {
     if (kind === 'DEPLOYMENT') return [object.status.stack];
-    return kind === 'SERVICE' && (object.removing || action === 'removed') ? [stackOf(object.spec) ?? []].flat() : [];
+    if (kind === 'TASK') return object.status.state === previous?.status.state ? [] : [stackOf(object) ?? []].flat();
+    if (kind !== 'SERVICE') return [];
+    const isChanged = object.removing || action === 'removed' || object.specVersion !== previous?.specVersion;
+    return isChanged ? [stackOf(object.spec) ?? []].flat() : [];
   },
   judge(view, stack, { isOpen }) {
     const last = lastResult(view, stack);
@@ -153,8 +180,7 @@ export const deployFailed: Check = {
     const { rollback } = last.status;
     const isUndone = rollback !== undefined && rollback.error === undefined;
     const title = `the deploy of stack ${stack} failed${isUndone ? ' and was rolled back' : ''}`;
-    const command = tsctl('stack', isUndone ? 'history' : 'status', stack);
-    return { state: 'failing', description: { object: stack, title, cause, command, stack } };
+    return { state: 'failing', description: { object: stack, title, ...deployAdvice(view, last, cause), stack } };
   },
 };
 
@@ -164,6 +190,8 @@ export const updateFailed: Check = {
   subjects: allServices,
   affected({ kind, object }, view) {
     if (kind === 'SERVICE') return [object.id];
+    if (kind === 'TASK')
+      return view.get('SERVICE', object.serviceId)?.update.state === 'UPDATE_PAUSED' ? [object.serviceId] : [];
     if (kind !== 'DEPLOYMENT' || object.status.state === 'DEPLOYMENT_RUNNING') return [];
     return servicesOf(view, object.status.stack).map(({ id }) => id);
   },
@@ -179,10 +207,10 @@ export const updateFailed: Check = {
     }
     if (isReportedByDeploy(view, service)) return unknown;
     const { name } = service.spec;
-    const command = tsctl('service', 'ps', '--no-trunc', name);
+    const advice = updateAdvice(view, service, cause);
     return {
       state: 'failing',
-      description: { object: name, title: `the update of service ${name} failed`, cause, command, serviceIds: [id] },
+      description: { object: name, title: `the update of service ${name} failed`, ...advice, serviceIds: [id] },
     };
   },
 };

@@ -1,13 +1,16 @@
-import { isJob, type Service } from '../../../proto/model/index.ts';
+import { isJob, optionsOf, type Service } from '../../../proto/model/index.ts';
+import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import { obstacleOf } from '../../../proto/model/legacy/error-kinds.ts';
 import { domainOf } from '../../../proto/model/routes/routes.ts';
 import { slotFaults, type SlotFault } from '../../../proto/model/health/slot-fault.ts';
 import { countTasks } from '../../routes/index.ts';
 import type { View } from '../../store/index.ts';
-import { covered, flapMs, tsctl, type Check } from '../check.ts';
+import { covered, flapMs, tsctl, type Check, type Description } from '../check.ts';
 import {
   allServices,
   failureCommand,
   isCrashing,
+  leftToJobChecks,
   outageText,
   serviceOf,
   serviceRemoved,
@@ -37,8 +40,10 @@ export const tasksFailing: Check = {
     const service = serviceOf(view, id);
     if (service === undefined) return serviceRemoved;
     if (service.stopped === true) return { state: 'removed', cause: 'the service was stopped' };
-    if (isCrashing(view, service)) return covered;
+    const isScheduled = optionsOf(service).schedule !== undefined;
+    if (!isScheduled && isCrashing(view, service)) return covered;
     const fault = faultOf(view, service, nowMs);
+    if (isScheduled && fault?.kind === 'failed') return leftToJobChecks;
     if (fault === undefined) return { state: 'ok', cause: 'its tasks no longer fail' };
     const { name, mode } = service.spec;
     const { readyTasks, desiredTasks } = countTasks(view, service);
@@ -48,7 +53,8 @@ export const tasksFailing: Check = {
         ? `job ${name} ${fault.kind === 'failed' ? 'has failed' : 'cannot run'}`
         : `service ${name} has ${readyTasks} of ${desiredTasks} tasks ready${outageText(view, service)}`,
       cause: fault.cause,
-      command: commandOf(service, fault),
+      ...adviceOf(service, fault),
+      causedBy: causesOf(view, fault),
       serviceIds: [id],
       isCritical: readyTasks === 0 && !isJob(mode),
     };
@@ -62,11 +68,37 @@ export function faultOf(view: View, { id }: Service, nowMs: number): SlotFault |
   return faults.find(({ kind, task }) => kind !== 'unplaced' || !task.storage?.stopFirst);
 }
 
+/** The IDs of the problems that would explain a slot's fault. */
+function causesOf(view: View, { kind, task }: SlotFault): string[] {
+  if (kind === 'node-down') return [`node-down/${task.nodeId}`];
+  if (kind !== 'unplaced') return [`restarting/${task.serviceId}`];
+  // A task without a node may be waiting for the node that has its data, or for the node on which its predecessor ran.
+  const sources = dataMountsOf(task).map(({ source }) => source);
+  const claims = sources.flatMap((source) => view.get('VOLUME', source)?.claims ?? []);
+  const [previous] = view
+    .tasksOfService(task.serviceId)
+    .filter(({ slot, nodeId }) => slot === task.slot && slot !== 0 && nodeId !== '')
+    .toSorted((a, b) => b.createdAtMs - a.createdAtMs);
+  const nodeIds = [
+    ...claims.filter(({ service, slot }) => service === task.serviceName && slot === task.slot),
+    previous ?? task,
+  ].map(({ nodeId }) => nodeId);
+  return [
+    ...sources.map((source) => `volume-unavailable/${source}`),
+    ...nodeIds.flatMap((nodeId) => [`node-down/${nodeId}`, `disk-low/${nodeId}`]),
+  ];
+}
+
+function adviceOf(service: Service, fault: SlotFault): Pick<Description, 'command' | 'wait'> {
+  return fault.kind === 'unplaced' && obstacleOf(fault.task.status) === 'OBSTACLE_DATA_HELD'
+    ? { command: tsctl('operation', 'ls'), wait: 'the task starts once the operation on its data has ended' }
+    : { command: commandOf(service, fault) };
+}
+
 function commandOf(service: Service, { kind, task, isPortWrong }: SlotFault): string {
   const [route] = domainOf(service)?.routes ?? [];
   if (isPortWrong && route !== undefined) return traceCommand(service, route);
-  if (kind === 'node-down') return tsctl('node', 'ls');
-  return kind === 'unplaced'
+  return kind === 'unplaced' || kind === 'node-down'
     ? tsctl('service', 'ps', '--no-trunc', task.serviceName)
-    : failureCommand(task.serviceName, task);
+    : failureCommand(service, task);
 }

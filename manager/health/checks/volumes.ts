@@ -2,7 +2,16 @@ import type { Replication } from '../../../proto/gen/tallship/v1/Replication.ts'
 import { promotableStandbys } from '../../../proto/model/data/recovery-advice.ts';
 import { volumeOptionsOf, type ReplicationOptions } from '../../../proto/model/data/replication-options.ts';
 import type { View } from '../../store/index.ts';
-import { durationText, flapMs, timeText, tsctl, unknown, type Check, type Verdict } from '../check.ts';
+import {
+  durationText,
+  flapMs,
+  timeText,
+  tsctl,
+  unknown,
+  type Check,
+  type Description,
+  type Verdict,
+} from '../check.ts';
 
 /** A copy is late when it is older than two replication intervals plus this margin. */
 const copySlackMs = 60_000;
@@ -69,7 +78,11 @@ export const copyLate: Check = {
         title: `a copy of volume ${name} is late`,
         cause,
         command: listCommand,
+        causedBy: lateCauses(view, name, { standbys, shortage }),
         serviceIds: usersOf(view, name),
+        ...(snapshot === undefined &&
+          hostname !== '' &&
+          reason === '' && { wait: `the first copy is being sent to ${hostname}` }),
       };
       const isFirstTransfer = snapshot === undefined && hostname !== '' && reason === '';
       return {
@@ -80,12 +93,39 @@ export const copyLate: Check = {
     }),
 };
 
+/** The problems of the nodes that send or receive a volume's copies. If no node can take a copy, any node's problem may be the reason. */
+function lateCauses(
+  view: View,
+  name: string,
+  { standbys, shortage }: Pick<Replication, 'standbys' | 'shortage'>,
+): string[] {
+  const nodeIds =
+    shortage === ''
+      ? [view.get('VOLUME', name)?.ownerNodeId ?? '', ...standbys.map(({ nodeId }) => nodeId)]
+      : view.list('NODE').map(({ id }) => id);
+  return nodeIds.flatMap((id) => [`node-down/${id}`, `pool-low/${id}`]);
+}
+
+/** A promotion by hand is suggested only if none is running or due, because it could choose an older copy or skip the fence. */
+function recoveryOf(replication: Replication, { failover }: ReplicationOptions): Pick<Description, 'command' | 'wait'> {
+  const { id, promotion, failoverError } = replication;
+  if (promotion?.error === '') return { command: listCommand, wait: 'a standby copy is taking over' };
+  if (promotableStandbys(replication).length === 0) return { command: listCommand };
+  return failover === 'auto' && failoverError === ''
+    ? {
+        command: listCommand,
+        wait: 'the automatic failover starts once the lost node can no longer write to the volume',
+      }
+    : { command: tsctl('volume', 'promote', id) };
+}
+
 export const volumeUnavailable: Check = {
   ...ofVolumes,
   kind: 'volume-unavailable',
   delayMs: (_, state) => (state === 'ok' ? flapMs : recoveryMs),
   judge: (view, name) =>
-    ifReplicated(view, name, (replication, { failover }) => {
+    ifReplicated(view, name, (replication, options) => {
+      const { failover } = options;
       const { ownerLostAtMs, failoverError, promoteError, promotion } = replication;
       if (ownerLostAtMs === undefined) return { state: 'ok', cause: 'the volume is available again' };
       const reason =
@@ -94,7 +134,8 @@ export const volumeUnavailable: Check = {
         object: name,
         title: `volume ${name} is unavailable`,
         cause: `its node is down or has lost the data, and no copy has taken over${reason && `: ${reason}`}`,
-        command: promotableStandbys(replication).length > 0 ? tsctl('volume', 'promote', name) : listCommand,
+        ...recoveryOf(replication, options),
+        causedBy: [`node-down/${view.get('VOLUME', name)?.ownerNodeId ?? ''}`],
         serviceIds: usersOf(view, name),
         isCritical: true,
       };
@@ -107,7 +148,7 @@ export const failover: Check = {
   ...ofVolumes,
   kind: 'failover',
   judge(view, name) {
-    const { lastFailover: last, standbys = [] } = view.get('REPLICATION', name) ?? {};
+    const { lastFailover: last, standbys = [], shortage = '', error = '' } = view.get('REPLICATION', name) ?? {};
     if (last === undefined) return { state: 'removed', cause: notReplicated };
     const { copies } = optionsOf(view, name);
     const current = standbys.filter(({ snapshot }) => snapshot !== undefined && snapshot.generation >= last.generation);
@@ -120,6 +161,10 @@ export const failover: Check = {
       title: `volume ${name} failed over from ${last.from} to ${last.to}`,
       cause: `${last.isAutomatic ? 'automatic' : 'manual'} failover; ${lost}${kept}`,
       command: listCommand,
+      ...(shortage + error === '' && {
+        wait: `the volume is in use on ${last.to}, and the cluster is replacing the lost copy`,
+      }),
+      causedBy: view.nodesWithHostname(last.from).map(({ id }) => `node-down/${id}`),
       serviceIds: end === undefined ? usersOf(view, name) : [],
     };
     const occurrence = { id: last.id, atMs: last.atMs, end };

@@ -91,11 +91,11 @@ export class Notified {
   }
 
   get detector(): HealthList {
+    this.asked.resolve();
     return this.#running;
   }
 
   problems(stack = ''): OpenProblem[] {
-    this.asked.resolve();
     return this.#running.list(stack).problems;
   }
 

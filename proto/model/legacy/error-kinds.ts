@@ -31,3 +31,8 @@ export function routeFaultKindOf(kind: RouteFaultKind | undefined, text: string)
   if (text.includes(label.domain.key)) return 'ROUTE_FAULT_LABELS';
   return /port \d+: connection refused/.test(text) ? 'ROUTE_FAULT_REFUSED' : 'ROUTE_FAULT_OTHER';
 }
+
+/** Whether the OOM killer ended a process of the task. Agents report that only at the start of the task's error. */
+export function ranOutOfMemory({ error }: { readonly error: string }): boolean {
+  return error.startsWith('out of memory');
+}

@@ -7,6 +7,7 @@ import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
 import { createControl } from '../../../manager/api/index.ts';
 import { operationsService } from '../../../manager/api/data/operations.ts';
 import { promoteVolume } from '../../../manager/api/data/volume-replication.ts';
+import { jobsService } from '../../../manager/api/services/run-job.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { asHolder, guarded } from '../../../manager/testing/guarded.ts';
 import type { LatestReports } from '../../../manager/volumes/index.ts';
@@ -63,6 +64,7 @@ export async function attachCli(
     Control: { ...control, ...methods },
     VolumeReplication: { Promote: (request) => promoteVolume(cluster.store, request, undefined, latestReports) },
     Operations: operationsService(cluster.store),
+    Jobs: jobsService(cluster.store),
     ...more,
   };
   const services = credential ? await asHolder(own, cluster.store, credential) : guarded(own, cluster.store);

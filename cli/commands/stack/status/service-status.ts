@@ -13,6 +13,7 @@ import {
   type Task,
 } from '../../../../proto/model/index.ts';
 import { judge, restartWarning } from '../../../../proto/model/services/convergence.ts';
+import { successorOf } from '../../../../proto/model/services/rollback-hazard.ts';
 import { domainOf } from '../../../../proto/model/routes/routes.ts';
 import { slotFaults, type SlotFault } from '../../../../proto/model/health/slot-fault.ts';
 import { imageLabel } from '../../../../proto/model/stacks/stack.ts';
@@ -63,6 +64,9 @@ export interface StackView {
   readonly flag: string;
   readonly nodes: ReadonlyMap<string, Node>;
   readonly nowMs: number;
+  readonly services?: readonly Service[];
+  /** Whether `stack rollback` must not be suggested, because it could make things worse. */
+  readonly avoidsRollback?: boolean;
   /** The deployment that is running. It is only needed if a service is stopped. */
   readonly deployment?: DeploymentStatus | undefined;
 }
@@ -145,12 +149,24 @@ function verdictOf(service: Service, tasks: readonly Task[], desired: number, vi
   const name = shortName(view.stack, spec.name);
   const command = (verb: string, rest = ` ${name}`): string => `tsctl stack ${verb}${view.flag}${rest}`;
   const fine = (health: Verdict['health']): Verdict => ({ health, cause: '', next: '' });
+  const successor = service.stopped ? successorOf(service, view.services ?? []) : undefined;
+  if (successor !== undefined && service.awaitedDeployment === undefined)
+    return {
+      health: 'stopped',
+      cause: `it was stopped, and ${shortName(view.stack, successor.spec.name)} may have replaced it`,
+      next: '',
+    };
   if (service.stopped) return stoppedVerdict(service, view, command);
   if (!isGlobal(spec.mode) && desired === 0) return fine('stopped');
   const serving = new Set(tasks.filter(isServing).map(slotOf));
   const impaired = (health: Verdict['health']): Verdict['health'] => (serving.size > 0 ? 'degraded' : health);
   if (update.specVersion === service.specVersion && update.state.endsWith('_PAUSED'))
-    return { health: impaired('failed'), cause: update.message, next: command('rollback', '') };
+    return {
+      health: impaired('failed'),
+      cause: update.message,
+      next:
+        view.avoidsRollback === true || update.state === 'ROLLBACK_PAUSED' ? command('logs') : command('rollback', ''),
+    };
   const [fault] = slotFaults(tasks, { nodeOf: (id) => view.nodes.get(id), nowMs: view.nowMs });
   if (fault !== undefined)
     return { health: impaired(healthOf(fault)), cause: fault.cause, next: nextOf(fault, command) };

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { isRollbackRisky } from '../../../../proto/model/services/rollback-hazard.ts';
 import { ifFound } from '../../../base/if-found.ts';
 import { columnsOf, note, printVerbatim, type Io } from '../../../base/io.ts';
 import { problemsIfKnown, warnOfProblems } from '../../shared/problems.ts';
@@ -78,6 +79,8 @@ export function statusCommand(context: Context): Command {
         flag: isImplied ? '' : ` -p ${stack}`,
         nodes: new Map(nodes.map((node) => [node.id, node])),
         nowMs: Date.now(),
+        services,
+        avoidsRollback: isRollbackRisky(revisions ?? [], services, tasks),
         deployment: latest?.state === 'DEPLOYMENT_RUNNING' ? latest : undefined,
       };
       const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);

@@ -1,0 +1,88 @@
+/** Connects the problem of a service to what may have caused it: a service that it needs, or a failed release. */
+import { isGlobal, isJob, type Service } from '../../../proto/model/index.ts';
+import { successorOf } from '../../../proto/model/services/rollback-hazard.ts';
+import { isServing } from '../../../proto/model/services/task-status.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { namesService } from '../../orchestrator/index.ts';
+import { dependenciesOf, type ChangeEvent, type View } from '../../store/index.ts';
+import { tsctl, type Check, type Description } from '../check.ts';
+import { logsCommand } from './services.ts';
+
+/** Adds causes to the verdicts of a check whose subjects are services. */
+export function withCauses(check: Check): Check {
+  const failing = new Set<string>();
+  return {
+    ...check,
+    affected: (event, view) => [...check.affected(event, view), ...(canChangeCauses(event) ? failing : [])],
+    judge(view, id, context) {
+      const verdict = check.judge(view, id, context);
+      const service = view.get('SERVICE', id);
+      if (verdict.state !== 'failing' || service === undefined) {
+        failing.delete(id);
+        return verdict;
+      }
+      failing.add(id);
+      const description = withDependencies(view, service, verdict.description);
+      const causedBy = [...(description.causedBy ?? []), ...failedReleases(view, service)];
+      return { ...verdict, description: { ...description, causedBy } };
+    },
+  };
+}
+
+function canChangeCauses({ kind, object, previous }: ChangeEvent): boolean {
+  if (kind === 'TASK') return isServing(object) !== (previous !== undefined && isServing(previous));
+  if (kind === 'DEPLOYMENT') return object.status.state !== previous?.status.state;
+  return kind === 'SERVICE';
+}
+
+function withDependencies(view: View, service: Service, description: Description): Description {
+  // A dependency can explain only a failure of the application itself, for which the advice is to read the log.
+  if (description.command !== logsCommand(service.spec.name)) return description;
+  const down = neededServices(view, service).filter(({ id }) => !view.tasksOfService(id).some(isServing));
+  const causes = down.flatMap(({ id }) => [`crash-loop/${id}`, `restarting/${id}`, `tasks-failing/${id}`]);
+  const causedBy = [...(description.causedBy ?? []), ...causes];
+  const stopped = down.find((one) => startCommand(view, one) !== undefined);
+  const command = stopped && startCommand(view, stopped);
+  if (stopped === undefined || command === undefined) return { ...description, causedBy };
+  const cause = `${description.cause}; it needs ${stopped.spec.name}, which is stopped`;
+  const successor = successorOf(stopped, view.lookup('SERVICE', 'stack', stackOf(service.spec) ?? ''));
+  return successor === undefined
+    ? { ...description, causedBy, cause, command }
+    : { ...description, causedBy, cause: `${cause}, and which ${successor.spec.name} may have replaced` };
+}
+
+/** The long-running services of its stack that a service depends on, or names in its command or environment. */
+function neededServices(view: View, { id, spec }: Service): Service[] {
+  const stack = stackOf(spec);
+  if (stack === undefined) return [];
+  const declaredBy = (serviceName: string): string[] => dependenciesOf(view, { serviceName, labels: spec.labels });
+  const declared = declaredBy(spec.name);
+  const { dependencies = [] } = { ...view.lookup('DEPLOYMENT', 'stack', stack).at(-1) };
+  const oneShots = dependencies.filter(({ on }) => on.until === 'UNTIL_COMPLETED').map(({ on }) => on.name);
+  return view.lookup('SERVICE', 'stack', stack).filter((other) => {
+    const { name, mode } = other.spec;
+    if (other.id === id || other.removing || isJob(mode) || oneShots.includes(name)) return false;
+    return declared.includes(name) || (namesService(spec.task, other) && !declaredBy(name).includes(spec.name));
+  });
+}
+
+/** The command that starts a service which a user has stopped or scaled to 0. There is none during a deployment, which would refuse it. */
+export function startCommand(view: View, { spec, stopped, awaitedDeployment }: Service): string | undefined {
+  const stack = stackOf(spec) ?? '';
+  if (view.lookup('DEPLOYMENT', 'running').some(({ status }) => status.stack === stack)) return undefined;
+  if (stopped === true)
+    return awaitedDeployment === undefined ? tsctl('stack', 'start', '-p', stack, spec.name) : undefined;
+  return !isGlobal(spec.mode) && spec.replicas === 0 ? tsctl('service', 'scale', `${spec.name}=1`) : undefined;
+}
+
+/** The IDs of the problems that report the failure of the update or deploy which gave the service its current spec. */
+function failedReleases(view: View, { id, spec, specVersion, update }: Service): string[] {
+  const stack = stackOf(spec) ?? '';
+  const last = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
+  const isWritten = last !== undefined && specVersion > last.startVersion && specVersion <= last.version;
+  const isLeft = last?.status.state === 'DEPLOYMENT_FAILED' && last.status.rollback === undefined;
+  return [
+    ...(isWritten && isLeft ? [`deploy-failed/${stack}`] : []),
+    ...(update.state === 'UPDATE_PAUSED' ? [`update-failed/${id}`] : []),
+  ];
+}

@@ -1,0 +1,56 @@
+/** The next step after a failed deploy or update. A rollback is suggested only while it can neither meet changed data nor undo later work. */
+import { dataMountsOf } from '../../../proto/model/data/data-mounts.ts';
+import { isJob, optionsOf, ownerOfSlot, type Deployment, type Service } from '../../../proto/model/index.ts';
+import {
+  describeRollbackHazard,
+  hasRunOtherImage,
+  isUpgradedDatabase,
+} from '../../../proto/model/services/rollback-hazard.ts';
+import type { View } from '../../store/index.ts';
+import { tsctl, type Description } from '../check.ts';
+
+type Advice = Pick<Description, 'cause' | 'command' | 'wait'>;
+
+export function deployAdvice(view: View, deployment: Deployment, cause: string): Advice {
+  const { stack, rollback, workingRevision } = deployment.status;
+  const later = view.lookup('DEPLOYMENT', 'stack', stack).findLast(({ recorded }) => recorded !== 'exempt');
+  if (later?.status.state === 'DEPLOYMENT_RUNNING')
+    return { cause, command: tsctl('stack', 'wait', stack), wait: 'a later deploy or rollback is running' };
+  if (rollback !== undefined && rollback.error === undefined)
+    return { cause, command: tsctl('stack', 'history', stack) };
+  const inspect = { cause, command: tsctl('stack', 'status', stack) };
+  const target = view.get('REVISION', `${stack}/${workingRevision}`);
+  const services = view.lookup('SERVICE', 'stack', stack);
+  // Each run of a scheduled job has a spec version of its own, so such a job's version says nothing about later changes.
+  const isChanged = (one: Service): boolean => one.specVersion > deployment.version && !optionsOf(one).schedule;
+  if (rollback !== undefined || target === undefined || later?.id !== deployment.id || services.some(isChanged))
+    return inspect;
+  const hazard = services.find((service) => {
+    const { name, mode } = service.spec;
+    const oldImage = target.services.find((spec) => spec.name === name)?.task.container.image;
+    const isMigration =
+      (isJob(mode) && !optionsOf(service).schedule) ||
+      deployment.dependencies.some(({ on }) => on.name === name && on.until === 'UNTIL_COMPLETED');
+    return isMigration
+      ? hasRunOtherImage(service, view.tasksOfService(service.id), oldImage ?? '')
+      : mayHaveChangedData(view, service, oldImage);
+  });
+  return hazard === undefined
+    ? { cause, command: tsctl('stack', 'rollback', stack, String(workingRevision)) }
+    : { ...inspect, cause: `${cause}; ${describeRollbackHazard(hazard.spec.name)}` };
+}
+
+export function updateAdvice(view: View, service: Service, cause: string): Advice {
+  const { spec, previousSpec, update } = service;
+  const inspect = { cause, command: tsctl('service', 'ps', '--no-trunc', spec.name) };
+  if (update.state !== 'UPDATE_PAUSED' || previousSpec === undefined) return inspect;
+  return mayHaveChangedData(view, service, previousSpec.task.container.image)
+    ? { ...inspect, cause: `${cause}; ${describeRollbackHazard(spec.name)}` }
+    : { cause, command: tsctl('service', 'rollback', spec.name) };
+}
+
+function mayHaveChangedData(view: View, service: Service, oldImage: string | undefined): boolean {
+  const tasks = view.tasksOfService(service.id);
+  const writes = dataMountsOf(ownerOfSlot(service, 1)).some(({ mount }) => !mount.readOnly);
+  return (writes ? hasRunOtherImage : isUpgradedDatabase)(service, tasks, oldImage);
+}

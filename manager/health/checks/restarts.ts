@@ -1,0 +1,78 @@
+import { isJob, isUpToDate, isWanted, type Service, type Task } from '../../../proto/model/index.ts';
+import { stableRunMs } from '../../../proto/model/services/crash-loop.ts';
+import { hasFailed, isActive, slotOf } from '../../../proto/model/services/task-status.ts';
+import { covered, durationText, flapMs, timeText, type Check } from '../check.ts';
+import { failureCommand, isCrashing, ofServiceTasks, serviceOf, serviceRemoved } from './services.ts';
+
+/** A replica restarts too often if this many of its tasks end within `windowMs`. */
+const restartsMin = 3;
+const windowMs = 2 * 3_600_000;
+/** The problem ends after twice the longest time between those restarts has passed without another, but no sooner than this. */
+const quietMsMin = 300_000;
+/** Exits with code 0 count only if an earlier task ran this many times as long, because some workers exit regularly by design. */
+const shorteningMin = 10;
+
+interface Series {
+  readonly last: Task;
+  readonly spanMs: number;
+  readonly quietAtMs: number;
+}
+
+/**
+ * Detects replicas that keep restarting although each task runs for too long to be a crash loop. It reads only the stored tasks, so a new
+ * leader comes to the same verdict.
+ */
+export const restarting: Check = {
+  ...ofServiceTasks,
+  kind: 'restarting',
+  delayMs: (_, state) => (state === 'ok' ? flapMs : 0),
+  judge(view, id, { nowMs, isOpen }) {
+    const service = serviceOf(view, id);
+    if (service === undefined) return serviceRemoved;
+    if (service.stopped === true || isJob(service.spec.mode))
+      return { state: 'removed', cause: 'the service was stopped' };
+    if (isCrashing(view, service)) return covered;
+    const tasks = view.tasksOfService(id).toSorted((a, b) => a.createdAtMs - b.createdAtMs);
+    const [series] = [...Map.groupBy(tasks, slotOf).values()]
+      .flatMap((own) => seriesOf(service, own, isOpen) ?? [])
+      .toSorted((a, b) => b.quietAtMs - a.quietAtMs);
+    if (series === undefined || nowMs >= series.quietAtMs) return { state: 'ok', cause: 'its tasks keep running' };
+    const { last, spanMs, quietAtMs } = series;
+    const { name } = service.spec;
+    const reason = last.status.error || `it exited with code ${last.status.exitCode ?? 0}`;
+    const description = {
+      object: name,
+      title: `service ${name} keeps restarting`,
+      cause: `a replica ended ${restartsMin} times in ${durationText(spanMs)}, last at ${timeText(last.status.atMs)}: ${reason}`,
+      command: failureCommand(service, last),
+      serviceIds: [id],
+    };
+    return { state: 'failing', description, expiresAtMs: quietAtMs };
+  },
+};
+
+const lifetimeOf = ({ status }: Task): number => (status.goodSinceMs === 0 ? 0 : status.atMs - status.goodSinceMs);
+
+/** A slot's last restarts under the current spec, if they were close together. `tasks` are the slot's tasks, oldest first. */
+function seriesOf(service: Service, tasks: readonly Task[], isOpen: boolean): Series | undefined {
+  const newest = tasks.at(-1);
+  // Skip a slot that was scaled away, or whose task is not going to be restarted.
+  if (newest === undefined || !isWanted(newest)) return undefined;
+  if (!isActive(newest) && service.spec.task.restart.condition !== 'RESTART_ANY' && !hasFailed(newest))
+    return undefined;
+  const ended = tasks.filter((task) => !isActive(task));
+  const longestMs = Math.max(...ended.map(lifetimeOf));
+  // The history is short, so the long-lived task is soon gone from it. An open problem therefore needs no such evidence.
+  const isUnusual = (task: Task): boolean =>
+    task.status.state === 'COMPLETE' &&
+    (longestMs >= shorteningMin * lifetimeOf(task) || (isOpen && !ended.some(hasFailed)));
+  const restarts = ended
+    .filter((task) => isWanted(task) && task.status.exitCode !== undefined && lifetimeOf(task) >= stableRunMs)
+    .filter((task) => (hasFailed(task) || isUnusual(task)) && isUpToDate(task, service))
+    .slice(-restartsMin);
+  const times = restarts.map(({ status }) => status.atMs);
+  const [last, spanMs] = [restarts.at(-1), Math.max(...times) - Math.min(...times)];
+  if (last === undefined || restarts.length < restartsMin || spanMs > windowMs) return undefined;
+  const gapMs = Math.max(...times.map((atMs, at) => atMs - (times[at - 1] ?? atMs)));
+  return { last, spanMs, quietAtMs: last.status.atMs + Math.max(quietMsMin, 2 * gapMs) };
+}

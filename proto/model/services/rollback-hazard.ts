@@ -1,0 +1,49 @@
+/** Decides when no message may suggest starting an earlier version, because a newer one may have changed or taken over the data. */
+import { processOf, serverOf } from '../data/database-servers.ts';
+import type { Service, Task } from '../objects.ts';
+import { chooseRevision, type Revisions } from '../stacks/revisions.ts';
+
+/** Whether a container of the service's current image has been started, and `oldImage` is another image. */
+export function hasRunOtherImage({ id, spec }: Service, tasks: readonly Task[], oldImage: string | undefined): boolean {
+  const { image } = spec.task.container;
+  const hasStarted = ({ status }: Task): boolean =>
+    ['STARTING', 'RUNNING'].includes(status.state) || status.exitCode !== undefined;
+  return (
+    oldImage !== undefined &&
+    oldImage !== image &&
+    tasks.some((task) => task.serviceId === id && task.spec.container.image === image && hasStarted(task))
+  );
+}
+
+/** Whether the service is a database whose current image may have converted the files that `oldImage` wrote. */
+export function isUpgradedDatabase(service: Service, tasks: readonly Task[], oldImage: string | undefined): boolean {
+  return hasRunOtherImage(service, tasks, oldImage) && serverOf(processOf(service.spec)) !== undefined;
+}
+
+/** Whether a plain `stack rollback` would follow a rollback that has failed, or start an earlier image of a database. */
+export function isRollbackRisky(revisions: Revisions, services: readonly Service[], tasks: readonly Task[]): boolean {
+  const last = revisions.at(-1);
+  if (last?.action === 'rollback' && last.status !== 'healthy') return true;
+  const choice = chooseRevision('', revisions, 0);
+  return (
+    'target' in choice && services.some((one) => isUpgradedDatabase(one, tasks, choice.target.images[one.spec.name]))
+  );
+}
+
+export function describeRollbackHazard(name: string): string {
+  return `the new image of ${name} may have changed its data, so a rollback is safe only if the old version can still read that data`;
+}
+
+/**
+ * The database that may have replaced a stopped one, as in a major upgrade: it has the same engine and another image, and was created later.
+ * Starting the stopped database would let a forgotten client write to outdated data.
+ */
+export function successorOf(stopped: Service, services: readonly Service[]): Service | undefined {
+  const engineOf = ({ spec }: Service): string | undefined => serverOf(processOf(spec))?.engine;
+  const engine = engineOf(stopped);
+  const isNewer = ({ createdAtMs, spec }: Service): boolean =>
+    createdAtMs > stopped.createdAtMs && spec.task.container.image !== stopped.spec.task.container.image;
+  return engine === undefined
+    ? undefined
+    : services.find((one) => one.stopped !== true && isNewer(one) && engineOf(one) === engine);
+}
