@@ -42,7 +42,7 @@ export interface Model extends Snapshot {
 }
 
 /** Below this share of failed attempts, a flow counts as degraded. */
-export const failedShareMin = 0.1;
+const failedShareMin = 0.1;
 
 /** Builds the display model. If the leader's `problems` are known, they alone decide which services and hosts are faulty. */
 export function modelOf(snapshot: Snapshot, problems?: readonly Problem[], domains: readonly Domain[] = []): Model {

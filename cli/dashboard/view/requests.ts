@@ -1,9 +1,9 @@
+import { errorLevel } from '../../../proto/model/health/request-health.ts';
+import { failedRequestsMin } from '../../../proto/model/routes/request-stats.ts';
 import type { Health, Requests, Service } from '../api.ts';
-import { failedShareMin } from './model.ts';
 import { latency, percent, perSecond } from './text.ts';
 
-/** Fewer errors than this in a minute colour no line. */
-const errorsMin = 5;
+const healthOfLevel = { normal: 'ok', elevated: 'degraded', failing: 'failed' } as const;
 
 /** The requests of several services as one, with the latency of the slowest. Undefined if none was measured. */
 export function requestsOf(services: readonly Service[]): Requests | undefined {
@@ -23,11 +23,11 @@ export function errorPercentOf({ count, errors }: Requests): number | undefined 
   return count === 0 ? undefined : (100 * errors) / count;
 }
 
-/** The colour of the line that carries the requests. It follows the share of errors, as that of a connection follows its failed attempts. */
+/** The colour of the line that carries the requests. It follows the share of errors, by the thresholds of the health checks. */
 export function requestHealth(requests: Requests | undefined): Health {
   if (requests === undefined || requests.count === 0) return 'unknown';
-  if (requests.errors < errorsMin) return 'ok';
-  return requests.errors >= failedShareMin * requests.count ? 'failed' : 'degraded';
+  if (requests.errors < failedRequestsMin) return 'ok';
+  return healthOfLevel[errorLevel(requests.errors / requests.count)];
 }
 
 export function describeErrors(requests: Requests): string {
