@@ -22,7 +22,7 @@ import type { HostNetwork } from './network/index.ts';
 import { describeNode } from './node-description.ts';
 import type { Runtime } from './runtime/index.ts';
 import { openBus, TransferPort, type Bus, type Session } from './session/index.ts';
-import { NodeTelemetry, type TelemetryOptions } from './telemetry/index.ts';
+import { certificateStats, NodeTelemetry, type TelemetryOptions } from './telemetry/index.ts';
 import type { VolumeStore } from './volume/index.ts';
 import { WorkerNode } from './worker-node.ts';
 import { DiskMonitor, ImageCollector, retainedImages, type DiskOptions } from './worker/disk/index.ts';
@@ -124,8 +124,12 @@ export class ClusterNode {
     const collector = new ImageCollector({ ...options, retained: retainedImages(managers, credentials) });
     this.#diskMonitor = new DiskMonitor({ ...options, collector, onChange: () => this.#session.reportDescription() });
     const takeRequests = () => this.#ingress.requestCounter?.take();
-    const diskUsage = () => this.#diskMonitor.usage();
-    this.#telemetry = new NodeTelemetry(nodeId, this.#bus, { ...options, diskUsage, takeRequests });
+    const otherStats = () => ({
+      ...this.#diskMonitor.usage(),
+      ...this.#diskMonitor.poolUsage(),
+      ...certificateStats(credentials().certificate),
+    });
+    this.#telemetry = new NodeTelemetry(nodeId, this.#bus, { ...options, otherStats, takeRequests });
   }
 
   get nodeId(): string {

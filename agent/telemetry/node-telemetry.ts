@@ -2,6 +2,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { sleep, type Clock, type Log } from '../../proto/base/index.ts';
+import type { NodeStats } from '../../proto/gen/tallship/v1/NodeStats.ts';
 import type { PathHealth } from '../../proto/model/network/path-health.ts';
 import type { RequestStats } from '../../proto/model/routes/request-stats.ts';
 import {
@@ -29,7 +30,8 @@ export interface TelemetryOptions {
   readonly runDirectory: string;
   /** The requests that this node's proxy has completed since the last call. */
   readonly takeRequests?: () => Promise<RequestStats[]> | undefined;
-  readonly diskUsage?: () => { diskBytes: number; diskTotalBytes: number } | undefined;
+  /** The node's statistics besides CPU and memory. */
+  readonly otherStats?: () => Partial<NodeStats>;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -132,7 +134,7 @@ export class NodeTelemetry {
     };
     this.droppedRecords += flow.publish({ ...header, ...flows, paths });
     const { stats, containers } = this.#sampler.sample();
-    stat.publish({ ...header, stats: { ...stats, ...this.#options.diskUsage?.() }, containers, requests });
+    stat.publish({ ...header, stats: { ...stats, ...this.#options.otherStats?.() }, containers, requests });
   }
 
   async #openPublisher(kind: ReportKind): Promise<ReportPublisher> {

@@ -42,7 +42,7 @@ export interface DataCopy {
 type Users = ReadonlyMap<string, readonly DataUser[]>;
 
 export function dataCopiesOf(view: View): DataCopy[] {
-  const users = usersBySource(view);
+  const users = usersBySource(view, view.list('SERVICE'));
   const nodes = currentNodes(view);
   const recorded = new Set<string>();
   const copies = view.list('VOLUME').flatMap((volume) =>
@@ -67,6 +67,22 @@ export function dataCopiesOf(view: View): DataCopy[] {
   const isOnly = ({ source, users: [user], skipped }: DataCopy): boolean =>
     counts.get(source)?.length === 1 || (user?.anonymous !== undefined && skipped === '');
   return [...copies, ...others.map((copy) => (isOnly(copy) ? { ...copy, slot: 0 } : copy))];
+}
+
+/**
+ * The copies of the data that some services use. Unlike `dataCopiesOf`, it reads no other service or volume, so `users` has only these
+ * services, and a copy without a volume record has no `slot`.
+ */
+export function dataCopiesOfServices(view: View, services: readonly Service[]): DataCopy[] {
+  const users = usersBySource(view, services);
+  const entries = new Map(
+    services.flatMap((service) => dataOf(service, view)).map((entry) => [`${entry.nodeId} ${entry.source}`, entry]),
+  );
+  return [...entries.values()].flatMap(({ source, nodeId }) => {
+    const [node, volume] = [view.get('NODE', nodeId ?? ''), view.get('VOLUME', source)];
+    if (node !== undefined) return copyOn(view, users, node, source, undefined);
+    return volume?.copies.flatMap((copy) => recordedCopy(view, users, volume, copy)) ?? [];
+  });
 }
 
 function recordedCopy(view: View, users: Users, volume: Volume, copy: Copy): DataCopy[] {
@@ -127,9 +143,9 @@ function usage(
   return { users, skipped: first?.exclusion ?? '', isExcluded: first?.isExcluded === true };
 }
 
-function usersBySource(view: View): Users {
+function usersBySource(view: View, services: readonly Service[]): Users {
   const users = new Map<string, DataUser[]>();
-  for (const service of view.list('SERVICE').filter(({ removing }) => !removing)) {
+  for (const service of services.filter(({ removing }) => !removing)) {
     const labels = backupLabelsOf(service.spec.labels);
     for (const { source, target, anonymous, nodeId, exclusion } of dataOf(service, view)) {
       const key = nodeId === undefined ? source : `${nodeId} ${source}`;

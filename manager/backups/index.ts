@@ -1,6 +1,6 @@
-export { dataCopiesOf, type DataCopy } from './copies.ts';
+export { dataCopiesOf, dataCopiesOfServices, type DataCopy } from './copies.ts';
 export { BackupLeader } from './leader.ts';
 export { addBackupMetrics } from './metrics.ts';
 export { dumpCandidates } from './plan.ts';
-export { overviewOf, requireConfig } from './settings.ts';
+export { overviewOf, requireConfig, turnedOff } from './settings.ts';
 export { watchBackups } from './watch.ts';

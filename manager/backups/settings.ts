@@ -17,6 +17,9 @@ import { timeAfter } from '../orchestrator/schedule.ts';
 import { clusterVersion, type Transaction, type View } from '../store/index.ts';
 import { defaultRetention } from './retention.ts';
 
+/** The value of `paused` after `backup configure --off`. */
+export const turnedOff = 'turned off by a user';
+
 export const defaultSchedule = '0 3 * * *';
 const retryDelaysMs = [2, 10, 30, 120, 360].map((minutes) => minutes * 60_000);
 
@@ -76,7 +79,7 @@ export function checkSettings({ schedule, retention }: ConfigureBackupsRequest, 
 export function applySettings(tx: Transaction, request: ConfigureBackupsRequest): void {
   const config = requireConfig(tx);
   const { schedule = config.schedule, retention = config.retention, isPaused } = request;
-  const paused = isPaused === undefined ? config.paused : isPaused ? 'turned off by a user' : '';
+  const paused = isPaused === undefined ? config.paused : isPaused ? turnedOff : '';
   const isSameTime = schedule === config.schedule && paused === config.paused && config.nextRunAtMs > 0;
   const nextRunAtMs = isSameTime ? config.nextRunAtMs : nextRunAfter(schedule, tx.nowMs);
   tx.patch('BACKUP_CONFIG', backupConfigId, { schedule, retention, paused, nextRunAtMs });

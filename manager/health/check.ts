@@ -102,6 +102,9 @@ export function weightOf(description: Description): number {
 /** The maximum length of each text, in characters. With these limits, a message fits into ntfy's 4096 bytes. */
 const lengthMax = { object: 140, title: 200, cause: 400, command: 300, wait: 200 } as const;
 
+/** The length above which a command is cut off, and so no longer works. */
+export const commandLengthMax = lengthMax.command;
+
 export function asText({ object, title, cause, command, wait }: Text): Text {
   return {
     object: oneLine(object, lengthMax.object),

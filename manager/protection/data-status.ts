@@ -7,7 +7,7 @@ import { membersOn } from '../scheduler/index.ts';
 import type { View } from '../store/index.ts';
 import { keptDataOf, type DataEntry } from '../volumes/inventory/data-inventory.ts';
 import { holdOn } from '../volumes/hold.ts';
-import { currentNodes, hasUnrecordedData, stateOn } from '../volumes/inventory/node-inventory.ts';
+import { currentNodes, hasUnrecordedData, stateOn, successorOf } from '../volumes/inventory/node-inventory.ts';
 import { explainUnavailable } from '../volumes/placement/pin-messages.ts';
 import { isReady } from '../volumes/move/state.ts';
 import { protectionOf, shortfallsByVolume } from '../volumes/settings/index.ts';
@@ -26,7 +26,6 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
   const all = dataCopiesOf(view);
   const copies = Map.groupBy(all, ({ source }) => source);
   const dumps = dumpCandidates(view, all);
-  const items = itemsBySource(newestFirst(view.list('BACKUP_RUN')).filter(isRestorable));
   const shortfalls = shortfallsByVolume(view);
   const noBackups = explainNoBackups(view);
   return entries.flatMap(({ service, entry }) => {
@@ -36,7 +35,9 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
       const exclusion = copy ? exclusionOf(copy, dumps) : entry.exclusion;
       // If the volume has only one copy, accept a backup from any node, so that backups still count after a move.
       const isOnly = found.length === 1 && entry.exclusion === '';
-      const saved = items.get(source)?.find(({ item }) => isSaved(item) && (isOnly || item.nodeId === copy?.nodeId));
+      const newestBackup = isOnly
+        ? newestBackupOf(view, source, undefined)
+        : copy && newestBackupOf(view, source, copy.nodeId);
       const { standbys = [], error = '' } = (copy && protectionOf(source, view, nowMs)) ?? {};
       const [newestCopy] = standbys
         .filter(({ nodeId, takenAtMs }) => takenAtMs !== undefined && view.get('NODE', nodeId) !== undefined)
@@ -55,7 +56,7 @@ export function listData(view: View, serviceIds: readonly string[], nowMs: numbe
         nodeId: copy?.nodeId ?? '',
         hostname: copy?.hostname ?? '',
         ...(newestCopy && { newestCopy }),
-        ...(saved && { newestBackup: { id: saved.run.id, capturedAtMs: saved.item.capturedAtMs } }),
+        ...(newestBackup && { newestBackup }),
         exclusion,
         problems: [
           ...new Set([loss, copy && explainSharedNode(service, copy, view), ...(ofCopies ?? []), ofBackups]),
@@ -86,7 +87,7 @@ function explainLoss({ source, nodeId }: DataCopy, view: View): string | undefin
   return isClaimed && !isReady(nodeId, view) ? explainUnavailable(source, nodeId, new Volumes(view)) : undefined;
 }
 
-function explainSharedNode(service: string, { nodeId, hostname }: DataCopy, view: View): string | undefined {
+export function explainSharedNode(service: string, { nodeId, hostname }: DataCopy, view: View): string | undefined {
   const members = membersOn(nodeId, service, view);
   if (members.length < 2) return undefined;
   return `the members ${members.join(', ')} share ${hostname}, and would fail together; move the volume of one to another node`;
@@ -101,20 +102,51 @@ function describeOtherData(source: string, view: View): string[] {
   // Report nothing while an operation such as a move or a promotion is working on the volume, because the target node has the volume before
   // the store records that.
   if (record === undefined || holdOn(source, view) !== undefined) return [];
-  const { lastFailover: last, cleanups } = record;
-  const isPending = last !== undefined && cleanups.some(({ keepAs }) => keepAs === last.divergedVolume);
-  const ofNodes = currentNodes(view).flatMap((node) => {
-    const { hostname } = node.description;
-    const kept = record.kept.filter(
-      (one) => one.hostname === hostname && stateOn(view, node, one.name) === 'STORAGE_USED',
-    );
-    const notes = kept.map(
-      ({ name }) => `${hostname} keeps diverged data in volume ${name}; ${divergedAdvice(name, hostname)}`,
-    );
-    if (hasUnrecordedData(view, node, source)) notes.push(`${hostname} has a separate volume of this name`);
-    return notes;
-  });
-  return isPending ? [`it failed over from ${last.from}, which may have later writes`, ...ofNodes] : ofNodes;
+  const diverged = divergedVolumesOf(source, view).map(({ name, hostname, isPending }) =>
+    isPending
+      ? `it failed over from ${hostname}, which may have later writes`
+      : `${hostname} keeps diverged data in volume ${name}; ${divergedAdvice(name, hostname)}`,
+  );
+  const separate = currentNodes(view).filter((node) => hasUnrecordedData(view, node, source));
+  return [
+    ...diverged,
+    ...separate.map(({ description }) => `${description.hostname} has a separate volume of this name`),
+  ];
+}
+
+export interface DivergedVolume {
+  readonly name: string;
+  readonly nodeId: string;
+  readonly hostname: string;
+  /** Whether the node has yet to set the data aside under `name`, which it does when it returns. */
+  readonly isPending: boolean;
+}
+
+/** The volumes that keep, or will keep, writes that a replicated volume lacks. */
+export function divergedVolumesOf(source: string, view: View): DivergedVolume[] {
+  const { lastFailover: last, cleanups = [], kept = [] } = view.get('REPLICATION', source) ?? {};
+  const cleanup = cleanups.find(({ keepAs }) => keepAs === last?.divergedVolume);
+  const pending = last && cleanup && { name: cleanup.keepAs, nodeId: cleanup.nodeId, hostname: last.from };
+  const present = kept.flatMap(({ name, hostname }) =>
+    view
+      .nodesWithHostname(hostname)
+      .filter((node) => successorOf(view, node.id, hostname) === undefined)
+      .filter((node) => stateOn(view, node, name) === 'STORAGE_USED')
+      .map(({ id: nodeId }) => ({ name, nodeId, hostname, isPending: false })),
+  );
+  return pending === undefined ? present : [{ ...pending, isPending: true }, ...present];
+}
+
+/** The items of the restorable backups by source, newest first. They are indexed again only when a backup run changes. */
+const itemsByStamp = new WeakMap<object, ReturnType<typeof itemsBySource>>();
+
+/** The newest backup of a volume or directory: of its copy on the node `nodeId`, or of any copy if that is undefined. */
+export function newestBackupOf(view: View, source: string, nodeId: string | undefined): DataStatus['newestBackup'] {
+  const stamp = view.stamp('BACKUP_RUN');
+  const items = itemsByStamp.get(stamp) ?? itemsBySource(newestFirst(view.list('BACKUP_RUN')).filter(isRestorable));
+  itemsByStamp.set(stamp, items);
+  const saved = items.get(source)?.find(({ item }) => isSaved(item) && (nodeId ?? item.nodeId) === item.nodeId);
+  return saved && { id: saved.run.id, capturedAtMs: saved.item.capturedAtMs };
 }
 
 /** The data entries of a service, sorted by slot. Slots that share a volume have one entry. */

@@ -1,2 +1,2 @@
-export { listData } from './data-status.ts';
-export { listShortfalls, shortfallsOfLeaving } from './shortfalls.ts';
+export { divergedVolumesOf, explainSharedNode, listData, newestBackupOf } from './data-status.ts';
+export { listShortfalls, repositoryHostOf, shortfallsOfLeaving } from './shortfalls.ts';

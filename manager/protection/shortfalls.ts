@@ -1,6 +1,6 @@
 import type { ShortfallList } from '../../proto/gen/tallship/v1/ShortfallList.ts';
 import { backupConfigId } from '../../proto/model/backups/backups.ts';
-import { describeSource } from '../../proto/model/index.ts';
+import { describeSource, type Node } from '../../proto/model/index.ts';
 import { dataCopiesOf, type DataCopy } from '../backups/index.ts';
 import type { View } from '../store/index.ts';
 import { isUp, shortfallsByVolume } from '../volumes/settings/index.ts';
@@ -31,16 +31,21 @@ function hasBackups(view: View): boolean {
   return view.get('BACKUP_CONFIG', backupConfigId)?.target !== undefined;
 }
 
+/** The backup directory, if only one node has it. `node` is undefined if that node was removed. */
+export function repositoryHostOf(view: View): { path: string; node: Node | undefined } | undefined {
+  const { path = '', nodeId = '' } = view.get('BACKUP_CONFIG', backupConfigId)?.target?.directory ?? {};
+  return nodeId === '' ? undefined : { path, node: view.get('NODE', nodeId) };
+}
+
 /** Why nothing is backed up, although backups are configured. */
 export function explainNoBackups(view: View, leavingId?: string): string | undefined {
   const { target, paused } = view.get('BACKUP_CONFIG', backupConfigId) ?? {};
   if (target === undefined) return undefined;
   if (paused !== '')
     return `no volume is backed up: backups are off (${paused}); run \`tsctl backup configure --resume\``;
-  const serverId = target.directory?.nodeId ?? '';
-  const server = view.get('NODE', serverId);
-  if (serverId === '' || isUp(server, leavingId)) return undefined;
-  const state = server === undefined ? 'was removed' : `(${server.description.hostname}) is unavailable`;
+  const host = repositoryHostOf(view);
+  if (host === undefined || isUp(host.node, leavingId)) return undefined;
+  const state = host.node === undefined ? 'was removed' : `(${host.node.description.hostname}) is unavailable`;
   return `no volume is backed up: the node with the backup directory ${state}`;
 }
 

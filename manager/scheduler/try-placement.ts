@@ -1,8 +1,9 @@
-import { hostPortsOf, type Service, type Task } from '../../proto/model/index.ts';
+import { hostPortsOf, occupiesNode, type Service, type Task } from '../../proto/model/index.ts';
 import type { TryPlacement, View } from '../store/index.ts';
 import { findCandidates, requirementsOf } from './candidates.ts';
 import { permanentRejection, temporaryRejection } from './filters.ts';
 import { SchedulerModel } from './model.ts';
+import { NodeLoad } from './node-load.ts';
 
 export const tryPlacement: TryPlacement = (view, node) => {
   const model = SchedulerModel.of(view);
@@ -28,4 +29,15 @@ export function roomFor(view: View, service: Service, like: Task, wanted: number
     model.place(load.generic.assign(load.node, { ...task, id: `extra${count}` }), load.node.id);
   }
   return { count: wanted, reason: '' };
+}
+
+/** Whether a node other than the task's own could run it now. It reads only the tasks of the nodes that it tries. */
+export function fitsElsewhere(view: View, task: Task): boolean {
+  const requirements = requirementsOf(task, view.get('SERVICE', task.serviceId), view);
+  return view.list('NODE').some((node) => {
+    if (node.id === task.nodeId || permanentRejection(node, requirements) !== undefined) return false;
+    const load = new NodeLoad();
+    for (const other of view.tasksOfNode(node.id)) if (occupiesNode(other)) load.add(other);
+    return temporaryRejection(load, node, requirements) === undefined;
+  });
 }

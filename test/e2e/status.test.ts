@@ -94,7 +94,11 @@ it('lists nothing for a healthy cluster, and warns at the end of a deploy of a p
   const good = await release('good', { web: site('good', `${www} 80`, {}, on('h3')), job });
   assert.deepEqual([good.code, good.stderr.match(/warning.*/g)], [0, null]);
   await expectProblems(t, []);
-  assert.equal(await tsctl(cluster, ['status']).then((text) => text.trim()), 'No problems found.');
+  // The lab's hosts share the disk and the memory of the machine that runs the test, which may be short of either.
+  const all = JSON.parse(await tsctl(cluster, ['status', '--all', '-o', 'json'])) as OpenProblem[];
+  const ofCluster = all.filter(({ kind }) => kind !== 'disk-filling' && kind !== 'memory-low');
+  assert.deepEqual(ofCluster, []);
+  assert.equal((await tsctl(cluster, ['status'])).trim().split('\n').at(-1), 'No problems found.');
   const { code, stderr } = await release('bad', { other: site('other', answers('echo another-protocol')) });
   assert.equal(code, 0);
   assert.match(stderr, /warning: other.test: port 80 does not speak HTTP/);

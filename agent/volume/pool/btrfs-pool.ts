@@ -12,6 +12,7 @@ import {
   type ByteStreams,
 } from '../../host/index.ts';
 import { directoryDriver } from '../directory-driver.ts';
+import type { Capacity } from './plan.ts';
 import { PoolSpace, type PoolSpaceOptions } from './pool-space.ts';
 import type { Pool } from './port.ts';
 
@@ -53,6 +54,10 @@ export class BtrfsPool implements Pool {
 
   get isFull(): boolean {
     return this.#space.isFull;
+  }
+
+  capacity(): Capacity | undefined {
+    return this.#space.capacity();
   }
 
   open(): Promise<void> {

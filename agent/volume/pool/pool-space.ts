@@ -76,6 +76,13 @@ export class PoolSpace {
     return !this.#options.isConfigured && this.#file.exists;
   }
 
+  capacity(): Capacity | undefined {
+    if (!this.isMounted || !(this.hasFile || this.#options.isConfigured)) return undefined;
+    const { total, free } = this.#capacity();
+    const spare = this.hasFile ? Math.max(0, this.#host().free) : 0;
+    return { total: total + spare, free: free + spare };
+  }
+
   async open(): Promise<void> {
     if (!this.hasFile && !this.isMounted && !this.#isAwaited()) return;
     // Ignore a failure here, because the reconciler logs it and tries again.

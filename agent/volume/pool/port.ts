@@ -9,6 +9,8 @@ export interface Pool {
   readonly isMounted: boolean;
   /** Whether the pool has almost no space left and cannot grow. */
   readonly isFull: boolean;
+  /** The pool's size and free space in bytes, with what it can still grow by. Undefined unless the pool is a file system of its own. */
+  capacity?(): { readonly total: number; readonly free: number } | undefined;
   /** Mounts the pool if the node has one, and keeps trying if that fails. */
   open(): Promise<void>;
   /** Stops maintaining the pool. It stays mounted, because containers outlive the agent. */

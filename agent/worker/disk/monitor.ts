@@ -10,7 +10,7 @@ import { fullestOf, margins, shortageOf, type DiskStats } from './space.ts';
 export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
   readonly stateDirectory: string;
   readonly volumes?: {
-    readonly pool: Pick<Pool, 'isFull'> | undefined;
+    readonly pool: Pick<Pool, 'isFull' | 'capacity'> | undefined;
     readonly trash: Pick<DeletedVolumes, 'isEmpty'>;
     list(): readonly Pick<Volume, 'name' | 'labels'>[];
     isPooled(name: string): boolean;
@@ -73,6 +73,17 @@ export class DiskMonitor {
   /** Returns the usage of the fullest file system, for the node's statistics. */
   usage(): DiskStats | undefined {
     return fullestOf([...this.#spaces.values()]);
+  }
+
+  /** Returns the usage of the pool of replicated volumes, for the node's statistics. */
+  poolUsage(): { poolBytes: number; poolTotalBytes: number } | undefined {
+    try {
+      const pool = this.#options.volumes?.pool?.capacity?.();
+      return pool && { poolBytes: Math.round(pool.total - pool.free), poolTotalBytes: Math.round(pool.total) };
+    } catch (error) {
+      this.#options.log.warn({ err: error }, 'failed to measure the pool');
+      return undefined;
+    }
   }
 
   async #check(): Promise<void> {

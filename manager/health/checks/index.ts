@@ -1,5 +1,6 @@
 import type { Check } from '../check.ts';
 import type { PastReports } from '../request-history.ts';
+import { createRiskChecks } from '../risks/index.ts';
 import { backupFailed } from './backups.ts';
 import { withCauses } from './causes.ts';
 import { certificateExpiring, certificateFailed } from './certificates.ts';
@@ -54,5 +55,6 @@ export function createChecks({ proxyReports, pastStats }: CheckSources): Check[]
     copyLate,
     backupFailed,
     notifyFailing,
+    ...createRiskChecks(),
   ];
 }

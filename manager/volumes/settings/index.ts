@@ -8,4 +8,4 @@ export {
   updateVolumeLabels,
 } from './update.ts';
 export { addReplicationMetrics, protectionOf, withProtection } from './protection.ts';
-export { isUp, shortfallsByVolume } from './shortfalls.ts';
+export { failoverShortfallsOf, isUp, shortfallsByVolume } from './shortfalls.ts';

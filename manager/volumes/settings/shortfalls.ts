@@ -40,20 +40,46 @@ const reasonsMax = 3;
 export function shortfallsByVolume(view: View, leavingId?: string): Map<string, string[]> {
   const names = view.list('VOLUME_SETTINGS').flatMap(({ id }) => (wantsCopies(id, view) ? id : []));
   if (names.length === 0) return new Map();
-  const uses = Map.groupBy(
-    liveServices(view).flatMap((user) => namedMountsOf(user, view).map(([name]) => ({ name, user }))),
-    ({ name }) => name,
-  );
-  const labelsOf = (name: string): Labels => labelsOfVolume(view, name);
-  const services = Users.of(view);
+  const mounts = indexMounts(view);
   return new Map(
     names.map((name) => {
-      const context = { view, users: uses.get(name)?.map(({ user }) => user) ?? [], services, labelsOf, leavingId };
+      const context = { ...contextOf(name, view, mounts), leavingId };
       const copies = lackOfNodes(name, context) ?? lackOfStandbys(name, context) ?? [];
-      const failover = lackOfFailover(name, context);
-      return [name, [copies, failover.length > 0 ? failover : partialFailover(name, view)].flat()];
+      return [name, [copies, obstaclesToFailover(name, context)].flat()];
     }),
   );
+}
+
+interface MountIndex {
+  readonly uses: ReadonlyMap<string, readonly { readonly user: VolumeUser }[]>;
+  readonly services: Users;
+}
+
+/** The index of the last view that was asked about. It is reused until a service or a volume record changes. */
+const indexesByStamp = new WeakMap<object, { readonly volumes: object; readonly mounts: MountIndex }>();
+
+/** The part of `shortfallsByVolume` that says why one volume cannot fail over. */
+export function failoverShortfallsOf(name: string, view: View): string[] {
+  if (view.get('VOLUME_SETTINGS', name) === undefined || !wantsCopies(name, view)) return [];
+  const [known, volumes] = [indexesByStamp.get(view.stamp('SERVICE')), view.stamp('VOLUME')];
+  const mounts = known?.volumes === volumes ? known.mounts : indexMounts(view);
+  indexesByStamp.set(view.stamp('SERVICE'), { volumes, mounts });
+  return obstaclesToFailover(name, contextOf(name, view, mounts));
+}
+
+function indexMounts(view: View): MountIndex {
+  const mounts = liveServices(view).flatMap((user) => namedMountsOf(user, view).map(([name]) => ({ name, user })));
+  return { uses: Map.groupBy(mounts, ({ name }) => name), services: Users.of(view) };
+}
+
+function contextOf(name: string, view: View, { uses, services }: MountIndex): ShortfallContext {
+  const labelsOf = (source: string): Labels => labelsOfVolume(view, source);
+  return { view, users: uses.get(name)?.map(({ user }) => user) ?? [], services, labelsOf };
+}
+
+function obstaclesToFailover(name: string, context: ShortfallContext): string[] {
+  const lacking = lackOfFailover(name, context);
+  return lacking.length > 0 ? lacking : partialFailover(name, context.view);
 }
 
 /**

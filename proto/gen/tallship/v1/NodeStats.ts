@@ -19,6 +19,17 @@ export interface NodeStatsInput {
    */
   'diskBytes'?: (number | string | Long);
   'diskTotalBytes'?: (number | string | Long);
+  /**
+   * The used and total size of the pool of replicated volumes. The total includes what the pool's file can still grow by. Both are absent
+   * if the node has no pool, or if the pool is a directory on the file system of the other volumes.
+   */
+  'poolBytes'?: (number | string | Long);
+  'poolTotalBytes'?: (number | string | Long);
+  /**
+   * When the node's certificate is due for renewal, and when it expires.
+   */
+  'certificateRenewAtMs'?: (number | string | Long);
+  'certificateExpiresAtMs'?: (number | string | Long);
 }
 
 export interface NodeStats {
@@ -37,4 +48,15 @@ export interface NodeStats {
    */
   'diskBytes'?: (number);
   'diskTotalBytes'?: (number);
+  /**
+   * The used and total size of the pool of replicated volumes. The total includes what the pool's file can still grow by. Both are absent
+   * if the node has no pool, or if the pool is a directory on the file system of the other volumes.
+   */
+  'poolBytes'?: (number);
+  'poolTotalBytes'?: (number);
+  /**
+   * When the node's certificate is due for renewal, and when it expires.
+   */
+  'certificateRenewAtMs'?: (number);
+  'certificateExpiresAtMs'?: (number);
 }

@@ -1,0 +1,138 @@
+import { backupConfigId, isFinished, isRestorable } from '../../../proto/model/backups/backups.ts';
+import { describeSource, isEqual } from '../../../proto/model/index.ts';
+import { dataCopiesOfServices, turnedOff, type DataCopy } from '../../backups/index.ts';
+import { newestBackupOf, repositoryHostOf } from '../../protection/index.ts';
+import type { ChangeEvent, View } from '../../store/index.ts';
+import { covered, flapMs, nameOf, nodeFlapMs, tsctl, unknown, type Check, type Verdict } from '../check.ts';
+import { allGroups, changedGroups, groupOf, groupsOfVolume, judgeGroup, scopeOf, type Group } from './groups.ts';
+import { isMember, minuteMs, namesText, risk, riskDelays } from './risk.ts';
+
+/** Only the user knows where backups can go, so the advice is the help, which has an example for each kind of repository. */
+const configureHelp = tsctl('backup', 'configure', '--help');
+const resume = tsctl('backup', 'configure', '--resume');
+
+/** Paused backups are a problem. Backups that a user has turned off are only a risk, because that is what the user asked for. */
+export const backupPaused: Check = {
+  kind: 'backup-paused',
+  // Wait before notifying, because a user who restores a cluster is about to resume its backups.
+  delayMs: (_, state) => (state === 'ok' ? 0 : 5 * minuteMs),
+  listDelayMs: 0,
+  subjects: () => [backupConfigId],
+  affected: ({ kind }) => (kind === 'BACKUP_CONFIG' ? [backupConfigId] : []),
+  judge(view, object) {
+    const { target, paused = '' } = view.get('BACKUP_CONFIG', object) ?? {};
+    if (target === undefined || paused === '') return { state: 'ok', cause: 'backups are on again' };
+    if (paused === turnedOff)
+      return risk({ object, title: 'backups are off', cause: `they were ${paused}`, command: resume });
+    const cause = `${paused}, so no backup is made; resume them unless the original cluster still writes to the repository`;
+    return { state: 'failing', description: { object, title: 'backups are paused', cause, command: resume } };
+  },
+};
+
+/** Detects a backup directory whose node is down or gone. */
+export const backupUnreachable: Check = {
+  kind: 'backup-unreachable',
+  delayMs: (view, state) => (state === 'ok' ? flapMs : Math.max(5 * minuteMs, nodeFlapMs(view))),
+  subjects: () => [backupConfigId],
+  affected: ({ kind }) => (kind === 'BACKUP_CONFIG' || kind === 'NODE' ? [backupConfigId] : []),
+  judge(view, object) {
+    const host = repositoryHostOf(view);
+    if (host === undefined) return { state: 'removed', cause: 'the backups depend on no single node' };
+    const { node, path } = host;
+    if (node?.status.state === 'READY') return { state: 'ok', cause: 'the node with the backups is ready again' };
+    const title = 'the backups cannot be reached';
+    const effect = 'so no backup can be made or restored';
+    if (!isMember(node)) {
+      const cause = `the node with the directory ${path} is no longer in the cluster, ${effect}; configure another repository`;
+      return { state: 'failing', description: { object, title, cause, command: configureHelp, grade: 1 } };
+    }
+    if (node.status.state !== 'DOWN' || node.status.shutdown !== undefined) return unknown;
+    const cause = `the directory ${path} is on ${nameOf(node)}, which is down, ${effect}; start that host, or configure another repository`;
+    const description = { object, title, cause, command: configureHelp, causedBy: [`node-down/${node.id}`] };
+    return { state: 'failing', description };
+  },
+};
+
+/** The groups whose data, or the backups of whose data, an event can change. */
+function affectedData(event: ChangeEvent, view: View): string[] {
+  const groupsOn = (nodeId: string): string[] =>
+    view.tasksOfNode(nodeId).flatMap(({ serviceId }) => groupOf(view.get('SERVICE', serviceId)));
+  if (event.kind === 'VOLUME') {
+    const { id, copies } = event.object;
+    // A global service has no claims, so it is found through its tasks.
+    return [
+      ...groupsOfVolume(view, id),
+      ...copies.flatMap(({ nodeId, isGlobal }) => (isGlobal ? groupsOn(nodeId) : [])),
+    ];
+  }
+  if (event.kind === 'VOLUME_SETTINGS') return groupsOfVolume(view, event.object.id);
+  if (event.kind === 'NODE_STORAGE')
+    return isEqual(event.object.entries, event.previous?.entries) ? [] : groupsOn(event.object.id);
+  if (event.kind === 'NODE')
+    return event.object.id === repositoryHostOf(view)?.node?.id ? groupsOn(event.object.id) : [];
+  if (event.kind === 'BACKUP_CONFIG') return allGroups(view);
+  if (event.kind !== 'BACKUP_RUN') return changedGroups(event);
+  const { action, object, previous } = event;
+  const isSame = previous?.state === object.state && isRestorable(previous) === isRestorable(object);
+  return action === 'updated' && isSame ? [] : allGroups(view);
+}
+
+/** Creates a check on the copies of a group's data that backups are meant to save. */
+function dataCheck(kind: string, judge: (view: View, group: Group, copies: readonly DataCopy[]) => Verdict): Check {
+  return {
+    kind,
+    ...riskDelays,
+    subjects: allGroups,
+    affected: affectedData,
+    judge: (view, subject) =>
+      judgeGroup(view, subject, (group) => {
+        const copies = dataCopiesOfServices(view, group.services).filter(({ skipped }) => skipped === '');
+        return judge(view, group, copies);
+      }),
+  };
+}
+
+function describe(
+  group: Group,
+  copies: readonly DataCopy[],
+): { scope: ReturnType<typeof scopeOf> & { grade: number }; names: string } {
+  const services = copies.flatMap(({ users }) => users.map(({ service }) => service));
+  const names = copies.map(({ source, users }) => describeSource(source, users[0]?.anonymous)).toSorted();
+  return { scope: { ...scopeOf(group, services), grade: Math.min(999, new Set(names).size) }, names: namesText(names) };
+}
+
+export const noBackup = dataCheck('no-backup', (view, group, copies) => {
+  const config = view.get('BACKUP_CONFIG', backupConfigId);
+  const counts = Map.groupBy(copies, ({ source }) => source);
+  const unsaved = copies.filter(({ source, nodeId }) => {
+    const isOnly = counts.get(source)?.length === 1;
+    return newestBackupOf(view, source, isOnly ? undefined : nodeId) === undefined;
+  });
+  if (unsaved.length === 0) return { state: 'ok', cause: 'all data that needs a backup has one' };
+  const { scope, names } = describe(group, unsaved);
+  const entry = { ...scope, title: `${group.label} has data without a backup` };
+  if (config?.target === undefined)
+    return risk({ ...entry, cause: `backups are not set up, so none has ${names}`, command: configureHelp });
+  const cause = `no backup has ${names} yet`;
+  const causedBy = ['backup-paused', 'backup-unreachable', 'backup-failed'].map((kind) => `${kind}/${backupConfigId}`);
+  if (config.paused !== '') return risk({ ...entry, cause, command: resume, causedBy });
+  const isRunning = !view.list('BACKUP_RUN').every(isFinished);
+  const advice = isRunning
+    ? { wait: 'a backup is running', command: tsctl('backup', 'ls') }
+    : { command: tsctl('backup', 'run') };
+  return risk({ ...entry, cause, ...advice, causedBy });
+});
+
+export const backupOnSameHost = dataCheck('backup-on-same-host', (view, group, copies) => {
+  const { node, path } = repositoryHostOf(view) ?? {};
+  const exposed = copies.filter(({ nodeId }) => nodeId === node?.id);
+  if (node === undefined || exposed.length === 0) return { state: 'ok', cause: 'the backups are on another host' };
+  if (!isMember(node) || node.status.state === 'DOWN') return covered;
+  const { scope, names } = describe(group, exposed);
+  return risk({
+    ...scope,
+    title: `the backups of ${group.label} are on the same host as its data`,
+    cause: `${nameOf(node)} has both ${names} and the backup directory ${path}; unless that is a network share, back up to S3 or SFTP`,
+    command: configureHelp,
+  });
+});

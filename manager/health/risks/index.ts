@@ -1,0 +1,30 @@
+import type { Check } from '../check.ts';
+import { backupOnSameHost, backupPaused, backupUnreachable, noBackup } from './backups.ts';
+import { clockSkew } from './clocks.ts';
+import { caExpiring, credentialExpiring, nodeCertificateExpiring } from './expiry.ts';
+import { memoryLimit, memoryLow } from './memory.ts';
+import { failoverUnready, lostWrites, membersShareHost } from './replication.ts';
+import { singleHost } from './single-host.ts';
+import { diskFilling, poolFilling } from './space.ts';
+
+/** The checks for protection that has lapsed and for harm that is coming, for one leader term. They follow the checks of their causes. */
+export function createRiskChecks(): Check[] {
+  return [
+    backupPaused,
+    backupUnreachable,
+    lostWrites(),
+    diskFilling(),
+    poolFilling(),
+    memoryLow(),
+    memoryLimit(),
+    clockSkew(),
+    caExpiring,
+    nodeCertificateExpiring(),
+    credentialExpiring,
+    noBackup,
+    backupOnSameHost,
+    failoverUnready,
+    membersShareHost,
+    singleHost(),
+  ];
+}

@@ -1,0 +1,95 @@
+import type { ContainerStats } from '../../../proto/model/health/telemetry.ts';
+import { isFinal } from '../../../proto/model/index.ts';
+import { stackOf } from '../../../proto/model/stacks/stack.ts';
+import { nameOf, tsctl, type Check } from '../check.ts';
+import { nodeStatsCheck, reportMsMax, type StatsReport } from './node-stats.ts';
+import { bytesText, minuteMs, risk, riskDelays } from './risk.ts';
+
+/** The share of the memory at which a risk starts, the one below which it ends, and the one at which it has become worse. */
+const usedShare = { start: 0.9, end: 0.85, worse: 0.97 } as const;
+/** How long the use must stay high to be listed, because programs have short peaks, for example while they start. */
+const sustainedMs = minuteMs;
+const mebibyte = 1024 ** 2;
+
+export function memoryLow(): Check {
+  return nodeStatsCheck<{ stats: StatsReport['stats']; largest: ContainerStats | undefined }>({
+    kind: 'memory-low',
+    remember: ({ stats, containers }) => ({
+      stats,
+      largest: containers.toSorted((a, b) => b.memoryBytes - a.memoryBytes)[0],
+    }),
+    judge(node, { stats: { memoryBytes, memoryTotalBytes }, largest }, { isOpen }) {
+      const share = memoryTotalBytes === 0 ? 0 : memoryBytes / memoryTotalBytes;
+      if (share < (isOpen ? usedShare.end : usedShare.start))
+        return { state: 'ok', cause: 'the node has enough memory again' };
+      const object = nameOf(node);
+      const available = `${bytesText(memoryTotalBytes - memoryBytes)} of ${bytesText(memoryTotalBytes)} are available`;
+      const user = largest && `; the largest container is ${largest.name}, with ${bytesText(largest.memoryBytes)}`;
+      const description = {
+        object,
+        title: `node ${object} is almost out of memory`,
+        cause: `${available}, and the kernel kills processes when none is left${user ?? ''}`,
+        command: tsctl('--node', object, 'stats', '--no-stream'),
+        nodeIds: [node.id],
+        grade: Number(share >= usedShare.worse),
+      };
+      return risk(description, { listDelayMs: isOpen ? 0 : sustainedMs });
+    },
+  });
+}
+
+function shareOf({ memoryBytes, memoryLimitBytes }: ContainerStats): number {
+  return memoryLimitBytes === 0 ? 0 : memoryBytes / memoryLimitBytes;
+}
+
+/** Detects services with a task that is near its memory limit. Its subjects are service IDs. */
+export function memoryLimit(): Check {
+  /** The containers near their limit in each node's last report, by task ID. */
+  const byNode = new Map<string, { readonly atMs: number; readonly near: ReadonlyMap<string, ContainerStats> }>();
+  return {
+    kind: 'memory-limit',
+    ...riskDelays,
+    subjects: () => [],
+    affected({ kind, action, object }) {
+      if (kind === 'NODE' && action === 'removed') byNode.delete(object.id);
+      if (kind === 'TASK') return byNode.get(object.nodeId)?.near.has(object.id) ? [object.serviceId] : [];
+      return kind === 'SERVICE' && action === 'removed' ? [object.id] : [];
+    },
+    observeStats(view, { nodeId, stats, containers }, nowMs) {
+      if (stats === undefined) return [];
+      const near = new Map(containers.filter((one) => shareOf(one) >= usedShare.end).map((one) => [one.taskId, one]));
+      const taskIds = [...near.keys(), ...(byNode.get(nodeId)?.near.keys() ?? [])];
+      byNode.set(nodeId, { atMs: nowMs, near });
+      return taskIds.flatMap((id) => view.get('TASK', id)?.serviceId ?? []);
+    },
+    judge(view, serviceId, { nowMs, isOpen }) {
+      const service = view.get('SERVICE', serviceId);
+      if (service === undefined) return { state: 'removed', cause: 'the service was removed' };
+      const tasks = view.tasksOfService(serviceId).filter(({ status, nodeId }) => nodeId && !isFinal(status.state));
+      const isKnown = (nodeId: string): boolean => nowMs < (byNode.get(nodeId)?.atMs ?? -Infinity) + reportMsMax;
+      const [worst] = tasks
+        .flatMap(({ id, nodeId }) => (isKnown(nodeId) ? (byNode.get(nodeId)?.near.get(id) ?? []) : []))
+        .toSorted((a, b) => shareOf(b) - shareOf(a));
+      if (worst === undefined || (!isOpen && shareOf(worst) < usedShare.start)) {
+        const isAwaited = (nodeId: string): boolean =>
+          !isKnown(nodeId) && view.get('NODE', nodeId)?.status.state !== 'DOWN';
+        return isOpen && tasks.some(({ nodeId }) => isAwaited(nodeId))
+          ? { state: 'unknown', expiresAtMs: nowMs + sustainedMs }
+          : { state: 'ok', cause: 'its tasks are well below their memory limit' };
+      }
+      const { name } = service.spec;
+      const usage = `${bytesText(worst.memoryBytes)} of ${bytesText(worst.memoryLimitBytes)}`;
+      const inFile = stackOf(service.spec) === undefined ? '' : ', also in the Compose file';
+      const raised = Math.max(1.5 * worst.memoryLimitBytes, service.spec.task.limits.memoryBytes);
+      const description = {
+        object: name,
+        title: `service ${name} is near its memory limit`,
+        cause: `a task uses ${usage}, and is killed if it needs more; unless it leaks memory, raise the limit${inFile}`,
+        command: tsctl('service', 'update', '--limit-memory', `${Math.ceil(raised / mebibyte)}m`, name),
+        serviceIds: [serviceId],
+        grade: Number(shareOf(worst) >= usedShare.worse),
+      };
+      return risk(description, { listDelayMs: isOpen ? 0 : sustainedMs, expiresAtMs: nowMs + reportMsMax });
+    },
+  };
+}

@@ -1,0 +1,140 @@
+import type { Replication, Service } from '../../../proto/model/index.ts';
+import { groupKeyOf } from '../../../proto/model/services/service-options.ts';
+import { dataCopiesOfServices } from '../../backups/index.ts';
+import { divergedVolumesOf, explainSharedNode } from '../../protection/index.ts';
+import type { View } from '../../store/index.ts';
+import { failoverShortfallsOf } from '../../volumes/settings/index.ts';
+import { flapMs, timeText, tsctl, type Check, type Verdict } from '../check.ts';
+import { allGroups, changedGroups, groupsOfVolume, judgeGroup, scopeOf, type Group } from './groups.ts';
+import { downNodes, isMember, minuteMs, namesText, risk, riskDelays } from './risk.ts';
+import { changesPlacement } from './single-host.ts';
+
+function usersOf(view: View, source: string): Service[] {
+  return (view.get('VOLUME', source)?.claims ?? []).flatMap(({ service }) => view.byName('SERVICE', service) ?? []);
+}
+
+function divergedSubjects(record: Replication | undefined): string[] {
+  if (record === undefined) return [];
+  const names = [...record.kept.map(({ name }) => name), record.lastFailover?.divergedVolume ?? ''];
+  return names.flatMap((name) => (name === '' ? [] : `${record.id}/${name}`));
+}
+
+/** Detects writes that a failover has left behind, until the user removes them. Its subjects are `VOLUME/DIVERGED_VOLUME`. */
+export function lostWrites(): Check {
+  /** The subjects that depend on what a node reports, by the node's hostname. */
+  const byHostname = new Map<string, Set<string>>();
+  const judge = (view: View, subject: string): Verdict => {
+    const [source = '', object = ''] = subject.split('/');
+    const record = view.get('REPLICATION', source);
+    const last = record?.lastFailover?.divergedVolume === object ? record.lastFailover : undefined;
+    const hostname = record?.kept.find(({ name }) => name === object)?.hostname ?? last?.from;
+    if (hostname === undefined) {
+      for (const subjects of byHostname.values()) subjects.delete(subject);
+      return { state: 'removed', cause: 'the volume was removed or is no longer replicated' };
+    }
+    byHostname.set(hostname, (byHostname.get(hostname) ?? new Set<string>()).add(subject));
+    const found = divergedVolumesOf(source, view).find(({ name }) => name === object);
+    const node = found && view.get('NODE', found.nodeId);
+    if (found === undefined || !isMember(node)) return { state: 'ok', cause: 'no node keeps these writes any longer' };
+    const writes = last === undefined ? 'writes' : `the writes after ${timeText(last.snapshotAtMs)}`;
+    const entry = { object, serviceIds: usersOf(view, source).map(({ id }) => id), nodeIds: [node.id] };
+    const causedBy = [`node-down/${node.id}`];
+    if (found.isPending)
+      return risk({
+        ...entry,
+        title: `${hostname} may have writes that volume ${source} lacks`,
+        cause: `the volume failed over without ${writes}`,
+        wait: `when ${hostname} is back, it keeps them as a diverged volume`,
+        command: tsctl('volume', 'ls', '--cluster'),
+        causedBy,
+      });
+    const remove = tsctl('--node', hostname, 'volume', 'rm', object);
+    return risk({
+      ...entry,
+      title: `${hostname} keeps diverged data of volume ${source}`,
+      cause: `it may be the only copy of ${writes}; save it and take what you need, and then delete it with \`${remove}\``,
+      command: tsctl('--node', hostname, 'volume', 'backup', '-o', `${object}.tar.gz`, object),
+      causedBy,
+      grade: 1,
+    });
+  };
+  return {
+    kind: 'lost-writes',
+    ...riskDelays,
+    listDelayMs: 0,
+    subjects: (view) => view.list('REPLICATION').flatMap(divergedSubjects),
+    affected(event, view) {
+      if (event.kind === 'REPLICATION') return [event.object, event.previous].flatMap(divergedSubjects);
+      if (event.kind !== 'NODE' && event.kind !== 'NODE_STORAGE') return [];
+      const node = event.kind === 'NODE' ? event.object : view.get('NODE', event.object.id);
+      return [...(byHostname.get(node?.description.hostname ?? '') ?? [])];
+    },
+    judge,
+  };
+}
+
+function showCommand({ stack }: Group): string {
+  return stack === undefined ? tsctl('volume', 'ls', '--cluster') : tsctl('stack', 'status', stack);
+}
+
+/** Detects volumes that would not fail over as their labels ask. Volumes that lack copies are `copy-late`. */
+export const failoverUnready: Check = {
+  kind: 'failover-unready',
+  ...riskDelays,
+  listDelayMs: flapMs,
+  subjects: (view) => view.list('REPLICATION').flatMap(({ id }) => groupsOfVolume(view, id)),
+  affected(event, view) {
+    if (changesPlacement(event)) return failoverUnready.subjects(view);
+    if (event.kind === 'REPLICATION' || event.kind === 'VOLUME_SETTINGS' || event.kind === 'VOLUME')
+      return groupsOfVolume(view, event.object.id);
+    return changedGroups(event);
+  },
+  judge: (view, subject, { nowMs }) =>
+    judgeGroup(view, subject, (group) => {
+      const copies = view.count('REPLICATION') === 0 ? [] : dataCopiesOfServices(view, group.services);
+      const found = copies.flatMap(({ source, users }) => {
+        const record = view.get('REPLICATION', source);
+        // Leave out a volume whose owner is lost, because `volume-unavailable` says why it does not fail over.
+        const isIdle = record !== undefined && record.ownerLostAtMs === undefined;
+        const reasons = isIdle ? failoverShortfallsOf(source, view) : [];
+        return reasons.length === 0 ? [] : { source, users, reasons };
+      });
+      if (found.length === 0) return { state: 'ok', cause: 'its volumes can fail over as their labels ask' };
+      const services = found.flatMap(({ users }) => users.map(({ service }) => service));
+      const description = {
+        ...scopeOf(group, services),
+        title: `${namesText(found.map(({ source }) => source).toSorted())} cannot fail over as requested`,
+        cause: [...new Set(found.flatMap(({ reasons }) => reasons))].join('; '),
+        command: showCommand(group),
+        causedBy: downNodes(view),
+        grade: Math.min(999, found.length),
+      };
+      return risk(description, { expiresAtMs: nowMs + 5 * minuteMs });
+    }),
+};
+
+/** Detects members of a clustered application that keep their data on the same node, as they may if they became a group later. */
+export const membersShareHost: Check = {
+  kind: 'members-share-host',
+  ...riskDelays,
+  subjects: allGroups,
+  affected: (event, view) => (event.kind === 'VOLUME' ? groupsOfVolume(view, event.object.id) : changedGroups(event)),
+  judge: (view, subject) =>
+    judgeGroup(view, subject, (group) => {
+      const members = group.services.filter((service) => groupKeyOf(service) !== undefined);
+      const found = dataCopiesOfServices(view, members).flatMap((copy) =>
+        copy.users.flatMap(({ service }) => {
+          const cause = explainSharedNode(service.spec.name, copy, view);
+          return cause === undefined ? [] : { service, cause };
+        }),
+      );
+      if (found.length === 0) return { state: 'ok', cause: 'each member has a node of its own' };
+      const services = found.map(({ service }) => service);
+      return risk({
+        ...scopeOf(group, services),
+        title: `members of a group in ${group.label} share a node`,
+        cause: [...new Set(found.map(({ cause }) => cause))].join('; '),
+        command: showCommand(group),
+      });
+    }),
+};

@@ -1,0 +1,115 @@
+import type { Node } from '../../../proto/model/index.ts';
+import { covered, nameOf, tsctl, unknown, type Check } from '../check.ts';
+import { nodeStatsCheck, type StatsReport } from './node-stats.ts';
+import { bytesText, dayMs, minuteMs, risk } from './risk.ts';
+
+/** The share of a file system at which the risk starts, and the one below which it ends. */
+const fullShare = { start: 0.85, end: 0.83 } as const;
+/** The trend is taken from one sample a minute, over the last hour. It needs half an hour of them. */
+const trend = { stepMs: minuteMs, spanMsMin: 30 * minuteMs, spanMsMax: 60 * minuteMs, parts: 3 } as const;
+const hourMs = 60 * minuteMs;
+
+interface Sample {
+  /** The time by the node's clock, which is right even for a report that arrives late. */
+  readonly atMs: number;
+  readonly usedBytes: number;
+  readonly totalBytes: number;
+}
+
+interface History {
+  readonly last: Sample;
+  readonly samples: readonly Sample[];
+  /** Whether any report to this leader was at or above the share at which the risk ends. */
+  readonly wasFull: boolean;
+}
+
+function withSample(history: History | undefined, last: Sample): History {
+  const samples = (history?.samples ?? []).filter(
+    ({ atMs }) => atMs <= last.atMs && atMs >= last.atMs - trend.spanMsMax,
+  );
+  const isDue = last.atMs - (samples.at(-1)?.atMs ?? -Infinity) >= trend.stepMs;
+  const wasFull = history?.wasFull === true || last.usedBytes >= fullShare.end * last.totalBytes;
+  return { last, samples: isDue ? [...samples, last] : samples, wasFull };
+}
+
+/**
+ * Returns how many bytes of free space are lost each millisecond, or undefined if the history is too short. The result is the lowest rate
+ * among `parts` equal parts of the history, so that a single large write, such as an image pull, is no trend.
+ */
+function growthOf({ last, samples }: History, parts: number): number | undefined {
+  if (samples.length <= parts || last.atMs - (samples[0]?.atMs ?? last.atMs) < trend.spanMsMin) return undefined;
+  const bound = (part: number): Sample => samples[Math.round((part * (samples.length - 1)) / parts)] ?? last;
+  const rates = Array.from({ length: parts }, (_, part) => {
+    const [from, to] = [bound(part), bound(part + 1)];
+    return (freeOf(from) - freeOf(to)) / (to.atMs - from.atMs);
+  });
+  return Math.min(...rates);
+}
+
+function freeOf({ usedBytes, totalBytes }: Sample): number {
+  return Math.max(0, totalBytes - usedBytes);
+}
+
+interface Space {
+  readonly kind: string;
+  readonly what: string;
+  readonly usageOf: (stats: StatsReport['stats']) => readonly [used: number | undefined, total: number | undefined];
+  /** Whether the space is so short that a problem is listed in place of the risk. */
+  readonly isLow: (description: Node['description']) => boolean;
+}
+
+function fillingCheck({ kind, what, usageOf, isLow }: Space): Check {
+  return nodeStatsCheck<History | undefined>({
+    kind,
+    remember({ stats, endMs }, history) {
+      const [usedBytes = 0, totalBytes = 0] = usageOf(stats);
+      return totalBytes === 0 ? undefined : withSample(history, { atMs: endMs, usedBytes, totalBytes });
+    },
+    judge(node, history, { isOpen }) {
+      if (isLow(node.description)) return covered;
+      if (history === undefined) return { state: 'removed', cause: `the node reports no ${what}` };
+      const { last } = history;
+      const share = last.usedBytes / last.totalBytes;
+      // An open risk goes by the average rate and by two days, so that it does not end whenever the writes pause.
+      const growth = growthOf(history, isOpen ? 1 : trend.parts);
+      const leftMs = growth !== undefined && growth > 0 ? freeOf(last) / growth : Infinity;
+      const isSoon = leftMs <= (isOpen ? 2 : 1) * dayMs;
+      if (!isSoon && share < (isOpen ? fullShare.end : fullShare.start)) {
+        // A new leader has no trend yet, so it cannot tell that a risk which came from the trend is over.
+        const mayBeTrend = isOpen && growth === undefined && !history.wasFull;
+        return mayBeTrend ? unknown : { state: 'ok', cause: `the ${what} has enough space again` };
+      }
+      const object = nameOf(node);
+      const hours = Math.max(1, Math.round(leftMs / hourMs));
+      const forecast = isSoon
+        ? `; at the present rate, it is full in about ${hours} hour${hours === 1 ? '' : 's'}`
+        : '';
+      return risk({
+        object,
+        title: `the ${what} of node ${object} is ${Math.floor(100 * share)}% full${isSoon ? ' and growing' : ''}`,
+        cause: `${bytesText(freeOf(last))} of ${bytesText(last.totalBytes)} are free${forecast}`,
+        command: tsctl('--node', object, 'system', 'df'),
+        nodeIds: [node.id],
+        grade: [share >= fullShare.start, share >= 0.9, share >= 0.95, isSoon].filter(Boolean).length,
+      });
+    },
+  });
+}
+
+export function diskFilling(): Check {
+  return fillingCheck({
+    kind: 'disk-filling',
+    what: 'disk',
+    usageOf: ({ diskBytes, diskTotalBytes }) => [diskBytes, diskTotalBytes],
+    isLow: ({ diskPressure }) => diskPressure !== undefined,
+  });
+}
+
+export function poolFilling(): Check {
+  return fillingCheck({
+    kind: 'pool-filling',
+    what: 'volume pool',
+    usageOf: ({ poolBytes, poolTotalBytes }) => [poolBytes, poolTotalBytes],
+    isLow: ({ poolPressure }) => poolPressure !== undefined,
+  });
+}
