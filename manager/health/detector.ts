@@ -103,8 +103,9 @@ export class Detector {
     if (overflow) this.judgeAll();
     for (const event of events) {
       for (const check of this.#checks) this.#mark(check, check.affected(event, view));
-      if (event.kind === 'PROBLEM' && event.object.acknowledgedWeight !== event.previous?.acknowledgedWeight)
-        this.#markId(event.object.id);
+      if (event.kind !== 'PROBLEM') continue;
+      const weight = event.action === 'removed' ? undefined : event.object.acknowledgedWeight;
+      if (weight !== event.previous?.acknowledgedWeight) this.#markId(event.object.id);
     }
   }
 
