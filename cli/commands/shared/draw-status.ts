@@ -54,9 +54,13 @@ function summaryOf({ problems, risks, acknowledged, unchecked }: ListProblemsRes
     `${length} ${length === 1 ? one : many}`;
   const sentences = [
     problems.length === 0 ? 'No problems found.' : `${count(problems, 'problem')} found.`,
-    ...(risks.length > 0 ? [`${count(risks, 'risk')} found.`] : []),
     ...(unchecked.length > 0 ? [`${count(unchecked, 'check')} could not run.`] : []),
   ];
   const hidden = `${count(acknowledged, 'entry is', 'entries are')} acknowledged; see \`tsctl status --all\`.`;
-  return [...(acknowledged.length > 0 && !all ? [hidden] : []), sentences.join(' ')];
+  // The verdict on problems is the last line, and risks do not change it, because scripts may compare that line.
+  return [
+    ...(acknowledged.length > 0 && !all ? [hidden] : []),
+    ...(risks.length > 0 ? [`${count(risks, 'risk')} found.`] : []),
+    sentences.join(' '),
+  ];
 }
