@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
+import { tsctl } from '../../proto/base/text/command-line.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { ContextStore } from '../client/context-store.ts';
@@ -72,7 +73,7 @@ export class Failover implements Routing {
     }
     throw new AppError(
       'failedPrecondition',
-      `this host is now in another cluster; to use that one in ${context}, run \`tsctl context update ${this.#name} ${formatEndpoint(endpoint)}\``,
+      `this host is now in another cluster; to use that one in ${context}, run \`${tsctl('context', 'update', this.#name, formatEndpoint(endpoint))}\``,
     );
   }
 

@@ -1,7 +1,7 @@
+import { quoteForShell, tsctl } from '../../proto/base/text/command-line.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { missingNatsServer } from '../../proto/rpc/nats-server.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import { quoteForShell } from '../client/ssh/ssh-arguments.ts';
 import { note, type Io } from '../base/io.ts';
 import type { EngineOf } from './checks/inbound.ts';
 import type { Control } from '../client/control.ts';
@@ -147,10 +147,6 @@ export function addressArguments({ advertiseAddress, dataPathAddress }: Omit<Exa
   ];
 }
 
-export function tsctlLine(...args: readonly string[]): string {
-  return ['tsctl', ...args].map(quoteForShell).join(' ');
-}
-
 /**
  * The script that joins a host to the cluster. It pipes the token from printf, a shell builtin, so that the token is never an argument of a
  * process.
@@ -159,6 +155,6 @@ export function joinScript(token: string, { nodes }: Pick<Layout, 'nodes'>, args
   const managers = nodes
     .flatMap(({ manager }) => manager ?? [])
     .toSorted((a, b) => Number(b.leader) - Number(a.leader));
-  const join = tsctlLine('cluster', 'join', '--token', '-', ...args, ...managers.map(({ address }) => address));
+  const join = tsctl('cluster', 'join', '--token', '-', ...args, ...managers.map(({ address }) => address));
   return `printf %s ${quoteForShell(token)} | ${join}`;
 }

@@ -1,4 +1,5 @@
 /** Removes a stack: its services, then what they used, and on request its volumes. */
+import { command } from '../../proto/base/text/command-line.ts';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { DeploymentStep, DeploymentStepInput } from '../../proto/gen/tallship/v1/DeploymentStep.ts';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
@@ -6,7 +7,6 @@ import type { RemovalPlan } from '../../proto/gen/tallship/v1/RemovalPlan.ts';
 import type { RemovalRequest } from '../../proto/gen/tallship/v1/RemovalRequest.ts';
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isBindSource, type Service } from '../../proto/model/index.ts';
-import { command } from '../../proto/model/data/recovery-advice.ts';
 import { stackOfLabels } from '../../proto/model/services/service-options.ts';
 import { describeRelease, releaseNetwork } from '../../proto/model/network/shared-network.ts';
 import { stackOf } from '../../proto/model/stacks/stack.ts';

@@ -4,7 +4,7 @@ import type { NodeReport } from '../../proto/model/health/telemetry.ts';
 import type { Node } from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
 
-export { tsctl } from '../../proto/model/health/command-line.ts';
+export { tsctl } from '../../proto/base/text/command-line.ts';
 
 type Text = Pick<Notification, 'object' | 'title' | 'cause' | 'command' | 'wait'>;
 

@@ -2,6 +2,7 @@
  * The rule that a running job is not interrupted: no change replaces the job, or a service that the job may be using, until the job has
  * ended. Every job counts, because one without any mount can still change a database over the network.
  */
+import { tsctl } from '../../proto/base/text/command-line.ts';
 import { compareTaskStates, isFinal, isJob, isWanted, optionsOf } from '../../proto/model/index.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
 import { stackOfLabels } from '../../proto/model/services/service-options.ts';
@@ -116,8 +117,8 @@ export function jobBlockingUpdate(view: View, service: Service, isOld: (task: Ta
 export function commandToEnd(job: Task): string {
   const stack = job.labels[stackLabel];
   return stack === undefined
-    ? `tsctl service rm ${job.serviceName}`
-    : `tsctl stack stop -p ${stack} ${job.serviceName}`;
+    ? tsctl('service', 'rm', job.serviceName)
+    : tsctl('stack', 'stop', '-p', stack, job.serviceName);
 }
 
 export function describeJobWait(job: Task): string {

@@ -1,4 +1,5 @@
 /** Pure functions that compute the state of every route and ingress node, as users see it. */
+import { command } from '../../proto/base/text/command-line.ts';
 import type { DomainRoute } from '../../proto/gen/tallship/v1/DomainRoute.ts';
 import type { IngressNodeStatus } from '../../proto/gen/tallship/v1/IngressNodeStatus.ts';
 import type { IngressOverview } from '../../proto/gen/tallship/v1/IngressOverview.ts';
@@ -132,6 +133,7 @@ function judgeNodes(nodes: readonly IngressNodeStatus[]): RouteFault | undefined
 
 function judgeMaintenance(view: View, route: DomainRoute): Pick<RouteStatus, 'health' | 'error'> | undefined {
   const scope = maintenanceOf(view, route);
-  const error = scope && `it is in maintenance; end that with \`tsctl ingress maintenance off ${formatRoute(scope)}\``;
+  const error =
+    scope && `it is in maintenance; end that with ${command('ingress', 'maintenance', 'off', formatRoute(scope))}`;
   return error === undefined ? undefined : { health: 'maintenance', error };
 }

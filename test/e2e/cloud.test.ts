@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { quoteForShell } from '../../cli/client/ssh/ssh-arguments.ts';
+import { quoteForShell } from '../../proto/base/text/command-line.ts';
 import { LabCloud } from '../clouds/lab/lab-cloud.ts';
 import { eventually, type Node } from './cluster.ts';
 import { skipSystemdHosts } from './systemd-hosts.ts';

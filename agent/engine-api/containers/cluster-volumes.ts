@@ -1,4 +1,4 @@
-import { command } from '../../../proto/model/data/recovery-advice.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { MountSpec } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';

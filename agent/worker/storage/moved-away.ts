@@ -1,4 +1,5 @@
 import type { Clock } from '../../../proto/base/index.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
 import { dataMountsOf, describeSource, type Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { Marker, type MarkerOptions } from '../move/marker.ts';
@@ -22,7 +23,7 @@ export async function refuseMovedAway(task: Task, options: MarkerOptions & { rea
     if ((await check.finally(cancel)) !== undefined) {
       throw new AppError(
         'failedPrecondition',
-        `${describeSource(source)} was moved to another node, so this copy is stale; scale the service to 0, then choose a copy with \`tsctl volume adopt ${source} NODE\``,
+        `${describeSource(source)} was moved to another node, so this copy is stale; scale the service to 0, then choose a copy with ${command('volume', 'adopt', source, 'NODE')}`,
       );
     }
     await marker.remove();

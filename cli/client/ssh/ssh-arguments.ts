@@ -1,3 +1,4 @@
+import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import type { SshEndpoint } from '../endpoint.ts';
 
 /**
@@ -19,8 +20,4 @@ export function sshArguments(
     host,
     ...command.map(quoteForShell),
   ];
-}
-
-export function quoteForShell(word: string): string {
-  return /^[\w./:@-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

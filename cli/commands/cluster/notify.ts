@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { tsctl } from '../../../proto/base/text/command-line.ts';
 import { nanosecondsPerMs, parseDuration } from '../../../proto/base/text/duration.ts';
 import { decodeText } from '../../../proto/base/text/decode-text.ts';
 import type { Notification } from '../../../proto/gen/tallship/v1/Notification.ts';
@@ -60,7 +61,7 @@ function setCommand(context: Context): Command {
       if (problem !== undefined) throw new AppError('invalid', problem);
       await call(context, (api, options) => api.setTarget(spec, options));
       print(context.io, name);
-      note(context.io, `Check it with \`tsctl cluster notify test ${name}\`.`);
+      note(context.io, `Check it with \`${tsctl('cluster', 'notify', 'test', name)}\`.`);
     });
 }
 

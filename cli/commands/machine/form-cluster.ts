@@ -1,4 +1,5 @@
 /** Implements `machine create --cluster`, which runs `machine init` and `machine add` on the new VMs. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { note, type Io } from '../../base/io.ts';
 import { ContextStore, defaultContext } from '../../client/context-store.ts';
@@ -27,7 +28,7 @@ export function clusterContextOf(io: Io, group: VmGroup, vms: readonly VmResourc
   if (name !== undefined) return name;
   if (group.name !== defaultContext && !contexts.has(group.name)) return group.name;
   const alternative = group.files === undefined ? '' : 'choose another --group, or ';
-  const remedy = `${alternative}run \`tsctl context rm ${group.name}\` if its cluster is gone`;
+  const remedy = `${alternative}run ${command('context', 'rm', group.name)} if its cluster is gone`;
   throw new AppError('alreadyExists', `context "${group.name}" exists, but has none of the group's VMs; ${remedy}`);
 }
 
@@ -65,7 +66,7 @@ export async function formCluster(
   );
   if (contexts.current() === defaultContext) contexts.use(contextName);
   if (contexts.current() !== contextName)
-    return note(io, `The cluster is ready. Switch to it with \`tsctl context use ${contextName}\`.`);
+    return note(io, `The cluster is ready. Switch to it with ${command('context', 'use', contextName)}.`);
   note(io, `The cluster is ready for \`tsctl stack deploy\`. The current context is "${contextName}".`);
   warnOfOverride(context, contextName);
 }
@@ -96,7 +97,7 @@ export async function askVms(
     if (state === 'stopped')
       throw new AppError(
         'failedPrecondition',
-        `it is stopped; run \`tsctl machine start ${group.loginOf(name).endpoint.host}\``,
+        `it is stopped; run ${command('machine', 'start', group.loginOf(name).endpoint.host)}`,
       );
     found.set(name, await onVm(io, group, name, collectFacts));
   });

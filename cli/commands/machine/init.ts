@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { tsctl } from '../../../proto/base/text/command-line.ts';
 import { parseCidr } from '../../../proto/model/network/cidr.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { ContextStore, defaultContext, type SavedContext } from '../../client/context-store.ts';
@@ -15,14 +16,7 @@ import type { Login } from '../../machine/host.ts';
 import { Installer } from '../../machine/installer.ts';
 import { parseLogin } from '../../machine/destination.ts';
 import { LoginStore } from '../../machine/logins.ts';
-import {
-  addressArguments,
-  newNodeWarnings,
-  preflight,
-  prepareHost,
-  tsctlLine,
-  type Candidate,
-} from '../../machine/provision.ts';
+import { addressArguments, newNodeWarnings, preflight, prepareHost, type Candidate } from '../../machine/provision.ts';
 import { fetchUnlockKey, unlockInstructions } from '../cluster/lock.ts';
 import { applySettings, withSettingFlags } from '../cluster/settings.ts';
 import { take } from '../shared/flags.ts';
@@ -105,7 +99,7 @@ export async function initialize(
     refuseSecondCluster({ ...candidate, facts }, saved);
     if (nodeIdOf(facts) === undefined) report('creating the cluster');
     const output =
-      nodeIdOf(facts) ?? (await host.run(tsctlLine('cluster', 'init', ...addressArguments(candidate), ...settings)));
+      nodeIdOf(facts) ?? (await host.run(tsctl('cluster', 'init', ...addressArguments(candidate), ...settings)));
     // The node ID is the first line of the output. With autolock, the unlock key follows it.
     const [nodeId = ''] = output.split('\n');
     contexts.save(saved);

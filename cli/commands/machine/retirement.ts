@@ -2,6 +2,7 @@
  * Finds the nodes on cloud VMs that are about to be deleted, checks their data and quorum, and removes them from any cluster that outlives
  * them.
  */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { ContextStore } from '../../client/context-store.ts';
@@ -143,10 +144,10 @@ async function checkCluster(
 function silenceRemedy(cluster: string, { group, vms, isWholeGroup }: Deletion): string {
   const stopped = vms.filter(({ state }) => state === 'stopped').map(({ name }) => `${name}.${group.name}`);
   if (stopped.length > 0)
-    return `Start its managers: \`tsctl machine start ${stopped.join(' ')}\` starts all stopped VMs.`;
+    return `Start its managers: ${command('machine', 'start', ...stopped)} starts all stopped VMs.`;
   // Suggest removing the context only if the whole group is being deleted, because then only hosts outside the group can block the
   // deletion.
-  const otherwise = isWholeGroup ? ` If its other hosts are gone too, run \`tsctl context rm ${cluster}\`.` : '';
+  const otherwise = isWholeGroup ? ` If its other hosts are gone too, run ${command('context', 'rm', cluster)}.` : '';
   return `Start, unlock or repair its managers first.${otherwise}`;
 }
 

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { Command } from 'commander';
+import { tsctl } from '../../../proto/base/text/command-line.ts';
 import { version } from '../../../proto/base/version.ts';
 import type { Node, Service, Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
@@ -14,7 +15,6 @@ import { nodeProblem } from '../../machine/health.ts';
 import type { Host, Login } from '../../machine/host.ts';
 import { Installer } from '../../machine/installer.ts';
 import { resolveLogin } from '../../machine/destination.ts';
-import { tsctlLine } from '../../machine/provision.ts';
 import { upgradeInTurn, type UpgradeCluster, type UpgradeTarget } from '../../machine/rolling/rolling-upgrade.ts';
 import { backupSecret, withKeyFlags, type KeyFlags } from '../shared/backup-key.ts';
 import { fetchSnapshot, saveSnapshot } from '../cluster/backup.ts';
@@ -160,7 +160,7 @@ function throughHost(io: Io, host: Host, secret: Buffer | undefined): UpgradeClu
     nodes: async () => JSON.parse(await host.run('tsctl node ls -o json')) as Node[],
     services: async () => JSON.parse(await host.run('tsctl service ls -o json')) as Service[],
     tasks: async () => JSON.parse(await host.run('tsctl node ps -o json')) as Task[],
-    ping: (nodeId) => host.run(tsctlLine('info', '--node', nodeId)),
+    ping: (nodeId) => host.run(tsctl('info', '--node', nodeId)),
     snapshot: async (file) => saveSnapshot(io, file, download(), secret ?? unlockKeyAsSecret(io, await unlockKey())),
   };
 }

@@ -1,7 +1,7 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import { deletedVolumeDays, deletedVolumesPath } from '../../../proto/model/data/deleted-volume.ts';
 import { isOlderThan } from '../../../proto/model/cluster/format-version.ts';
 import { isBindSource, normalizeSource, type Service } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { note } from '../../base/io.ts';
 import type { Control } from '../../client/control.ts';

@@ -1,12 +1,12 @@
 /** Decides which stored values a project gets, and finds the local values that override stored ones. */
 import { relative } from 'node:path/posix';
+import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { DeployedEnvFile } from '../../../proto/gen/tallship/v1/DeployedEnvFile.ts';
 import type { StackVariables } from '../../../proto/gen/tallship/v1/StackVariables.ts';
 import { placeholderOf } from '../../../proto/model/stacks/stack-variables.ts';
 import { filesWith, valueIn, variablesOfFile } from '../../../proto/model/stacks/stored-variables.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { digestOf } from '../../client/compose-request.ts';
-import { quoteForShell } from '../../client/ssh/ssh-arguments.ts';
 import { lookupIn, type Variables } from '../../compose/interpolate.ts';
 import type { ServiceFile, VariableLog } from '../../compose/variable-log.ts';
 
@@ -37,7 +37,7 @@ export type EnvCommand = (verb: string, ...words: string[]) => string;
 
 /** `selection` is the flags that select the stack. */
 export function envCommandFor(selection: () => readonly string[]): EnvCommand {
-  return (verb, ...words) => `\`tsctl stack env ${[verb, ...selection(), ...words].map(quoteForShell).join(' ')}\``;
+  return (verb, ...words) => `\`${tsctl('stack', 'env', verb, ...selection(), ...words)}\``;
 }
 
 export function describeSources(sources: readonly VariableSource[]): string[] {

@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { Command } from 'commander';
 import { lackOfSpace } from '../../../proto/base/free-space.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { freezeTimeoutMsMax } from '../../../proto/model/backups/backup-labels.ts';
 import { normalizeSource, sourceOnNode } from '../../../proto/model/index.ts';
@@ -126,7 +127,7 @@ export function restoreCommand(context: Context): Command {
         print(io, source);
         const isCurrent = currentOf(copies).some(({ nodeId, hostname }) => node === nodeId || node === hostname);
         if (copies.length > 0 && !isCurrent) {
-          note(io, `to make services use this copy, run \`tsctl volume adopt ${source} ${node ?? 'NODE'}\``);
+          note(io, `to make services use this copy, run ${command('volume', 'adopt', source, node ?? 'NODE')}`);
         }
       },
     );

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { StandbyStatus } from '../../../proto/gen/tallship/v1/StandbyStatus.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isEqual, isFinal, optionsOf } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { withoutSettings, type Labels } from '../../../proto/model/data/replication-options.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';

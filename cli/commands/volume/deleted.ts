@@ -1,8 +1,8 @@
 import { Command } from 'commander';
+import { command } from '../../../proto/base/text/command-line.ts';
 import { deletedVolumesPath, type DeletedVolume } from '../../../proto/model/data/deleted-volume.ts';
 import { isOlderThan } from '../../../proto/model/cluster/format-version.ts';
 import { describeSource, normalizeSource } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note, print } from '../../base/io.ts';
 import type { Engine, EngineRequest } from '../../client/engine.ts';

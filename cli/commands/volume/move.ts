@@ -1,10 +1,11 @@
 import { Command, Option } from 'commander';
 import { newId } from '../../../proto/base/id.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
 import { describeSource, isBindSource, type Node, type Service } from '../../../proto/model/index.ts';
 import { hasEnded, operationAdvice } from '../../../proto/model/data/operations.ts';
-import { command, removalAdvice } from '../../../proto/model/data/recovery-advice.ts';
+import { removalAdvice } from '../../../proto/model/data/recovery-advice.ts';
 import { volumeOptionsOf } from '../../../proto/model/data/replication-options.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';

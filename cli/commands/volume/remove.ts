@@ -1,5 +1,5 @@
 import type { ContainerInfo } from 'dockerode';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { ifFound } from '../../base/if-found.ts';
 import type { Context } from '../../context.ts';

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { quoteForShell } from '../../client/ssh/ssh-arguments.ts';
+import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import type { Host } from '../host.ts';
 
 export interface Probe {

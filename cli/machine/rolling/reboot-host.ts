@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { quoteForShell } from '../../client/ssh/ssh-arguments.ts';
 import { collectFacts, nodeIdOf, requireUnlocked } from '../checks/facts.ts';
 import type { Host } from '../host.ts';
 import { machineLock } from '../installer.ts';

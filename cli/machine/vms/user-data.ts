@@ -1,5 +1,5 @@
 import { stringify } from 'yaml';
-import { quoteForShell } from '../../client/ssh/ssh-arguments.ts';
+import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import { installScript } from '../installer.ts';
 
 export interface Download {

@@ -1,3 +1,4 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { ObservedPort } from '../../../proto/model/index.ts';
 import { partyOfService } from '../../../proto/model/network/policy.ts';
 import type { Trace } from '../trace/draw-trace.ts';
@@ -234,7 +235,7 @@ async function investigate(context: CheckContext, test: PortTest, shouldTrace: b
     if (!shouldTrace) {
       // Test the port once more, because a busy host may only have answered late.
       if ((await failingTests(context, client, [test])).length === 0) return undefined;
-      const message = `${subject} does not answer ${client}; run \`tsctl network trace ${client} ${host}:${port}\``;
+      const message = `${subject} does not answer ${client}; run ${command('network', 'trace', client, `${host}:${port}`)}`;
       return { level: (await worksLocally()) ? 'warning' : 'problem', message, ...about };
     }
     let result = await trace(client, address);

@@ -1,3 +1,4 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { HostListener } from '../../../proto/gen/tallship/v1/HostListener.ts';
 import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
@@ -174,7 +175,7 @@ function definitionFindings(context: Context, spec: ServiceSpec, mount: Mount): 
       new AppError(
         'failedPrecondition',
         `volume ${name} exists on ${namesOf(found.map(({ node }) => node))} with other options, which cannot be changed; ` +
-          `give the volume a new name, or remove its services and run \`tsctl volume rm ${name}\` there, which deletes any data that is stored in it`,
+          `give the volume a new name, or remove its services and run ${command('volume', 'rm', name)} there, which deletes any data that is stored in it`,
       ),
   );
 }
@@ -247,11 +248,13 @@ function externalFindings({ view, nodes, reports }: Context, { name, service, ca
   if (old.length > 0) return [`cannot check external volume ${name}: ${namesOf(old)} must be upgraded to list volumes`];
   if (holders.length > 0) {
     const problem = `external volume ${name} is on ${namesOf(holders)}, where service ${service} cannot run`;
-    return [new AppError('invalid', `${problem}; change its constraints, or use \`tsctl volume move ${name} NODE\``)];
+    return [
+      new AppError('invalid', `${problem}; change its constraints, or use ${command('volume', 'move', name, 'NODE')}`),
+    ];
   }
   if (service !== '') return [];
   const where = down.length === 0 ? 'any node' : `any node that is up (down: ${namesOf(down)})`;
-  const advice = `create it with \`tsctl volume create ${name}\`, or correct its name`;
+  const advice = `create it with ${command('volume', 'create', name)}, or correct its name`;
   return [new AppError('invalid', `external volume ${name} does not exist on ${where}; ${advice}`)];
 }
 

@@ -1,4 +1,5 @@
 /** Decides which backups can serve a restore request. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import {
   canFill,
@@ -13,7 +14,6 @@ import {
 } from '../../../proto/model/backups/backups.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { StackCopy } from '../../../proto/model/stacks/stack-copy.ts';
 

@@ -2,9 +2,9 @@
  * The input for importing the settings that a restore of the whole cluster brings back besides services and data. The new cluster keeps its
  * own ID, CA and nodes.
  */
+import { command } from '../../../proto/base/text/command-line.ts';
 import { backupConfigId, isRestorable, type BackupRun, type Repository } from '../../../proto/model/backups/backups.ts';
 import { fieldOfStoredKind, isEqual } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { toAppError } from '../../../proto/rpc/index.ts';
 import { previewTransaction, type Transaction, type View } from '../../store/index.ts';
 import { changeOf, type Writer } from './create.ts';

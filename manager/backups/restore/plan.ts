@@ -1,4 +1,5 @@
 /** Decides what a restore does, from a backup and the cluster as it is now. */
+import { command as commandOf } from '../../../proto/base/text/command-line.ts';
 import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import type { DumpMount } from '../../../proto/gen/tallship/v1/DumpMount.ts';
 import type { RestoreDump } from '../../../proto/gen/tallship/v1/RestoreDump.ts';
@@ -16,7 +17,6 @@ import {
 } from '../../../proto/model/backups/backups.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
 import { describeSource, isBindSource, mountsOf, normalizeSource, type Node } from '../../../proto/model/index.ts';
-import { command as commandOf } from '../../../proto/model/data/recovery-advice.ts';
 import type { RestoreItem } from '../../../proto/model/backups/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';

@@ -1,10 +1,11 @@
 /** Handles clients' restore requests: plans a restore, stores it for the restorer, and reports its status. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { StartRestoreRequest } from '../../../proto/gen/tallship/v1/StartRestoreRequest.ts';
 import type { BackupItem } from '../../../proto/model/backups/backups.ts';
 import { contentOf } from '../../../proto/model/images/content.ts';
 import { describeSource, isBindSource, isHostPath, normalizeSource } from '../../../proto/model/index.ts';
 import { operationAdvice } from '../../../proto/model/data/operations.ts';
-import { command, promotableStandbys } from '../../../proto/model/data/recovery-advice.ts';
+import { promotableStandbys } from '../../../proto/model/data/recovery-advice.ts';
 import { isUnderway, itemsAround, type Restore, type RestoreStatus } from '../../../proto/model/backups/restore.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';

@@ -1,5 +1,5 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import { describeSource } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import type { Restore, RestoreItem } from '../../../proto/model/backups/restore.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { View } from '../../store/index.ts';

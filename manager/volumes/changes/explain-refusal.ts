@@ -1,5 +1,5 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import { describeSource, isBindSource, isGlobal } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { describeData } from '../inventory/node-inventory.ts';
 import type { Volumes } from '../volumes.ts';
 import type { SpecWriter } from '../inventory/writers.ts';

@@ -1,4 +1,5 @@
 /** Refuses a change after which a service would run without its database, and names any other data that it leaves behind. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../../proto/model/images/content.ts';
@@ -6,7 +7,6 @@ import { overlaps } from '../../../proto/model/data/data-access.ts';
 import { processOf, programOf, serverOf } from '../../../proto/model/data/database-servers.ts';
 import { isEqual, isGlobal, optionsOf } from '../../../proto/model/index.ts';
 import { normalizeSource, type Service, type Volume, type VolumeUser } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { disposableLabel } from '../../../proto/model/services/service-options.ts';
 import { clusterVersion, type View } from '../../store/index.ts';
 import { anonymousLeftBehind } from './anonymous-changes.ts';

@@ -1,6 +1,6 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import { sharingAdvice } from '../../../proto/model/data/data-access.ts';
 import { isEqual, isGlobal, optionsOf, type VolumeUser } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { isEligible, type DataContext } from '../placement/pin.ts';
 import { isSameGroup, isSplitAmongMembers } from '../placement/sharing.ts';

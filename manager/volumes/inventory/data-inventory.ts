@@ -2,6 +2,7 @@
  * Lists the volumes and directories that a service writes to. All of them count as data to protect, unless the user has excluded them or
  * the cluster does not manage their storage.
  */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { AnonymousMount } from '../../../proto/gen/tallship/v1/AnonymousMount.ts';
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
@@ -15,7 +16,6 @@ import {
   ownerOfSlot,
 } from '../../../proto/model/index.ts';
 import type { Node, Service, Task, Volume, VolumeUser } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { storageOf, type View } from '../../store/index.ts';
 import { mountsAnonymous } from './anonymous.ts';
 import { entryOn } from './node-inventory.ts';

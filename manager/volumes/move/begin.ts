@@ -1,7 +1,7 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { describeSource, isBindSource, optionsOf, type Node } from '../../../proto/model/index.ts';
 import { versionOf } from '../../../proto/model/cluster/format-version.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { acceptsTasks } from '../../../proto/model/cluster/shutdown.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { clusterVersion, type Transaction, type TryPlacement, type View } from '../../store/index.ts';

@@ -1,6 +1,6 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import { isBindSource, type Node, type Task } from '../../../proto/model/index.ts';
 import {
-  command,
   explainChoices,
   explainRecoveries,
   promotableStandbys,

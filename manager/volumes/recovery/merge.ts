@@ -1,7 +1,7 @@
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { VolumeMerge } from '../../../proto/gen/tallship/v1/VolumeMerge.ts';
 import { isOlderThan } from '../../../proto/model/cluster/format-version.ts';
 import { describeSource, isGlobal, mountsOf, optionsOf, type Node, type Service } from '../../../proto/model/index.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { itemsAround } from '../../../proto/model/backups/restore.ts';
 import { stackLabel } from '../../../proto/model/stacks/stack.ts';
 import { find } from '../../../proto/rpc/objects/find.ts';

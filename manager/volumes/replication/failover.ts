@@ -1,9 +1,9 @@
 /** The rules and transactions for promoting a standby copy, whether a user asked for it or the cluster fails over automatically. */
 import { pastTime } from '../../../proto/base/index.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { Promotion } from '../../../proto/gen/tallship/v1/Promotion.ts';
 import type { Replication } from '../../../proto/model/index.ts';
 import { outageTimingsOf } from '../../../proto/model/cluster/outage.ts';
-import { command } from '../../../proto/model/data/recovery-advice.ts';
 import { failoverLabel, maxAgeLabel } from '../../../proto/model/data/replication-options.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { isExpectedBack } from '../../../proto/model/cluster/shutdown.ts';

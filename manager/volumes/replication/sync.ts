@@ -1,7 +1,8 @@
 /** Brings one node's copies of a group's volumes up to date. */
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { Replication } from '../../../proto/model/index.ts';
-import { command, explainRecoveries } from '../../../proto/model/data/recovery-advice.ts';
+import { explainRecoveries } from '../../../proto/model/data/recovery-advice.ts';
 import { commonSnapshot, type ReplicaState } from '../../../proto/model/data/replication-steps.ts';
 import { AppError, toAppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';

@@ -1,4 +1,5 @@
 /** Checks whether a volume's labels can work with the services that mount it, and with the current cluster. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
 import { isGlobal, mountsOf, optionsOf, type VolumeUser } from '../../../proto/model/index.ts';
 import { checkLabels } from '../../../proto/model/labels/check.ts';
@@ -66,7 +67,7 @@ function obstacleOnNodes(name: string, view: View): string | undefined {
   const current = view.get('VOLUME', name)?.copies.filter(({ state }) => state !== 'COPY_STALE') ?? [];
   if (current.length <= 1) return undefined;
   const hostnames = current.map(({ hostname }) => hostname).toSorted();
-  return `a volume with separate copies on ${hostnames.join(', ')}; combine them with \`tsctl volume merge ${name}\`, or keep one and give up the others with \`tsctl volume forget ${name} NODE\``;
+  return `a volume with separate copies on ${hostnames.join(', ')}; combine them with ${command('volume', 'merge', name)}, or keep one and give up the others with ${command('volume', 'forget', name, 'NODE')}`;
 }
 
 function obstacleOfUse(name: string, { user, mount }: Use, uses: readonly Use[], view: View): string | undefined {

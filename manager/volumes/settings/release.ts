@@ -1,4 +1,5 @@
 /** Keeps a volume's standby copies and backups through a release that can still fail, and through a rollback. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import { isUpToDate, type Service } from '../../../proto/model/index.ts';
 import {
   backupLabel,
@@ -88,8 +89,10 @@ export function describeKept(name: string, labels: Labels, restored: Labels): st
   const keys = Object.keys({ ...labels, ...restored }).filter((key) => labels[key] !== restored[key]);
   if (keys.length === 0) return [];
   const kept = keys.map((key) => (key in labels ? `${key}=${labels[key]}` : `the default of ${key}`));
-  const flags = keys.map((key) => (key in restored ? `--label-add ${key}=${restored[key]}` : `--label-rm ${key}`));
+  const flags = keys.flatMap((key) =>
+    key in restored ? ['--label-add', `${key}=${restored[key]}`] : ['--label-rm', key],
+  );
   return [
-    `volume ${name} keeps ${kept.join(' and ')}, because a rollback does not reduce the protection of data; to roll that back too, run \`tsctl volume update ${flags.join(' ')} ${name}\``,
+    `volume ${name} keeps ${kept.join(' and ')}, because a rollback does not reduce the protection of data; to roll that back too, run ${command('volume', 'update', ...flags, name)}`,
   ];
 }

@@ -1,4 +1,5 @@
 /** Handles the two ways in which a user changes a volume's labels: through the mounts of services, and with `volume update`. */
+import { command } from '../../../proto/base/text/command-line.ts';
 import { featuresOfLabels } from '../../../proto/gate/feature-gate.ts';
 import type { UpdateVolumeRequest } from '../../../proto/gen/tallship/v1/UpdateVolumeRequest.ts';
 import { isEqual, type Service, type VolumeUser } from '../../../proto/model/index.ts';
@@ -102,7 +103,7 @@ function overrideWarnings(name: string, declared: Labels, effective: Labels): st
     .filter(([key, value]) => effective[key] !== value)
     .map(
       ([key, value]) =>
-        `volume ${name}: ${key} was changed to ${effective[key] ?? 'its default'} later, and stays so; to undo that, run \`tsctl volume update --label-add ${key}=${value} ${name}\``,
+        `volume ${name}: ${key} was changed to ${effective[key] ?? 'its default'} later, and stays so; to undo that, run ${command('volume', 'update', '--label-add', `${key}=${value}`, name)}`,
     );
 }
 

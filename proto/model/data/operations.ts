@@ -1,6 +1,6 @@
 /** What managers and the CLI share about long-running operations on data, such as moves, promotions, restores and backups. */
+import { command } from '../../base/text/command-line.ts';
 import type { Operation } from '../../gen/tallship/v1/Operation.ts';
-import { command } from './recovery-advice.ts';
 
 export type { Operation };
 

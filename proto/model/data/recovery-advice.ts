@@ -1,4 +1,5 @@
 /** Builds the advice for a user whose task waits for data on a lost node: which standby copies and backups also have that data. */
+import { command } from '../../base/text/command-line.ts';
 import type { BackupRun } from '../../gen/tallship/v1/BackupRun.ts';
 import type { Replication } from '../../gen/tallship/v1/Replication.ts';
 import type { Volume } from '../../gen/tallship/v1/Volume.ts';
@@ -19,12 +20,6 @@ export interface Loss {
   /** The volume's claims, which record the service slots that use it and their nodes. `serviceOf` finds those services by name. */
   readonly volume?: Pick<Volume, 'claims'> | undefined;
   readonly serviceOf?: (name: string) => Service | undefined;
-}
-
-/** Formats a `tsctl` command in backticks, with its arguments quoted so that a user can paste it into a shell. */
-export function command(...words: readonly string[]): string {
-  const quoted = words.map((word) => (/^[\w./@:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`));
-  return `\`tsctl ${quoted.join(' ')}\``;
 }
 
 /** Advice on how to delete a volume that the cluster has set aside on a node. */

@@ -2,6 +2,7 @@
  * Turns a stack into a copy under another name that can reach none of the original's data, ports or networks.
  * `backup restore --as` deploys it as it is, and preview-specs.ts makes a preview of it.
  */
+import { command } from '../../base/text/command-line.ts';
 import type { DataSpec } from '../../gen/tallship/v1/DataSpec.ts';
 import type { Mount } from '../../gen/tallship/v1/Mount.ts';
 import type { NetworkSpec } from '../../gen/tallship/v1/NetworkSpec.ts';
@@ -14,7 +15,6 @@ import { withoutAutoscaleLabel } from '../services/autoscale.ts';
 import { domainLabel, withoutDomainLabels } from '../routes/domain-labels.ts';
 import { isBindSource, isHostPath, normalizeSource, optionsOf } from '../index.ts';
 import { pickLabels } from '../labels/check.ts';
-import { command } from '../data/recovery-advice.ts';
 import { withoutSettings, type Labels } from '../data/replication-options.ts';
 import { stackLabel, stackOf } from './stack.ts';
 

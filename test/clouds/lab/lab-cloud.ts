@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { quoteForShell } from '../../../cli/client/ssh/ssh-arguments.ts';
 import type { RunResult } from '../../../deploy/lab/run.ts';
+import { quoteForShell } from '../../../proto/base/text/command-line.ts';
 import { clientPath, SystemdHosts } from '../../e2e/systemd-hosts.ts';
 
 /** The state of the mock, read without the driver. */

@@ -2,9 +2,9 @@
 import type { VolumeInspectInfo } from 'dockerode';
 import { sleep, systemClock } from '../../../../proto/base/clock.ts';
 import { retry } from '../../../../proto/base/retry.ts';
+import { command } from '../../../../proto/base/text/command-line.ts';
 import type { VolumeCopy } from '../../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { isBindSource, type Service } from '../../../../proto/model/index.ts';
-import { command } from '../../../../proto/model/data/recovery-advice.ts';
 import { keptLabel } from '../../../../proto/model/data/replication-steps.ts';
 import { stackLabel } from '../../../../proto/model/stacks/stack.ts';
 import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
@@ -182,7 +182,7 @@ async function deleteCopy(context: Context, { source, nodeId, hostname, status }
   const control = await context.control();
   const [node] = await control.list('NODE', { ids: [nodeId] });
   if (node === undefined || node.status.state === 'DOWN') {
-    const advice = `run this again when it is back, or use \`tsctl volume forget ${source} ${hostname}\``;
+    const advice = `run this again when it is back, or use ${command('volume', 'forget', source, hostname)}`;
     throw new AppError(
       'failedPrecondition',
       `volume ${source} was not deleted, because ${hostname} is down; ${advice}`,
