@@ -16,7 +16,7 @@ import { copyCommand, execCommand } from './run/process-commands.ts';
 import { configCommand } from './config.ts';
 import { deployCommand } from './deploy.ts';
 import { diffCommand } from './diff.ts';
-import { envCommand } from './env.ts';
+import { envCommand } from './env/index.ts';
 import { historyCommand } from './history.ts';
 import { lifecycleCommands } from './lifecycle.ts';
 import { logsCommand } from './logs.ts';
