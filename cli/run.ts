@@ -8,7 +8,7 @@ import { commandOf, findCommand, dockerAliases, commandTable } from './commands/
 import { firstCommands } from './commands/examples.ts';
 import { Context } from './context.ts';
 import { exitCodeOf, exitCodes } from './base/exit-codes.ts';
-import { isTerminal, note, type Io } from './base/io.ts';
+import { isTerminal, note, noteUnwrapped, wrapFor, type Io } from './base/io.ts';
 import { installRoot } from './distribution/location.ts';
 import { acceptFlagValues } from './flag-values.ts';
 import { splitGlobalOptions } from './global-options.ts';
@@ -48,7 +48,7 @@ export async function run(args: readonly string[], io: Io, context = new Context
     note(io, `tsctl: ${known.message}`);
     if (known.code === 'notFound' && running)
       await (await import('./commands/shared/wrong-object-hint.ts')).explainSlip(context, running);
-    if (io.env['TALLSHIP_DEBUG'] !== undefined && error instanceof Error) note(io, error.stack ?? '');
+    if (io.env['TALLSHIP_DEBUG'] !== undefined && error instanceof Error) noteUnwrapped(io, error.stack ?? '');
     // Commands that run a program set their own exit code for failures.
     return context.exitCode === 0 ? exitCodeOf(known) : context.exitCode;
   } finally {
@@ -105,7 +105,7 @@ function redirectOutput(command: Command, io: Io): void {
     writeErr: (text) => io.stderr.write(text),
     outputError: (text, write) => {
       const usage = command.createHelp().commandUsage(command);
-      write(`${text.replace(/^error: /, 'tsctl: ')}${hintFor(text)}usage: ${usage}; see --help\n`);
+      write(wrapFor(io.stderr, `${text.replace(/^error: /, 'tsctl: ')}${hintFor(text)}usage: ${usage}; see --help\n`));
     },
   });
   for (const child of command.commands) redirectOutput(child, io);

@@ -1,5 +1,5 @@
 import { Writable } from 'node:stream';
-import type { Io } from './io.ts';
+import { columnsOf, type Io } from './io.ts';
 
 /**
  * Runs an action that prints one block of text. The notes that it writes to stderr are held back and printed after the block, even if the
@@ -14,7 +14,7 @@ export async function withHeldNotes(context: { io: Io }, action: () => Promise<v
       done();
     },
   });
-  context.io = { ...io, stderr };
+  context.io = { ...io, stderr: Object.assign(stderr, { columns: columnsOf(io.stderr) }) };
   try {
     await action();
   } finally {

@@ -1,3 +1,5 @@
+import { hang } from './wrap.ts';
+
 /** A command's streams and environment: the process's own, or a test's. */
 export interface Io {
   readonly stdin: NodeJS.ReadStream | NodeJS.ReadableStream;
@@ -27,9 +29,29 @@ export function printVerbatim(io: Io, line: string): void {
   io.stdout.write(`${line}\n`);
 }
 
-/** Prints progress, a hint or an error to stderr, so that it is never mixed into output that a script reads. */
-export function note(io: Io, line: string): void {
-  io.stderr.write(`${printable(line)}\n`);
+/** Prints a plan or a sentence to stdout, wrapped like a note. Use `print` for data, which must stay as it is on a terminal too. */
+export function printMessage(io: Io, text: string): void {
+  printVerbatim(io, wrapFor(io.stdout, printable(text)));
+}
+
+/** Prints progress, a hint or an error to stderr, so that it is never mixed into output that a script reads. A terminal gets it wrapped. */
+export function note(io: Io, text: string): void {
+  io.stderr.write(`${wrapFor(io.stderr, printable(text))}\n`);
+}
+
+/** Like `note`, for text that must keep its lines, such as a container's log. */
+export function noteUnwrapped(io: Io, text: string): void {
+  io.stderr.write(`${printable(text)}\n`);
+}
+
+/** Wraps each line of a message to the width of the terminal behind a stream. Text for files and pipes is returned unchanged. */
+export function wrapFor(stream: NodeJS.WritableStream, text: string): string {
+  const width = columnsOf(stream);
+  if (!Number.isFinite(width)) return text;
+  return text
+    .split('\n')
+    .flatMap((line) => hang(line, width))
+    .join('\n');
 }
 
 /** Escapes the control characters that a terminal would act on. Newlines and tabs stay. */
@@ -43,12 +65,19 @@ export function isTerminal(stream: NodeJS.WritableStream | NodeJS.ReadableStream
   return 'isTTY' in stream && stream.isTTY === true;
 }
 
+/** The size that is assumed for a terminal whose size was never set, and which therefore reports 0. */
+const defaultSize = { columns: 80, rows: 24 };
+
 /** Width of the terminal behind a stream; unlimited for files and pipes. */
 export function columnsOf(stream: NodeJS.WritableStream): number {
-  return 'columns' in stream && typeof stream.columns === 'number' ? stream.columns : Number.POSITIVE_INFINITY;
+  return 'columns' in stream && typeof stream.columns === 'number'
+    ? stream.columns || defaultSize.columns
+    : Number.POSITIVE_INFINITY;
 }
 
 /** Height of the terminal behind a stream; unlimited for files and pipes. */
 export function rowsOf(stream: NodeJS.WritableStream): number {
-  return 'rows' in stream && typeof stream.rows === 'number' ? stream.rows : Number.POSITIVE_INFINITY;
+  return 'rows' in stream && typeof stream.rows === 'number'
+    ? stream.rows || defaultSize.rows
+    : Number.POSITIVE_INFINITY;
 }

@@ -2,7 +2,7 @@ import { createInterface } from 'node:readline/promises';
 import { buffer } from 'node:stream/consumers';
 import { decodeText } from '../../proto/base/text/decode-text.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { isTerminal, note, type Io } from './io.ts';
+import { isTerminal, note, wrapFor, type Io } from './io.ts';
 
 /** Prompts without echo on a terminal; otherwise reads standard input. */
 export async function readSecret(io: Io, prompt: string, cancelled = 'cancelled'): Promise<string> {
@@ -24,7 +24,9 @@ export async function readSecret(io: Io, prompt: string, cancelled = 'cancelled'
 /** Prompts for one line on a terminal. */
 export async function readLine(io: Io, prompt: string): Promise<string> {
   const reader = createInterface({ input: io.stdin, output: io.stderr });
-  return reader.question(prompt, { signal: io.signal }).finally(() => reader.close());
+  // Wrap the prompt without its trailing space, which separates it from the answer.
+  const wrapped = prompt.replace(/.*\S/s, (text) => wrapFor(io.stderr, text));
+  return reader.question(wrapped, { signal: io.signal }).finally(() => reader.close());
 }
 
 /** Asks on a terminal. The default is no. */

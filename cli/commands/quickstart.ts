@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
 import { installRoot, isCheckout } from '../distribution/location.ts';
-import { print, type Io } from '../base/io.ts';
+import { printMessage, type Io } from '../base/io.ts';
 import { tryProgram } from '../machine/program.ts';
 
 const labName = process.env['TALLSHIP_QUICKSTART_LAB'] ?? 'lab';
@@ -31,7 +31,7 @@ export function quickstartCommand(context: Context): Command {
       context.exitCode = await lab(io, ['down']);
       if (context.exitCode !== 0) return;
       await rm(programs, { recursive: true, force: true });
-      print(io, 'The sample cluster is removed.');
+      printMessage(io, 'The sample cluster is removed.');
     });
   command
     .command('lab')
@@ -57,10 +57,13 @@ function requireLinuxRoot(): void {
 }
 
 async function up(io: Io): Promise<number> {
-  print(io, 'This sets up the following on this machine, without changing its network configuration:');
-  print(io, `  - any missing Debian packages of the groups "host" and "lab" in ${join(installRoot, 'packages')}`);
-  print(io, `  - five hosts in Linux namespaces, with their files in /var/tmp/tallship-lab and ${programs}`);
-  print(io, '"tsctl quickstart down" removes the hosts; the packages stay installed.\n');
+  printMessage(io, 'This sets up the following on this machine, without changing its network configuration:');
+  printMessage(
+    io,
+    `  - any missing Debian packages of the groups "host" and "lab" in ${join(installRoot, 'packages')}`,
+  );
+  printMessage(io, `  - five hosts in Linux namespaces, with their files in /var/tmp/tallship-lab and ${programs}`);
+  printMessage(io, '"tsctl quickstart down" removes the hosts; the packages stay installed.\n');
   const code = await run(io, 'bash', [join(installRoot, 'install-packages'), 'lab']);
   if (code !== 0) return code;
   if (!existsSync(programs)) await copyPrograms(io.signal);

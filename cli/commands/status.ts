@@ -57,9 +57,7 @@ export function statusCommand(context: Context): Command {
     for (const text of unchecked) note(io, `not checked: ${text}`);
     context.exitCode = problems.length > 0 || (strict && risks.length + unchecked.length > 0) ? 1 : 0;
     if ((flags.output ?? flags.format ?? flags.quiet) === undefined)
-      return printDrawing(io, list, (data, paint) =>
-        drawStatus(data, { paint, all, width: columnsOf(io.stdout) || 80 }),
-      );
+      return printDrawing(io, list, (data, paint) => drawStatus(data, { paint, all, width: columnsOf(io.stdout) }));
     const accepted = all ? acknowledged.map((entry) => ({ ...entry, acknowledged: true })) : [];
     return printList(io, listing, [...problems, ...(strict || all ? risks : []), ...accepted], flags);
   });

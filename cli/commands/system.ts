@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { diskAccountType, type DiskAccount } from '../../proto/model/data/disk-account.ts';
 import type { Context } from '../context.ts';
-import { print } from '../base/io.ts';
+import { print, printMessage } from '../base/io.ts';
 import { renderTable } from '../output/table.ts';
 import { binarySize, decimalSize, shortId } from '../output/units.ts';
 import { dialStdioCommand } from './dial-stdio.ts';
@@ -173,7 +173,7 @@ export function infoCommand(context: Context): Command {
       }
       const warnings = info['Warnings'];
       for (const warning of Array.isArray(warnings) ? (warnings as string[]) : [])
-        print(context.io, `WARNING: ${warning}`);
+        printMessage(context.io, `WARNING: ${warning}`);
     },
   );
 }

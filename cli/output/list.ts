@@ -5,6 +5,8 @@ import { fieldsOf, fitTable, renderTable, type RowFields } from './table.ts';
 
 /** How one kind of object is listed. */
 export interface Listing<Row> extends RowFields<Row> {
+  /** Marks a table that is fitted to a width although it goes to a file or a pipe. */
+  readonly isPiped?: boolean;
   /** What `--quiet` prints. */
   readonly id: (row: Row, full: boolean) => string;
   /** What `-o json` and `-o yaml` print; the row itself when absent. */
@@ -66,7 +68,8 @@ export async function listLines<Row>(
     case 'wide': {
       const usual = columns.filter((column) => column.wide === undefined);
       // Assume 80 columns for a terminal whose size was never set, which reports a width of 0.
-      if (output === 'table' && !full && Number.isFinite(width)) return fitTable(usual, rows, width || 80);
+      if (output === 'table' && !full && Number.isFinite(width))
+        return fitTable(usual, rows, width || 80, !listing.isPiped);
       const shown = output === 'wide' ? columns : usual;
       const lines = rows.map((row) => shown.map((column) => column.value(row, full)));
       return renderTable(

@@ -1,11 +1,13 @@
-import { columnsOf, isTerminal, printable, type Io } from '../base/io.ts';
-import { shorten } from './units.ts';
+import { columnsOf, isTerminal, printable, rowsOf, wrapFor, type Io } from '../base/io.ts';
+import { screenRows, screenWidth, wrap } from '../base/wrap.ts';
 
 /** Progress lines that are redrawn in place on a terminal. Elsewhere, each changed line is printed once. */
 export class LiveLines {
   readonly #io: Io;
   readonly isLive: boolean;
   #before: readonly string[] = [];
+  /** The number of rows that the lines take on the terminal. */
+  #rows = 0;
 
   constructor(io: Io) {
     this.#io = io;
@@ -18,8 +20,11 @@ export class LiveLines {
     const { stderr } = this.#io;
     if (this.isLive) {
       const width = columnsOf(stderr);
-      const up = this.#before.length === 0 ? '' : `\u001B[${this.#before.length}A`;
-      stderr.write(`${up}${lines.map((line) => `\r\u001B[K${shorten(line, width)}\n`).join('')}`);
+      const wrapped = lines.map((line) => wrapFor(stderr, line));
+      // Shorten the lines if wrapping makes them taller than the screen, because rows that have scrolled away cannot be redrawn.
+      const shown = countRows(wrapped, width) < rowsOf(stderr) ? wrapped : lines.map((line) => firstRow(line, width));
+      stderr.write(eraseRows(this.#rows) + shown.map((line) => `${line}\n`).join(''));
+      this.#rows = countRows(shown, width);
     } else {
       for (const [index, line] of lines.entries()) {
         if (line !== this.#before[index]) stderr.write(`${line}\n`);
@@ -30,7 +35,22 @@ export class LiveLines {
 
   /** Removes the lines from a terminal. */
   erase(): void {
-    if (this.isLive && this.#before.length > 0) this.#io.stderr.write(`\u001B[${this.#before.length}A\r\u001B[J`);
+    if (this.#rows > 0) this.#io.stderr.write(eraseRows(this.#rows));
     this.#before = [];
+    this.#rows = 0;
   }
+}
+
+/** The control sequence that erases the rows above the cursor, and leaves the cursor on the first of them. */
+function eraseRows(count: number): string {
+  return count === 0 ? '' : `\u001B[${count}A\r\u001B[J`;
+}
+
+function countRows(lines: readonly string[], width: number): number {
+  return lines.flatMap((line) => line.split('\n')).reduce((sum, line) => sum + screenRows(line, width), 0);
+}
+
+/** The words of a line that fit into one row, followed by an ellipsis if there are more. */
+function firstRow(line: string, width: number): string {
+  return screenWidth(line) <= width ? line : `${wrap(line, width - 2)[0]} …`;
 }

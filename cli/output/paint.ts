@@ -1,5 +1,5 @@
 import { isRecord } from '../../proto/template/fields.ts';
-import { isTerminal, printable, printVerbatim, type Io } from '../base/io.ts';
+import { isTerminal, printable, printVerbatim, wrapFor, type Io } from '../base/io.ts';
 
 const codes = { red: 31, green: 32, yellow: 33, cyan: 36 } as const;
 
@@ -19,7 +19,7 @@ export function painterOf({ stdout, env }: Io): Paint {
  * they keep their colours and their layout.
  */
 export function printDrawing<Data>(io: Io, data: Data, draw: (data: Data, paint: Paint) => readonly string[]): void {
-  for (const line of draw(escaped(data) as Data, painterOf(io))) printVerbatim(io, line);
+  for (const line of draw(escaped(data) as Data, painterOf(io))) printVerbatim(io, wrapFor(io.stdout, line));
 }
 
 function escaped(value: unknown): unknown {

@@ -1,4 +1,5 @@
 import { printable } from '../base/io.ts';
+import { fill, withoutColors, wrap } from '../base/wrap.ts';
 
 /** One column of a list. */
 export interface Column<Row> {
@@ -22,9 +23,14 @@ const cellWidthMin = 8;
 
 /**
  * A table that fits into `width` and cuts no text. As far as necessary, it moves details below their rows, drops spare columns, and wraps
- * cells: first between words, then within them.
+ * cells: first between words, then within them. On a terminal, details are wrapped as messages, so their commands and paths stay whole.
  */
-export function fitTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[], width: number): string[] {
+export function fitTable<Row>(
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+  width: number,
+  isTerminal = true,
+): string[] {
   const cellsOf = ({ title, value, detail }: Column<Row>): string[] =>
     [title, ...rows.map((row) => value(row, detail === true))].map(printableCell);
   const all = columns.map((column) => {
@@ -49,7 +55,7 @@ export function fitTable<Row>(columns: readonly Column<Row>[], rows: readonly Ro
     }
   }
   return Array.from({ length: rows.length + 1 }, (_, at) => {
-    const parts = shown.map(({ cells, size }) => wrap(cells[at] ?? '', size).map((part) => pad(part, size)));
+    const parts = shown.map(({ cells, size }) => wrapCell(cells[at] ?? '', size).map((part) => pad(part, size)));
     const lines = Array.from({ length: Math.max(...parts.map(({ length }) => length)) }, (_line, index) =>
       shown
         .map(({ size }, column) => parts[column]?.[index] ?? pad('', size))
@@ -58,7 +64,11 @@ export function fitTable<Row>(columns: readonly Column<Row>[], rows: readonly Ro
     );
     const notes = at === 0 ? [] : moved.flatMap(({ cells }) => cells[at] || []);
     const room = Math.max(cellWidthMin, width - detailIndent.length);
-    return [...lines, ...notes.flatMap((text) => wrap(text, room)).map((line) => detailIndent + line)];
+    const wrapDetail = (text: string): string[] =>
+      isTerminal
+        ? wrap(detailIndent + text, width, detailIndent)
+        : wrapCell(text, room).map((line) => detailIndent + line);
+    return [...lines, ...notes.flatMap(wrapDetail)];
   }).flat();
 }
 
@@ -71,24 +81,14 @@ function wordsOf(text: string): string[] {
   return text.split(/(?<=[ ,])(?! )/);
 }
 
-export function wrap(text: string, width: number): string[] {
+/** Wraps a cell between words, and cuts the words that are wider than its column. */
+function wrapCell(text: string, width: number): string[] {
   if (text.length <= width) return [text];
-  const lines: string[] = [];
-  let line = '';
-  for (const word of wordsOf(text)) {
-    if (line !== '' && (line + word).trimEnd().length > width) {
-      lines.push(line.trimEnd());
-      line = '';
-    }
-    for (line += word; line.trimEnd().length > width; line = line.slice(width)) lines.push(line.slice(0, width));
-  }
-  return [...lines, line.trimEnd()];
-}
-
-/** Wraps between words, and indents the continuation lines. */
-export function hang(text: string, columns: number): string[] {
-  if (visibleLength(text) <= columns) return [text];
-  return wrap(text, Math.max(cellWidthMin, columns - 4)).map((line, index) => (index === 0 ? line : `    ${line}`));
+  const piece = new RegExp(`.{1,${width}} *`, 'gsu');
+  return fill(
+    wordsOf(text).flatMap((word) => word.match(piece) ?? []),
+    width,
+  );
 }
 
 /** Escapes a cell's text and replaces its newlines and tabs with spaces, so that it stays on its line and in its column. */
@@ -122,8 +122,7 @@ export function pad(cell: string, width: number): string {
 
 /** The length of text on the screen, not counting colour codes. */
 export function visibleLength(text: string): number {
-  // oxlint-disable-next-line no-control-regex
-  return text.replace(/\u001B\[[\d;]*m/g, '').length;
+  return withoutColors(text).length;
 }
 
 const initials = new Set(['ID', 'IP', 'CPU', 'IPV6', 'OS', 'VNI']);

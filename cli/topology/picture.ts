@@ -1,4 +1,5 @@
-import { hang, pad, visibleLength } from '../output/table.ts';
+import { hang } from '../base/wrap.ts';
+import { pad, visibleLength } from '../output/table.ts';
 import type { Paint } from '../output/paint.ts';
 import {
   byNumber,

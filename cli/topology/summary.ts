@@ -1,5 +1,6 @@
+import { wrap } from '../base/wrap.ts';
 import type { Paint } from '../output/paint.ts';
-import { fitTable, wrap, type Column } from '../output/table.ts';
+import { fitTable, type Column } from '../output/table.ts';
 import { listSome } from '../output/units.ts';
 import { byNumber, observationOf, portLabelsOf, type Host } from './model.ts';
 import { pathsOf } from './paths.ts';

@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import { Argument, Command, Option } from 'commander';
 import { reportAction } from '../../client/report-action.ts';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../base/io.ts';
+import { note, print, printMessage } from '../../base/io.ts';
 import { recoverCommand, restoreCommand, snapshotCommand } from './backup.ts';
 import { fetchUnlockKey, rotateDataKeyCommand, unlockCommand, unlockInstructions, unlockKeyCommand } from './lock.ts';
 import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';
@@ -118,7 +118,7 @@ function initCommand(context: Context): Command {
       note(context.io, `To add a worker, run this command on it:\n\n    ${line}\n`);
       note(context.io, 'To add a manager, use the command that `tsctl cluster token manager` prints.');
       if (spec.EncryptionConfig?.AutoLockManagers)
-        print(context.io, `\n${unlockInstructions(await fetchUnlockKey(engine))}`);
+        printMessage(context.io, `\n${unlockInstructions(await fetchUnlockKey(engine))}`);
     });
 }
 
@@ -134,7 +134,7 @@ function joinCommand(context: Context): Command {
       const response = await engine.json<{ Reconnected?: boolean } | undefined>('POST', '/swarm/join', {
         body: { ...addressesOf(flags), RemoteAddrs: addresses, JoinToken: token },
       });
-      print(context.io, response?.Reconnected === true ? reconnected : 'This host has joined the cluster.');
+      printMessage(context.io, response?.Reconnected === true ? reconnected : 'This host has joined the cluster.');
     });
 }
 
@@ -160,7 +160,7 @@ function reconnectCommand(context: Context): Command {
     .action(async (managers: string[], { takeOver }: { takeOver?: boolean }) => {
       const body = { RemoteAddrs: managers, TakeOver: takeOver };
       await (await context.engine()).json('POST', '/tallship/reconnect', { body });
-      print(context.io, reconnected);
+      printMessage(context.io, reconnected);
     });
 }
 

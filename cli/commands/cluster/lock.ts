@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Engine } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../base/io.ts';
+import { note, print, printMessage } from '../../base/io.ts';
 import { readSecret } from '../../base/prompt.ts';
 
 export function unlockCommand(context: Context): Command {
@@ -27,7 +27,7 @@ export function unlockKeyCommand(context: Context): Command {
       const key = await fetchUnlockKey(engine);
       if (key === '')
         throw new AppError('failedPrecondition', 'no unlock key is set; run `tsctl cluster update --autolock`');
-      print(context.io, quiet ? key : unlockInstructions(key));
+      printMessage(context.io, quiet ? key : unlockInstructions(key));
       if (rotate)
         note(context.io, 'Keep the previous key until every manager is reachable: one that is down still needs it.');
     });

@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parseCount, parseNanoseconds } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
-import { print } from '../../base/io.ts';
+import { print, printMessage } from '../../base/io.ts';
 import { confirmEncryption, encryptionFlag, keyRotationFlag, type DataPathSpec } from './encryption.ts';
 import { fetchUnlockKey, unlockInstructions } from './lock.ts';
 import { addFlags, applyFlags, longName, take, type Flag } from '../shared/flags.ts';
@@ -105,7 +105,7 @@ export function updateCommand(context: Context): Command {
     const body = applySettings(command, swarm.Spec);
     await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });
     if (body.EncryptionConfig?.AutoLockManagers && !hadAutolock)
-      print(context.io, unlockInstructions(await fetchUnlockKey(engine)));
+      printMessage(context.io, unlockInstructions(await fetchUnlockKey(engine)));
     await confirmEncryption(context, command);
     print(context.io, 'Cluster updated.');
   });

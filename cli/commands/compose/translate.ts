@@ -3,7 +3,7 @@ import { Command, CommanderError } from 'commander';
 import type { Service } from '../../../proto/model/index.ts';
 import { inStack } from '../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { Io } from '../../base/io.ts';
+import { columnsOf, type Io } from '../../base/io.ts';
 import { findLocalProject, fullServiceName } from '../../client/local-project.ts';
 import { reopen, type Context } from '../../context.ts';
 import { stackCommand } from '../stack/index.ts';
@@ -96,5 +96,5 @@ export function plain(io: Io): Io {
       done();
     },
   });
-  return { ...io, stderr, env: { ...io.env, NO_COLOR: '1' } };
+  return { ...io, stderr: Object.assign(stderr, { columns: columnsOf(io.stderr) }), env: { ...io.env, NO_COLOR: '1' } };
 }

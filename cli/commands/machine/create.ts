@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { isTerminal, note, print, type Io } from '../../base/io.ts';
+import { isTerminal, note, print, printMessage, type Io } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
 import type { Context } from '../../context.ts';
 import { withBill } from '../../machine/vms/bill.ts';
@@ -155,7 +155,7 @@ async function create(context: Context, group: VmGroup, names: readonly string[]
   const offer = await quote(group, settings);
   if (files !== undefined || dryRun) {
     const plan = { group, driverName: settings.driver, names, resources, offer, contextName };
-    for (const line of describeCreation(plan)) print(io, line);
+    for (const line of describeCreation(plan)) printMessage(io, line);
     if (dryRun) return;
     if (missing.length > 0 && !settings.yes && isTerminal(io.stdin) && !(await askYesNo(io, 'Continue?')))
       throw new AppError('cancelled', 'nothing was created');

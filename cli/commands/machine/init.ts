@@ -6,7 +6,7 @@ import { ContextStore, defaultContext, type SavedContext } from '../../client/co
 import { formatEndpoint } from '../../client/endpoint.ts';
 import { parseCount } from '../../values/quantity.ts';
 import { reopen, type Context } from '../../context.ts';
-import { note, print } from '../../base/io.ts';
+import { note, print, printMessage } from '../../base/io.ts';
 import { withManager } from './endpoints.ts';
 import { emptyLayout, type Layout } from '../../machine/checks/examine.ts';
 import { nodeIdOf } from '../../machine/checks/facts.ts';
@@ -121,7 +121,7 @@ export async function initialize(
 async function printUnlockKey(context: Context, name: string): Promise<void> {
   using created = reopen(context, { context: name });
   const key = await fetchUnlockKey(await created.engine());
-  if (key !== '') print(context.io, `\n${unlockInstructions(key)}`);
+  if (key !== '') printMessage(context.io, `\n${unlockInstructions(key)}`);
 }
 
 function contextFor(contexts: ContextStore, name: string, login: Login): SavedContext {

@@ -4,7 +4,7 @@ import { isEqual, optionsOf, type Service } from '../../../proto/model/index.ts'
 import { nameRules } from '../../../proto/model/network/policy.ts';
 import { historyMs } from '../../../proto/model/health/telemetry.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
-import { note, print } from '../../base/io.ts';
+import { note, printMessage } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { FlowGaps } from './flow-gaps.ts';
 import { localTime } from './history-time.ts';
@@ -70,21 +70,21 @@ export async function previewPolicies(
   );
   if (traffic.endMs === 0) return blocked;
   const since = `since ${localTime(Math.max(sinceMs, traffic.startMs))}`;
-  print(
+  printMessage(
     io,
     `  network policy: ${blocked.length === 0 ? 'the new rules block no' : 'the new rules do not allow this'} traffic recorded ${since}`,
   );
   for (const { flow, rule, audit, connections, lastSeenMs } of blocked.slice(0, listedMax)) {
     const count =
       connections === 0 ? 'open connection' : `${connections} ${connections === 1 ? 'connection' : 'connections'}`;
-    print(
+    printMessage(
       io,
       `    ! ${flow}: ${audit ? 'audited' : 'blocked'} by ${rule} (${count}, last seen ${localTime(lastSeenMs)})`,
     );
   }
-  if (blocked.length > listedMax) print(io, `    and ${blocked.length - listedMax} more`);
+  if (blocked.length > listedMax) printMessage(io, `    and ${blocked.length - listedMax} more`);
   if (blocked.some(({ audit }) => !audit))
-    print(
+    printMessage(
       io,
       '    open connections are ended too; if tasks are replaced, the old rules last until the old tasks have stopped',
     );

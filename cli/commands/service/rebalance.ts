@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../base/io.ts';
+import { note, print, printMessage } from '../../base/io.ts';
 import { renderTable } from '../../output/table.ts';
 import { follow, withWaitFlags, type WaitFlags } from './create.ts';
 
@@ -21,7 +21,7 @@ export function rebalanceCommand(context: Context): Command {
     const nodes = new Map((await control.list('NODE')).map(({ id, description }) => [id, description.hostname]));
     const nameOf = (id: string): string => nodes.get(id) ?? id;
     const [staying, leaving] = [moves.filter(({ stays }) => stays !== ''), moves.filter(({ stays }) => stays === '')];
-    if (leaving.length === 0) print(io, 'nothing to move: all services are balanced within their constraints');
+    if (leaving.length === 0) printMessage(io, 'nothing to move: all services are balanced within their constraints');
     else {
       const rows = leaving.map((move) => [
         `${move.serviceName}.${move.slot}`,

@@ -1,8 +1,8 @@
 import { tsctl } from '../../../proto/base/text/command-line.ts';
 import type { ListProblemsResponse } from '../../../proto/gen/tallship/v1/ListProblemsResponse.ts';
 import type { OpenProblem } from '../../../proto/gen/tallship/v1/OpenProblem.ts';
+import { wrap } from '../../base/wrap.ts';
 import type { Paint } from '../../output/paint.ts';
-import { wrap } from '../../output/table.ts';
 import { ago } from '../../output/units.ts';
 
 interface Style {

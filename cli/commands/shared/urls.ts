@@ -6,7 +6,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { formatRoute } from '../../../proto/model/routes/domain-name.ts';
 import { optionsOf } from '../../../proto/model/services/service-options.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
-import { note, print } from '../../base/io.ts';
+import { note, printMessage } from '../../base/io.ts';
 import { getIngress } from '../../client/ingress.ts';
 import type { Context } from '../../context.ts';
 
@@ -34,7 +34,8 @@ export async function reportUrls(context: Context, specs: readonly ServiceSpec[]
       const problems = [route.error, route.certificate?.error].filter(Boolean);
       for (const problem of problems) note(io, `warning: ${formatRoute(route)}: ${problem}`);
     }
-    if (!isQuiet) for (const route of routes) print(io, `${urlOf(route)} -> ${route.service}${certificateText(route)}`);
+    if (!isQuiet)
+      for (const route of routes) printMessage(io, `${urlOf(route)} -> ${route.service}${certificateText(route)}`);
     return routes.map(urlOf);
   } catch (error) {
     note(io, `note: the domains were not checked: ${toAppError(error).message}; see \`tsctl ingress ls\``);

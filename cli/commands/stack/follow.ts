@@ -6,7 +6,7 @@ import { hideValues } from '../../../proto/model/stacks/hidden-values.ts';
 import type { PlannedChange } from '../../../proto/model/stacks/stack-changes.ts';
 import { AppError, errorCodes, toAppError, type ErrorCode } from '../../../proto/rpc/error.ts';
 import { exitCodes } from '../../base/exit-codes.ts';
-import { note, print, type Io } from '../../base/io.ts';
+import { note, printMessage, type Io } from '../../base/io.ts';
 import { reopening } from '../../client/watch-live.ts';
 import type { Context } from '../../context.ts';
 import { showLastLogLines } from '../../converge/wait.ts';
@@ -140,7 +140,7 @@ class Display {
 
   async show(status: DeploymentStatus): Promise<void> {
     const { stack, error, rollback, progress, warnings, results } = status;
-    for (const line of results) if (this.#isNew(`result ${line}`)) print(this.#io, line);
+    for (const line of results) if (this.#isNew(`result ${line}`)) printMessage(this.#io, line);
     if (rollback === undefined) this.#showProgress(status);
     if (error !== undefined && this.#isNew('error')) {
       await this.#showLog(error);
@@ -148,8 +148,8 @@ class Display {
     }
     if (rollback?.restored && this.#isNew('restored')) {
       this.#logged.clear();
-      print(this.#io, `stack ${stack}: rolling back to revision ${rollback.revision}`);
-      for (const line of rollback.plan) print(this.#io, hideValues(line));
+      printMessage(this.#io, `stack ${stack}: rolling back to revision ${rollback.revision}`);
+      for (const line of rollback.plan) printMessage(this.#io, hideValues(line));
     }
     for (const warning of [...warnings, ...progress.map((one) => one.warning)]) {
       if (warning !== '' && this.#isNew(`warning ${warning}`)) note(this.#io, `warning: ${warning}`);

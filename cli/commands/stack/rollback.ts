@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { listChanges, planLines } from '../../../proto/model/stacks/stack-changes.ts';
 import { planStack } from '../../../proto/model/stacks/stack-plan.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { print } from '../../base/io.ts';
+import { printMessage } from '../../base/io.ts';
 import type { Context } from '../../context.ts';
 import { loadStack } from './deploy/changes.ts';
 import { deploymentOptionsOf, withRevisionFlags, type RevisionFlags } from './revision-flags.ts';
@@ -52,7 +52,7 @@ async function showValuesLater(context: Context, stack: string, report: Report):
     const others = { networks: [], secrets: [], configs: [] };
     const plan = planStack({ ...others, services }, { ...before, ...others });
     report.changes = listChanges(plan, true, true);
-    for (const line of [`stack ${stack}: with values`, ...planLines(plan, true, true)]) print(context.io, line);
+    for (const line of [`stack ${stack}: with values`, ...planLines(plan, true, true)]) printMessage(context.io, line);
   };
   return { [Symbol.asyncDispose]: show };
 }

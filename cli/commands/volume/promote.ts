@@ -4,7 +4,7 @@ import type { PromoteVolumeRequestInput } from '../../../proto/gen/tallship/v1/P
 import type { PromotionStatus } from '../../../proto/gen/tallship/v1/PromotionStatus.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { requireHostOff } from '../../../proto/rpc/host-off.ts';
-import { isTerminal, note, print } from '../../base/io.ts';
+import { isTerminal, note, print, printMessage } from '../../base/io.ts';
 import { askYesNo } from '../../base/prompt.ts';
 import { serviceCall } from '../../client/call-service.ts';
 import type { Context } from '../../context.ts';
@@ -32,7 +32,7 @@ export function promoteCommand(context: Context): Command {
     .action(async (source: string, node: string | undefined, { hostIsOff, force, dryRun = false }: PromoteFlags) => {
       const request = { id: newId(), source, node: node ?? '', dryRun };
       const first = await promote(context, request);
-      if (dryRun) return print(context.io, describePlan(first));
+      if (dryRun) return printMessage(context.io, describePlan(first));
       const isUnconfirmed = first.phase === 'PROMOTION_UNCONFIRMED';
       if (isUnconfirmed && !hostIsOff) await confirm(context, first);
       const start = async (): Promise<PromotionStatus> => {

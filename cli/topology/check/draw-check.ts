@@ -1,5 +1,6 @@
+import { hang } from '../../base/wrap.ts';
 import type { Paint } from '../../output/paint.ts';
-import { alignColumns, fitTable, hang, type Column } from '../../output/table.ts';
+import { alignColumns, fitTable, type Column } from '../../output/table.ts';
 import { shortName } from '../model.ts';
 import { percent, type HostPath } from '../paths.ts';
 import { symptomOf } from './containers.ts';

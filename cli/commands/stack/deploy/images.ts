@@ -15,7 +15,7 @@ import type { Project } from '../../../compose/project.ts';
 import type { ContentClient } from '../../../content/client.ts';
 import type { Context } from '../../../context.ts';
 import { ifFound } from '../../../base/if-found.ts';
-import { note, print } from '../../../base/io.ts';
+import { note, printMessage } from '../../../base/io.ts';
 import { buildImage } from '../../image/build-image.ts';
 import { withTag } from '../../image/names.ts';
 import { pushImage } from '../../image/transfer.ts';
@@ -190,7 +190,7 @@ async function buildAndPublish(
 ): Promise<LocalImage | undefined> {
   const { client } = request;
   const kept = `using ${build.image} as built with --build-arg; --build builds it from the file`;
-  print(context.io, keptId === undefined ? `building ${build.image}` : kept);
+  printMessage(context.io, keptId === undefined ? `building ${build.image}` : kept);
   const architecture = client?.nodes.find(({ id }) => id === client.host.nodeId)?.description.platform.architecture;
   const platform = build.platforms?.find((one) => one.split('/')[1] === architecture) ?? build.platform;
   const id =

@@ -26,7 +26,7 @@ import { narrowProject } from '../../../compose/narrow.ts';
 import type { Project } from '../../../compose/project.ts';
 import type { Context } from '../../../context.ts';
 import { withHeldNotes } from '../../../base/held-notes.ts';
-import { note, print } from '../../../base/io.ts';
+import { note, printMessage } from '../../../base/io.ts';
 import { callIfSupported, noRehearsal } from '../../../legacy/managers.ts';
 import { previewPolicies } from '../../network/policy-preview.ts';
 import { shareNetworks } from '../../network/stack-networks.ts';
@@ -159,11 +159,11 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   }));
   report.changes = [...builds, ...listChanges(plan, prune, flags.showValues)];
   await withHeldNotes(context, async () => {
-    print(context.io, `stack ${project.name}`);
+    printMessage(context.io, `stack ${project.name}`);
     for (const { name } of builds)
-      print(context.io, `  * image ${name}: build; its services are updated if it changes`);
-    for (const line of [...planLines(plan, prune, flags.showValues), ...fileLines]) print(context.io, line);
-    for (const line of describeSources(loaded.sources)) print(context.io, `  ! ${line}`);
+      printMessage(context.io, `  * image ${name}: build; its services are updated if it changes`);
+    for (const line of [...planLines(plan, prune, flags.showValues), ...fileLines]) printMessage(context.io, line);
+    for (const line of describeSources(loaded.sources)) printMessage(context.io, `  ! ${line}`);
     const blocked = await previewPolicies(context, specs.services, stored);
     if (blocked.length > 0) report.blockedFlows = blocked;
     warnOfRotatedData(context, project, plan);

@@ -16,7 +16,7 @@ import {
 } from '../../../../proto/model/stacks/preview-names.ts';
 import { stackLabel } from '../../../../proto/model/stacks/stack.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
-import { note, print } from '../../../base/io.ts';
+import { note, print, printMessage } from '../../../base/io.ts';
 import type { Project, ProjectService } from '../../../compose/project.ts';
 import { ContentClient } from '../../../content/client.ts';
 import type { Context } from '../../../context.ts';
@@ -172,14 +172,14 @@ export async function reportPreview(
   if (password && output !== 'json') print(context.io, `user ${previewUser}, password ${password} (shown only once)`);
   const secret = preview.passwordSecret ?? name;
   if (!password && services.some(({ labels }) => passwordSecretsOf(labels).includes(secret)))
-    print(
+    printMessage(
       context.io,
       `the password is in secret ${secret}; to set a new one, pipe USER:PASSWORD to \`tsctl secret rotate ${secret}\``,
     );
   const stored = (await listPreviews(context)).get(stack);
   if (stored === undefined) return;
   report.preview.expiresAt = new Date(stored.expiresAtMs).toISOString();
-  print(context.io, `preview of ${preview.original}; expires ${describeExpiry(stored)}`);
+  printMessage(context.io, `preview of ${preview.original}; expires ${describeExpiry(stored)}`);
   const example = `tsctl stack status -p ${preview.original} --preview ${preview.name}`;
   note(context.io, `other commands act on the preview only with --preview ${preview.name}, as in \`${example}\``);
 }

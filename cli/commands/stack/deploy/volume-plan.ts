@@ -5,7 +5,7 @@ import { describeSource, joinedServicesOf, type Task } from '../../../../proto/m
 import { AppError } from '../../../../proto/rpc/error.ts';
 import { hostLines, needsHost } from '../../../compose/project-host.ts';
 import type { Context } from '../../../context.ts';
-import { note, print } from '../../../base/io.ts';
+import { note, printMessage } from '../../../base/io.ts';
 import { callIfSupported, noVolumeTracking } from '../../../legacy/managers.ts';
 
 export type VolumeAnswer = VolumePlan | 'unneeded' | 'unsupported';
@@ -34,12 +34,12 @@ export async function showVolumePlan(
   specs: readonly ServiceSpec[],
   answer: Promise<VolumeAnswer>,
 ): Promise<void> {
-  for (const line of hostLines(specs)) print(context.io, line);
+  for (const line of hostLines(specs)) printMessage(context.io, line);
   const plan = await answer;
   if (plan === 'unneeded') return;
   if (plan === 'unsupported') return note(context.io, `warning: ${noVolumeTracking}`);
-  for (const volume of plan.volumes) print(context.io, volumeLine(volume));
-  for (const change of plan.labelChanges) print(context.io, `  ~ ${change}`);
+  for (const volume of plan.volumes) printMessage(context.io, volumeLine(volume));
+  for (const change of plan.labelChanges) printMessage(context.io, `  ~ ${change}`);
   for (const warning of plan.warnings) note(context.io, `warning: ${warning}`);
   if (plan.errors.length > 0) throw new AppError('invalid', plan.errors.join('\n'));
 }

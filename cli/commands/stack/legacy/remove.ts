@@ -9,7 +9,7 @@ import { keptLabel } from '../../../../proto/model/data/replication-steps.ts';
 import { stackLabel } from '../../../../proto/model/stacks/stack.ts';
 import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
 import { ifFound } from '../../../base/if-found.ts';
-import { note, print } from '../../../base/io.ts';
+import { note, printMessage } from '../../../base/io.ts';
 import type { Project } from '../../../compose/project.ts';
 import type { Context } from '../../../context.ts';
 import { callOrRefuse } from '../../../legacy/managers.ts';
@@ -51,7 +51,7 @@ export async function removeFromClient(
   const deleteAnonymous = flags.volumes ? await anonymousVolumeDeleter(context, serviceIds) : undefined;
   await removeObjects(control, 'SERVICE', serviceIds);
   await deleteAnonymous?.();
-  for (const { spec } of services) print(context.io, `removed service ${spec.name}`);
+  for (const { spec } of services) printMessage(context.io, `removed service ${spec.name}`);
   if (flags.detach) return;
   await waitUntilGone(context, serviceIds);
   await removeStackNetworks(context, networks);
@@ -90,7 +90,7 @@ async function removeStackNetworks(context: Context, networks: readonly { readon
       return changes;
     });
   });
-  for (const line of lines) print(context.io, line);
+  for (const line of lines) printMessage(context.io, line);
 }
 
 /**
@@ -203,7 +203,7 @@ async function deleteCopy(context: Context, { source, nodeId, hostname, status }
   // Forget a copy that was already missing or only reserved, because its record would keep the next deploy waiting for the data.
   if (status === 'missing' || status === 'reserved')
     await ifFound(callOrRefuse(control, 'forgetVolume', { source, node: nodeId }));
-  print(context.io, `removed volume ${source} on ${hostname}`);
+  printMessage(context.io, `removed volume ${source} on ${hostname}`);
 }
 
 function keyOf({ source, nodeId }: VolumeCopy): string {

@@ -4,7 +4,7 @@ import { listChanges, planLines } from '../../../../proto/model/stacks/stack-cha
 import { planStack } from '../../../../proto/model/stacks/stack-plan.ts';
 import { AppError, toAppError } from '../../../../proto/rpc/error.ts';
 import { exitCodes } from '../../../base/exit-codes.ts';
-import { note, print } from '../../../base/io.ts';
+import { note, printMessage } from '../../../base/io.ts';
 import type { Context } from '../../../context.ts';
 import { waitForServices } from '../../../converge/wait.ts';
 import { loadStack } from '../deploy/changes.ts';
@@ -85,8 +85,8 @@ async function restore(context: Context, { stack, target: { revision } }: Rollba
   const plan = planStack({ ...others, services: after.services.map(({ spec }) => spec) }, { ...before, ...others });
   // List the rollback's changes only for an explicit rollback. After a failed deploy, the report keeps the changes of that deploy.
   if (report.error === null) report.changes = listChanges(plan, true);
-  print(context.io, `stack ${stack}: rolling back to revision ${revision}`);
-  for (const line of planLines(plan, true)) print(context.io, line);
+  printMessage(context.io, `stack ${stack}: rolling back to revision ${revision}`);
+  for (const line of planLines(plan, true)) printMessage(context.io, line);
   for (const warning of warnings) note(context.io, `warning: ${warning}`);
   return plan.services.flatMap((step) => (step.action === 'extra' ? [step.stored.id] : []));
 }

@@ -12,7 +12,7 @@ import { changesOf, filesOf } from '../../../../proto/model/stacks/stack-changes
 import { planStack, type StackSpecs, type Step } from '../../../../proto/model/stacks/stack-plan.ts';
 import { isServing } from '../../../../proto/model/services/task-status.ts';
 import { AppError } from '../../../../proto/rpc/error.ts';
-import { note, print } from '../../../base/io.ts';
+import { note, print, printMessage } from '../../../base/io.ts';
 import type { Control } from '../../../client/control.ts';
 import type { LoadedCompose } from '../../../compose/load.ts';
 import { narrowProject } from '../../../compose/narrow.ts';
@@ -219,7 +219,7 @@ async function prepareService(
   );
   const contentFlags = { ...contentFlagsOf(flags), timeoutMs: defaultWait.timeoutMs };
   for (const line of await prepareContent(context, { ...loaded, project }, [spec, ...others], contentFlags))
-    print(context.io, line);
+    printMessage(context.io, line);
   await prepareHost(control, specs.services, deployed);
   const written = desiredStack(project, specs, { prune: false, inactiveServices: [] });
   const adapted = await previewAdapted(context.io, control, written, await loadStack(control, project.name));

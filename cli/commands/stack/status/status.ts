@@ -117,10 +117,11 @@ async function printStatus(io: Io, rows: readonly ServiceStatus[], flags: ListFl
   const { format, quiet, output = 'table' } = flags;
   const hasDetails = format !== undefined || rows.some(({ cause }) => cause !== '');
   const columns = listing.columns.filter(({ detail }) => hasDetails || !detail);
-  const width = Number.isFinite(columnsOf(io.stdout)) || format !== undefined ? columnsOf(io.stdout) : widthDefault;
-  const lines = await listLines({ ...listing, columns }, rows, flags, width);
+  const isPiped = !Number.isFinite(columnsOf(io.stdout));
+  const width = isPiped && format === undefined ? widthDefault : columnsOf(io.stdout);
+  const lines = await listLines({ ...listing, columns, isPiped }, rows, flags, width);
   const data = dataRowsOf(rows.flatMap((row) => row.data ?? []));
   if (data.length > 0 && format === undefined && !quiet && ['table', 'wide'].includes(output))
-    lines.push('', ...(await listLines(dataListing(data, Date.now()), data, flags, width)));
+    lines.push('', ...(await listLines({ ...dataListing(data, Date.now()), isPiped }, data, flags, width)));
   for (const line of lines) printVerbatim(io, line);
 }
